@@ -22,7 +22,7 @@ bitflags::bitflags! {
         const EXPIRED = 1 << 6;
         /// `e`: a key was evicted.
         const EVICTED = 1 << 7;
-        /// `t`: redrill has no streams.
+        /// `t`
         const STREAM = 1 << 8;
         /// `d`: redrill has no modules.
         const MODULE = 1 << 9;

@@ -246,6 +246,19 @@ static FIELDS: &[Field] = &[
     limit!("set-max-intset-entries", Number, intset_entries),
     limit!("zset-max-listpack-entries", Number, sorted_set_entries),
     limit!("zset-max-listpack-value", Bytes, sorted_set_value_bytes),
+    limit!("set-max-listpack-entries", Number, set_entries),
+    limit!("set-max-listpack-value", Number, set_value_bytes),
+    limit!("stream-node-max-entries", Number, stream_node_entries),
+    limit!("stream-node-max-bytes", Bytes, stream_node_bytes),
+    limit!("hll-sparse-max-bytes", Bytes, hll_sparse_bytes),
+    Field {
+        name: "list-max-listpack-size",
+        get: |config| Setting::Number(config.limits.list_fill),
+        set: |config, setting| {
+            config.limits.list_fill = number(setting);
+            Ok(())
+        },
+    },
     Field {
         name: "bind",
         get: |config| Setting::Words(config.bind.clone()),

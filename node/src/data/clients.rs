@@ -526,6 +526,8 @@ pub(crate) fn unblock_shutdown(data: &mut Data) {
 pub(crate) fn turn_end(node: &mut Node) {
     wait::end_overdue(&mut node.data);
     if node.data.clients.key_waits.len() > 0 {
+        // Commands of the master, expiry and eviction also change keys.
+        commands::serve_ready(node);
         key_waits::end_overdue(&mut node.data);
     }
     wait::end_satisfied(&mut node.data);

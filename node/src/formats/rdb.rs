@@ -18,6 +18,7 @@ mod payload;
 #[cfg(test)]
 mod tests;
 mod types;
+mod values;
 mod version;
 mod ziplist;
 mod zipmap;

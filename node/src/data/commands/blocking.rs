@@ -147,7 +147,7 @@ pub(super) fn take_or_wait(
 
 /// Serves the clients that are blocked on keys which now exist, in the order in which they blocked
 /// (`handleClientsBlockedOnKeys`).
-pub(super) fn serve_ready(node: &mut Node) {
+pub(crate) fn serve_ready(node: &mut Node) {
     while node.data.store.has_ready_keys() {
         for key in node.data.store.take_ready_keys() {
             serve(node, &key);

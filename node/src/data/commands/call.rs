@@ -52,6 +52,8 @@ pub(super) enum Effect {
     Verbatim,
     /// Another command, which has the same effect at any time and on any node.
     Rewritten(CommandLine),
+    /// These commands, as one transaction. The command itself has published its events and touched watched keys.
+    Several(Vec<CommandLine>),
 }
 
 /// The result of a command, and what has to be replicated.
@@ -81,7 +83,7 @@ fn run_watched(node: &mut Node, origin: Origin, spec: &'static Spec, words: &[Wo
     let mut may_change = clients::before(&node.data, spec, words);
     let done = run_unwatched(node, origin, spec, words);
     match &done.effect {
-        Effect::None => return done,
+        Effect::None | Effect::Several(_) => return done,
         Effect::Verbatim => {
             let unchanged = done.unchanged.map(|index| &words[index]);
             may_change.retain(|(key, _)| Some(key) != unchanged);
@@ -162,6 +164,9 @@ impl Done {
             Effect::None => return,
             Effect::Verbatim => None,
             Effect::Rewritten(words) => Some(words),
+            Effect::Several(commands) => {
+                return propagate_several(&mut node.data, commands, &words);
+            }
         };
         // A blocked client is served without a command line.
         let write = written.or_else(|| (!words.is_empty()).then(|| command_digest(&words)));
@@ -170,12 +175,29 @@ impl Done {
     }
 }
 
+/// The first of the commands counts as the client's write.
+#[cold]
+fn propagate_several(data: &mut Data, commands: Vec<CommandLine>, words: &[Word]) {
+    let mut write = (!words.is_empty()).then(|| command_digest(words));
+    let wraps = !data.replication.is_in_transaction();
+    if wraps {
+        replication::begin_transaction(data);
+    }
+    for command in commands {
+        replication::propagate(data, command, write.take());
+    }
+    if wraps {
+        replication::end_transaction(data);
+    }
+    data.persistence.changes += 1;
+}
+
 impl Effect {
     /// Writes the effect of a master's command to this replica's append-only file.
     pub(super) fn append(self, data: &mut Data, words: &CommandLine) {
         match self {
             Self::None => return,
-            Self::Verbatim => persistence::append(data, words),
+            Self::Verbatim | Self::Several(_) => persistence::append(data, words),
             Self::Rewritten(words) => persistence::append(data, &words),
         }
         data.persistence.changes += 1;
@@ -455,6 +477,15 @@ impl<'a> Call<'a> {
     /// (`rewriteClientCommandVector`).
     pub(crate) fn changed_as(&mut self, words: impl Into<CommandLine>) {
         self.effect = Effect::Rewritten(words.into());
+    }
+
+    /// Replicates these words, after those of earlier calls (`alsoPropagate`). See [`Effect::Several`].
+    pub(crate) fn also_replicate(&mut self, words: impl Into<CommandLine>) {
+        if let Effect::Several(commands) = &mut self.effect {
+            commands.push(words.into());
+        } else {
+            self.effect = Effect::Several(vec![words.into()]);
+        }
     }
 
     /// Records that a client set a key to a string, so that a checker can look for it later. Other writes are

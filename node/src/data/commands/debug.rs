@@ -85,9 +85,9 @@ fn debug(call: &mut Call<'_>) -> Outcome {
         }
         (b"clusterlink", 5) if call.says(2, "kill") => close_bus_links(call),
         (b"object", 3) => object(call),
-        (b"digest", 2) => Ok(Reply::Simple(digest::of_all(&call.node.data.store).into())),
+        (b"digest", 2) => Ok(Reply::Simple(digest::of_all(&call.node.data).into())),
         (b"digest-value", _) => {
-            let digest = |key| Reply::Simple(digest::of_value(&call.node.data.store, key).into());
+            let digest = |key| Reply::Simple(digest::of_value(&call.node.data, key).into());
             let keys = call.words[2..].iter();
             Ok(Reply::Array(keys.map(|key| digest(key)).collect()))
         }
@@ -211,7 +211,7 @@ fn object(call: &Call<'_>) -> Outcome {
             "Value at:0x0 refcount:{} encoding:{} serializedlength:{len} lru:{used_at} \
              lru_seconds_idle:{idle_s}",
             shared_by(&call.node.data, index),
-            store.encoding(index).name()
+            super::objects::encoding_of(&call.node.data, index).name()
         )
         .into(),
     ))

@@ -3,7 +3,8 @@
 
 use sha1::{Digest, Sha1};
 
-use crate::data::store::{KeyIndex, Store, Value};
+use crate::data::Data;
+use crate::data::store::{KeyIndex, Value};
 use crate::formats::resp::double_text;
 
 #[derive(Clone, Copy, Default)]
@@ -33,7 +34,8 @@ impl Sum {
     }
 
     /// `xorObjectDigest`
-    fn append_value(&mut self, store: &Store, index: KeyIndex) {
+    fn append_value(&mut self, data: &Data, index: KeyIndex) {
+        let store = &data.store;
         let value = store.value(index);
         let type_number: u32 = match value {
             Value::String(_) => 0,
@@ -65,7 +67,8 @@ impl Sum {
 }
 
 /// The digest of all keys and values, in hexadecimal (`computeDatasetDigest`).
-pub(super) fn of_all(store: &Store) -> String {
+pub(super) fn of_all(data: &Data) -> String {
+    let store = &data.store;
     let mut total = Sum::default();
     if !store.is_empty() {
         let database = 0_u32;
@@ -74,17 +77,17 @@ pub(super) fn of_all(store: &Store) -> String {
     for index in store.indices() {
         let mut entry = Sum::default();
         entry.append(store.key(index));
-        entry.append_value(store, index);
+        entry.append_value(data, index);
         total.add(&entry.0);
     }
     total.text()
 }
 
 /// The digest of one value; zeros if there is no such key.
-pub(super) fn of_value(store: &Store, key: &[u8]) -> String {
+pub(super) fn of_value(data: &Data, key: &[u8]) -> String {
     let mut sum = Sum::default();
-    if let Some(index) = store.find(key) {
-        sum.append_value(store, index);
+    if let Some(index) = data.store.find(key) {
+        sum.append_value(data, index);
     }
     sum.text()
 }

@@ -206,6 +206,9 @@ fn category_words(spec: &Spec) -> Vec<&'static str> {
         (stated.contains(Categories::HASH), "@hash"),
         (stated.contains(Categories::STRING), "@string"),
         (stated.contains(Categories::BITMAP), "@bitmap"),
+        (stated.contains(Categories::HYPERLOGLOG), "@hyperloglog"),
+        (stated.contains(Categories::GEO), "@geo"),
+        (stated.contains(Categories::STREAM), "@stream"),
         (admin || stated.contains(Categories::ADMIN), "@admin"),
         (flags.contains(Flags::FAST), "@fast"),
         (!flags.contains(Flags::FAST), "@slow"),
@@ -236,32 +239,34 @@ fn chosen<T, const N: usize>(
 fn key_spec(keys: &KeySpec) -> Reply {
     let flags = keys.flags.iter().map(|&flag| Reply::Simple(flag.into()));
     let number = |value: usize| Reply::Integer(value as i64);
-    let range = |(last, step): (isize, usize)| {
-        let limits = vec![
-            ("lastkey", Reply::Integer(last as i64)),
-            ("keystep", number(step)),
-            ("limit", number(0)),
-        ];
-        ("range", limits)
+    let range = |(last, step): (isize, usize), limit| {
+        let last = ("lastkey", Reply::Integer(last as i64));
+        Some((
+            "range",
+            vec![last, ("keystep", number(step)), ("limit", number(limit))],
+        ))
     };
+    let counted = |step| {
+        let indexes = [("keynumidx", 0), ("firstkey", 1), ("keystep", step)];
+        Some((
+            "keynum",
+            indexes.map(|(name, index)| (name, number(index))).into(),
+        ))
+    };
+    let keyword = |word| {
+        let start = ("startfrom", number(keys.first));
+        Some(("keyword", vec![("keyword", Reply::bulk(word)), start]))
+    };
+    let index = Some(("index", vec![("index", number(keys.first))]));
     let (begin, find) = match keys.find {
-        FindKeys::Range { .. } | FindKeys::FirstOrKeyword => {
-            (Some(keys.first), keys.told_range().map(range))
-        }
-        FindKeys::Counted => (
-            Some(keys.first),
-            Some((
-                "keynum",
-                vec![
-                    ("keynumidx", number(0)),
-                    ("firstkey", number(1)),
-                    ("keystep", number(1)),
-                ],
-            )),
-        ),
+        FindKeys::Range { last, step } => (index, range((last, step), 0)),
+        FindKeys::FirstOrKeyword => (index, range((0, 1), 0)),
+        FindKeys::Counted => (index, counted(1)),
+        FindKeys::CountedPairs => (index, counted(2)),
+        FindKeys::Streams => (keyword("STREAMS"), range((-1, 1), 2)),
+        FindKeys::After(option) => (keyword(option), range((0, 1), 0)),
         FindKeys::AfterStore | FindKeys::Unknown => (None, None),
     };
-    let begin = begin.map(|index| ("index", vec![("index", number(index))]));
     map(vec![
         ("flags", Reply::Set(flags.collect())),
         ("begin_search", key_search(begin)),

@@ -10,6 +10,7 @@ use redrill_cluster::Engine::{
     Valkey90, Valkey91,
 };
 
+use super::error::CommandError;
 use super::spec::lookup;
 use crate::word::Word;
 
@@ -73,6 +74,14 @@ pub(crate) fn missing(engine: Engine, command: &[Word]) -> Option<String> {
         engine.has_reached(since) && names.split_ascii_whitespace().any(|known| known == name)
     });
     (is_of_module || is_known).then(|| shown(""))
+}
+
+/// Replaces the error of a command that only failed because redrill lacks it, or one of its options.
+pub(super) fn explain(engine: Engine, command: &[Word], error: CommandError) -> CommandError {
+    match missing(engine, command) {
+        Some(name) => CommandError::err(format_args!("redrill does not support {name}")),
+        None => error,
+    }
 }
 
 #[cfg(test)]

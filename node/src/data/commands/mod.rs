@@ -2,6 +2,7 @@
 //! of commands has its own file.
 
 mod acl;
+mod bitfield;
 mod bits;
 mod blocking;
 mod call;
@@ -17,8 +18,10 @@ mod digest;
 mod error;
 mod expiry;
 mod functions;
+mod geo;
 mod glob;
 mod hashes;
+mod hyperloglog;
 mod info;
 mod introspection;
 mod keyspace;
@@ -47,6 +50,7 @@ mod sorted_set_algebra;
 mod sorted_set_ranges;
 mod sorted_sets;
 mod spec;
+mod streams;
 mod strings;
 mod syntax;
 #[cfg(test)]
@@ -59,7 +63,7 @@ use redrill_cluster::{ClientId, Engine};
 
 use crate::word::Word;
 
-pub(crate) use self::blocking::Awaited;
+pub(crate) use self::blocking::{Awaited, serve_ready};
 use self::call::{Done, Origin};
 pub(crate) use self::client::description as describe_client;
 pub(crate) use self::cluster::is_reset;
@@ -97,6 +101,10 @@ static FAMILIES: &[&[Spec]] = &[
     sorted_set_algebra::COMMANDS,
     hashes::COMMANDS,
     bits::COMMANDS,
+    bitfield::COMMANDS,
+    streams::COMMANDS,
+    hyperloglog::COMMANDS,
+    geo::COMMANDS,
     lcs::COMMANDS,
     sort::COMMANDS,
     objects::COMMANDS,
@@ -169,11 +177,13 @@ pub(crate) fn process(node: &mut Node, client: ClientId, words: CommandLine) {
         Lookup::Known(number, spec) => (number, spec),
         Lookup::UnknownSubcommand => {
             let error = CommandError::unknown_subcommand(&words[0], &words[1]);
+            let error = missing::explain(node.data.config.engine, &words, error);
             refuse(&mut node.data, client, None, error.into());
             return;
         }
         Lookup::Unknown => {
             let error = CommandError::unknown_command(&words);
+            let error = missing::explain(node.data.config.engine, &words, error);
             refuse(&mut node.data, client, None, error.into());
             return;
         }
@@ -435,7 +445,7 @@ fn perform(
         Ok(answer) => answer,
         Err(error) => {
             counted.failed += 1;
-            Some(error.into())
+            Some(missing::explain(node.data.config.engine, &words, error).into())
         }
     };
     Done::propagate(effect, written, node, words);

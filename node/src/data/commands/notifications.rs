@@ -28,7 +28,7 @@ pub(super) fn after(data: &mut Data, before: Before, spec: &Spec, words: &[Word]
         return;
     }
     match effect {
-        Effect::None => {}
+        Effect::None | Effect::Several(_) => {}
         // The effect of such a command has only the key that it changed.
         Effect::Rewritten(effect) if has_many_candidates(spec) || words.is_empty() => {
             if let Some(changed) = lookup(effect).spec() {

@@ -122,9 +122,14 @@ fn about_key(call: &mut Call<'_>, tell: impl FnOnce(&Call<'_>, KeyIndex) -> Outc
 
 fn encoding(call: &mut Call<'_>) -> Outcome {
     about_key(call, |call, index| {
-        let encoding = call.node.data.store.encoding(index);
+        let encoding = encoding_of(&call.node.data, index);
         Ok(Reply::bulk(encoding.name()))
     })
+}
+
+/// The encoding that the engine would report for a value.
+pub(super) fn encoding_of(data: &Data, index: KeyIndex) -> Encoding {
+    data.store.encoding(index)
 }
 
 fn freq(call: &mut Call<'_>) -> Outcome {

@@ -73,6 +73,9 @@ bitflags::bitflags! {
         const LIST = 1 << 18;
         const HASH = 1 << 19;
         const BITMAP = 1 << 20;
+        const HYPERLOGLOG = 1 << 21;
+        const GEO = 1 << 22;
+        const STREAM = 1 << 23;
         const TRANSACTION = 1 << 24;
         const SCRIPTING = 1 << 25;
     }
@@ -126,6 +129,12 @@ pub(crate) enum FindKeys {
     AfterStore,
     /// The word is the only key. If it is empty, the keys follow the option `KEYS` (`MIGRATE`).
     FirstOrKeyword,
+    /// The keys are the first half of the words after `STREAMS` (`XREAD`).
+    Streams,
+    /// The key follows this option.
+    After(&'static str),
+    /// The word is the number of keys. Each key is followed by its value.
+    CountedPairs,
     /// The keys are unknown before the command runs (`BY` and `GET` of `SORT`).
     Unknown,
 }
@@ -303,6 +312,9 @@ impl KeySpec {
             FindKeys::Counted
             | FindKeys::AfterStore
             | FindKeys::FirstOrKeyword
+            | FindKeys::Streams
+            | FindKeys::After(_)
+            | FindKeys::CountedPairs
             | FindKeys::Unknown => None,
         }
     }
@@ -315,6 +327,9 @@ impl KeySpec {
             FindKeys::Range { .. }
             | FindKeys::Counted
             | FindKeys::AfterStore
+            | FindKeys::Streams
+            | FindKeys::After(_)
+            | FindKeys::CountedPairs
             | FindKeys::Unknown => self.range(),
         }
     }
@@ -333,6 +348,18 @@ impl KeySpec {
             FindKeys::Counted => (counted(words, self.first), 1),
             FindKeys::AfterStore => (after_store(words), 1),
             FindKeys::FirstOrKeyword => (first_or_keyword(words, self.first), 1),
+            FindKeys::Streams => {
+                let rest = after(words, self.first, "streams");
+                (rest.start..rest.start + rest.len() / 2, 1)
+            }
+            FindKeys::After(option) => {
+                let rest = after(words, self.first, option);
+                (rest.start..rest.end.min(rest.start + 1), 1)
+            }
+            FindKeys::CountedPairs => {
+                let keys = counted(words, self.first);
+                (keys.start..words.len().min(keys.end + keys.len()), 2)
+            }
             FindKeys::Unknown => (0..0, 1),
         };
         indexes.step_by(step)
@@ -351,6 +378,13 @@ fn counted(words: &[Word], first: usize) -> Range<usize> {
         Some(end) if end <= words.len() => start..end,
         Some(_) | None => 0..0,
     }
+}
+
+/// Indexes of all words after an option, which is at `first` or later.
+fn after(words: &[Word], first: usize, option: &str) -> Range<usize> {
+    let is_option = |&index: &usize| words[index].eq_ignore_ascii_case(option.as_bytes());
+    let found = (first..words.len()).find(is_option);
+    found.map_or(0..0, |index| index + 1..words.len())
 }
 
 /// Index of the key after the last `STORE`. Arguments of other options are skipped, as they may be

@@ -22,6 +22,7 @@ mod sequences;
 mod server;
 mod sets;
 mod sorted_sets;
+mod streams;
 mod transactions;
 mod transfer;
 mod users;

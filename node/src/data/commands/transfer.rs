@@ -48,11 +48,7 @@ fn dump(call: &mut Call<'_>) -> Outcome {
 
 /// Serializes a value as `DUMP` does.
 pub(super) fn payload(data: &Data, value: &Value) -> Word {
-    let list_fill = data
-        .config
-        .get("list-max-listpack-size")
-        .and_then(|fill| fill.parse().ok())
-        .unwrap_or(rdb::DEFAULT_LIST_FILL);
+    let list_fill = data.config.limits.list_fill;
     let version = rdb::Version::of(data.config.engine);
     Word::from(rdb::dump(value, list_fill, version).freeze())
 }

@@ -89,6 +89,11 @@ pub(crate) struct MasterLink {
 }
 
 impl Replication {
+    /// Whether propagated commands are being collected: see [`begin_transaction`].
+    pub(crate) const fn is_in_transaction(&self) -> bool {
+        self.transaction.is_some()
+    }
+
     /// Only replicas with the current id can resync partially (`clearReplicationId2`).
     pub(crate) const fn forget_previous_id(&mut self) {
         (self.previous_id, self.forked_at) = (ReplicationId::ZERO, None);

@@ -14,6 +14,7 @@ const TIGHT: Limits = Limits {
     intset_entries: 5,
     sorted_set_entries: 4,
     sorted_set_value_bytes: 30,
+    ..Limits::DEFAULT
 };
 
 /// Strings with lengths around the limits, some of them integers, and often the same ones again.

@@ -56,6 +56,18 @@ pub struct Limits {
     pub sorted_set_entries: usize,
     /// `zset-max-listpack-value`, bytes
     pub sorted_set_value_bytes: usize,
+    /// `set-max-listpack-entries`
+    pub set_entries: usize,
+    /// `set-max-listpack-value`, bytes
+    pub set_value_bytes: usize,
+    /// `list-max-listpack-size`: a number of elements, or -1 to -5 for 4 to 64 KiB.
+    pub list_fill: i64,
+    /// `stream-node-max-entries`; 0 for no limit.
+    pub stream_node_entries: usize,
+    /// `stream-node-max-bytes`; 0 for no limit.
+    pub stream_node_bytes: usize,
+    /// `hll-sparse-max-bytes`
+    pub hll_sparse_bytes: usize,
 }
 
 impl Limits {
@@ -66,6 +78,12 @@ impl Limits {
         intset_entries: 512,
         sorted_set_entries: 128,
         sorted_set_value_bytes: 64,
+        set_entries: 128,
+        set_value_bytes: 64,
+        list_fill: -2,
+        stream_node_entries: 100,
+        stream_node_bytes: 4096,
+        hll_sparse_bytes: 3000,
     };
 }
 
@@ -128,6 +146,25 @@ impl Value {
             Self::Set(set) => set.encoding(),
             Self::SortedSet(set) => set.encoding(),
             Self::Hash(hash) => hash.encoding(),
+        }
+    }
+
+    /// Approximate length in a snapshot, bytes.
+    #[must_use]
+    pub fn saved_len(&self) -> usize {
+        let len = |word: &Word| word.len() + 1;
+        match self {
+            Self::String(text) => text.len(),
+            Self::List(list) => list.iter().map(len).sum(),
+            Self::Set(set) => set.iter().map(|member| len(&member)).sum(),
+            Self::SortedSet(set) => set
+                .iter()
+                .map(|(member, _)| len(member) + size_of::<f64>())
+                .sum(),
+            Self::Hash(hash) => hash
+                .iter()
+                .map(|(field, value)| len(field) + len(value))
+                .sum(),
         }
     }
 

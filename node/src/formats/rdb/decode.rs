@@ -35,7 +35,7 @@ pub struct Rdb {
 ///
 /// # Errors
 /// [`RdbError`] if the snapshot is damaged, incomplete or of an unknown version. Also if it has
-/// data that a cluster node of ours cannot hold: keys of another database, streams, or values of
+/// data that a cluster node of ours cannot hold: keys of another database, or values of
 /// modules.
 pub fn decode(bytes: &[u8]) -> Result<Snapshot, RdbError> {
     let rdb = read(bytes)?;

@@ -5,10 +5,10 @@ use redrill_cluster::Engine;
 
 use super::checksum;
 use super::cursor::{Cursor, Halt, failed};
-use super::encode::{put_value, type_code};
 use super::error::RdbFault;
 use super::object::{ObjectReader, Step};
 use super::types::TypeCode;
+use super::values::{put_value, type_code};
 use super::version::Version;
 use crate::data::store::{Limits, Value};
 
@@ -30,8 +30,8 @@ pub enum PayloadError {
 #[must_use]
 pub fn dump(value: &Value, list_fill: i64, version: Version) -> BytesMut {
     let mut out = BytesMut::new();
-    out.put_u8(type_code(value).byte());
-    put_value(&mut out, value, list_fill);
+    out.put_u8(type_code(value, version).byte());
+    put_value(&mut out, value, list_fill, version);
     out.put_u16_le(version.0);
     let sum = checksum::of(&out);
     out.put_u64_le(sum);

@@ -1,0 +1,3 @@
+//! `BITFIELD`.
+
+pub(super) const COMMANDS: &[super::spec::Spec] = &[];

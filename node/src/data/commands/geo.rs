@@ -1,0 +1,3 @@
+//! `GEO*`.
+
+pub(super) const COMMANDS: &[super::spec::Spec] = &[];

@@ -1,0 +1,3 @@
+//! `PF*`.
+
+pub(super) const COMMANDS: &[super::spec::Spec] = &[];

@@ -1,0 +1,3 @@
+//! Streams.
+
+pub(super) const COMMANDS: &[super::spec::Spec] = &[];
