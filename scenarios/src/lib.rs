@@ -51,6 +51,8 @@ mod live;
 mod memory;
 mod old_names;
 mod outcome;
+#[doc(hidden)]
+pub mod record;
 mod shard;
 mod starter;
 pub mod sweep;

@@ -15,9 +15,11 @@ mod hunt;
 mod import;
 mod incident;
 mod init;
+mod interrupt;
 mod merge;
 mod museum;
 mod output;
+mod record;
 mod replay;
 mod run;
 mod saved;
@@ -60,6 +62,7 @@ enum Command {
     Run(RunArguments),
     Serve(ServeArguments),
     Sweep(SweepArguments),
+    Record(RecordArguments),
     Hunt(HuntArguments),
     Merge(MergeArguments),
     Museum(MuseumArguments),
@@ -180,6 +183,10 @@ pub(crate) struct SweepArguments {
     /// it is an override, as in run.
     #[arg(long, value_name = "PATH=VALUES")]
     set: Vec<String>,
+    /// A folder with the files of `redrill record`. The nodes get the pauses, fsyncs and round trips of these hosts. If
+    /// nothing else is varied, node-timeouts from 1 to 15 s are compared.
+    #[arg(long, value_name = "DIR")]
+    records: Option<PathBuf>,
     /// Server versions to compare, separated by commas.
     #[arg(long, value_name = "ENGINE,...")]
     engine: Option<String>,
@@ -214,6 +221,31 @@ pub(crate) struct SweepArguments {
     /// Number of threads; one per core by default. The results do not depend on it.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
+}
+
+/// Record the pauses, fsyncs and round trips of this host, to choose a node-timeout.
+///
+/// Run it on all hosts of a cluster at the same time, for hours or days. It needs hardly any processor time, and sends no
+/// commands to Redis. Ctrl-C ends it, and another start continues the same file. Then copy the files into one folder, and
+/// run `redrill sweep mine.toml --records FOLDER`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct RecordArguments {
+    /// The other hosts, separated by commas. Each gets one TCP connection per second, without data. The port may be
+    /// closed, but not filtered.
+    #[arg(long, value_delimiter = ',', value_name = "HOST:PORT,...")]
+    peer: Vec<String>,
+    /// A folder on the disk that Redis writes to; that of --out by default.
+    #[arg(long, value_name = "DIR")]
+    disk: Option<PathBuf>,
+    /// End after this time, for example 30m or 168h.
+    #[arg(long = "for", value_name = "TIME")]
+    time: Option<hunt::Time>,
+    /// The name of the record: a node of the drill, or its address; the host name by default.
+    #[arg(long, value_parser = record::host_name)]
+    name: Option<String>,
+    /// The folder for the record, NAME.csv.
+    #[arg(long, default_value = "redrill-records", value_name = "DIR")]
+    out: PathBuf,
 }
 
 /// Search for broken invariants with random drills.
@@ -592,6 +624,7 @@ fn main() -> Exit {
         Command::Run(arguments) => run::run(&arguments),
         Command::Serve(arguments) => serve::serve(&arguments),
         Command::Sweep(arguments) => sweep::sweep(&arguments),
+        Command::Record(arguments) => record::record(&arguments),
         Command::Hunt(arguments) => hunt::hunt(&arguments),
         Command::Merge(arguments) => merge::merge(&arguments),
         Command::Museum(arguments) => museum::museum(&arguments),

@@ -65,6 +65,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
         seeds: arguments.seeds.as_ref().map(|seeds| seeds.0.clone()),
         slo: arguments.slo.clone(),
         failures_per_year: arguments.failures_per_year.map(|failures| failures.0),
+        records: arguments.records.clone(),
         ..Options::default()
     };
     if let Some(world) = arguments.world {
@@ -355,6 +356,9 @@ fn command(arguments: &SweepArguments) -> String {
     let mut option = |name: &str, value: String| words.extend([name.to_owned(), value]);
     for set in &arguments.set {
         option("--set", set.clone());
+    }
+    if let Some(folder) = &arguments.records {
+        option("--records", folder.display().to_string());
     }
     if let Some(engines) = &arguments.engine {
         option("--engine", engines.clone());

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+#[path = "sweeps/records.rs"]
+mod records;
 mod support;
 
 use std::collections::BTreeMap;

@@ -179,6 +179,7 @@ section! {
         pauses: Vec<Spanned<WeatherPause>> = "pause",
         zone_outages: Vec<Spanned<WeatherOutage>> = "zone-outage",
         crashes: Vec<Spanned<WeatherCrash>> = "crash",
+        records: String = "records",
         trace: String = "trace",
         rtt_trace: String = "rtt-trace",
         trace_start: Duration = "trace-start",

@@ -3,13 +3,19 @@
 //! The lines become part of the scenario, so a saved event log can be replayed without the files.
 //! Errors in a line are reported like errors in the drill, with file and line.
 
+mod combined;
+mod hosts;
+mod records;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use redrill_sim::limits::RECORDING_MB;
 use redrill_sim::scenario::Cluster;
 use redrill_sim::trace::NodeNumber;
-use redrill_sim::weather::{LinkEnd, PauseCause, RecordedLink, RecordedPause};
+use redrill_sim::weather::{LinkEnd, PauseCause, RecordedLink, RecordedPause, Weather};
 
 use super::diagnostic::{Diagnostics, Draft};
 use super::schema;
@@ -22,12 +28,14 @@ use super::units::MAX_DURATION_US;
 const MAX_REPORTED: usize = 10;
 
 /// The texts of the trace files of a drill.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct WeatherTraces {
     /// The whole text of `trace`.
     pauses: Option<Span>,
     /// The whole text of `rtt-trace`.
     links: Option<Span>,
+    /// The files in the folder `records`.
+    records: Vec<records::Record>,
 }
 
 /// Reads the trace files of a drill. Relative paths start at the folder of the drill.
@@ -40,6 +48,15 @@ pub(super) fn read(
     let Some(weather) = &drill.weather else {
         return WeatherTraces::default();
     };
+    let records = weather.value.records.as_ref().map(|path| {
+        // On the command line, users expect a path to start at the current folder.
+        let start = if path.span.in_file() {
+            folder
+        } else {
+            Path::new("")
+        };
+        records::read(&start.join(&path.value), path.span, sources, diagnostics)
+    });
     let mut file = |path: Option<&Spanned<String>>| {
         let path = path?;
         let shown = folder.join(path.value.trim());
@@ -61,13 +78,27 @@ pub(super) fn read(
     WeatherTraces {
         pauses: file(weather.value.trace.as_ref()),
         links: file(weather.value.rtt_trace.as_ref()),
+        records: records.unwrap_or_default(),
     }
 }
 
 impl WeatherTraces {
+    /// Gives the nodes the weather of the recorded hosts. `span` is where the drill names the records.
+    pub(super) fn add_records(
+        &self,
+        span: Span,
+        names: &Names<'_>,
+        weather: &mut Weather,
+        diagnostics: &mut Diagnostics,
+    ) {
+        if names.complete && !self.records.is_empty() {
+            combined::add(&self.records, span, names.cluster, weather, diagnostics);
+        }
+    }
+
     /// The pauses in order of time. Invalid lines are reported.
     pub(super) fn pauses(
-        self,
+        &self,
         names: &Names<'_>,
         sources: &Sources,
         diagnostics: &mut Diagnostics,
@@ -90,7 +121,7 @@ impl WeatherTraces {
 
     /// The round-trip times in order of time. Invalid lines are reported.
     pub(super) fn links(
-        self,
+        &self,
         names: &Names<'_>,
         sources: &Sources,
         diagnostics: &mut Diagnostics,

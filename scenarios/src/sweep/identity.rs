@@ -77,6 +77,14 @@ impl Header {
             let (pauses, links) = (&weather.recorded_pauses, &weather.recorded_links);
             text.push_str(&format!("{pauses:?}{links:?}"));
         }
+        if sweep
+            .fixed
+            .iter()
+            .any(|set| set.starts_with("weather.records"))
+        {
+            // Records can grow by calm time only. That changes all rates.
+            text.push_str(&format!("{:?}", weather.replay));
+        }
         let axes = sweep.axes.iter();
         Self {
             schema_version: SCHEMA_VERSION,

@@ -1,7 +1,7 @@
 //! Plans a sweep: combines the drill with the options, and parses the drill once per configuration.
 
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use redrill_reports::sweep::{FAILURES_PER_YEAR, Goal};
 use redrill_sim::WorldKind;
@@ -17,6 +17,9 @@ use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedD
 /// Default seeds of each configuration.
 const DEFAULT_SEEDS: Range<u64> = 0..100;
 
+/// What a sweep with records varies by default.
+const TIMEOUTS: &str = "config.cluster-node-timeout=1000..15000:log8";
+
 /// Maximum number of varied values, not counting the engine.
 const MAX_AXES: usize = 2;
 
@@ -28,6 +31,9 @@ pub struct Options {
     /// Entries of the form `path=values`. A path with several values is varied, one with a single
     /// value is an override.
     pub set: Vec<String>,
+    /// A folder with the files of `redrill record`, as `[weather] records`. If nothing else is varied, node-timeouts are
+    /// compared.
+    pub records: Option<PathBuf>,
     /// Engines to compare, separated by commas.
     pub engines: Option<String>,
     pub seeds: Option<Range<u64>>,
@@ -75,6 +81,7 @@ impl Default for Options {
     fn default() -> Self {
         Self {
             set: Vec::new(),
+            records: None,
             engines: None,
             seeds: None,
             slo: Vec::new(),
@@ -106,9 +113,22 @@ impl Sweep {
     }
 
     fn read(file: DrillFile, options: &Options) -> Result<Self, InvalidDrill> {
-        let arguments = Arguments::read(&options.set, options.engines.as_deref(), &options.slo)?;
+        let mut arguments =
+            Arguments::read(&options.set, options.engines.as_deref(), &options.slo)?;
+        if let Some(folder) = &options.records {
+            let folder = toml::Value::from(folder.display().to_string());
+            arguments.fixed.push(format!("weather.records={folder}"));
+        }
         let load = |set: &[String]| file.parse(set);
         let base = load(&arguments.fixed)?;
+        let is_varied = |axis: &Axis| axis.values.len() > 1;
+        if options.records.is_some()
+            && !base.sweep.axes.iter().chain(&arguments.axes).any(is_varied)
+        {
+            arguments
+                .axes
+                .extend(Arguments::read(&[TIMEOUTS.to_owned()], None, &[])?.axes);
+        }
         let axes = axes(&base, &arguments)?;
         let configurations = configurations(&axes, &arguments.fixed, load)?;
         let goals = match arguments.goals.is_empty() {

@@ -363,10 +363,7 @@ fn duration(
                 .filter(|step| may_fail_over(step, node_timeout_us))
                 .map(start_us);
             let steps = steps.iter().map(|spanned| end_us(&spanned.step));
-            let pauses = weather.recorded_pauses.iter();
-            let pauses = pauses.map(|pause| pause.at_us + pause.lasts_us);
-            let links = weather.recorded_links.iter().map(|link| link.at_us);
-            let last = steps.chain(pauses).chain(links).max();
+            let last = steps.chain(recording::end_us(drill, weather)).max();
             let duration = last.map_or(IDLE_DURATION_US, |last| last + AFTER_LAST_STEP_US);
             let failovers =
                 steps_with_failover.map(|start_us| start_us + slowest_failover_us(node_timeout_us));

@@ -1,19 +1,52 @@
-//! How recorded weather is replayed: `trace-start` and `trace-length`.
+//! Which recorded weather a drill has, and how it is replayed.
 
 use redrill_sim::weather::{Replay, Weather};
 
 use super::Checker;
 use crate::drill::diagnostic::Draft;
 use crate::drill::schema;
+use crate::drill::selector::Names;
 use crate::drill::source::Span;
 use crate::drill::units::duration_text;
+use crate::drill::weather_traces::WeatherTraces;
+
+/// Adds the records of hosts, or the traces, to the weather.
+pub(super) fn add(
+    section: &schema::Weather,
+    traces: &WeatherTraces,
+    names: &Names<'_>,
+    weather: &mut Weather,
+    checker: &mut Checker<'_, '_>,
+) {
+    let Some(records) = &section.records else {
+        weather.recorded_pauses = traces
+            .pauses(names, checker.sources, checker.diagnostics)
+            .into();
+        weather.recorded_links = traces
+            .links(names, checker.sources, checker.diagnostics)
+            .into();
+        weather.replay = replay(section, weather, checker);
+        return;
+    };
+    let time = section
+        .trace_start
+        .as_ref()
+        .or(section.trace_length.as_ref());
+    match span(section).or(time.map(|it| it.span)) {
+        Some(span) => checker.add(
+            Draft::error(
+                "records and traces exclude each other",
+                span,
+                "belongs to a trace",
+            )
+            .help("remove this key to use the records"),
+        ),
+        None => traces.add_records(records.span, names, weather, checker.diagnostics),
+    }
+}
 
 /// Reads `trace-start` and `trace-length`. The recorded lines must already be in `weather`.
-pub(super) fn replay(
-    section: &schema::Weather,
-    weather: &Weather,
-    checker: &mut Checker<'_, '_>,
-) -> Replay {
+fn replay(section: &schema::Weather, weather: &Weather, checker: &mut Checker<'_, '_>) -> Replay {
     let (start, length) = (section.trace_start.as_ref(), section.trace_length.as_ref());
     let Some(last_us) = weather.last_recorded_us() else {
         let is_missing = section.trace.is_none() && section.rtt_trace.is_none();
@@ -80,6 +113,14 @@ fn estimated_length_us(weather: &Weather, last_us: u64) -> u64 {
         0 => u64::MAX / 4,
         count => last_us + last_us / count,
     }
+}
+
+/// The end of the traces, until which a drill runs by default. Records cover days, so they do not make it longer.
+pub(super) fn end_us(drill: &schema::Drill, weather: &Weather) -> Option<u64> {
+    span(&drill.weather.as_ref()?.value)?;
+    let pauses = weather.recorded_pauses.iter();
+    let pauses = pauses.map(|pause| pause.at_us + pause.lasts_us);
+    pauses.chain(weather.last_recorded_us()).max()
 }
 
 /// The expected number of recorded events in a run.

@@ -55,11 +55,7 @@ pub(super) fn weather(
     for crash in list(section.crashes.as_ref()) {
         checked.crash(crash, names, checker);
     }
-    let pauses = traces.pauses(names, checker.sources, checker.diagnostics);
-    let links = traces.links(names, checker.sources, checker.diagnostics);
-    checked.weather.recorded_pauses = pauses.into();
-    checked.weather.recorded_links = links.into();
-    checked.weather.replay = recording::replay(section, &checked.weather, checker);
+    recording::add(section, &traces, names, &mut checked.weather, checker);
     checked
 }
 
