@@ -11,7 +11,7 @@ use redrill_reports::summary::{DrillOutcome, Invocation, RunSummary, SEED_VARIAB
 use redrill_sim::checkers::Findings;
 use redrill_sim::limits::RUNS;
 use redrill_sim::program::Program;
-use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario, Step};
+use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
 use redrill_sim::trace::Trace;
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind, in_parallel};
@@ -432,27 +432,6 @@ impl Drill {
     /// The path of the drill file as given.
     pub(crate) fn shown(&self) -> &str {
         &self.file.shown
-    }
-
-    /// Reads one more step, written as the content of a `[[step]]` table. Without a time it runs at once.
-    pub(crate) fn parse_step(&self, text: &str) -> Result<Step, InvalidDrill> {
-        let has_trigger = text
-            .parse::<toml::Table>()
-            .is_ok_and(|step| step.contains_key("at") || step.contains_key("after"));
-        let at_once = if has_trigger { "" } else { "at = \"0s\"" };
-        // The selectors of the step need the cluster of the drill.
-        let with_step = format!("{}\n[[step]]\n{text}\n{at_once}\n", self.file.text);
-        let name = &self.file.default_name;
-        let mut steps = drill::parse("step", name, &with_step, &self.overrides)?
-            .scenario
-            .steps;
-        match steps.len().checked_sub(self.scenario().steps.len()) {
-            Some(1) => Ok(steps.remove(steps.len() - 1)),
-            Some(_) | None => {
-                let why = "send the content of one [[step]], such as crash = \"m1\"";
-                Err(InvalidDrill::about_file("the step", why))
-            }
-        }
     }
 
     pub(crate) fn invocation(&self) -> Invocation {

@@ -82,7 +82,7 @@ pub use bench_drill::BenchDrill;
 #[doc(hidden)]
 pub use drill::{ParsedDrill, duration, keys, load, parse, read_text};
 #[doc(hidden)]
-pub use live::LiveDrill;
+pub use live::{LiveDrill, LiveStep};
 #[doc(hidden)]
 pub use old_names::*;
 #[doc(hidden)]

@@ -1,14 +1,17 @@
 //! Runs a drill in step with the real world, so that clients outside can take part: `redrill serve`.
 
 use std::net::SocketAddr;
+use std::path::Path;
 
+use redrill_reports::summary::command_line;
 use redrill_sim::WorldKind;
 use redrill_sim::live::{Conductor, Moment, Order, run_live};
 use redrill_sim::program::Program;
 use redrill_sim::scenario::{Scenario, Step};
+use toml::{Table, Value};
 
 use crate::builder::{FinishedRun, RunDrillError};
-use crate::drill::InvalidDrill;
+use crate::drill::{self, InvalidDrill};
 use crate::judge::judge;
 use crate::outcome::Outcome;
 use crate::{Drill, client};
@@ -22,7 +25,15 @@ pub struct LiveDrill {
     drill: Drill,
     scenario: Scenario,
     /// The steps of the drill, which are in the scenario only if they run by themselves.
-    script: Vec<Step>,
+    script: Vec<LiveStep>,
+    keys: Table,
+}
+
+/// A step, and how it was written.
+#[derive(Clone, Debug)]
+pub struct LiveStep {
+    pub step: Step,
+    pub keys: Table,
 }
 
 impl LiveDrill {
@@ -38,7 +49,18 @@ impl LiveDrill {
         scenario.workload.clients.clear();
         client::add(&mut scenario, name, 0);
         scenario.duration_us = LONGEST_US;
-        let script = scenario.steps.clone();
+        let keys = drill::resolved(drill.shown(), drill.text(), &drill.invocation().set);
+        let written = keys
+            .get("step")
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten();
+        let script = scenario
+            .steps
+            .iter()
+            .cloned()
+            .zip(written.filter_map(Value::as_table).cloned());
+        let script = script.map(|(step, keys)| LiveStep { step, keys }).collect();
         if manual {
             scenario.steps.clear();
         }
@@ -46,30 +68,60 @@ impl LiveDrill {
             drill,
             scenario,
             script,
+            keys,
         }
+    }
+
+    /// The drill as it was written, with its overrides.
+    #[must_use]
+    pub const fn keys(&self) -> &Table {
+        &self.keys
     }
 
     /// The steps of the drill in their order.
     #[must_use]
-    pub fn script(&self) -> &[Step] {
+    pub fn script(&self) -> &[LiveStep] {
         &self.script
     }
 
-    /// Reads one more step, written as the content of a `[[step]]` table.
+    /// Reads one more step, written as the content of a `[[step]]` table. Without a time it runs at once.
     ///
     /// # Errors
     /// [`InvalidDrill`] with all errors in the step.
-    pub fn parse_step(&self, text: &str) -> Result<Step, InvalidDrill> {
-        self.drill.parse_step(text)
+    pub fn parse_step(&self, text: &str) -> Result<LiveStep, InvalidDrill> {
+        let keys: Table = text.parse().unwrap_or_default();
+        let has_trigger = keys.contains_key("at") || keys.contains_key("after");
+        let at_once = if has_trigger { "" } else { "at = \"0s\"" };
+        // The selectors of the step need the cluster of the drill, and its slots may have moved in earlier steps.
+        let mut before = self.keys.clone();
+        before.retain(|key, _| {
+            !["duration", "weather"].contains(&key) && (key != "step" || !self.script.is_empty())
+        });
+        let with_step = format!("{before}\n[[step]]\n{at_once}\n{text}\n");
+        let steps = drill::parse("step", "step", &with_step, &[])?
+            .scenario
+            .steps;
+        match steps.get(self.script.len()..) {
+            Some([step]) => Ok(LiveStep {
+                step: step.clone(),
+                keys,
+            }),
+            Some(_) | None => {
+                let why = "send the content of one [[step]], such as crash = \"m1\"";
+                Err(InvalidDrill::about_file("the step", why))
+            }
+        }
     }
 
-    /// Runs the drill until the conductor ends it, and passes the result to `each` too.
+    /// Runs the drill until the conductor ends it, and passes the result to `each` too. `repeat` is the path of a drill
+    /// that will repeat the run.
     ///
     /// # Errors
     /// [`RunDrillError`] if the scenario cannot be run.
     pub fn run(
         self,
         seed: u64,
+        repeat: &Path,
         program: Program,
         conductor: &mut dyn Conductor,
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
@@ -84,15 +136,22 @@ impl LiveDrill {
         if let Ok(run) = &mut run {
             run.trace.header.expected = Some(scenario.expected());
         }
-        let command = format!("redrill serve {}", self.drill.shown());
+        let command = [
+            "redrill",
+            "serve",
+            &repeat.to_string_lossy(),
+            "--seed",
+            &seed.to_string(),
+        ]
+        .map(str::to_owned);
+        let command = command_line(&command);
         let summary = judge(&scenario, seed, false, run, &command, each)?;
         let world = WorldKind::Turmoil.name();
-        Ok(Outcome::new(
-            &scenario,
-            world,
-            &self.drill.invocation(),
-            vec![summary],
-        ))
+        let mut outcome = Outcome::new(&scenario, world, &self.drill.invocation(), vec![summary]);
+        for failure in &mut outcome.summary.failures {
+            failure.repeat.clone_from(&command);
+        }
+        Ok(outcome)
     }
 }
 

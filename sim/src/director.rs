@@ -408,6 +408,9 @@ impl Director<'_> {
     /// Adds a step while the drill runs. Its time counts from now.
     pub fn add_step(&mut self, now_us: u64, step: Step) {
         let index = self.steps.len() as u16;
+        // Lines that were logged before must not trigger it.
+        self.watch_triggers(now_us);
+        self.records_seen = self.recorder.borrow().len();
         let after_us = match step.trigger {
             Trigger::At { at_us, .. } => at_us,
             Trigger::After { .. } => 0,
@@ -591,7 +594,7 @@ impl Director<'_> {
     }
 
     /// Why the cluster is not healthy; `None` if it is.
-    fn find_problem(&self, world: &dyn World) -> Option<String> {
+    pub(crate) fn find_problem(&self, world: &dyn World) -> Option<String> {
         health::find_problem(world, &self.members(world), &self.assigned, self)
     }
 

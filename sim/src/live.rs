@@ -8,7 +8,8 @@ use std::net::SocketAddr;
 use crate::program::Program;
 use crate::run::{Run, RunError, run_turmoil};
 use crate::scenario::{Scenario, Step};
-use crate::trace::{NodeNumber, Phase};
+use crate::state::ClusterState;
+use crate::trace::{NodeNumber, Phase, Record};
 
 /// Controls a run while it goes on.
 pub trait Conductor {
@@ -24,6 +25,12 @@ pub struct Moment<'a> {
     pub phase: Phase,
     /// The client address of a node; `None` if its process does not run.
     pub address: &'a dyn Fn(NodeNumber) -> Option<SocketAddr>,
+    /// The event log so far.
+    pub records: &'a [Record],
+    /// Reads the state of all nodes.
+    pub state: &'a dyn Fn() -> ClusterState,
+    /// Whether all nodes run and agree, and all replicas are in sync.
+    pub is_healthy: &'a dyn Fn() -> bool,
 }
 
 /// What a conductor wants.

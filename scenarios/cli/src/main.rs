@@ -134,7 +134,8 @@ pub(crate) struct RunArguments {
 /// The cluster runs in this process, in real time. As soon as it accepts writes, the first line on standard output
 /// has the addresses of its nodes and a URL, as JSON. The steps of the drill run at their times. Further steps:
 /// `curl URL/steps -d 'crash = "m1"'`, or the same text as a line on standard input. Ctrl-C or `curl -X POST URL/stop`
-/// ends the drill and prints its results.
+/// ends the drill, prints its results, and writes repeat.toml, a drill with all steps that ran. `curl URL/nodes` shows the
+/// roles, and `curl URL/wait -d 'event = "failover"'` waits for a failover.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ServeArguments {
     /// The drill: a file, or a name from `redrill drills`.
@@ -152,6 +153,9 @@ pub(crate) struct ServeArguments {
     /// Run the steps of the drill only on request: an empty line on standard input, or an empty request to /steps.
     #[arg(long)]
     manual: bool,
+    /// End the drill when standard input is closed, so that it does not outlive the program that started it.
+    #[arg(long)]
+    until_eof: bool,
     /// The seed of the simulated network and its random faults.
     #[arg(long, default_value_t = 0, value_name = "N")]
     seed: u64,

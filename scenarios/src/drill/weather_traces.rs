@@ -10,7 +10,7 @@ mod records;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use redrill_sim::limits::RECORDING_MB;
 use redrill_sim::scenario::Cluster;
@@ -38,7 +38,15 @@ pub(crate) struct WeatherTraces {
     records: Vec<records::Record>,
 }
 
-/// Reads the trace files of a drill. Relative paths start at the folder of the drill.
+/// The path that a key names. It starts at the folder of the drill, but `--records` starts at the current folder.
+pub(super) fn path(key: &str, written: &str, span: Span, folder: &Path) -> PathBuf {
+    match key == "records" && !span.in_file() {
+        true => written.into(),
+        false => folder.join(written.trim()),
+    }
+}
+
+/// Reads the trace files of a drill.
 pub(super) fn read(
     drill: &schema::Drill,
     folder: &Path,
@@ -48,18 +56,17 @@ pub(super) fn read(
     let Some(weather) = &drill.weather else {
         return WeatherTraces::default();
     };
-    let records = weather.value.records.as_ref().map(|path| {
-        // On the command line, users expect a path to start at the current folder.
-        let start = if path.span.in_file() {
-            folder
-        } else {
-            Path::new("")
-        };
-        records::read(&start.join(&path.value), path.span, sources, diagnostics)
+    let records = weather.value.records.as_ref().map(|it| {
+        records::read(
+            &path("records", &it.value, it.span, folder),
+            it.span,
+            sources,
+            diagnostics,
+        )
     });
     let mut file = |path: Option<&Spanned<String>>| {
         let path = path?;
-        let shown = folder.join(path.value.trim());
+        let shown = self::path("trace", &path.value, path.span, folder);
         match crate::read_text_file(shown.as_ref(), RECORDING_MB) {
             Ok(text) => Some(sources.add(shown.display().to_string(), &text)),
             Err(error) => {

@@ -20,7 +20,7 @@ impl Director<'_> {
     }
 
     /// What every node knows and does now.
-    pub(super) fn state(&self, world: &dyn World) -> ClusterState {
+    pub(crate) fn state(&self, world: &dyn World) -> ClusterState {
         let mut running = BTreeMap::new();
         for node in 0..self.hosts.nodes {
             world.look(node, &mut |view| {

@@ -1,21 +1,35 @@
 //! Keeps the simulation in step with the clock.
 
-use std::net::SocketAddr;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use redrill::LiveStep;
 use redrill::sim::live::{Conductor, Moment, Order};
 use redrill::sim::trace::Phase;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
-use super::control::Status;
+use super::status::Status;
 
 /// A simulation that is later than this may have changed what clients saw.
 const TOLERATED: Duration = Duration::from_millis(100);
 
+/// Reading the state of all nodes takes too long to do it in every tick.
+const UPDATE_EVERY_US: u64 = 20_000;
+
+/// What the user asks for.
+#[derive(Debug)]
+pub(super) enum Wish {
+    /// The sender gets an answer when the status shows the effect of the step.
+    Run(Box<LiveStep>, oneshot::Sender<()>),
+    End,
+}
+
 #[derive(Debug)]
 pub(super) struct RealTime {
-    orders: mpsc::Receiver<Order>,
+    wishes: mpsc::Receiver<Wish>,
+    /// The requests whose steps begin in this tick.
+    waiting: Vec<oneshot::Sender<()>>,
+    updated_us: u64,
     status: watch::Sender<Status>,
     /// Simulated seconds per real second.
     speed: f64,
@@ -26,12 +40,14 @@ pub(super) struct RealTime {
 
 impl RealTime {
     pub(super) const fn new(
-        orders: mpsc::Receiver<Order>,
+        wishes: mpsc::Receiver<Wish>,
         status: watch::Sender<Status>,
         speed: f64,
     ) -> Self {
         Self {
-            orders,
+            wishes,
+            waiting: Vec::new(),
+            updated_us: 0,
             status,
             speed,
             began: None,
@@ -80,19 +96,27 @@ impl Conductor for RealTime {
         if now.phase == Phase::Disturb {
             self.wait_for(now.now_us);
         }
-        let began_us = self.began.map_or(now.now_us, |(_, began_us)| began_us);
-        self.status.send_if_modified(|status| {
-            let addresses = (0..).zip(&mut status.addresses);
-            let mut is_changed = status.phase != now.phase;
-            status.phase = now.phase;
-            status.time_ms = (now.now_us - began_us) / 1000;
-            for (node, known) in addresses {
-                let address: Option<SocketAddr> = (now.address)(node);
-                is_changed |= *known != address;
-                *known = address;
+        let is_due = now.phase == Phase::Disturb && now.now_us >= self.updated_us + UPDATE_EVERY_US;
+        if is_due || !self.waiting.is_empty() || self.status.borrow().is_outdated(now) {
+            self.status.send_modify(|status| status.update(now));
+            self.updated_us = now.now_us;
+        }
+        for request in self.waiting.drain(..) {
+            let _ = request.send(());
+        }
+        if now.phase != Phase::Disturb {
+            return Vec::new();
+        }
+        let orders = self.wishes.try_iter().map(|wish| match wish {
+            Wish::Run(step, done) => {
+                let LiveStep { step, keys } = *step;
+                self.status
+                    .send_modify(|status| status.history.ordered(keys));
+                self.waiting.push(done);
+                Order::Run(Box::new(step))
             }
-            is_changed
+            Wish::End => Order::End,
         });
-        self.orders.try_iter().collect()
+        orders.collect()
     }
 }

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use super::control::Status;
+use super::status::Status;
 
 /// Bytes that are buffered in each direction between the real and the simulated connection.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -73,7 +73,7 @@ pub(super) async fn run_port(
     bound: watch::Sender<usize>,
 ) {
     loop {
-        let address = status.borrow_and_update().addresses[node];
+        let address = status.borrow_and_update().address(node);
         let Some(address) = address else {
             if status.changed().await.is_err() {
                 return;
@@ -97,7 +97,7 @@ pub(super) async fn run_port(
                     if changed.is_err() {
                         return;
                     }
-                    if status.borrow_and_update().addresses[node] != Some(address) {
+                    if status.borrow_and_update().address(node) != Some(address) {
                         break;
                     }
                 }

@@ -6,6 +6,10 @@
 mod conductor;
 mod control;
 mod gateway;
+mod repeat;
+mod requests;
+mod status;
+mod wait;
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
@@ -15,7 +19,9 @@ use redrill::{Drill, LiveDrill};
 use tokio::sync::{oneshot, watch};
 
 use self::conductor::RealTime;
-use self::control::{Control, Status};
+use self::repeat::History;
+use self::requests::Control;
+use self::status::Status;
 use super::{Exit, ServeArguments, files, human, output};
 
 /// The name of all clients outside of the simulation together.
@@ -39,30 +45,33 @@ pub(crate) fn serve(arguments: &ServeArguments) -> Exit {
 }
 
 fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
-    let nodes = drill.scenario().cluster.nodes.len();
-    let addresses = addresses(arguments.port, nodes)?;
+    let cluster = drill.scenario().cluster.clone();
+    let addresses = addresses(arguments.port, cluster.nodes.len())?;
     let folder = arguments.out.clone().unwrap_or_else(|| {
         let name = format!("{}-serve", drill.file_name());
         Path::new("redrill-out").join(name)
     });
     let drill = LiveDrill::new(drill, &addresses, CLIENT, arguments.manual);
-    let (orders, ordered) = mpsc::channel();
-    let (status, watched) = watch::channel(Status::new(nodes));
+    let history = History::new(&drill, arguments.seed, arguments.manual);
+    let (wishes, wished) = mpsc::channel();
+    let (status, watched) = watch::channel(Status::new(&cluster, &addresses, history));
     let (tunnels, program) = gateway::program();
     let (finished, result) = oneshot::channel();
-    let control = Control {
+    let control = Arc::new(Control {
         drill: drill.clone(),
-        orders,
-        status: watched,
-        next_step: Arc::default(),
+        wishes,
+        status: watched.clone(),
+        next_step: 0.into(),
         is_manual: arguments.manual,
-        result: Arc::new(tokio::sync::Mutex::new(Some(result))),
-    };
-    let port = arguments.control;
-    let outside = std::thread::spawn(move || control::run_outside(control, port, tunnels));
-    let mut conductor = RealTime::new(ordered, status, arguments.speed.0);
+        result: Some(result).into(),
+    });
+    let (port, until_eof) = (arguments.control, arguments.until_eof);
+    let outside =
+        std::thread::spawn(move || control::run_outside(control, port, until_eof, tunnels));
+    let mut conductor = RealTime::new(wished, status, arguments.speed.0);
+    let repeat = folder.join("repeat.toml");
     let errors: Mutex<Vec<String>> = Mutex::default();
-    let outcome = drill.run(arguments.seed, program, &mut conductor, &|run| {
+    let outcome = drill.run(arguments.seed, &repeat, program, &mut conductor, &|run| {
         if let Err(error) = files::write_run(run, &folder) {
             errors
                 .lock()
@@ -73,18 +82,15 @@ fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
     let outcome = outcome.map_err(|error| error.to_string())?;
     let summary = &outcome.summary;
     let json = serde_json::to_string(summary).map_err(|error| error.to_string())?;
-    // Sending fails only if the thread with the receiver has ended.
-    let _ = finished.send(json);
     let mut errors = errors
         .into_inner()
         .unwrap_or_else(std::sync::PoisonError::into_inner);
     errors.extend(files::write_summary(summary, &folder).err());
-    output::message(&human::summary(
-        summary,
-        Some(&folder),
-        &[],
-        output::stdout_style(),
-    ));
+    errors.extend(files::write_text(&repeat, &watched.borrow().drill()).err());
+    // Sending fails only if the thread with the receiver has ended.
+    let _ = finished.send(json);
+    output::message(human::summary(summary, Some(&folder), &[], output::stdout_style()).trim_end());
+    output::message(&format!("drill   {}", repeat.display()));
     if let Some(note) = conductor.note() {
         output::message(&note);
     }

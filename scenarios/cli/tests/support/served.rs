@@ -57,11 +57,26 @@ impl Served {
 
     /// Sends a control request, and returns the status code and the body.
     pub(crate) fn post(&self, path: &str, body: &str) -> (u16, String) {
+        self.request("POST", path, body)
+    }
+
+    pub(crate) fn get(&self, path: &str) -> String {
+        self.request("GET", path, "").1
+    }
+
+    /// Waits for an event, and returns it.
+    pub(crate) fn wait(&self, wanted: &str) -> Value {
+        let (code, event) = self.post("/wait", wanted);
+        assert_eq!(code, 200, "{event}");
+        serde_json::from_str(&event).unwrap()
+    }
+
+    fn request(&self, method: &str, path: &str, body: &str) -> (u16, String) {
         let mut stream = TcpStream::connect(&self.control).unwrap();
         let length = body.len();
         write!(
             stream,
-            "POST {path} HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n\r\n{body}"
+            "{method} {path} HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n\r\n{body}"
         )
         .unwrap();
         let mut answer = String::new();

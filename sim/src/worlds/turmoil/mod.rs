@@ -71,7 +71,7 @@ pub(crate) fn run(
     let mut director = Director::new(scenario, plan, hosts, Rc::clone(&recorder));
     loop {
         if let Some(conductor) = &mut conductor {
-            let moment = Moment {
+            let orders = conductor.tick(Moment {
                 now_us: world.now_us,
                 phase: director.phase(),
                 address: &|node| {
@@ -79,8 +79,11 @@ pub(crate) fn run(
                         .runs(node)
                         .then(|| world.address_book.client_address(node))
                 },
-            };
-            for order in conductor.tick(moment) {
+                records: recorder.borrow().records_from(0),
+                state: &|| director.state(&world),
+                is_healthy: &|| director.find_problem(&world).is_none(),
+            });
+            for order in orders {
                 match order {
                     Order::Run(step) => director.add_step(world.now_us, *step),
                     Order::End => director.end_drill(world.now_us),

@@ -1,0 +1,169 @@
+//! The answers to control requests.
+
+use std::convert::Infallible;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc;
+
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::{Bytes, Incoming};
+use hyper::{Request, Response, StatusCode};
+use redrill::sim::limits::{STEPS, TEXT_MB};
+use redrill::sim::scenario::Trigger;
+use redrill::{LiveDrill, LiveStep, TextStyle};
+use serde_json::json;
+use tokio::sync::{Mutex, oneshot, watch};
+
+use super::conductor::Wish;
+use super::status::Status;
+use super::wait::wait;
+
+const ROUTES: &str =
+    "there are GET /, /nodes, /events and /drill, and POST /steps, /wait and /stop";
+
+/// The body of a response, or why there is none.
+pub(super) type Answer = Result<String, Refusal>;
+type Refusal = (StatusCode, String);
+
+pub(super) fn invalid(why: impl ToString) -> Refusal {
+    (StatusCode::BAD_REQUEST, why.to_string())
+}
+
+pub(super) fn over() -> Refusal {
+    invalid("the drill is over")
+}
+
+#[derive(Debug)]
+pub(super) struct Control {
+    pub(super) drill: LiveDrill,
+    pub(super) wishes: mpsc::Sender<Wish>,
+    pub(super) status: watch::Receiver<Status>,
+    /// With `--manual`, the step of the drill that runs next.
+    pub(super) next_step: AtomicUsize,
+    pub(super) is_manual: bool,
+    /// The summary as JSON, at the end.
+    pub(super) result: Mutex<Option<oneshot::Receiver<String>>>,
+}
+
+impl Control {
+    pub(super) async fn respond(
+        &self,
+        request: Request<Incoming>,
+    ) -> Result<Response<Full<Bytes>>, Infallible> {
+        let (code, text) = match self.answer(request).await {
+            Ok(text) => (StatusCode::OK, text),
+            Err(refusal) => refusal,
+        };
+        let mut response = Response::new(Full::from(format!("{}\n", text.trim_end())));
+        *response.status_mut() = code;
+        Ok(response)
+    }
+
+    async fn answer(&self, request: Request<Incoming>) -> Answer {
+        let (head, body) = request.into_parts();
+        let body = Limited::new(body, TEXT_MB.most as usize * 1_000_000)
+            .collect()
+            .await
+            .map_err(invalid)?;
+        let body = redrill::decode_text(body.to_bytes().into()).map_err(invalid)?;
+        match (head.method.as_str(), head.uri.path()) {
+            ("GET", "/") => Ok(self.describe()),
+            ("GET", "/nodes") => Ok(json!(self.status.borrow().nodes).to_string()),
+            ("GET", "/events") => Ok(json!(self.status.borrow().events).to_string()),
+            ("GET", "/drill") => Ok(self.status.borrow().drill()),
+            ("POST", "/steps") => Ok(json!({"running": self.run_step(&body).await?}).to_string()),
+            ("POST", "/wait") => wait(&as_toml(&body)?, self.status.clone()).await,
+            ("POST", "/stop") => self.stop().await,
+            (_, "/" | "/nodes" | "/events" | "/drill" | "/steps" | "/wait" | "/stop") => {
+                Err((StatusCode::METHOD_NOT_ALLOWED, ROUTES.to_owned()))
+            }
+            _ => Err((StatusCode::NOT_FOUND, ROUTES.to_owned())),
+        }
+    }
+
+    /// The state of the drill as JSON.
+    fn describe(&self) -> String {
+        let status = self.status.borrow();
+        let nodes: Vec<_> = (0..status.nodes.len())
+            .map(|node| status.address(node))
+            .collect();
+        json!({"time_ms": status.time_ms, "phase": status.phase, "nodes": nodes, "healthy": status.is_healthy}).to_string()
+    }
+
+    /// Runs a step, written in TOML or JSON. Without a text, the next one of the drill. Returns when the step has begun,
+    /// or is planned for later.
+    pub(super) async fn run_step(&self, text: &str) -> Answer {
+        STEPS
+            .check(self.status.borrow().history.step_count() as u64 + 1)
+            .map_err(invalid)?;
+        let (words, step) = match text.trim() {
+            "" => self
+                .next_of_script()
+                .map(|next| (format!("line {}", next.step.line), next))?,
+            text => {
+                let step = self.drill.parse_step(&as_toml(text)?);
+                let step = step.map_err(|bad| invalid(bad.render(TextStyle::default())))?;
+                (text.lines().collect::<Vec<_>>().join(", "), step)
+            }
+        };
+        let (done, begun) = oneshot::channel();
+        let _ = self.wishes.send(Wish::Run(Box::new(step), done));
+        begun.await.map(|()| words).map_err(|_| over())
+    }
+
+    fn next_of_script(&self) -> Result<LiveStep, Refusal> {
+        if !self.is_manual {
+            return Err(invalid(
+                "the steps of the drill run by themselves: send a step, or use --manual",
+            ));
+        }
+        let next = self
+            .drill
+            .script()
+            .get(self.next_step.fetch_add(1, Ordering::Relaxed));
+        let mut next = next
+            .cloned()
+            .ok_or_else(|| invalid("the drill has no further step"))?;
+        // It runs now, not at its time in the drill.
+        next.step.trigger = Trigger::At {
+            at_us: 0,
+            jitter_us: 0,
+        };
+        Ok(next)
+    }
+
+    pub(super) fn end(&self) {
+        // Sending fails only if the drill has ended already.
+        let _ = self.wishes.send(Wish::End);
+    }
+
+    /// Ends the drill and returns its summary.
+    async fn stop(&self) -> Answer {
+        self.end();
+        let result = self.result.lock().await.take();
+        let result = result.ok_or_else(|| {
+            (
+                StatusCode::CONFLICT,
+                "somebody else has stopped the drill".to_owned(),
+            )
+        })?;
+        result.await.map_err(|_| {
+            (
+                StatusCode::INTERNAL_SERVER_ERROR,
+                "the run failed".to_owned(),
+            )
+        })
+    }
+}
+
+/// A request may be written in TOML or in JSON.
+fn as_toml(text: &str) -> Answer {
+    if !text.trim_start().starts_with('{') {
+        return Ok(text.to_owned());
+    }
+    let keys: toml::Table = serde_json::from_str(text).map_err(invalid)?;
+    // Tables must be inline: a header such as `[block]` would end the step.
+    Ok(keys
+        .into_iter()
+        .map(|(key, value)| format!("{} = {value}\n", toml::Value::from(key)))
+        .collect())
+}

@@ -1,0 +1,58 @@
+//! A drill with its overrides as plain TOML, from which other drills can be written.
+
+use std::path::Path;
+
+use super::diagnostic::Diagnostics;
+use super::source::Sources;
+use super::tree::{self, Table, Value};
+
+/// The keys of a valid drill, with the overrides applied. Paths are absolute, so that it works in any folder.
+pub(crate) fn resolved(shown: &str, text: &str, overrides: &[String]) -> toml::Table {
+    let (mut sources, mut diagnostics) = (Sources::default(), Diagnostics::default());
+    let mut root = tree::parse(text, sources.add(shown, text), &mut diagnostics);
+    for argument in overrides {
+        tree::set(
+            &mut root,
+            argument,
+            sources.add("--set", argument),
+            &mut diagnostics,
+        );
+    }
+    table(&root, Path::new(shown).parent().unwrap_or(Path::new("")))
+}
+
+fn table(table: &Table, folder: &Path) -> toml::Table {
+    let entries = table.entries.iter().filter_map(|entry| {
+        let key = entry.key.value.as_str();
+        let value = match (key, &entry.value.value) {
+            ("trace" | "rtt-trace" | "records", Value::Text(path)) => {
+                let path = super::weather_traces::path(key, path, entry.value.span, folder);
+                std::path::absolute(&path)
+                    .unwrap_or(path)
+                    .display()
+                    .to_string()
+                    .into()
+            }
+            (_, other) => value(other, folder)?,
+        };
+        Some((key.to_owned(), value))
+    });
+    entries.collect()
+}
+
+fn value(written: &Value, folder: &Path) -> Option<toml::Value> {
+    Some(match written {
+        Value::Text(text) => text.as_str().into(),
+        Value::Integer(number) => (*number).into(),
+        Value::Float(number) => (*number).into(),
+        Value::Boolean(truth) => (*truth).into(),
+        Value::List(nodes) => toml::Value::Array(
+            nodes
+                .iter()
+                .filter_map(|it| value(&it.value, folder))
+                .collect(),
+        ),
+        Value::Table(inner) => table(inner, folder).into(),
+        Value::DateTime | Value::Unreadable => return None,
+    })
+}
