@@ -297,7 +297,9 @@ fn members(scenario: &Scenario, from: &Source, source: usize, factor: f64) -> Ve
                 above: (above, longer),
                 per_year: from.per_year * (longer - above),
                 silence_us: silence_us(scenario, long.fault()),
-                can_isolate: can_isolate(scenario, long.fault()),
+                // In a recording, other links can be bad at the same time.
+                can_isolate: matches!(long, Chosen::Recorded { .. })
+                    || can_isolate(scenario, long.fault()),
             });
         }
         longer = above;

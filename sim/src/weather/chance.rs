@@ -116,22 +116,22 @@ impl Source {
                 )
             });
         }
-        sources.extend(Self::recorded(scenario));
+        sources.extend(Self::recorded(scenario).into_iter().flatten());
         sources.retain(|source| source.per_year > 0.0 && !source.actions.is_empty());
         sources
     }
 
-    fn recorded(scenario: &Scenario) -> Option<Self> {
+    /// One source for each kind, because faults of one source and length must do similar harm.
+    fn recorded(scenario: &Scenario) -> Option<[Self; 4]> {
         let weather = &scenario.weather;
         let recorded_us = weather.recorded_us(scenario.duration_us)?;
-        let faults = weather.recorded_faults(recorded_us);
-        Some(Self {
+        Some(weather.recorded_faults(recorded_us).map(|faults| Self {
             per_year: US_PER_YEAR / recorded_us as f64 * faults.len() as f64,
             ends_processes: false,
             actions: faults.first().map(|it| it.action).into_iter().collect(),
             lengths: Lengths::Recorded(faults),
             delay: None,
-        })
+        }))
     }
 
     /// The share of faults that last longer than this, 0 to 1.

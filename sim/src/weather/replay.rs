@@ -14,6 +14,9 @@ const BLOCK_US: u64 = 3_600_000_000;
 /// answer between them.
 const ONE_PAUSE_US: u64 = 100_000;
 
+/// Links are measured one after the other, so they seem to fail up to this far apart.
+const ONE_OUTAGE_US: u64 = 2_000_000;
+
 /// How recorded weather is replayed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Replay {
@@ -66,26 +69,59 @@ impl Weather {
         pause.max(link)
     }
 
-    /// The pauses and the times with bad links in the part of the recording that is replayed, the
-    /// longest first. Their times count from the start of the recording.
-    pub(super) fn recorded_faults(&self, recorded_us: u64) -> Vec<WeatherFault> {
+    /// The pauses of processes, those of disks, and the times with lossy and with slow links in the part of the
+    /// recording that is replayed, the longest first. Their times count from the start of the recording.
+    pub(super) fn recorded_faults(&self, recorded_us: u64) -> [Vec<WeatherFault>; 4] {
         let from_us = match self.replay {
             Replay::From { offset_us } => offset_us,
             Replay::Blocks { .. } => 0,
         };
         let until_us = from_us.saturating_add(recorded_us);
-        let mut faults = self.pauses_by_host();
-        faults.extend(self.bad_links(until_us));
-        faults.retain(|fault| (from_us..until_us).contains(&fault.at_us));
-        faults.sort_unstable_by_key(|it| (std::cmp::Reverse(it.lasts_us), it.at_us, it.action));
+        let links = self.worst_of_simultaneous(self.bad_links(until_us));
+        let (lossy, slow) = links.into_iter().partition(|it| self.loss(it) > 0.0);
+        [
+            self.pauses_by_host(false),
+            self.pauses_by_host(true),
+            lossy,
+            slow,
+        ]
+        .map(|mut faults| {
+            faults.retain(|fault| (from_us..until_us).contains(&fault.at_us));
+            faults.sort_unstable_by_key(|it| (std::cmp::Reverse(it.lasts_us), it.at_us, it.action));
+            faults
+        })
+    }
+
+    /// A host that loses all its links at once has one fault. Otherwise its failover would count once per link.
+    fn worst_of_simultaneous(&self, mut faults: Vec<WeatherFault>) -> Vec<WeatherFault> {
+        faults.sort_by_key(|fault| fault.at_us);
+        faults.dedup_by(|next, kept| {
+            let is_same = next.at_us <= kept.at_us + kept.lasts_us.min(ONE_OUTAGE_US);
+            if is_same && (self.loss(next), next.lasts_us) > (self.loss(kept), kept.lasts_us) {
+                *kept = *next;
+            }
+            is_same
+        });
         faults
     }
 
+    /// The loss with which a time with a bad link begins.
+    fn loss(&self, fault: &WeatherFault) -> f64 {
+        let WeatherAction::Links { first, .. } = fault.action else {
+            return 0.0;
+        };
+        self.recorded_links[first as usize].loss
+    }
+
     /// A pause of all nodes counts once.
-    fn pauses_by_host(&self) -> Vec<WeatherFault> {
+    fn pauses_by_host(&self, of_disk: bool) -> Vec<WeatherFault> {
         let mut last: BTreeMap<Option<u16>, usize> = BTreeMap::new();
         let mut faults: Vec<WeatherFault> = Vec::new();
-        for pause in self.recorded_pauses.iter() {
+        for pause in self
+            .recorded_pauses
+            .iter()
+            .filter(|it| it.cause.is_of_disk() == of_disk)
+        {
             if let Some(before) = last.get(&pause.node).and_then(|it| faults.get_mut(*it))
                 && pause.at_us <= before.at_us + before.lasts_us + ONE_PAUSE_US
             {
@@ -112,22 +148,23 @@ impl Weather {
         let mut open: BTreeMap<(LinkEnd, LinkEnd), WeatherFault> = BTreeMap::new();
         let mut faults = Vec::new();
         for (first, link) in (0..).zip(self.recorded_links.iter()) {
+            let new = WeatherFault {
+                at_us: link.at_us,
+                lasts_us: 0,
+                action: WeatherAction::Links { first, count: 1 },
+            };
             match (open.get(&link.ends), link.is_bad()) {
                 (None, true) => {
-                    let action = WeatherAction::Links { first, count: 1 };
-                    let (at_us, lasts_us) = (link.at_us, 0);
-                    open.insert(
-                        link.ends,
-                        WeatherFault {
-                            at_us,
-                            lasts_us,
-                            action,
-                        },
-                    );
+                    open.insert(link.ends, new);
                 }
                 (Some(fault), false) => {
                     faults.push(fault.lasting_until(link.at_us));
                     open.remove(&link.ends);
+                }
+                (Some(fault), true) if link.loss > 0.0 && self.loss(fault) == 0.0 => {
+                    // An outage often begins with slow answers.
+                    faults.push(fault.lasting_until(link.at_us));
+                    open.insert(link.ends, new);
                 }
                 (None, false) | (Some(_), true) => {}
             }

@@ -4,7 +4,8 @@ use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
-use serde_json::Value;
+use redrill::sweep::{Finished, Options, Sweep};
+use serde_json::json;
 
 use crate::support::redrill;
 
@@ -51,8 +52,8 @@ fn an_interrupted_record_keeps_its_pause_and_can_be_continued() {
     assert!(pauses.any(|it| it.node == Some(0) && it.lasts_us > 500_000));
 }
 
-#[test]
-fn a_recorded_pause_replaces_a_master_only_with_a_shorter_node_timeout() {
+/// False failovers per day with node-timeouts of 1 s and 20 s, if the host of `m2` has these lines in a calm day.
+fn false_failovers(lines: &str) -> [f64; 2] {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write(
@@ -60,19 +61,35 @@ fn a_recorded_pause_replaces_a_master_only_with_a_shorter_node_timeout() {
         "workload.clients = { count = 1, rate = \"5/s\" }",
     );
     for name in ["m1", "m2", "m3", "r1", "r2", "r3"] {
-        let pause = if name == "m2" { "5000,pause,6000," } else { "" };
+        let lines = if name == "m2" { lines } else { "" };
         write(
             &format!("{name}.csv"),
-            &format!("0,start,0,{name}\n{pause}\n86400,alive,0,\n"),
+            &format!("0,start,0,{name}\n{lines}\n86400,alive,0,\n"),
         );
     }
-    let command = "sweep drill.toml --records . --set config.cluster-node-timeout=1000,9000 --seeds 2 --format json";
-    let done = redrill(folder.path(), &command.split(' ').collect::<Vec<_>>());
-    let swept: Value = serde_json::from_str(&done.out).expect(&done.err);
-    let per_day = |index: usize| {
-        swept["statistics"][index]["measures"]["false-failovers"]["per_day"]["estimate"]
-            .as_f64()
-            .unwrap()
+    let options = Options {
+        records: Some(folder.path().to_owned()),
+        ..crate::options(&["config.cluster-node-timeout=1000,20000"], 1)
     };
-    assert_eq!([per_day(0), per_day(1)], [1.0, 0.0]);
+    let sweep = Sweep::from_file(folder.path().join("drill.toml"), &options).unwrap();
+    let swept = json!(sweep.run(&Finished::default(), |_, _| Ok(())).unwrap());
+    [0, 1].map(|index| {
+        let measure = &swept["statistics"][index]["measures"]["false-failovers"];
+        measure["per_day"]["estimate"].as_f64().unwrap().round()
+    })
+}
+
+#[test]
+fn a_recorded_pause_replaces_a_master_and_an_fsync_of_the_same_length_does_not() {
+    assert_eq!(
+        false_failovers("5000,pause,6000,\n7000,fsync,6001,"),
+        [1.0, 0.0]
+    );
+}
+
+#[test]
+fn a_host_that_loses_all_links_at_once_is_replaced_once() {
+    let lines = ["m1", "m3", "r1", "r2", "r3"]
+        .map(|peer| format!("4999,rtt,300,{peer}\n5000,lost,6000,{peer}"));
+    assert_eq!(false_failovers(&lines.join("\n")), [1.0, 0.0]);
 }
