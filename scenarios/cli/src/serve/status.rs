@@ -18,6 +18,9 @@ use super::repeat::History;
 /// only this long.
 const SPREADS_WITHIN_MS: u64 = 1000;
 
+/// Some faults are commands, which have no effect until they reach their node.
+const FAULT_ARRIVES_WITHIN_MS: u64 = 100;
+
 #[derive(Debug)]
 pub(super) struct Status {
     pub(super) phase: Phase,
@@ -31,6 +34,8 @@ pub(super) struct Status {
     /// When the cluster had formed, in the time of the event log.
     began_us: Option<u64>,
     records_seen: usize,
+    /// When the last fault has had its effect.
+    settled_ms: u64,
     names: BTreeMap<NodeId, String>,
     /// The faults that have not ended.
     faults: BTreeMap<FaultSource, FaultTargets>,
@@ -110,6 +115,7 @@ impl Status {
             history,
             began_us: None,
             records_seen: 0,
+            settled_ms: 0,
             names: BTreeMap::new(),
             faults: BTreeMap::new(),
             spreading: Vec::new(),
@@ -153,6 +159,7 @@ impl Status {
             .all(|node| node.process == Process::Running);
         let is_healthy = self.phase != Phase::Form
             && all_run
+            && self.time_ms >= self.settled_ms
             && self.faults.values().all(|fault| fault.cut.is_empty())
             && (now.is_healthy)();
         if is_healthy && !self.is_healthy {
@@ -246,6 +253,7 @@ impl Status {
                 if let FaultSource::Step(step) = source {
                     self.history.ran(step.into(), time_ms, &nodes);
                 }
+                self.settled_ms = time_ms + FAULT_ARRIVES_WITHIN_MS;
                 self.faults.insert(source, targets.clone());
                 self.add(time_ms, Kind::Fault, nodes, targets.words.clone());
             }
