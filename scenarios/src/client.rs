@@ -8,11 +8,13 @@ pub use redrill_sim::program::ClientStream;
 use redrill_sim::program::{ClusterAccess, Program, RETURNS_WITHIN_US};
 use redrill_sim::scenario::{ClientSpec, Scenario};
 
-#[cfg(feature = "redis")]
+#[cfg(any(feature = "redis", feature = "redis-0-32"))]
 mod redis;
 
+#[cfg(feature = "redis-0-32")]
+pub use self::redis::v0_32 as redis_0_32;
 #[cfg(feature = "redis")]
-pub use self::redis::{RedisConnection, RedisStream};
+pub use self::redis::v1::{RedisConnection, RedisStream};
 
 /// The cluster of a run, as the code of a client sees it.
 ///

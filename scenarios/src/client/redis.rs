@@ -1,103 +1,136 @@
 //! The cluster client of the `redis` crate over simulated connections.
+//!
+//! Each version has its own feature and its own methods, because Cargo enables the features of all crates of a workspace
+//! together.
 
-use std::io;
+/// The adapter for one version of the crate. The module must have a function `parts`, where the versions differ.
+macro_rules! adapter {
+    ($redis:ident, $client:ident, $client_with:ident) => {
+        use std::io;
 
-use redis::aio::{ConnectionLike, MultiplexedConnection};
-use redis::cluster::{ClusterClient, ClusterClientBuilder};
-use redis::cluster_async::{ClusterConnection, Connect};
-use redis::{
-    AsyncConnectionConfig, Cmd, ConnectionAddr, ErrorKind, IntoConnectionInfo, Pipeline,
-    RedisError, RedisFuture, RedisResult, Value,
-};
-use redrill_sim::program;
+        use redrill_sim::program;
+        use $redis::aio::{ConnectionLike, MultiplexedConnection};
+        use $redis::cluster::{ClusterClient, ClusterClientBuilder};
+        use $redis::cluster_async::{ClusterConnection, Connect};
+        use $redis::{
+            AsyncConnectionConfig, Cmd, ConnectionAddr, ErrorKind, IntoConnectionInfo, Pipeline,
+            RedisError, RedisFuture, RedisResult, Value,
+        };
 
-use super::Cluster;
+        use crate::client::Cluster;
 
-/// What [`Cluster::redis_client`] returns: a `redis::cluster_async::ClusterConnection` whose connections are
-/// simulated. Code that accepts `impl redis::aio::ConnectionLike` takes it.
-pub type RedisConnection = ClusterConnection<RedisStream>;
+        /// A `redis::cluster_async::ClusterConnection` whose connections are
+        /// simulated. Code that accepts `impl redis::aio::ConnectionLike` takes it.
+        pub type RedisConnection = ClusterConnection<RedisStream>;
 
-/// One simulated connection of the `redis` crate.
-#[derive(Clone)]
-pub struct RedisStream(MultiplexedConnection);
+        /// One simulated connection of the `redis` crate.
+        #[derive(Clone)]
+        pub struct RedisStream(MultiplexedConnection);
 
-impl Cluster {
-    /// Connects the cluster client of the `redis` crate with its default settings.
-    ///
-    /// # Errors
-    /// If it cannot connect to any node.
-    pub async fn redis_client(&self) -> RedisResult<RedisConnection> {
-        self.redis_client_with(|settings| settings).await
-    }
+        impl Cluster {
+            /// Connects the cluster client of the `redis` crate with its default settings.
+            ///
+            /// # Errors
+            /// If it cannot connect to any node.
+            pub async fn $client(&self) -> RedisResult<RedisConnection> {
+                self.$client_with(|settings| settings).await
+            }
 
-    /// The same with other settings, such as retries and timeouts:
-    /// `redis_client_with(|settings| settings.retries(20))`. The timeout for connecting is always the default of the
-    /// crate, one second.
-    ///
-    /// # Errors
-    /// If the settings are invalid, or if it cannot connect to any node.
-    pub async fn redis_client_with(
-        &self,
-        change: impl FnOnce(ClusterClientBuilder) -> ClusterClientBuilder,
-    ) -> RedisResult<RedisConnection> {
-        let nodes = self
-            .addresses()
-            .iter()
-            .map(|address| format!("redis://{address}"));
-        let client: ClusterClient = change(ClusterClientBuilder::new(nodes)).build()?;
-        client.get_async_generic_connection().await
-    }
-}
+            /// The same with other settings, such as retries and timeouts:
+            /// `|settings| settings.retries(20)`. The timeout for connecting is always the default of the
+            /// crate, one second.
+            ///
+            /// # Errors
+            /// If the settings are invalid, or if it cannot connect to any node.
+            pub async fn $client_with(
+                &self,
+                change: impl FnOnce(ClusterClientBuilder) -> ClusterClientBuilder,
+            ) -> RedisResult<RedisConnection> {
+                let nodes = self
+                    .addresses()
+                    .iter()
+                    .map(|address| format!("redis://{address}"));
+                let client: ClusterClient = change(ClusterClientBuilder::new(nodes)).build()?;
+                client.get_async_generic_connection().await
+            }
+        }
 
-impl Connect for RedisStream {
-    fn connect_with_config<'a, T>(info: T, config: AsyncConnectionConfig) -> RedisFuture<'a, Self>
-    where
-        T: IntoConnectionInfo + Send + 'a,
-    {
-        /// The default of the crate. It does not tell us another one.
-        const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);
-        Box::pin(async move {
-            let info = info.into_connection_info()?;
-            let connecting = async {
-                let stream = open(info.addr()).await?;
-                MultiplexedConnection::new_with_config(info.redis_settings(), stream, config).await
+        impl Connect for RedisStream {
+            fn connect_with_config<'a, T>(
+                info: T,
+                config: AsyncConnectionConfig,
+            ) -> RedisFuture<'a, Self>
+            where
+                T: IntoConnectionInfo + Send + 'a,
+            {
+                /// The default of the crate. It does not tell us another one.
+                const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);
+                Box::pin(async move {
+                    let info = info.into_connection_info()?;
+                    let (address, settings) = parts(&info);
+                    let connecting = async {
+                        let stream = open(address).await?;
+                        MultiplexedConnection::new_with_config(settings, stream, config).await
+                    };
+                    let connected = tokio::time::timeout(TIMEOUT, connecting).await;
+                    let (connection, driver) =
+                        connected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+                    tokio::spawn(driver);
+                    Ok(Self(connection))
+                })
+            }
+        }
+
+        async fn open(address: &ConnectionAddr) -> RedisResult<program::ClientStream> {
+            let ConnectionAddr::Tcp(host, port) = address else {
+                let why = "simulated nodes have no TLS and no Unix sockets";
+                return Err(RedisError::from((ErrorKind::InvalidClientConfig, why)));
             };
-            let connected = tokio::time::timeout(TIMEOUT, connecting).await;
-            let (connection, driver) =
-                connected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
-            tokio::spawn(driver);
-            Ok(Self(connection))
-        })
-    }
-}
+            let ip = host.parse().map_err(|_| {
+                let why = "simulated nodes are found by their IP address";
+                RedisError::from((ErrorKind::InvalidClientConfig, why, host.clone()))
+            })?;
+            Ok(program::connect(std::net::SocketAddr::new(ip, *port)).await?)
+        }
 
-async fn open(address: &ConnectionAddr) -> RedisResult<program::ClientStream> {
-    let ConnectionAddr::Tcp(host, port) = address else {
-        let why = "simulated nodes have no TLS and no Unix sockets";
-        return Err(RedisError::from((ErrorKind::InvalidClientConfig, why)));
+        impl ConnectionLike for RedisStream {
+            fn req_packed_command<'a>(&'a mut self, command: &'a Cmd) -> RedisFuture<'a, Value> {
+                self.0.req_packed_command(command)
+            }
+
+            fn req_packed_commands<'a>(
+                &'a mut self,
+                commands: &'a Pipeline,
+                offset: usize,
+                count: usize,
+            ) -> RedisFuture<'a, Vec<Value>> {
+                self.0.req_packed_commands(commands, offset, count)
+            }
+
+            fn get_db(&self) -> i64 {
+                self.0.get_db()
+            }
+        }
     };
-    let ip = host.parse().map_err(|_| {
-        let why = "simulated nodes are found by their IP address";
-        RedisError::from((ErrorKind::InvalidClientConfig, why, host.clone()))
-    })?;
-    Ok(program::connect(std::net::SocketAddr::new(ip, *port)).await?)
 }
 
-impl ConnectionLike for RedisStream {
-    fn req_packed_command<'a>(&'a mut self, command: &'a Cmd) -> RedisFuture<'a, Value> {
-        self.0.req_packed_command(command)
-    }
+#[cfg(feature = "redis")]
+pub(super) mod v1 {
+    adapter!(redis, redis_client, redis_client_with);
 
-    fn req_packed_commands<'a>(
-        &'a mut self,
-        commands: &'a Pipeline,
-        offset: usize,
-        count: usize,
-    ) -> RedisFuture<'a, Vec<Value>> {
-        self.0.req_packed_commands(commands, offset, count)
+    fn parts(info: &redis::ConnectionInfo) -> (&ConnectionAddr, &redis::RedisConnectionInfo) {
+        (info.addr(), info.redis_settings())
     }
+}
 
-    fn get_db(&self) -> i64 {
-        self.0.get_db()
+/// The types for version 0.32 of the `redis` crate.
+#[cfg(feature = "redis-0-32")]
+pub mod v0_32 {
+    adapter!(redis_0_32, redis_0_32_client, redis_0_32_client_with);
+
+    fn parts(
+        info: &redis_0_32::ConnectionInfo,
+    ) -> (&ConnectionAddr, &redis_0_32::RedisConnectionInfo) {
+        (&info.addr, &info.redis)
     }
 }

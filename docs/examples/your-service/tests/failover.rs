@@ -88,3 +88,22 @@ fn the_same_seeds_give_the_same_runs_on_any_number_of_threads() -> Result<(), Bo
     assert_eq!(hashes(1)?, hashes(2)?);
     Ok(())
 }
+
+#[test]
+fn a_service_with_redis_0_32_reads_its_order_from_the_new_master() -> Result<(), Box<dyn Error>> {
+    use redis_0_32::AsyncCommands;
+    let drill = Drill::parse(
+        "duration = '8s'
+         config.cluster-node-timeout = 1000
+         step = [{ at = '1s', crash = 'master-of:key:order', expect = 'failover' }]",
+    )?;
+    let drill = drill.client("shop", |cluster| async move {
+        let mut redis = cluster.redis_0_32_client().await?;
+        let () = redis.set("order", "paid").await?;
+        sleep(Duration::from_secs(6)).await;
+        assert_eq!(redis.get::<_, String>("order").await?, "paid");
+        Ok::<(), redis_0_32::RedisError>(())
+    });
+    drill.run()?.assert_valid();
+    Ok(())
+}
