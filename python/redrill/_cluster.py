@@ -1,0 +1,173 @@
+"""Starts `redrill serve`, and sends it control requests."""
+
+import json
+import os
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack, closing
+from dataclasses import fields
+from http import HTTPStatus
+from http.client import HTTPConnection, HTTPException
+from pathlib import Path
+from typing import Any, TypeVar
+
+from ._command import find_command
+from ._results import DrillError, Event, EventKind, Node, Result
+
+# The pause between two calls of `meanwhile`.
+PAUSE_S = 0.01
+
+# What drills of the library expect of their own clients, which do not run here.
+CLIENT_MEASURES = ("write-gap", "failed-operations", "dual-master-time")
+
+Reply = TypeVar("Reply", Event, Node)
+
+
+class Cluster:
+    """The cluster of a drill on free ports of this machine. It accepts writes as soon as it is created.
+
+    `drill` is a file, or a name from `redrill drills`. The other arguments are the options of `redrill serve`;
+    `overrides` is `--set`, for example `{"config.cluster-node-timeout": 1000}`.
+    """
+
+    def __init__(
+        self,
+        drill: str | os.PathLike[str],
+        *,
+        manual: bool = False,
+        speed: float = 1,
+        seed: int = 0,
+        engine: str | None = None,
+        overrides: Mapping[str, str | float | bool] | None = None,
+        port: int = 0,
+        out: str | os.PathLike[str] | None = None,
+    ) -> None:
+        self._folder = Path(out or Path("redrill-out", f"{Path(drill).stem}-serve")).absolute()
+        self._result: Result | None = None
+        self._last_seen: dict[tuple[str | None, ...], int] = {}
+        options = {"port": port, "speed": speed, "seed": seed, "engine": engine, "out": self._folder}
+        arguments = [f"--{name}={value}" for name, value in options.items() if value is not None]
+        if not Path(drill).is_file():
+            arguments += [f"--set=expect.{measure}=[]" for measure in CLIENT_MEASURES]
+        arguments += [f"--set={path}={json.dumps(to, ensure_ascii=False)}" for path, to in (overrides or {}).items()]
+        arguments += ["--manual"] if manual else []
+        ready = self._start([*arguments, "--", os.fspath(drill)])
+        self._control: str = ready["control"].removeprefix("http://")
+        self.addresses: list[str] = ready["nodes"]
+        """`host:port` of all nodes."""
+        # Drills mostly kill masters, so a replica is the better node to start from.
+        replicas = [node.address for node in self.nodes().values() if node.role == "replica"]
+        host, _, last_port = (replicas or self.addresses[:1])[-1].rpartition(":")
+        self.host: str = host
+        self.port: int = int(last_port)
+        self.url: str = f"redis://{self.host}:{self.port}"
+
+    def _start(self, arguments: list[str]) -> Any:
+        """Returns the first line of the command."""
+        command = [find_command(), "serve", "--until-eof", *arguments]
+        with ExitStack() as resources:
+            # A pipe that nobody reads could block the command.
+            self._messages = resources.enter_context(tempfile.TemporaryFile("a+", encoding="utf-8"))
+            self._process = resources.enter_context(
+                subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._messages)
+            )
+            resources.callback(self._process.kill)
+            line = self._process.stdout and self._process.stdout.readline()
+            if not line:
+                raise DrillError(f"the drill did not start:\n{self._text()}")
+            self._resources = resources.pop_all()
+        return json.loads(line)
+
+    def __enter__(self) -> "Cluster":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if not self._messages.closed:
+            self.stop()
+
+    def nodes(self) -> dict[str, Node]:
+        """The nodes by name, with their present roles."""
+        return {node["name"]: _read(Node, node) for node in self._request("GET", "/nodes")}
+
+    def events(self) -> list[Event]:
+        """Everything that has happened so far."""
+        return [_read(Event, event) for event in self._request("GET", "/events")]
+
+    def step(self, **keys: object) -> None:
+        """Runs a step now: `step(crash="m1", restart_after="5s")`, `step(stall="m2", for_="3s")`.
+
+        Without arguments it runs the next step of a drill with `manual=True`.
+        """
+        self._request("POST", "/steps", {key.rstrip("_").replace("_", "-"): value for key, value in keys.items()})
+
+    def wait_for(
+        self,
+        event: EventKind | None = None,
+        *,
+        node: str | None = None,
+        text: str | None = None,
+        timeout: float = 60,
+        meanwhile: Callable[[], object] | None = None,
+    ) -> Event:
+        """Returns the first such event, even if it has happened already. The same call again returns the next one.
+
+        "healthy" returns as soon as the cluster is healthy. `meanwhile` is called again and again, the last time after
+        the event. Raises TimeoutError after `timeout` seconds of real time.
+        """
+        after = 0 if event == "healthy" else self._last_seen.get((event, node, text), 0)
+        patience_s = PAUSE_S if meanwhile else timeout
+        wanted = {"event": event, "node": node, "text": text, "after": after, "timeout": f"{patience_s:.3f}s"}
+        deadline = time.monotonic() + timeout
+        found = None
+        while found is None:
+            try:
+                found = _read(Event, self._request("POST", "/wait", wanted))
+            except TimeoutError as error:
+                if not meanwhile or time.monotonic() >= deadline:
+                    raise TimeoutError(f"waited {timeout} s for {text or event}: {error}") from None
+            if meanwhile:
+                meanwhile()
+        self._last_seen[event, node, text] = found.number
+        return found
+
+    def wait_for_failover(self, *, timeout: float = 60, meanwhile: Callable[[], object] | None = None) -> Event:
+        """Waits until a replica has replaced its master, and the cluster serves clients again. See `wait_for`."""
+        return self.wait_for("failover", timeout=timeout, meanwhile=meanwhile)
+
+    def stop(self) -> Result:
+        """Ends the drill, checks it and writes its report. Further calls return the same result."""
+        if self._result is None:
+            with self._resources:
+                summary = self._request("POST", "/stop")
+                self._process.wait()
+                self._result = Result(self._folder, summary, self._text())
+        return self._result
+
+    def _request(self, method: str, path: str, keys: Mapping[str, object] | None = None) -> Any:
+        if self._messages.closed:
+            raise DrillError("the drill is over")
+        body = json.dumps({key: value for key, value in keys.items() if value is not None}) if keys else None
+        try:
+            # urllib would send this to $http_proxy.
+            with closing(HTTPConnection(self._control, timeout=None)) as connection:
+                connection.request(method, path, body)
+                response = connection.getresponse()
+                text = response.read().decode().rstrip()
+        except (OSError, HTTPException) as error:
+            raise DrillError(f"redrill does not answer: {error}\n{self._text()}") from None
+        if response.status == HTTPStatus.REQUEST_TIMEOUT:
+            raise TimeoutError(text)
+        if response.status != HTTPStatus.OK:
+            raise DrillError(text)
+        return json.loads(text)
+
+    def _text(self) -> str:
+        self._messages.seek(0)
+        return self._messages.read()
+
+
+def _read(kind: type[Reply], values: Mapping[str, Any]) -> Reply:
+    """Ignores the fields that a newer command adds."""
+    return kind(**{field.name: values[field.name] for field in fields(kind)})

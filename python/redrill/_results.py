@@ -1,0 +1,83 @@
+"""What a cluster reports."""
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Literal
+
+EventKind = Literal[
+    "fault",
+    "fault-ended",
+    "fault-missed",
+    "pfail",
+    "fail",
+    "election",
+    "promotion",
+    "failover",
+    "start",
+    "healthy",
+    "log",
+]
+
+
+class DrillError(Exception):
+    """redrill refused a drill or a request, or does not run."""
+
+
+@dataclass(frozen=True)
+class Node:
+    """A node as it sees itself. One that is down keeps its last role, but has no slots."""
+
+    name: str
+    address: str
+    zone: str
+    process: Literal["running", "paused", "down"]
+    role: Literal["master", "replica"]
+    replica_of: str | None
+    slots: list[list[int]]
+    """The first and the last slot of each range."""
+
+
+@dataclass(frozen=True)
+class Event:
+    number: int
+    time_ms: int
+    """The time of the drill, since the cluster has formed."""
+    event: EventKind
+    nodes: list[str]
+    """The node that acts, then the one that it acts on. For a fault, its targets."""
+    text: str
+
+
+@dataclass(frozen=True)
+class Result:
+    """The verdict of a drill that has ended."""
+
+    folder: Path
+    summary: dict[str, Any] = field(repr=False)
+    """The content of summary.json."""
+    text: str = field(repr=False)
+    """What the command prints for people."""
+
+    @property
+    def report(self) -> Path:
+        return self.folder / "report.html"
+
+    @property
+    def drill(self) -> Path:
+        """A drill that repeats what happened."""
+        return self.folder / "repeat.toml"
+
+    @property
+    def lost_writes(self) -> int:
+        """Acknowledged writes that are missing at the end."""
+        return int(self.summary["runs"][0].get("lost_acked_writes", 0))
+
+    def problem(self, max_lost_writes: int = 0) -> str | None:
+        """Why a test should fail, with the path of the report; None if it should pass."""
+        if self.lost_writes > max_lost_writes:
+            why = f"acknowledged writes lost: {self.lost_writes}"
+        elif self.summary["outcome"] != "pass":
+            why = f"the drill did not pass: {self.summary['outcome']}"
+        else:
+            return None
+        return f"{why}; see {self.report}\n\n{self.text}"
