@@ -9,7 +9,7 @@ use crate::data::store::{Made, Value};
 use crate::formats::resp::string_to_i64;
 use crate::word::Word;
 
-const fn bitmap(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
+pub(super) const fn bitmap(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
     spec.about("bitmap", since, summary)
         .categories(Categories::BITMAP)
 }
@@ -50,18 +50,21 @@ pub(super) const COMMANDS: &[Spec] = &[
 /// Parses a bit offset. Returns the index of its byte, and of the bit in that byte, where 0 is the
 /// least significant.
 fn bit_at(call: &Call<'_>, index: usize) -> Result<(usize, u8), CommandError> {
+    let offset = bit_offset(call, string_to_i64(call.word(index)))?;
+    Ok((offset / 8, 7 - (offset % 8) as u8))
+}
+
+/// Checks that a string may be long enough to have this bit.
+pub(super) fn bit_offset(call: &Call<'_>, offset: Option<i64>) -> Result<usize, CommandError> {
     let max_len = match call.client() {
         Some(_) => call.node.data.config.proto_max_bulk_len_bytes,
         // A longer string from the master is more likely a damaged stream.
         None => 1 << 32,
     };
-    string_to_i64(call.word(index))
+    offset
         .and_then(|offset| u64::try_from(offset).ok())
         .filter(|offset| offset >> 3 < max_len)
-        .and_then(|offset| {
-            let byte = usize::try_from(offset >> 3).ok()?;
-            Some((byte, 7 - (offset & 7) as u8))
-        })
+        .and_then(|offset| usize::try_from(offset).ok())
         .ok_or(CommandError::fixed(
             "ERR bit offset is not an integer or out of range",
         ))
@@ -136,7 +139,7 @@ fn bit_range(start: i64, end: i64, len: usize, unit: usize) -> std::ops::Range<u
     start as usize * unit..(end as usize + 1) * unit
 }
 
-fn bit(text: &[u8], index: usize) -> bool {
+pub(super) fn bit(text: &[u8], index: usize) -> bool {
     text.get(index / 8)
         .is_some_and(|held| held >> (7 - index % 8) & 1 == 1)
 }
