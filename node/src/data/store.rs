@@ -15,6 +15,7 @@ mod memory;
 mod ranked;
 mod set;
 mod sorted_set;
+pub(crate) mod stream;
 #[cfg(test)]
 mod tests;
 mod value;
@@ -39,6 +40,7 @@ pub use hash::Hash;
 pub use list::List;
 pub use set::Set;
 pub use sorted_set::SortedSet;
+pub use stream::Stream;
 pub(crate) use value::Collection;
 pub use value::{Encoding, Limits, Value, ValueType};
 
@@ -51,7 +53,7 @@ pub struct Store {
     expiries: Ranked<(i64, Word)>,
     clock: AccessClock,
     used_bytes: usize,
-    /// Keys that got a value while clients were blocked on keys, the oldest first.
+    /// Keys that got a value, or lost a stream, while clients were blocked on keys, the oldest first.
     ready: Vec<Word>,
     /// Whether clients are blocked on keys, so that `ready` must be maintained.
     notes_ready: bool,
@@ -115,9 +117,11 @@ impl Store {
     pub(crate) fn digest_of_strings(&self) -> u64 {
         let digest = |(key, entry): (&Word, &Entry)| match &entry.value {
             Value::String(text) => write_digest(key, text),
-            Value::List(_) | Value::Set(_) | Value::SortedSet(_) | Value::Hash(_) => {
-                key_digest(key)
-            }
+            Value::List(_)
+            | Value::Set(_)
+            | Value::SortedSet(_)
+            | Value::Hash(_)
+            | Value::Stream(_) => key_digest(key),
         };
         let digests = self.entries.iter().map(digest);
         digests.fold(0, |all, one| all ^ one)
@@ -190,7 +194,16 @@ impl Store {
 
     /// Removes all keys and returns their number.
     pub fn clear(&mut self) -> u64 {
+        let mut ready = Vec::new();
+        if self.notes_ready {
+            let streams = self
+                .entries
+                .iter()
+                .filter(|(_, entry)| entry.value.as_stream().is_some());
+            ready.extend(streams.map(|(key, _)| key.clone()));
+        }
         let emptied = Self {
+            ready,
             notes_ready: self.notes_ready,
             clock: self.clock,
             hidden: self.hidden.take(),
@@ -396,10 +409,26 @@ impl Store {
         std::mem::take(&mut self.ready)
     }
 
-    /// `signalKeyAsReady`
     fn note_ready(&mut self, key: &Word, value: &Value) {
-        let may_be_awaited = matches!(value, Value::List(_) | Value::SortedSet(_));
-        if may_be_awaited && !self.ready.contains(key) {
+        if matches!(
+            value,
+            Value::List(_) | Value::SortedSet(_) | Value::Stream(_)
+        ) {
+            self.signal_ready(key);
+        }
+    }
+
+    /// Consumer groups stop waiting when their stream is deleted or replaced.
+    #[cold]
+    fn note_removal(&mut self, index: KeyIndex) {
+        if self.value(index).as_stream().is_some() {
+            self.signal_ready(&self.key(index).clone());
+        }
+    }
+
+    /// Makes the clients that wait for a key look at it again (`signalKeyAsReady`).
+    pub(crate) fn signal_ready(&mut self, key: &Word) {
+        if self.notes_ready && !self.ready.contains(key) {
             self.ready.push(key.clone());
         }
     }
@@ -407,6 +436,7 @@ impl Store {
     /// Replaces a value and keeps the expiry (`dbOverwrite`).
     pub(crate) fn set_value(&mut self, index: KeyIndex, value: Value) {
         if self.notes_ready {
+            self.note_removal(index);
             let key = self.key(index).clone();
             self.note_ready(&key, &value);
         }
@@ -468,6 +498,9 @@ impl Store {
     }
 
     pub(crate) fn remove_at(&mut self, index: KeyIndex) {
+        if self.notes_ready {
+            self.note_removal(index);
+        }
         self.set_expiry(index, None);
         self.unlink(index.0);
         let last = self.len() - 1;

@@ -1,5 +1,5 @@
-//! RDB, the format of snapshots: `dump.rdb` and full resyncs. We read every encoding of the five value types
-//! that Redis up to 7.2 writes, and write those of Redis 7.0. Later versions only add types.
+//! RDB, the format of snapshots: `dump.rdb` and full resyncs. We read every encoding of strings and
+//! collections that Redis up to 7.2 writes, and write those of Redis 7.0. Streams have the format of the version.
 
 use redrill_cluster::ReplicationId;
 
@@ -15,6 +15,7 @@ mod lzf;
 mod module;
 mod object;
 mod payload;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod types;
@@ -24,8 +25,10 @@ mod ziplist;
 mod zipmap;
 
 pub use decode::{Decoder, Rdb, decode, read, read_within};
+pub(crate) use element::Element;
 pub use encode::{Encoder, encode, encode_with};
 pub use error::{RdbError, RdbFault};
+pub(crate) use listpack::EMPTY_LISTPACK_BYTES;
 pub use payload::{PayloadError, dump, restore, verify};
 pub use version::Version;
 

@@ -5,6 +5,7 @@
 //! and lexicographical ranges of sorted sets with different scores. `SORT` is not tested, because it
 //! changes the encoding of a sorted set in Redis.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
@@ -33,6 +34,14 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 const COMMANDS: usize = 20_000;
+
+/// Commands that need keys of their own kind to do something, and how many of them are sent.
+///
+/// A file has templates like [`TEMPLATES`], and placeholders of its own: `<name> = one other`.
+const FAMILIES: &[(&str, usize)] = &[
+    (include_str!("differential/streams.txt"), 6000),
+    (include_str!("differential/bitfields.txt"), 1000),
+];
 
 /// The seed of the random commands. Set `ANSWERS_SEED` to test others.
 const SEED: u64 = 7;
@@ -212,6 +221,27 @@ const UNORDERED: &[&str] = &[
 /// Commands that return random elements. Only the number of elements is compared.
 const RANDOM: &[&str] = &["SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER"];
 
+/// Templates, of which the last one is `FLUSHALL`, and the values of their named placeholders.
+#[derive(Default)]
+struct Family {
+    templates: Vec<&'static str>,
+    values: BTreeMap<&'static str, Vec<&'static str>>,
+}
+
+impl Family {
+    fn parse(lines: impl Iterator<Item = &'static str>) -> Self {
+        let mut family = Self::default();
+        for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
+            if let Some((name, values)) = line.split_once(" = ") {
+                family.values.insert(name, values.split(' ').collect());
+            } else {
+                family.templates.push(line);
+            }
+        }
+        family
+    }
+}
+
 /// A SplitMix64 generator.
 struct Random(u64);
 
@@ -292,13 +322,13 @@ impl Random {
         }
     }
 
-    fn command(&mut self) -> Vec<String> {
-        if self.below(60) == 0 {
+    fn command(&mut self, family: &Family) -> Vec<String> {
+        if family.values.is_empty() && self.below(60) == 0 {
             return self.large_collection();
         }
         // `FLUSHALL`, the last template, must be rare, so that collections can grow.
-        let choices = TEMPLATES.len() - usize::from(self.below(20) > 0);
-        let template = TEMPLATES[self.below(choices)];
+        let choices = family.templates.len() - usize::from(self.below(20) > 0);
+        let template = family.templates[self.below(choices)];
         let mut words = Vec::new();
         // How many of the enclosing brackets are omitted.
         let mut omitted = 0;
@@ -310,7 +340,7 @@ impl Random {
             let closes = part.bytes().filter(|&byte| byte == b']').count();
             let part = part.trim_matches(['[', ']']);
             if omitted == 0 {
-                self.expand(part, &mut words);
+                self.expand(family, part, &mut words);
             }
             omitted -= omitted.min(closes);
         }
@@ -323,14 +353,17 @@ impl Random {
         words
     }
 
-    fn expand(&mut self, part: &str, words: &mut Vec<String>) {
+    fn expand(&mut self, family: &Family, part: &str, words: &mut Vec<String>) {
         let part = match part.strip_prefix('?') {
             Some(_) if !self.sometimes() => return,
             Some(part) => part,
             None => part,
         };
         let is_kind = |text: &str| text.chars().all(|kind| "KLMISBNET".contains(kind));
-        if let Some(kinds) = part.strip_suffix('+').filter(|kinds| is_kind(kinds)) {
+        if let Some(values) = family.values.get(part) {
+            let value = self.pick(values);
+            self.expand(family, &value, words);
+        } else if let Some(kinds) = part.strip_suffix('+').filter(|kinds| is_kind(kinds)) {
             for _ in 0..=self.below(4) {
                 words.extend(kinds.chars().map(|kind| self.value(kind)));
             }
@@ -378,18 +411,18 @@ impl Client {
         stream.set_nodelay(true).unwrap();
         let mut client = Self(BufReader::new(stream));
         if resp3 {
-            client.send(&["HELLO".to_owned(), "3".to_owned()]);
+            client.send(&["HELLO", "3"]);
             client.reply();
         }
         client
     }
 
-    fn send(&mut self, words: &[String]) {
-        let mut bytes = format!("*{}\r\n", words.len());
-        for word in words {
-            bytes.push_str(&format!("${}\r\n{word}\r\n", word.len()));
+    fn send(&mut self, words: &[impl AsRef<[u8]>]) {
+        let mut bytes = format!("*{}\r\n", words.len()).into_bytes();
+        for word in words.iter().map(AsRef::as_ref) {
+            bytes.extend([format!("${}\r\n", word.len()).as_bytes(), word, b"\r\n"].concat());
         }
-        self.0.get_mut().write_all(bytes.as_bytes()).unwrap();
+        self.0.get_mut().write_all(&bytes).unwrap();
     }
 
     fn reply(&mut self) -> Reply {
@@ -425,6 +458,9 @@ fn normalize(name: &str, reply: Reply) -> Reply {
     if RANDOM.contains(&name) {
         return Reply::Line(format!("{kind}{}", parts.len()));
     }
+    if name.starts_with('X') {
+        hide_times(name, &mut parts);
+    }
     if !UNORDERED.contains(&name) {
         return Reply::Aggregate(kind, parts);
     }
@@ -435,6 +471,27 @@ fn normalize(name: &str, reply: Reply) -> Reply {
         _ => parts.sort(),
     }
     Reply::Aggregate(kind, parts)
+}
+
+/// Removes what depends on the clock from a reply about a stream: Unix times and idle times.
+fn hide_times(name: &str, parts: &mut [Reply]) {
+    let labels = ["idle", "inactive"].map(|label| Reply::Bulk(Some(label.into())));
+    for index in 0..parts.len() {
+        let is_idle =
+            (name == "XPENDING" && index == 2) || (index > 0 && labels.contains(&parts[index - 1]));
+        let times = if is_idle {
+            0..i64::MAX
+        } else {
+            1 << 40..1 << 42
+        };
+        match &mut parts[index] {
+            Reply::Aggregate(_, inner) => hide_times(name, inner),
+            Reply::Line(line) if line[1..].trim().parse().is_ok_and(|ms| times.contains(&ms)) => {
+                line.truncate(1)
+            }
+            Reply::Line(_) | Reply::Bulk(_) => {}
+        }
+    }
 }
 
 fn sort_pairs(parts: &mut Vec<Reply>) {
@@ -452,8 +509,10 @@ fn engine_of(server: &Path) -> String {
 }
 
 fn compare_replies(sandbox: &mut Sandbox, server: ServerKind, engine: &str) {
-    sandbox.start(server, 7000, &[]);
-    sandbox.start(ServerKind::Redrill, 7001, &[("engine", engine)]);
+    // Otherwise each timeout of a blocking command takes 100 ms.
+    let often = ("hz", "500");
+    sandbox.start(server, 7000, &[often]);
+    sandbox.start(ServerKind::Redrill, 7001, &[often, ("engine", engine)]);
     for port in [7000, 7001] {
         sandbox.cli(port, &["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]);
     }
@@ -463,28 +522,40 @@ fn compare_replies(sandbox: &mut Sandbox, server: ServerKind, engine: &str) {
     let seed = std::env::var("ANSWERS_SEED").ok();
     let mut random = Random(seed.and_then(|seed| seed.parse().ok()).unwrap_or(SEED));
     let mut history: Vec<String> = Vec::new();
-    for _ in 0..COMMANDS {
-        let words = random.command();
-        let pair = &mut clients[random.below(2)];
-        let [real, ours] = pair.each_mut().map(|client| {
-            client.send(&words);
-            let reply = normalize(&words[0], client.reply());
-            if let Reply::Line(line) = &reply
-                && line.starts_with('-')
-                && server != ServerKind::Redis
-            {
-                // Later versions word some errors differently.
-                return Reply::Line(line.split(' ').next().unwrap_or_default().to_owned());
-            }
-            reply
-        });
-        let shown: String = words.join(" ").chars().take(200).collect();
-        history.push(shown);
-        assert_eq!(
-            real,
-            ours,
-            "{engine} and redrill-server reply differently to the last of these:\n{}",
-            history[history.len().saturating_sub(12)..].join("\n")
-        );
+    let families = FAMILIES
+        .iter()
+        .map(|&(text, count)| (Family::parse(text.lines()), count));
+    let general = (Family::parse(TEMPLATES.iter().copied()), COMMANDS);
+    for (family, count) in std::iter::once(general).chain(families) {
+        replies(&mut clients[0], &["FLUSHALL".to_owned()]);
+        for _ in 0..count {
+            let words = random.command(&family);
+            let [real, ours] = replies(&mut clients[random.below(2)], &words);
+            history.push(words.join(" ").chars().take(200).collect());
+            assert_eq!(
+                real,
+                ours,
+                "{engine} and redrill-server reply differently to the last of these:\n{}",
+                history[history.len().saturating_sub(12)..].join("\n")
+            );
+        }
     }
+}
+
+/// Sends a command to both servers.
+fn replies(pair: &mut [Client; 2], words: &[String]) -> [Reply; 2] {
+    pair.iter_mut().for_each(|client| client.send(words));
+    let replies = pair
+        .each_mut()
+        .map(|client| normalize(&words[0], client.reply()));
+    let ("DUMP", [Reply::Bulk(Some(real)), Reply::Bulk(Some(ours))]) = (&*words[0], &replies)
+    else {
+        return replies;
+    };
+    // Dumps differ by compression and times. So we compare their types, and each server continues with the other's.
+    for (client, dump) in pair.iter_mut().zip([ours, real]) {
+        client.send(&[b"RESTORE", words[1].as_bytes(), b"0", dump, b"REPLACE"]);
+        assert_eq!(client.reply(), Reply::Line("+OK\r\n".to_owned()));
+    }
+    [real, ours].map(|dump| Reply::Line(format!("type {}", dump[0])))
 }

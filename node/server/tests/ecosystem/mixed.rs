@@ -76,6 +76,10 @@ const FILL: &[&[&str]] = &[
     &["HSET", "{b}hash", "field", "value", "other", "17"],
     &["RPUSH", "{b}list", "one", "2", "three"],
     &["SADD", "{b}numbers", "3", "1", "2"],
+    &["XADD", "{b}stream", "*", "job", "1"],
+    &["XADD", "{b}stream", "MAXLEN", "~", "9", "*", "other", "2"],
+    &["XGROUP", "CREATE", "{b}stream", "g", "0"],
+    &["XREADGROUP", "GROUP", "g", "c", "STREAMS", "{b}stream", ">"],
     &["SADD", "{b}set", "a", "b", "c"],
     &[
         "ZADD",
@@ -97,6 +101,8 @@ const READ: &[&[&str]] = &[
     &["SCARD", "{b}numbers"],
     &["SISMEMBER", "{b}set", "b"],
     &["ZRANGE", "{b}sorted", "0", "-1", "WITHSCORES"],
+    &["XINFO", "STREAM", "{b}stream"],
+    &["XPENDING", "{b}stream", "g"],
     &["HLEN", "{b}long"],
 ];
 

@@ -1,16 +1,19 @@
 //! Commands that block until a key has elements, and the order in which their clients are served
 //! (`blocked.c`).
 
-use redrill_cluster::{ClientId, WallMillis};
+use std::sync::Arc;
+
+use redrill_cluster::{ClientId, WallMillis, key_slot};
 
 use super::call::{self, Call, Done};
 use super::error::{CommandError, Outcome};
 use super::number::Extended;
 use super::redirect;
-use super::{lists, sorted_sets};
+use super::shapes::SINCE_7_2;
+use super::{lists, sorted_sets, streams};
 use crate::contract::reply::Reply;
-use crate::data::clients;
-use crate::data::store::{KeyIndex, ValueType};
+use crate::data::clients::{self, ClientFlags};
+use crate::data::store::{Value, ValueType};
 use crate::node::Node;
 use crate::word::Word;
 
@@ -35,6 +38,8 @@ pub(crate) enum Awaited {
     },
     /// Members of a sorted set; one if there is no count.
     Members { highest: bool, count: Option<usize> },
+    /// New entries of a stream.
+    Entries(Arc<streams::Read>),
 }
 
 impl End {
@@ -52,20 +57,34 @@ impl Awaited {
         match self {
             Self::Elements { .. } | Self::Move { .. } => ValueType::List,
             Self::Members { .. } => ValueType::SortedSet,
+            Self::Entries(_) => ValueType::Stream,
         }
     }
 
-    /// Takes the elements from an existing key, and replies with them.
-    fn take(&self, call: &mut Call<'_>, key: &Word, index: KeyIndex) -> Outcome {
-        match self {
-            Self::Elements { end, count } => lists::take(call, key, index, *end, *count),
-            Self::Move {
-                from,
-                to,
-                destination,
-                is_rpoplpush,
-            } => lists::take_to(call, key, index, destination, (*from, *to), *is_rpoplpush),
-            Self::Members { highest, count } => {
+    /// Whether the client has to look at a key that has this value now. A consumer also learns that its stream is gone.
+    fn is_woken_by(&self, value: Option<&Value>) -> bool {
+        value.is_some_and(|value| value.value_type() == self.value_type())
+            || matches!(self, Self::Entries(read) if read.is_for_group())
+    }
+
+    /// Takes the elements from a key, and replies with them; nil if there are none.
+    fn take(&self, call: &mut Call<'_>, key: &Word) -> Outcome {
+        match (self, call.find(key)) {
+            (Self::Entries(read), _) => read.resume(call, key),
+            (_, None) => Ok(Reply::NilArray),
+            (Self::Elements { end, count }, Some(index)) => {
+                lists::take(call, key, index, *end, *count)
+            }
+            (
+                Self::Move {
+                    from,
+                    to,
+                    destination,
+                    is_rpoplpush,
+                },
+                Some(index),
+            ) => lists::take_to(call, key, index, destination, (*from, *to), *is_rpoplpush),
+            (Self::Members { highest, count }, Some(index)) => {
                 sorted_sets::take(call, key, index, *highest, *count)
             }
         }
@@ -80,14 +99,25 @@ pub(super) fn deadline(call: &Call<'_>, index: usize) -> Result<Option<WallMilli
         .ok_or(CommandError::fixed(
             "ERR timeout is not a float or out of range",
         ))?;
-    // C converts a timeout that does not fit into 64 bits to a negative number, so the error is the
-    // same.
     let millis = (seconds * 1000.0).ceil();
-    if millis < 0.0 || millis >= i64::MAX as f64 {
+    // Before Redis 7.2, a timeout that does not fit into 64 bits becomes a negative number.
+    let overflows = millis >= i64::MAX as f64 && !call.has(SINCE_7_2);
+    deadline_in(call, if overflows { -1 } else { millis as i64 })
+}
+
+/// Like [`deadline`], for a timeout in milliseconds.
+pub(super) fn deadline_in(
+    call: &Call<'_>,
+    millis: i64,
+) -> Result<Option<WallMillis>, CommandError> {
+    let now_ms = call.node.data.wall().0;
+    if millis < 0 {
         return Err(CommandError::fixed("ERR timeout is negative"));
     }
-    let millis = millis as i64;
-    Ok((millis > 0).then(|| WallMillis(call.node.data.wall().0.saturating_add(millis))))
+    if now_ms.checked_add(millis).is_none() && call.has(SINCE_7_2) {
+        return Err(CommandError::fixed("ERR timeout is out of range"));
+    }
+    Ok((millis > 0).then(|| WallMillis(now_ms.saturating_add(millis))))
 }
 
 /// Parses the optional `COUNT` of `LMPOP` and `ZMPOP`, which begins at the word `start`. It is 1 by
@@ -119,7 +149,7 @@ pub(super) fn take_first(
         if call.node.data.store.value(index).value_type() != awaited.value_type() {
             return Err(CommandError::WRONG_TYPE);
         }
-        return awaited.take(call, key, index).map(Some);
+        return awaited.take(call, key).map(Some);
     }
     Ok(None)
 }
@@ -141,7 +171,7 @@ pub(super) fn take_or_wait(
     }
     Ok(Some(match awaited {
         Awaited::Move { .. } => Reply::Nil,
-        Awaited::Elements { .. } | Awaited::Members { .. } => Reply::NilArray,
+        Awaited::Elements { .. } | Awaited::Members { .. } | Awaited::Entries(_) => Reply::NilArray,
     }))
 }
 
@@ -157,20 +187,11 @@ pub(crate) fn serve_ready(node: &mut Node) {
 
 fn serve(node: &mut Node, key: &Word) {
     for client in node.data.clients.waiting_for(key) {
-        let now = node.data.wall();
-        let Some(value_type) = node
-            .data
-            .store
-            .get(key, now)
-            .map(|value| value.value_type())
-        else {
-            return;
-        };
+        let value = node.data.store.get(key, node.data.wall());
         let awaited = node.data.clients.awaited_by(client);
-        let Some(awaited) = awaited.filter(|awaited| awaited.value_type() == value_type) else {
-            continue;
-        };
-        serve_client(node, client, key, &awaited);
+        if let Some(awaited) = awaited.filter(|awaited| awaited.is_woken_by(value)) {
+            serve_client(node, client, key, &awaited);
+        }
     }
 }
 
@@ -183,35 +204,47 @@ fn serve_client(node: &mut Node, client: ClientId, key: &Word, awaited: &Awaited
     else {
         return;
     };
-    let done = call::run_as(node, client, spec, |call| match call.find(key) {
-        Some(index) => awaited.take(call, key, index),
-        None => Ok(Reply::NilArray),
-    });
-    let Done {
-        answer,
-        effect,
-        written,
-        ..
-    } = done;
-    clients::touch(&mut node.data, key);
+    let done = call::run_as(node, client, spec, |call| awaited.take(call, key));
+    if awaited.value_type() != ValueType::Stream {
+        clients::touch(&mut node.data, key);
+    }
     if let Awaited::Move { destination, .. } = awaited {
         clients::touch(&mut node.data, destination);
     }
-    Done::propagate(effect, written, node, [].into());
-    clients::stop_waiting_for_keys(
-        &mut node.data,
-        client,
-        answer.unwrap_or_else(|error| Some(error.into())),
-    );
+    Done::propagate(done.effect, done.written, node, [].into());
+    let answer = match done.answer {
+        // For example, another consumer of its group got the new entries.
+        Ok(None | Some(Reply::NilArray)) => return,
+        Ok(Some(answer)) if super::has_short_doubles(&node.data) => answer.with_short_doubles(),
+        Ok(Some(answer)) => answer,
+        Err(error) => error.into(),
+    };
+    let offset = node.data.replication.own_offset();
+    if let Some(served) = node.data.clients.get_mut(client) {
+        served.write_offset = offset;
+    }
+    clients::stop_waiting_for_keys(&mut node.data, client, Some(answer));
 }
 
 /// Unblocks the clients that wait for a key which this node no longer serves, and redirects them
 /// (`clusterRedirectBlockedClientIfNeeded`).
 pub(super) fn redirect_waiting(node: &mut Node) {
     for (client, key) in node.data.clients.first_awaited_keys() {
-        if let Some(redirection) = redirect::of_waiting(node, &key) {
+        if let Some(redirection) = redirect::of_waiting(node, &key)
+            && !may_wait_on_replica(node, client, &key)
+        {
             let error = CommandError::from(redirection);
             clients::stop_waiting_for_keys(&mut node.data, client, Some(error.into()));
         }
     }
+}
+
+/// After `READONLY`, `XREAD` may wait on a replica of the key's owner.
+fn may_wait_on_replica(node: &Node, client: ClientId, key: &Word) -> bool {
+    let (cluster, sender) = (&node.cluster, node.data.clients.get(client));
+    let master = cluster.myself().replica_of;
+    sender.is_some_and(|sender| sender.flags.contains(ClientFlags::READONLY))
+        && cluster.is_ok()
+        && master.is_some()
+        && master == cluster.owner(key_slot(key))
 }

@@ -43,6 +43,7 @@ impl Sum {
             Value::Set(_) => 2,
             Value::SortedSet(_) => 3,
             Value::Hash(_) => 4,
+            Value::Stream(_) => 6,
         };
         self.append(&type_number.to_be_bytes());
         match value {
@@ -55,6 +56,10 @@ impl Sum {
             Value::Hash(hash) => hash
                 .iter()
                 .for_each(|(field, value)| self.add_pair(field, value)),
+            Value::Stream(stream) => stream.log.iter().for_each(|entry| {
+                self.append(format!("{}.{}", entry.id.ms, entry.id.seq).as_bytes());
+                entry.words.iter().for_each(|word| self.append(word));
+            }),
         }
         if store.expiry(index).is_some() {
             self.add(b"!!expire!!");

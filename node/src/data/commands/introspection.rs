@@ -1,12 +1,14 @@
-//! `COMMAND`: describes the commands that the node supports.
+//! `COMMAND`: describes the commands of the engine, including those that redrill lacks.
+
+use redrill_cluster::Engine;
 
 use super::call::Call;
 use super::error::{CommandError, Outcome};
-use super::glob;
 use super::spec::{
-    Categories, FindKeys, Flags, KeySpec, Lookup, Spec, by_full_name, command, commands, lookup,
+    Categories, FindKeys, Flags, KeySpec, Spec, by_full_name, command, commands, lookup,
 };
 use super::syntax;
+use super::{glob, missing};
 use crate::contract::reply::Reply;
 
 const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
@@ -86,12 +88,40 @@ fn help(call: &mut Call<'_>) -> Outcome {
     ])
 }
 
-fn count(_: &mut Call<'_>) -> Outcome {
-    Ok(Reply::Integer(commands().count() as i64))
+fn engine(call: &Call<'_>) -> Engine {
+    call.node.data.config.engine
 }
 
-fn all_infos(_: &mut Call<'_>) -> Outcome {
-    Ok(Reply::Array(commands().map(info).collect()))
+/// The commands, without subcommands.
+fn listed(call: &Call<'_>) -> impl Iterator<Item = &'static Spec> {
+    commands().chain(missing::specs(engine(call)).filter(|spec| !spec.name.contains('|')))
+}
+
+fn subcommands(call: &Call<'_>, container: &Spec) -> impl Iterator<Item = &'static Spec> {
+    let is_inside = |spec: &&Spec| {
+        spec.name
+            .split_once('|')
+            .is_some_and(|(name, _)| name == container.name)
+    };
+    container
+        .subcommands
+        .iter()
+        .chain(missing::specs(engine(call)).filter(is_inside))
+}
+
+fn named(call: &Call<'_>, name: &[u8]) -> Option<&'static Spec> {
+    let has_name = |spec: &&Spec| name.eq_ignore_ascii_case(spec.name.as_bytes());
+    by_full_name(name).or_else(|| missing::specs(engine(call)).find(has_name))
+}
+
+fn count(call: &mut Call<'_>) -> Outcome {
+    Ok(Reply::Integer(listed(call).count() as i64))
+}
+
+fn all_infos(call: &mut Call<'_>) -> Outcome {
+    Ok(Reply::Array(
+        listed(call).map(|spec| info(call, spec)).collect(),
+    ))
 }
 
 fn infos(call: &mut Call<'_>) -> Outcome {
@@ -99,12 +129,13 @@ fn infos(call: &mut Call<'_>) -> Outcome {
     if names.is_empty() {
         return all_infos(call);
     }
-    let named = |name: &crate::word::Word| by_full_name(name).map_or(Reply::Nil, info);
-    Ok(Reply::Array(names.iter().map(named).collect()))
+    let specs = names.iter().map(|name| named(call, name));
+    let infos = specs.map(|spec| spec.map_or(Reply::Nil, |spec| info(call, spec)));
+    Ok(Reply::Array(infos.collect()))
 }
 
 /// `addReplyCommandInfo`.
-fn info(spec: &'static Spec) -> Reply {
+fn info(call: &Call<'_>, spec: &'static Spec) -> Reply {
     let (first, last, step) = key_range(spec);
     let bulks = |words: &[&'static str]| words.iter().map(|&word| Reply::bulk(word)).collect();
     Reply::Array(vec![
@@ -117,7 +148,11 @@ fn info(spec: &'static Spec) -> Reply {
         simples(category_words(spec)),
         Reply::Set(bulks(spec.tips)),
         Reply::Set(spec.keys.iter().map(key_spec).collect()),
-        Reply::Array(spec.subcommands.iter().map(info).collect()),
+        Reply::Array(
+            subcommands(call, spec)
+                .map(|spec| info(call, spec))
+                .collect(),
+        ),
     ])
 }
 
@@ -172,6 +207,9 @@ fn flag_words(spec: &Spec) -> Vec<&'static str> {
         (Flags::NO_MULTI, "no_multi"),
     ];
     let mut words = chosen(words, |flag| spec.flags.contains(flag));
+    if runs_script(spec) {
+        words.push("no_mandatory_keys");
+    }
     if spec.has_movable_keys() {
         words.push("movablekeys");
     }
@@ -179,6 +217,10 @@ fn flag_words(spec: &Spec) -> Vec<&'static str> {
         words.push("allow_busy");
     }
     words
+}
+
+const fn runs_script(spec: &Spec) -> bool {
+    spec.categories.contains(Categories::SCRIPTING) && !spec.keys.is_empty()
 }
 
 /// Names of the commands and subcommands in an ACL category.
@@ -198,7 +240,10 @@ fn category_words(spec: &Spec) -> Vec<&'static str> {
     let admin = flags.contains(Flags::ADMIN);
     let words = [
         (stated.contains(Categories::KEYSPACE), "@keyspace"),
-        (flags.contains(Flags::READONLY), "@read"),
+        (
+            flags.contains(Flags::READONLY) && !runs_script(spec),
+            "@read",
+        ),
         (flags.contains(Flags::WRITE), "@write"),
         (stated.contains(Categories::SET), "@set"),
         (stated.contains(Categories::SORTED_SET), "@sortedset"),
@@ -280,7 +325,7 @@ fn key_search(how: Option<(&'static str, Vec<(&'static str, Reply)>)>) -> Reply 
     map(vec![("type", Reply::bulk(kind)), ("spec", map(spec))])
 }
 
-fn map(pairs: Vec<(&'static str, Reply)>) -> Reply {
+pub(super) fn map(pairs: Vec<(&'static str, Reply)>) -> Reply {
     let pairs = pairs
         .into_iter()
         .map(|(name, value)| (Reply::bulk(name), value));
@@ -291,9 +336,9 @@ fn map(pairs: Vec<(&'static str, Reply)>) -> Reply {
 fn docs(call: &mut Call<'_>) -> Outcome {
     let names = &call.words[2..];
     let specs: Vec<&'static Spec> = if names.is_empty() {
-        commands().collect()
+        listed(call).collect()
     } else {
-        names.iter().filter_map(|name| by_full_name(name)).collect()
+        names.iter().filter_map(|name| named(call, name)).collect()
     };
     Ok(Reply::Map(specs.into_iter().map(documentation).collect()))
 }
@@ -336,7 +381,9 @@ fn list(call: &mut Call<'_>) -> Outcome {
         _ => return Err(CommandError::SYNTAX),
     };
     let everything = commands().flat_map(|spec| std::iter::once(spec).chain(spec.subcommands));
-    let names = everything.filter(|spec| is_listed(spec));
+    let names = everything
+        .chain(missing::specs(engine(call)))
+        .filter(|spec| is_listed(spec));
     Ok(Reply::Array(
         names.map(|spec| Reply::bulk(spec.name)).collect(),
     ))
@@ -355,16 +402,18 @@ fn get_keys(call: &mut Call<'_>) -> Outcome {
 fn get_keys_and_flags(call: &mut Call<'_>) -> Outcome {
     let found = keys_of(call)?;
     let words = &call.words[2..];
-    // `SET` only reads the old value if it has the option `GET` (`setGetKeys`).
-    let replaces_blindly = words[0].eq_ignore_ascii_case(b"set")
-        && !words[3..]
+    let says = |first: usize, name: &str| {
+        words
             .iter()
-            .any(|word| word.eq_ignore_ascii_case(b"get"));
+            .skip(first)
+            .any(|word| word.eq_ignore_ascii_case(name.as_bytes()))
+    };
     let with_flags = |(key, keys): (Reply, &'static KeySpec)| {
-        let flags = if replaces_blindly {
-            &["OW", "update"]
-        } else {
-            keys.flags
+        // `setGetKeys` and `bitfieldGetKeys`
+        let flags = match words[0].to_ascii_lowercase().as_slice() {
+            b"set" if !says(3, "get") => &["OW", "update"],
+            b"bitfield" if !says(2, "set") && !says(2, "incrby") => &["RO", "access"],
+            _ => keys.flags,
         };
         let flags = flags.iter().filter(|&&flag| flag != VARIABLE);
         let flags = flags.map(|&flag| Reply::Simple(flag.into()));
@@ -376,7 +425,10 @@ fn get_keys_and_flags(call: &mut Call<'_>) -> Outcome {
 /// `getKeysSubcommandImpl`.
 fn keys_of(call: &Call<'_>) -> Result<Vec<(Reply, &'static KeySpec)>, CommandError> {
     let words = &call.words[2..];
-    let Lookup::Known(_, spec) = lookup(words) else {
+    let Some(spec) = lookup(words)
+        .spec()
+        .or_else(|| missing::spec_of(engine(call), words))
+    else {
         return Err(CommandError::fixed("ERR Invalid command specified"));
     };
     // Shard channels are routed like keys, but they are not keys.
@@ -393,7 +445,7 @@ fn keys_of(call: &Call<'_>) -> Result<Vec<(Reply, &'static KeySpec)>, CommandErr
     let found: Vec<_> = indexes
         .map(|(index, keys)| (Reply::Bulk(words[index].clone()), keys))
         .collect();
-    if found.is_empty() {
+    if found.is_empty() && !runs_script(spec) {
         return Err(CommandError::fixed(
             "ERR Invalid arguments specified for command",
         ));

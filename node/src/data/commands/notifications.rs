@@ -73,7 +73,8 @@ fn publish_all(data: &mut Data, mut before: Before, spec: &Spec, words: &[Word])
         if !existed && !exists {
             continue;
         }
-        if !existed {
+        // With `REPLACE`, these commands delete the key and create it again.
+        if !existed || (exists && ["copy", "restore", "restore-asking"].contains(&spec.name)) {
             publish(data, KeyEvents::NEW, "new", &key);
         }
         if exists || shrinks(spec) {
@@ -115,6 +116,7 @@ fn events(data: &Data, spec: &Spec, words: &[Word], key: &Word) -> Vec<(KeyEvent
         "setnx" | "getset" | "mset" | "msetnx" | "bitop" | "setex" | "psetex" => "set",
         "incr" | "decr" | "decrby" => "incrby",
         "hmset" | "hsetnx" => "hset",
+        "bitfield" => "setbit",
         "lpushx" => "lpush",
         "rpushx" => "rpush",
         "rpoplpush" | "brpoplpush" => either(is_source, "rpop", "lpush"),
@@ -145,6 +147,7 @@ fn events(data: &Data, spec: &Spec, words: &[Word], key: &Word) -> Vec<(KeyEvent
         "set" => KeyEvents::SET,
         "sorted-set" => KeyEvents::SORTED_SET,
         "hash" => KeyEvents::HASH,
+        "stream" => KeyEvents::STREAM,
         _ => KeyEvents::GENERIC,
     };
     vec![(class, event)]

@@ -56,8 +56,12 @@ pub(crate) fn stored<'a>(node: &'a Node, key: &Word) -> Result<ReadBack<'a>, Com
     match node.data.store.get(key, node.data.now.wall) {
         None => Ok(ReadBack::Nil),
         Some(Value::String(text)) => Ok(ReadBack::Value(text)),
-        Some(Value::List(_) | Value::Set(_) | Value::SortedSet(_) | Value::Hash(_)) => {
-            Err(CommandError::WRONG_TYPE)
-        }
+        Some(
+            Value::List(_)
+            | Value::Set(_)
+            | Value::SortedSet(_)
+            | Value::Hash(_)
+            | Value::Stream(_),
+        ) => Err(CommandError::WRONG_TYPE),
     }
 }

@@ -291,7 +291,13 @@ fn sets(call: &mut Call<'_>, keys: &[Word]) -> Result<Vec<Option<Arc<Set>>>, Com
         sets.push(match held {
             None => None,
             Some(Value::Set(set)) => Some(Arc::clone(set)),
-            Some(Value::String(_) | Value::List(_) | Value::SortedSet(_) | Value::Hash(_)) => {
+            Some(
+                Value::String(_)
+                | Value::List(_)
+                | Value::SortedSet(_)
+                | Value::Hash(_)
+                | Value::Stream(_),
+            ) => {
                 return Err(CommandError::WRONG_TYPE);
             }
         });

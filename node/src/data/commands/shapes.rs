@@ -1,5 +1,8 @@
-//! Flags and key specs that many commands share.
+//! Flags, key specs and releases that many commands share.
 
+use redrill_cluster::Engine;
+
+use super::call::Call;
 use super::spec::{Flags, KeySpec, key};
 
 pub(super) const READ: Flags = Flags::READONLY;
@@ -25,3 +28,17 @@ pub(super) const ADD_TO_KEY: &[KeySpec] = &[key(1, &["RW", "insert"])];
 pub(super) const REMOVE_FROM_KEY: &[KeySpec] = &[key(1, &["RW", "delete"])];
 /// Removes data and returns it.
 pub(super) const TAKE_FROM_KEY: &[KeySpec] = &[key(1, &["RW", "access", "delete"])];
+
+/// The first release lines of Redis and of Valkey that have something.
+pub(super) type Since = &'static [Engine];
+
+pub(super) const SINCE_7_2: Since = &[Engine::Redis72, Engine::Valkey72];
+/// Changes after Redis 7.2 and before the fork.
+pub(super) const SINCE_7_4: Since = &[Engine::Redis74, Engine::Valkey80];
+
+impl Call<'_> {
+    /// Whether the node's engine has a change.
+    pub(super) fn has(&self, change: Since) -> bool {
+        self.node.data.config.engine.has_reached(change)
+    }
+}

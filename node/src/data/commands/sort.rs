@@ -120,7 +120,9 @@ fn sorted(call: &mut Call<'_>, wanted: &Wanted<'_>) -> Result<Vec<Word>, Command
         Value::List(list) => list.iter().cloned().collect(),
         Value::Set(set) => set.iter().collect(),
         Value::SortedSet(set) => set.iter().map(|(member, _)| member.clone()).collect(),
-        Value::String(_) | Value::Hash(_) => return Err(CommandError::WRONG_TYPE),
+        Value::String(_) | Value::Hash(_) | Value::Stream(_) => {
+            return Err(CommandError::WRONG_TYPE);
+        }
     };
     // A stored result has to be the same on every node, but a set has no defined order. So we sort
     // it in any case.

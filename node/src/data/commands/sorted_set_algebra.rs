@@ -174,7 +174,7 @@ fn sources(call: &mut Call<'_>, index: usize) -> Result<(Vec<Source>, usize), Co
             None => None,
             Some(Value::SortedSet(set)) => Some(Members::Scored(Arc::clone(set))),
             Some(Value::Set(set)) => Some(Members::Plain(Arc::clone(set))),
-            Some(Value::String(_) | Value::List(_) | Value::Hash(_)) => {
+            Some(Value::String(_) | Value::List(_) | Value::Hash(_) | Value::Stream(_)) => {
                 return Err(CommandError::WRONG_TYPE);
             }
         };

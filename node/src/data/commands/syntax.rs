@@ -69,7 +69,7 @@ fn read<'a>(word: &'a str, words: &mut impl Iterator<Item = &'a str>) -> Argumen
     let body = word.trim_end_matches(['?', '*', '+']);
     let suffix = &word[body.len()..];
     if let Some(word) = body.strip_prefix('!') {
-        let (token, name) = match word.split_once('=') {
+        let (token, name) = match word.rsplit_once('=') {
             Some((token, name)) => (token, name.to_owned()),
             None => (word, word.to_ascii_lowercase()),
         };

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use super::memory::heap_bytes;
-use super::{Hash, List, Set, SortedSet};
+use super::stream::Block;
+use super::{Hash, List, Set, SortedSet, Stream};
 use crate::formats::resp::string_to_i64;
 use crate::word::Word;
 
@@ -16,6 +17,7 @@ pub enum Value {
     Set(Arc<Set>),
     SortedSet(Arc<SortedSet>),
     Hash(Arc<Hash>),
+    Stream(Arc<Stream>),
 }
 
 /// The type of a value, as `TYPE` reports it.
@@ -27,6 +29,7 @@ pub enum ValueType {
     /// `zset`
     SortedSet,
     Hash,
+    Stream,
 }
 
 /// The encoding of a value, as `OBJECT ENCODING` reports it. We store values differently, but
@@ -41,6 +44,7 @@ pub enum Encoding {
     IntSet,
     HashTable,
     SkipList,
+    Stream,
 }
 
 /// The largest sizes at which collections use their compact encoding.
@@ -105,6 +109,7 @@ impl Value {
             Self::Set(_) => ValueType::Set,
             Self::SortedSet(_) => ValueType::SortedSet,
             Self::Hash(_) => ValueType::Hash,
+            Self::Stream(_) => ValueType::Stream,
         }
     }
 
@@ -113,7 +118,9 @@ impl Value {
     pub const fn as_string(&self) -> Option<&Word> {
         match self {
             Self::String(text) => Some(text),
-            Self::List(_) | Self::Set(_) | Self::SortedSet(_) | Self::Hash(_) => None,
+            Self::List(_) | Self::Set(_) | Self::SortedSet(_) | Self::Hash(_) | Self::Stream(_) => {
+                None
+            }
         }
     }
 
@@ -126,13 +133,14 @@ impl Value {
             Self::Set(set) => set.len(),
             Self::SortedSet(set) => set.len(),
             Self::Hash(hash) => hash.len(),
+            Self::Stream(stream) => stream.log.len(),
         }
     }
 
-    /// Whether it is empty. A key never has an empty collection.
+    /// Whether it is empty. A key never has an empty collection. A stream is never empty: it has its last id.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.len() == 0
+        self.len() == 0 && self.as_stream().is_none()
     }
 
     /// The encoding that follows from the content (`strEncoding`).
@@ -146,6 +154,7 @@ impl Value {
             Self::Set(set) => set.encoding(),
             Self::SortedSet(set) => set.encoding(),
             Self::Hash(hash) => hash.encoding(),
+            Self::Stream(_) => Encoding::Stream,
         }
     }
 
@@ -165,6 +174,7 @@ impl Value {
                 .iter()
                 .map(|(field, value)| len(field) + len(value))
                 .sum(),
+            Self::Stream(stream) => stream.log.blocks().iter().map(Block::packed_len).sum(),
         }
     }
 
@@ -177,6 +187,7 @@ impl Value {
             Self::Set(set) => set.heap_bytes(),
             Self::SortedSet(set) => set.heap_bytes(),
             Self::Hash(hash) => hash.heap_bytes(),
+            Self::Stream(stream) => stream.heap_bytes(),
         }
     }
 }
@@ -230,6 +241,7 @@ collection!(List, as_list, "list");
 collection!(Set, as_set, "set");
 collection!(SortedSet, as_sorted_set, "sorted set");
 collection!(Hash, as_hash, "hash");
+collection!(Stream, as_stream, "stream");
 
 impl From<Word> for Value {
     fn from(text: Word) -> Self {
@@ -247,6 +259,7 @@ impl ValueType {
             Self::Set => "set",
             Self::SortedSet => "zset",
             Self::Hash => "hash",
+            Self::Stream => "stream",
         }
     }
 }
@@ -264,6 +277,7 @@ impl Encoding {
             Self::IntSet => "intset",
             Self::HashTable => "hashtable",
             Self::SkipList => "skiplist",
+            Self::Stream => "stream",
         }
     }
 }

@@ -4,6 +4,7 @@ use bytes::BytesMut;
 
 use crate::contract::input::SnapshotEntry;
 use crate::data::store::Value;
+use crate::data::store::stream::{Group, Stream};
 use crate::formats::resp::{double_text, encode_command};
 use crate::word::Word;
 
@@ -40,7 +41,58 @@ fn put_value(key: &Word, value: &Value, out: &mut BytesMut) {
             let pair = |(field, value): (&Word, &Word)| [field.clone(), value.clone()];
             put_items("HMSET", key, hash.iter().map(pair), out);
         }
+        Value::Stream(stream) => put_stream(key, stream, out),
     }
+}
+
+/// `rewriteStreamObject`
+fn put_stream(key: &Word, stream: &Stream, out: &mut BytesMut) {
+    let log = &stream.log;
+    for entry in log.iter() {
+        let head = ["XADD".into(), key.clone(), entry.id.into()];
+        encode_command(&[&head, &*entry.words].concat(), out);
+    }
+    if log.len() == 0 {
+        put_line("XADD", &[key], "MAXLEN 0 0-1 x y", out);
+    }
+    // Redis 7.0 lets `XSETID` go back before a deleted entry, but refuses both ids in one command.
+    let (last, deleted) = (log.last_id, log.max_deleted_id.min(log.last_id));
+    let counters = format!(
+        "{last} ENTRIESADDED {} MAXDELETEDID {deleted}",
+        log.entries_added
+    );
+    put_line("XSETID", &[key], &counters, out);
+    for (name, group) in &stream.groups {
+        put_group(key, name, group, out);
+    }
+}
+
+fn put_group(key: &Word, name: &Word, group: &Group, out: &mut BytesMut) {
+    let position = format!(
+        "{} ENTRIESREAD {}",
+        group.last_id,
+        group.entries_read.unwrap_or(-1)
+    );
+    put_line("XGROUP CREATE", &[key, name], &position, out);
+    for consumer in group.consumers().keys() {
+        put_line("XGROUP CREATECONSUMER", &[key, name, consumer], "", out);
+    }
+    for (id, delivery) in group.pending() {
+        let claim = format!(
+            "0 {id} TIME {} RETRYCOUNT {} JUSTID FORCE",
+            delivery.at_ms, delivery.count
+        );
+        put_line("XCLAIM", &[key, name, &delivery.consumer], &claim, out);
+    }
+}
+
+/// Appends a command. Spaces separate the words of `command` and `options`; `names` can contain any bytes.
+fn put_line(command: &str, names: &[&Word], options: &str, out: &mut BytesMut) {
+    let word = |text: &str| Word::copy_from_slice(text.as_bytes());
+    let mut words: Vec<Word> = command.split_whitespace().map(word).collect();
+    words.extend(names.iter().copied().cloned());
+    words.extend(options.split_whitespace().map(word));
+    encode_command(&words, out);
 }
 
 fn put_items<const N: usize>(

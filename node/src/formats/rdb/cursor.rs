@@ -117,6 +117,14 @@ impl<'a> Cursor<'a> {
         Ok(array)
     }
 
+    /// Halts until this many more bytes have arrived.
+    pub(super) fn require(&self, len: u64) -> Result<(), Halt> {
+        let end = self.at.saturating_add(len.try_into().unwrap_or(usize::MAX));
+        (end <= self.bytes.len())
+            .then_some(())
+            .ok_or(Halt::More(end))
+    }
+
     pub(super) fn take(&mut self, len: usize) -> Result<&'a [u8], Halt> {
         let end = self.at.saturating_add(len);
         let taken = self.bytes.get(self.at..end).ok_or(Halt::More(end))?;

@@ -1,16 +1,22 @@
 //! An element of a listpack or ziplist: a text or an integer.
 
+use crate::formats::resp::string_to_i64;
 use crate::word::Word;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Element<'a> {
+pub(crate) enum Element<'a> {
     Text(&'a [u8]),
     Integer(i64),
 }
 
-impl Element<'_> {
+impl<'a> Element<'a> {
+    /// A string as upstream stores it.
+    pub(crate) fn of(text: &'a [u8]) -> Self {
+        string_to_i64(text).map_or(Self::Text(text), Self::Integer)
+    }
+
     /// The element as a string.
-    pub(super) fn word(self) -> Word {
+    pub(crate) fn word(self) -> Word {
         match self {
             Self::Text(text) => Word::copy_from_slice(text),
             Self::Integer(number) => Word::from(number.to_string()),

@@ -44,9 +44,12 @@ pub enum RdbFault {
     NotANumber,
     /// A key, and the type of its value, which we do not load.
     #[error(
-        "the key '{0}' holds {1}: only strings, lists, sets, sorted sets and hashes are loaded"
+        "the key '{0}' holds {1}: only strings, lists, sets, sorted sets, hashes and streams are loaded"
     )]
     Unsupported(String, &'static str),
+    /// A stream with the state of a command that we do not have.
+    #[error("a stream was written with {0}, which redrill does not support")]
+    StreamFeature(&'static str),
     /// Data of a module that does not belong to a key.
     #[error("The RDB file contains AUX module data I can't load: no matching module '{0}'")]
     ModuleAux(String),

@@ -3,7 +3,6 @@
 use bytes::{BufMut, BytesMut};
 
 use super::element::{Element, signed, unsigned};
-use crate::formats::resp::string_to_i64;
 
 /// Length in bytes (4 bytes) and number of elements (2 bytes).
 const HEADER_LEN: usize = 6;
@@ -13,8 +12,8 @@ const END: u8 = 0xff;
 /// Value of the element count if there are too many to count.
 const MANY: usize = 0xffff;
 
-/// Longest text that may be an integer, bytes.
-const MAX_INTEGER_LEN: usize = 20;
+/// The header and the end byte.
+pub(crate) const EMPTY_LISTPACK_BYTES: usize = HEADER_LEN + 1;
 
 /// An iterator over the elements of a listpack.
 #[derive(Clone, Debug)]
@@ -106,6 +105,24 @@ fn back_len(len: usize) -> ([u8; 5], usize) {
     }
 }
 
+impl Element<'_> {
+    /// Its length in a listpack, bytes.
+    pub(crate) fn packed_len(self) -> usize {
+        let len = match self {
+            Self::Text(text) if text.len() < 64 => 1 + text.len(),
+            Self::Text(text) if text.len() < 4096 => 2 + text.len(),
+            Self::Text(text) => 5 + text.len(),
+            Self::Integer(0..128) => 1,
+            Self::Integer(-4096..4096) => 2,
+            Self::Integer(-0x8000..0x8000) => 3,
+            Self::Integer(-0x80_0000..0x80_0000) => 4,
+            Self::Integer(-0x8000_0000..0x8000_0000) => 5,
+            Self::Integer(_) => 9,
+        };
+        len + back_len(len).1
+    }
+}
+
 /// Writes a listpack.
 #[derive(Debug)]
 pub(super) struct Writer {
@@ -131,10 +148,13 @@ impl Writer {
 
     /// Appends a string. Integers get a compact encoding (`lpAppend`).
     pub(super) fn push(&mut self, text: &[u8]) {
-        let number = (text.len() <= MAX_INTEGER_LEN).then(|| string_to_i64(text));
-        match number.flatten() {
-            Some(number) => self.push_integer(number),
-            None => self.element(|bytes| put_text(bytes, text)),
+        self.push_element(Element::of(text));
+    }
+
+    pub(super) fn push_element(&mut self, element: Element<'_>) {
+        match element {
+            Element::Integer(number) => self.push_integer(number),
+            Element::Text(text) => self.element(|bytes| put_text(bytes, text)),
         }
     }
 
@@ -216,6 +236,8 @@ mod tests {
         let len = writer.len_bytes();
         let bytes = writer.finish();
         assert_eq!(bytes.len(), len);
+        let lens = texts.iter().map(|text| Element::of(text).packed_len());
+        assert_eq!(EMPTY_LISTPACK_BYTES + lens.sum::<usize>(), len);
         bytes
     }
 

@@ -6,6 +6,7 @@ use super::cursor::{Cursor, Halt, Raw, failed};
 use super::element::{Element, parse_score};
 use super::error::RdbFault;
 use super::listpack::Listpack;
+use super::stream::StreamReader;
 use super::types::TypeCode;
 use super::ziplist::Ziplist;
 use super::{intset, zipmap};
@@ -31,6 +32,7 @@ enum State {
     Start,
     /// The number of elements that are still missing, and those that were read.
     Elements(u64, Collection),
+    Stream(Box<StreamReader>),
 }
 
 #[derive(Debug)]
@@ -64,6 +66,7 @@ impl ObjectReader {
     pub(super) fn step(&mut self, cursor: &mut Cursor<'_>) -> Result<Step, Halt> {
         match &mut self.state {
             State::Start => self.start(cursor),
+            State::Stream(reader) => reader.step(cursor),
             State::Elements(left, collection) => {
                 collection.read(self.code, &self.limits, cursor)?;
                 *left -= 1;
@@ -79,6 +82,10 @@ impl ObjectReader {
     fn start(&mut self, cursor: &mut Cursor<'_>) -> Result<Step, Halt> {
         let collection = match self.code {
             TypeCode::String => return Ok(Step::Whole(Value::String(cursor.word()?))),
+            TypeCode::Stream(format) => {
+                self.state = State::Stream(Box::new(StreamReader::new(format, cursor.len()?)));
+                return Ok(Step::More);
+            }
             TypeCode::List | TypeCode::Quicklist | TypeCode::Quicklist2 => {
                 Collection::List(List::new())
             }
@@ -161,7 +168,8 @@ impl ObjectReader {
             | TypeCode::Hash
             | TypeCode::SortedSet2
             | TypeCode::Quicklist
-            | TypeCode::Quicklist2 => Err(RdbFault::Opcode(self.code.byte())),
+            | TypeCode::Quicklist2
+            | TypeCode::Stream(_) => Err(RdbFault::Opcode(self.code.byte())),
         }
     }
 
@@ -221,7 +229,7 @@ fn pairs<'a>(
 impl State {
     fn value(self) -> Value {
         match self {
-            Self::Start => Value::String(Word::new()),
+            Self::Start | Self::Stream(_) => Value::String(Word::new()),
             Self::Elements(_, collection) => collection.value(),
         }
     }

@@ -155,7 +155,7 @@ fn errors_of_a_snapshot_have_an_offset() {
         error(b"REDISxxxx\xff01234567"),
         error(&file(b"\xfe\x01\x00\x01k\x01v")),
         error(&file(b"\x00\x01k\x01v\x00\x01k\x01w")),
-        error(&file(b"\x0f\x01s\x00")),
+        error(&file(b"\x0f\x01s\x00\x01\x00\x00")),
         error(&file(b"\x07\x01m\x00")),
         error(&file(b"\xf7\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03")),
         error(&file(b"\xf6")),
@@ -172,8 +172,8 @@ fn errors_of_a_snapshot_have_an_offset() {
     Wrong signature trying to load DB from file (at byte 0)
     a key in database 1: a cluster node has only database 0 (at byte 11)
     RDB has duplicated key 'k' (at byte 14)
-    the key 's' holds a stream: only strings, lists, sets, sorted sets and hashes are loaded (at byte 9)
-    the key 'm' holds a module's value: only strings, lists, sets, sorted sets and hashes are loaded (at byte 9)
+    Stream integrity check failed. (at byte 16)
+    the key 'm' holds a module's value: only strings, lists, sets, sorted sets, hashes and streams are loaded (at byte 9)
     The RDB file contains AUX module data I can't load: no matching module 'ReJSON-RL' (at byte 9)
     a function of a release candidate of Redis 7.0 cannot be loaded (at byte 9)
     Unknown RDB type 22 (at byte 9)

@@ -1,5 +1,7 @@
 //! Type codes of the values in a snapshot (`RDB_TYPE_*`).
 
+use super::stream::Format;
+
 /// A type that we load.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum TypeCode {
@@ -24,9 +26,10 @@ pub(super) enum TypeCode {
     Quicklist2,
     /// Written by Redis 7.2 and later.
     SetListpack,
+    Stream(Format),
 }
 
-const CODES: [(u8, TypeCode); 16] = [
+const CODES: [(u8, TypeCode); 21] = [
     (0, TypeCode::String),
     (1, TypeCode::List),
     (2, TypeCode::Set),
@@ -39,10 +42,15 @@ const CODES: [(u8, TypeCode); 16] = [
     (12, TypeCode::SortedSetZiplist),
     (13, TypeCode::HashZiplist),
     (14, TypeCode::Quicklist),
+    (15, TypeCode::Stream(Format::First)),
     (16, TypeCode::HashListpack),
     (17, TypeCode::SortedSetListpack),
     (18, TypeCode::Quicklist2),
+    (19, TypeCode::Stream(Format::Counters)),
     (20, TypeCode::SetListpack),
+    (21, TypeCode::Stream(Format::ActiveTimes)),
+    (26, TypeCode::Stream(Format::Idempotence)),
+    (27, TypeCode::Stream(Format::Released)),
 ];
 
 impl TypeCode {
@@ -53,7 +61,7 @@ impl TypeCode {
 
     /// Whether Redis 7.0 knows it.
     pub(super) fn is_of_redis_7_0(self) -> bool {
-        self != Self::SetListpack
+        self.byte() < Self::SetListpack.byte()
     }
 
     pub(super) fn byte(self) -> u8 {
@@ -66,7 +74,6 @@ impl TypeCode {
 pub(super) const fn unsupported(byte: u8) -> Option<&'static str> {
     match byte {
         6 | 7 => Some("a module's value"),
-        15 | 19 | 21 => Some("a stream"),
         _ => None,
     }
 }

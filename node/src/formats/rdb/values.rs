@@ -3,6 +3,7 @@
 use bytes::{BufMut, BytesMut};
 
 use super::encode::{put_len, put_string};
+use super::stream::{Format, put_stream};
 use super::types::TypeCode;
 use super::{Version, intset, listpack};
 use crate::data::store::{Encoding, Hash, List, SortedSet, Value};
@@ -24,7 +25,7 @@ const COUNTED_NODE_BYTES: usize = 8192;
 const ELEMENT_BYTES: usize = 8;
 
 /// The type code for a value, which depends on its encoding (`rdbSaveObjectType`).
-pub(super) fn type_code(value: &Value, _: Version) -> TypeCode {
+pub(super) fn type_code(value: &Value, version: Version) -> TypeCode {
     match value {
         Value::String(_) => TypeCode::String,
         Value::List(_) => TypeCode::Quicklist2,
@@ -36,11 +37,12 @@ pub(super) fn type_code(value: &Value, _: Version) -> TypeCode {
         Value::SortedSet(_) => TypeCode::SortedSet2,
         Value::Hash(hash) if hash.encoding() == Encoding::Listpack => TypeCode::HashListpack,
         Value::Hash(_) => TypeCode::Hash,
+        Value::Stream(_) => TypeCode::Stream(Format::of(version)),
     }
 }
 
 /// Writes a value without its type code (`rdbSaveObject`).
-pub(super) fn put_value(out: &mut BytesMut, value: &Value, list_fill: i64, _: Version) {
+pub(super) fn put_value(out: &mut BytesMut, value: &Value, list_fill: i64, version: Version) {
     match value {
         Value::String(text) => put_string(out, text),
         Value::List(list) => put_list(out, list, list_fill),
@@ -53,6 +55,7 @@ pub(super) fn put_value(out: &mut BytesMut, value: &Value, list_fill: i64, _: Ve
         },
         Value::SortedSet(set) => put_sorted_set(out, set),
         Value::Hash(hash) => put_hash(out, hash),
+        Value::Stream(stream) => put_stream(out, stream, Format::of(version)),
     }
 }
 

@@ -3,7 +3,7 @@ use redrill_cluster::key_slot;
 use super::*;
 use crate::contract::input::{FromMaster, LinkFailure};
 
-fn stream(lone: &mut Lone, line: &str) {
+pub(super) fn stream(lone: &mut Lone, line: &str) {
     let command: CommandLine = line
         .split(' ')
         .map(|word| Word::from(word.to_owned()))
@@ -13,7 +13,7 @@ fn stream(lone: &mut Lone, line: &str) {
 }
 
 /// A replica in sync with its master.
-fn follower() -> Lone {
+pub(super) fn follower() -> Lone {
     let mut lone = serving();
     lone.become_replica();
     lone.give(Input::Master(FromMaster::Up));
@@ -336,8 +336,8 @@ fn a_command_touches_only_those_of_its_keys_that_changed() {
 #[test]
 fn a_replica_never_passes_over_a_command_that_only_redrill_lacks() {
     for lines in [
-        &["BITFIELD k SET u8 0 1"][..],
-        &["MULTI", "SET before x", "PFADD k a", "EXEC"],
+        &["JSON.SET k $ 1"][..],
+        &["MULTI", "SET before x", "PFDEBUG TODENSE k", "EXEC"],
     ] {
         let mut lone = follower();
         let before = lone.offset();
