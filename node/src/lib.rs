@@ -9,6 +9,7 @@ mod config;
 mod contract;
 mod data;
 pub mod formats;
+mod lua;
 mod node;
 mod view;
 mod word;

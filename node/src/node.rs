@@ -18,6 +18,7 @@ use crate::data::eviction::{self, Eviction};
 use crate::data::persistence::{self, Persistence};
 use crate::data::random::Randomness;
 use crate::data::replication::{self, Replication};
+use crate::data::scripts::Scripts;
 use crate::data::slot_migration::{self, SlotMigrations};
 use crate::data::store::Store;
 use crate::view::NodeView;
@@ -51,6 +52,8 @@ pub enum WakeReason {
     Cron,
     /// The node is loading its keyspace, and no cron runs.
     Loading,
+    /// A slow script continues, and no cron runs.
+    Script,
 }
 
 /// Why a node cannot start with its configuration.
@@ -124,6 +127,7 @@ impl Node {
                 clients: Clients::new(),
                 transfers: VecDeque::new(),
                 slot_migrations: SlotMigrations::default(),
+                scripts: Scripts::default(),
                 outbox: Vec::new(),
                 immediate: Vec::new(),
                 notes: Vec::new(),
@@ -136,20 +140,32 @@ impl Node {
 
     /// Processes one input and appends the actions that follow from it.
     pub fn handle(&mut self, now: Now, input: Input, actions: &mut Vec<Action>) {
-        clients::measure(&mut self.data, now.mono);
+        let runs_script = self.data.scripts.slow.is_some();
+        if !runs_script {
+            clients::measure(&mut self.data, now.mono);
+        }
         self.data.now = now;
         self.cluster.set_time(now.wall);
         if matches!(input, Input::TurnEnd) {
             self.before_sleep(actions);
-        } else if self.data.loading.is_none() {
-            self.take(input);
-        } else if let Some(input) = self.admit(input) {
-            self.take(input);
+        } else if runs_script || !self.data.scripts.held.is_empty() {
+            self.take_beside_script(input);
+        } else {
+            self.take_unless_loading(input);
         }
         slot_migration::compare_owners(self);
         self.cluster.record_epoch_change(&mut self.data);
         hand_over(&mut self.data.notes, actions);
         hand_over(&mut self.data.immediate, actions);
+    }
+
+    #[inline]
+    pub(crate) fn take_unless_loading(&mut self, input: Input) {
+        if self.data.loading.is_none() {
+            self.take(input);
+        } else if let Some(input) = self.admit(input) {
+            self.take(input);
+        }
     }
 
     pub(crate) fn take(&mut self, input: Input) {
@@ -210,6 +226,12 @@ impl Node {
     #[must_use]
     #[inline]
     pub fn next_wake(&self) -> Wake {
+        if let Some(slow) = &self.data.scripts.slow {
+            return Wake {
+                at: slow.next_slice,
+                why: WakeReason::Script,
+            };
+        }
         match &self.data.loading {
             Some(loading) => Wake {
                 // The node first hands over what it recorded before it began to load.
@@ -321,10 +343,18 @@ impl Node {
             hand_over(&mut self.data.outbox, actions);
             return;
         }
-        slot_migration::turn_end(self);
-        self.cluster.before_sleep(&mut self.data);
-        clients::turn_end(self);
-        replication::turn_end(&mut self.data);
+        if self.data.scripts.slow.is_none() {
+            slot_migration::turn_end(self);
+            self.cluster.before_sleep(&mut self.data);
+            clients::turn_end(self);
+            replication::turn_end(&mut self.data);
+        }
+        // A client that was unblocked just now may have started one.
+        match &self.data.scripts.slow {
+            Some(slow) if slow.is_busy => commands::end_process(self),
+            Some(_) => return,
+            None => {}
+        }
         let to_save = self.cluster.take_state_to_save();
         if self.data.has_bug(Bug::VotesBeforeSync) {
             hand_over(&mut self.data.outbox, actions);

@@ -77,7 +77,8 @@ pub fn show(reply: &Reply) -> String {
         Reply::Error(text) => format!("(error) {text}"),
         Reply::Integer(number) => format!("(integer) {number}"),
         Reply::Bulk(bytes) => String::from_utf8_lossy(bytes).into_owned(),
-        Reply::Verbatim(text) => text.clone(),
+        Reply::Verbatim(text) | Reply::BigNumber(text) => text.clone(),
+        Reply::Formatted(_, text) => String::from_utf8_lossy(text).into_owned(),
         Reply::Nil | Reply::NilArray => "(nil)".to_owned(),
         Reply::Array(items) | Reply::Set(items) | Reply::Push(items) => list(items),
         Reply::Map(pairs) => {

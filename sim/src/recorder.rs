@@ -27,6 +27,8 @@ pub const MIN_PAUSE_US: u64 = 100_000;
 struct PauseReasons {
     in_event_loop: bool,
     sigstop: bool,
+    /// A busy node can wait for its disk, too.
+    script: bool,
 }
 
 /// A write causes three records: from the client, from the master and from the audit.
@@ -94,8 +96,15 @@ impl Recorder {
             // The header has the first table of all nodes. In large clusters, these would be millions of entries.
             return;
         }
+        let script_blocks = matches!(fact, Fact::ScriptBlocks);
+        let script_ended = matches!(fact, Fact::ScriptEnded);
         self.record(at_us, Event::Node { node, fact });
-        if is_paused {
+        if script_blocks {
+            self.process(at_us, node, ProcessChange::Stalled(PauseKind::Script));
+        } else if script_ended {
+            self.paused.entry(node).or_default().script = false;
+            self.process(at_us, node, ProcessChange::Resumed);
+        } else if is_paused {
             self.process(at_us, node, ProcessChange::Stalled(PauseKind::Loading));
         } else if continues {
             self.continues(at_us, node);
@@ -115,6 +124,9 @@ impl Recorder {
             ) => {
                 self.paused.entry(node).or_default().in_event_loop = true;
             }
+            ProcessChange::Stalled(PauseKind::Script) => {
+                self.paused.entry(node).or_default().script = true;
+            }
             ProcessChange::Stalled(PauseKind::Sigstop) => {
                 self.paused.entry(node).or_default().sigstop = true;
             }
@@ -124,7 +136,7 @@ impl Recorder {
             ProcessChange::Resumed => {
                 let paused = self.paused.entry(node).or_default();
                 paused.in_event_loop = false;
-                if paused.sigstop {
+                if paused.sigstop || paused.script {
                     return;
                 }
                 self.paused.remove(&node);
@@ -163,7 +175,7 @@ impl Recorder {
     /// Records that a process was resumed by `SIGCONT`, unless its event loop still waits.
     pub fn continued(&mut self, at_us: u64, node: NodeNumber) {
         let paused = self.paused.remove(&node).unwrap_or_default();
-        if paused.in_event_loop {
+        if paused.in_event_loop || paused.script {
             let still = PauseReasons {
                 sigstop: false,
                 ..paused

@@ -509,6 +509,8 @@ pub enum PauseKind {
     /// It waits for the other server of a `MIGRATE`. Recorded once that has taken
     /// [`crate::recorder::MIN_PAUSE_US`].
     Migrate,
+    /// It runs a slow script. After `busy-reply-threshold` it answers its peers, but clients get `BUSY`.
+    Script,
 }
 
 /// What a node found when it read its state file.

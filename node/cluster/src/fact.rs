@@ -307,6 +307,10 @@ pub enum Fact {
         /// Duration, µs.
         takes_us: u64,
     },
+    /// A script takes long enough to be noticed. Until it ends, no client is served and no cron runs.
+    ScriptBlocks,
+    /// The script of [`Fact::ScriptBlocks`] has ended, or was killed.
+    ScriptEnded,
     /// The node loads its keyspace, and that takes long enough to be noticed.
     LoadingStarted {
         /// Whether it loads the snapshot of its master, instead of its own files.

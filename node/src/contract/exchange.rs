@@ -104,6 +104,8 @@ impl Exchanged {
             | Reply::Integer(_)
             | Reply::Bulk(_)
             | Reply::Verbatim(_)
+            | Reply::Formatted(..)
+            | Reply::BigNumber(_)
             | Reply::Nil
             | Reply::NilArray
             | Reply::Array(_)

@@ -198,6 +198,8 @@ pub struct Snapshot {
     pub open_slots: Vec<(redrill_cluster::Slot, redrill_cluster::SlotMigration)>,
     /// The atomic slot migrations that are bringing keys to this node: their names and slots.
     pub imports: Vec<(Word, Box<[redrill_cluster::SlotRange]>)>,
+    /// The source code of each library of functions.
+    pub libraries: Vec<Word>,
     /// Size of the cold data, which takes time but has no content (`DEBUG COLD-DATA`).
     pub cold_bytes: u64,
 }

@@ -17,6 +17,10 @@ pub enum Reply {
     Bulk(Word),
     /// Text that RESP3 marks with a format (`=`); a bulk string in RESP2.
     Verbatim(String),
+    /// The same with another format than `txt`. Only scripts reply with it.
+    Formatted([u8; 3], Box<[u8]>),
+    /// `(123` in RESP3, a bulk string in RESP2. Only scripts reply with it.
+    BigNumber(String),
     /// `$-1` in RESP2, `_` in RESP3.
     Nil,
     /// `*-1` in RESP2, `_` in RESP3.
@@ -66,11 +70,19 @@ impl Reply {
             | Self::Integer(_)
             | Self::Bulk(_)
             | Self::Verbatim(_)
+            | Self::Formatted(..)
+            | Self::BigNumber(_)
             | Self::Nil
             | Self::NilArray
             | Self::ShortDouble(_)
             | Self::Boolean(_) => self,
         }
+    }
+
+    /// A map with these names as keys.
+    pub(crate) fn fields(fields: impl IntoIterator<Item = (&'static str, Self)>) -> Self {
+        let pair = |(name, value)| (Self::bulk(name), value);
+        Self::Map(fields.into_iter().map(pair).collect())
     }
 
     /// A bulk string.

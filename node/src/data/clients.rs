@@ -70,6 +70,8 @@ pub(crate) struct Clients {
     pauses: Pauses,
     /// `DEBUG SET-ACTIVE-EXPIRE 0`.
     pub(crate) active_expiry_off: bool,
+    /// Whether eviction could not make room before the current command (`pre_command_oom_state`).
+    pub(crate) lacked_memory: bool,
     pub(crate) stats: Stats,
     pub(crate) watchers: Watchers,
     pub(crate) subscriptions: Subscriptions,
@@ -430,6 +432,14 @@ pub(crate) fn take_command(
     Some(command)
 }
 
+/// A client's next `WAIT` is about everything that was written so far.
+pub(crate) fn has_written(data: &mut Data, client: ClientId) {
+    let offset = data.replication.own_offset();
+    if let Some(sender) = data.clients.get_mut(client) {
+        sender.write_offset = offset;
+    }
+}
+
 /// Postpones a client's command until a pause ends.
 pub(crate) fn postpone(data: &mut Data, client: ClientId, command: CommandLine) {
     let Some(sender) = data.clients.table.get_mut(&client) else {
@@ -480,11 +490,11 @@ pub(crate) fn push(data: &mut Data, client: ClientId, reply: Reply) {
     });
 }
 
-/// Sends a command to the clients in `MONITOR` mode (`replicationFeedMonitors`).
+/// Sends a command to the clients in `MONITOR` mode (`replicationFeedMonitors`). A script has no `peer`.
 pub(crate) fn show_to_monitors(data: &mut Data, peer: Option<SocketAddr>, line: &str) {
     let now_ms = data.wall().0;
     let (seconds, micros) = (now_ms.div_euclid(1000), now_ms.rem_euclid(1000) * 1000);
-    let peer = peer.map_or_else(String::new, |peer| peer.to_string());
+    let peer = peer.map_or_else(|| "lua".to_owned(), |peer| peer.to_string());
     let shown = format!("{seconds}.{micros:06} [0 {peer}] {line}");
     let monitors: Vec<(ClientId, bool)> = (data.clients.iter())
         .filter(|(_, client)| client.flags.contains(ClientFlags::MONITOR))
@@ -535,10 +545,14 @@ pub(crate) fn turn_end(node: &mut Node) {
     commands::end_process(node);
 }
 
-/// Runs the queued commands of unblocked clients. Nothing runs while `MIGRATE` waits for another
-/// server, because Redis's process blocks during that time.
+/// Redis's process blocks while `MIGRATE` waits for another server, and while a script runs.
+fn runs_commands(data: &Data) -> bool {
+    data.transfers.is_empty() && data.scripts.slow.is_none()
+}
+
+/// Runs the queued commands of unblocked clients.
 pub(crate) fn run_unblocked(node: &mut Node) {
-    while node.data.transfers.is_empty()
+    while runs_commands(&node.data)
         && let Some(client) = node.data.clients.unblocked.pop_front()
     {
         run_queue(node, client);
@@ -550,7 +564,7 @@ pub(crate) fn run_unblocked(node: &mut Node) {
 }
 
 fn run_queue(node: &mut Node, client: ClientId) {
-    while node.data.transfers.is_empty()
+    while runs_commands(&node.data)
         && let Some(sender) = node.data.clients.get_mut(client)
         && !sender.is_blocked()
         && let Some(next) = sender.queue.pop_front()

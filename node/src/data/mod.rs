@@ -12,6 +12,7 @@ pub(crate) mod loading;
 pub(crate) mod persistence;
 pub(crate) mod random;
 pub(crate) mod replication;
+pub(crate) mod scripts;
 pub(crate) mod slot_migration;
 pub mod store;
 mod version;
@@ -34,6 +35,7 @@ use crate::data::loading::Loading;
 use crate::data::persistence::Persistence;
 use crate::data::random::Randomness;
 use crate::data::replication::Replication;
+use crate::data::scripts::{Libraries, Scripts};
 use crate::data::slot_migration::SlotMigrations;
 use crate::data::store::Store;
 use crate::word::Word;
@@ -56,6 +58,7 @@ pub(crate) struct Data {
     /// Keys that `MIGRATE` sent to another server, which has not answered yet.
     pub(crate) transfers: VecDeque<commands::Transfer>,
     pub(crate) slot_migrations: SlotMigrations,
+    pub(crate) scripts: Scripts,
     /// Actions that wait for the end of the turn.
     pub(crate) outbox: Vec<Action>,
     /// Actions that leave with the current input.
@@ -192,6 +195,7 @@ impl DataPlane for Data {
 
     fn delete_all_keys(&mut self) -> u64 {
         self.forget_version();
+        self.scripts.libraries = Libraries::default();
         self.store.clear()
     }
 

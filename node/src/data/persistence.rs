@@ -15,6 +15,7 @@ use crate::contract::input::CommandLine;
 use crate::data::Data;
 use crate::data::clients;
 use crate::data::loading::{self, Visibility};
+use crate::data::scripts::Libraries;
 use crate::formats::resp::command_len;
 use crate::word::Word;
 
@@ -181,6 +182,7 @@ pub(crate) fn reload(data: &mut Data) -> bool {
     let commands = aof.take_buffer();
     clients::touch_all(data);
     data.store.clear();
+    data.scripts.libraries = Libraries::default();
     data.immediate(Action::ToDisk(ToDisk::Reload { commands }));
     true
 }

@@ -21,6 +21,7 @@ mod tests;
 
 pub use encode::{command_len, encode_command, encode_reply};
 pub use error::RespError;
+pub(crate) use number::rounded_text;
 pub use number::{double_text, short_double_text, string_to_i64};
 pub use reply::decode_reply;
 pub use request::{Request, RequestDecoder};

@@ -271,6 +271,7 @@ const fn problem_words(problem: Problem) -> (u8, &'static str) {
         Problem::Stalled(PauseKind::Fork) => (0, "paused by a fork"),
         Problem::Stalled(PauseKind::Save) => (0, "saves its data"),
         Problem::Stalled(PauseKind::Loading) => (0, "loads its data"),
+        Problem::Stalled(PauseKind::Script) => (0, "runs a script"),
         Problem::Stalled(PauseKind::Migrate) => (0, "waits in MIGRATE"),
         Problem::Crashed(CrashKind::Kill) => (1, "crashed (SIGKILL)"),
         Problem::Crashed(CrashKind::PowerOff) => (1, "crashed (power loss)"),

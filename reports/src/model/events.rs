@@ -436,6 +436,7 @@ const fn process_words(change: ProcessChange) -> (EventKind, &'static str, &'sta
         ProcessChange::Stalled(PauseKind::Fork) => (Stall, "process paused by a fork", "fork"),
         ProcessChange::Stalled(PauseKind::Save) => (Stall, "process saves its data", "saves"),
         ProcessChange::Stalled(PauseKind::Loading) => (Stall, "process loads its data", "loads"),
+        ProcessChange::Stalled(PauseKind::Script) => (Stall, "process runs a script", "script"),
         ProcessChange::Stalled(PauseKind::Migrate) => {
             (Stall, "process waits in MIGRATE", "waits in MIGRATE")
         }

@@ -383,6 +383,15 @@ mod tests {
     }
 
     #[test]
+    fn a_script_is_one_write_unless_it_is_unknown_or_read_only() {
+        let requests = ["EVALSHA a 1 k", "EVAL b 1 k", "FCALL_RO c 1 k"];
+        let done = operations(&requests, "-NOSCRIPT No matching script\r\n:1\r\n:1\r\n");
+        let writes: Vec<_> = done.iter().map(|it| it.write).collect();
+        let digest = command_digest(&["EVAL", "b", "1", "k"].map(Word::from));
+        assert_eq!(writes, [None, Some(digest), None]);
+    }
+
+    #[test]
     fn a_transaction_is_acknowledged_by_its_exec() {
         let requests = ["MULTI", "SET k v", "EXEC"];
         let executed = operations(&requests, "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");

@@ -258,6 +258,8 @@ impl Fact {
                 true => "MASTER <-> REPLICA sync: Loading DB in memory".to_owned(),
                 false => "Loading RDB produced by this server".to_owned(),
             },
+            Self::ScriptBlocks => "A script blocks the server".to_owned(),
+            Self::ScriptEnded => "The script has ended".to_owned(),
             Self::LoadingDone { keys } => format!("Done loading RDB, keys loaded: {keys}."),
             Self::ReplicaTooFarBehind { port } => format!(
                 "Replica :{port} scheduled to be closed ASAP for overcoming of output buffer limits."
@@ -388,6 +390,8 @@ impl Fact {
             | Self::DiskRecovered
             | Self::Flushed { .. } => LogLevel::Notice,
             Self::HandshakeTimedOut { .. }
+            | Self::ScriptBlocks
+            | Self::ScriptEnded
             | Self::FailureReportWithdrawn { .. }
             | Self::UpdateSent { .. }
             | Self::WritesPaused

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use bytes::BytesMut;
 use redrill_node::formats::aof;
 use redrill_node::formats::rdb::{self, Aux};
+use redrill_node::formats::resp;
 use redrill_node::{LogLevel, Rewrite};
 
 use super::save::write_durably;
@@ -247,6 +248,9 @@ impl RewriteJob {
             };
             rdb::encode_with(snapshot, &aux, &mut content);
         } else {
+            for source in &snapshot.libraries {
+                resp::encode_command(&[b"FUNCTION".as_slice(), b"LOAD", source], &mut content);
+            }
             aof::encode_entries(&snapshot.entries, &mut content);
         }
         let written = write_durably(&*self.files, &self.temp_path, &content);

@@ -19,6 +19,7 @@ mod guides;
 mod load;
 mod mixed;
 mod sandbox;
+mod scripts;
 mod tools;
 
 use std::process::ExitCode;
@@ -52,6 +53,7 @@ fn main() -> ExitCode {
     let groups = [
         (guides::TESTS, Load::Light),
         (differential::TESTS, Load::Light),
+        (scripts::TESTS, Load::Light),
         (mixed::TESTS, Load::Light),
         (load::TESTS, Load::Heavy),
     ];

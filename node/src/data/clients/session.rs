@@ -56,8 +56,7 @@ pub(crate) struct Watched {
 
 impl Transaction {
     /// Adds a command (`queueMultiCommand`).
-    pub(crate) fn push(&mut self, queued: QueuedCommand) {
-        let flags = queued.spec.flags;
+    pub(crate) fn push(&mut self, queued: QueuedCommand, flags: Flags) {
         self.any = Some(self.any.map_or(flags, |any| any | flags));
         self.all = Some(self.all.map_or(flags, |all| all & flags));
         self.commands.push(queued);

@@ -26,6 +26,8 @@ pub(crate) struct Stats {
     pub(crate) errors: u64,
     /// Errors of commands that came from the master.
     pub(crate) unexpected_errors: u64,
+    /// Payloads of `RESTORE` that `sanitize-dump-payload` asked to check. We check all others too.
+    pub(crate) sanitized_payloads: u64,
     /// The highest memory usage seen by a cron so far, bytes.
     pub(crate) peak_bytes: usize,
     /// Number of error replies by code.

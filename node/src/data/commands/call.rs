@@ -6,7 +6,7 @@ use crate::word::Word;
 
 use super::error::{CommandError, Outcome};
 use super::notifications;
-use super::spec::{Lookup, Run, Spec, lookup};
+use super::spec::{Categories, Lookup, Run, Spec, lookup};
 use crate::contract::input::CommandLine;
 use crate::contract::reply::Reply;
 use crate::data::Data;
@@ -37,9 +37,23 @@ pub(crate) struct Call<'a> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Origin {
     Client(ClientId),
+    /// A script of this client. It chooses its own protocol.
+    Script {
+        client: ClientId,
+        resp3: bool,
+    },
     /// This replica's master, through the replication stream, or the append-only file. These
     /// commands are always obeyed.
     Master,
+}
+
+impl Origin {
+    pub(super) const fn client(self) -> Option<ClientId> {
+        match self {
+            Self::Client(client) | Self::Script { client, .. } => Some(client),
+            Self::Master => None,
+        }
+    }
 }
 
 /// What is sent to replicas for a command.
@@ -77,7 +91,8 @@ pub(super) fn run(node: &mut Node, origin: Origin, spec: &'static Spec, words: &
 }
 
 fn run_watched(node: &mut Node, origin: Origin, spec: &'static Spec, words: &[Word]) -> Done {
-    if node.data.clients.watchers.is_empty() {
+    // `FUNCTION LOAD` is a write without keys, but unlike `FLUSHALL` it changes none.
+    if node.data.clients.watchers.is_empty() || spec.categories.contains(Categories::SCRIPTING) {
         return run_unwatched(node, origin, spec, words);
     }
     let mut may_change = clients::before(&node.data, spec, words);
@@ -207,14 +222,14 @@ impl Effect {
 impl<'a> Call<'a> {
     /// The client that sent the command; `None` if it came from the master.
     pub(crate) const fn client(&self) -> Option<ClientId> {
-        match self.origin {
-            Origin::Client(client) => Some(client),
-            Origin::Master => None,
-        }
+        self.origin.client()
     }
 
     /// Whether the client uses RESP3.
     pub(crate) fn speaks_resp3(&self) -> bool {
+        if let Origin::Script { resp3, .. } = self.origin {
+            return resp3;
+        }
         self.client()
             .and_then(|client| self.node.data.clients.get(client))
             .is_some_and(|client| client.resp3)
@@ -243,10 +258,12 @@ impl<'a> Call<'a> {
         self.unchanged = Some(index);
     }
 
-    /// The client, if it may be blocked. Commands in a transaction may not block
+    /// The client, if it may be blocked. Commands in a transaction or a script may not block
     /// (`CLIENT_DENY_BLOCKING`).
     pub(crate) fn client_that_may_wait(&self) -> Option<ClientId> {
-        (self.client()).filter(|_| !self.node.data.clients.is_collecting())
+        (self.client()).filter(|&client| {
+            self.origin == Origin::Client(client) && !self.node.data.clients.is_collecting()
+        })
     }
 
     /// Parses the number at this index. `otherwise` is the error if it is not a number or less than

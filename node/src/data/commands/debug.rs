@@ -222,6 +222,7 @@ fn object(call: &Call<'_>) -> Outcome {
 fn reload(node: &mut Node) -> Outcome {
     let snapshot = Snapshot {
         entries: node.data.store.snapshot(),
+        libraries: node.data.scripts.libraries.sources(),
         stream_digest: node.data.version,
         cold_bytes: node.data.store.cold_bytes,
         ..Snapshot::default()

@@ -176,6 +176,10 @@ fn memory(data: &Data, out: &mut Fields) {
         "used_memory_dataset_perc",
         percentage(used - overhead, used),
     );
+    let scripts = &data.scripts;
+    out.put("number_of_cached_scripts", scripts.cached_count());
+    out.put("number_of_functions", scripts.libraries.function_count());
+    out.put("number_of_libraries", scripts.libraries.iter().len());
     out.put("maxmemory", data.config.maxmemory_bytes);
     out.put("maxmemory_human", human(data.config.maxmemory_bytes));
     out.put("maxmemory_policy", data.config.maxmemory_policy.name());
@@ -228,6 +232,7 @@ fn stats(data: &Data, out: &mut Fields) {
     }
     out.put("unexpected_error_replies", stats.unexpected_errors);
     out.put("total_error_replies", stats.errors);
+    out.put("dump_payload_sanitizations", stats.sanitized_payloads);
 }
 
 fn replication(node: &Node, out: &mut Fields) {

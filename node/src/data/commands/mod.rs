@@ -39,6 +39,7 @@ mod redirect;
 mod sampling;
 mod saving;
 mod scanning;
+mod scripts;
 mod server;
 mod sets;
 mod shapes;
@@ -59,6 +60,8 @@ mod transaction;
 mod transfer;
 mod watching;
 
+use std::net::SocketAddr;
+
 use redrill_cluster::{ClientId, Engine};
 
 use crate::word::Word;
@@ -74,6 +77,7 @@ pub(crate) use self::missing::missing;
 pub(crate) use self::notifications::publish as publish_key_event;
 pub(crate) use self::read_back::{read_back, stored};
 use self::redirect::Route;
+pub(crate) use self::scripts::slow::SlowScript;
 pub(crate) use self::shutdown::{Ending, Pending as PendingShutdown, end_process, terminate};
 pub use self::spec::key_of_command;
 use self::spec::{Categories, Lookup, lookup, lookup_renamed};
@@ -118,6 +122,7 @@ static FAMILIES: &[&[Spec]] = &[
     pubsub::COMMANDS,
     client::COMMANDS,
     server::COMMANDS,
+    scripts::COMMANDS,
     functions::COMMANDS,
     shutdown::COMMANDS,
     watching::COMMANDS,
@@ -165,11 +170,7 @@ pub(crate) fn process(node: &mut Node, client: ClientId, words: CommandLine) {
         clients::close(&mut node.data, client);
         return;
     }
-    let found = if node.data.config.renames.is_empty() {
-        lookup(&words)
-    } else {
-        lookup_renamed(&node.data.config.renames, &words)
-    };
+    let found = find(&node.data, &words);
     if let Some(sender) = node.data.clients.get_mut(client) {
         sender.last_command = found.spec();
     }
@@ -199,6 +200,15 @@ pub(crate) fn process(node: &mut Node, client: ClientId, words: CommandLine) {
             node.data.clients.stats.of(number).rejected += 1;
             refuse(&mut node.data, client, Some(spec), refusal);
         }
+    }
+}
+
+/// Looks a command up by the name that it has on this node.
+#[inline]
+fn find(data: &Data, words: &[Word]) -> Lookup {
+    match data.config.renames.is_empty() {
+        true => lookup(words),
+        false => lookup_renamed(&data.config.renames, words),
     }
 }
 
@@ -273,23 +283,24 @@ fn check(
             redirects: true,
         });
     }
+    let own = scripts::flags_of(&node.data, spec, words);
     // A check that applies to one command of a transaction applies to its `EXEC`. An exemption
     // needs all of the commands to be exempt.
-    let any = spec.flags
+    let any = own
         | executes
             .and_then(|queued| queued.any)
             .unwrap_or(Flags::empty());
     let all = executes
         .and_then(|queued| queued.all)
         .unwrap_or(Flags::all())
-        & spec.flags;
+        & own;
     let is_queued = transaction.is_some() && transaction::is_queued(spec);
     let writes = any.contains(Flags::WRITE);
     let grows = any.contains(Flags::DENYOOM) || is_queued;
-    if node.data.config.maxmemory_bytes > 0 {
+    if node.data.config.maxmemory_bytes > 0 && node.data.scripts.slow.is_none() {
         let is_master = node.cluster.myself().is_master();
-        let has_room = eviction::make_room(&mut node.data, is_master);
-        if !has_room && grows {
+        node.data.clients.lacked_memory = !eviction::make_room(&mut node.data, is_master);
+        if node.data.clients.lacked_memory && grows {
             return Err(CommandError::OUT_OF_MEMORY.into());
         }
     }
@@ -323,6 +334,7 @@ fn check(
     if refuses {
         return Err(CommandError::LOADING.into());
     }
+    check_busy(&node.data, spec)?;
     let is_replica = node.data.replication.is_replica(client);
     if is_replica && spec.flags.intersects(Flags::WRITE | Flags::READONLY) {
         return Err(CommandError::REPLICA_TOUCHES_KEYS.into());
@@ -347,6 +359,7 @@ fn check(
 /// The checks for the source of an atomic slot migration. It sends keys of slots that this node does not own
 /// yet, so only a lack of memory stops it (`mustObeyClient`).
 fn check_slot_source(node: &mut Node, spec: &Spec) -> Result<Admission, Refusal> {
+    check_busy(&node.data, spec)?;
     if node.data.config.maxmemory_bytes > 0
         && !eviction::make_room(&mut node.data, true)
         && spec.flags.contains(Flags::DENYOOM)
@@ -354,6 +367,13 @@ fn check_slot_source(node: &mut Node, spec: &Spec) -> Result<Admission, Refusal>
         return Err(CommandError::OUT_OF_MEMORY.into());
     }
     Ok(Admission::Run)
+}
+
+fn check_busy(data: &Data, spec: &Spec) -> Result<(), CommandError> {
+    match &data.scripts.slow {
+        Some(slow) if !spec.flags.contains(Flags::ALLOW_BUSY) => Err(slow.refusal()),
+        Some(_) | None => Ok(()),
+    }
 }
 
 /// The commands that a subscribed RESP2 client may send.
@@ -405,8 +425,21 @@ fn run(
     spec: &'static Spec,
     words: CommandLine,
 ) {
+    if node.data.scripts.slow.is_some() {
+        let answer = perform(node, Origin::Client(client), number, spec, words);
+        return finish(&mut node.data, client, answer);
+    }
     clients::began(&mut node.data, client, number, spec, &words);
-    let answer = perform(node, client, number, spec, words);
+    let answer = perform(node, Origin::Client(client), number, spec, words);
+    conclude(node, client, answer);
+}
+
+/// Replies, and serves the clients that waited for keys of the command. A slow script does this at its end.
+#[inline]
+fn conclude(node: &mut Node, client: ClientId, answer: Option<Reply>) {
+    if node.data.scripts.slow.is_some() {
+        return;
+    }
     finish(&mut node.data, client, answer);
     if node.data.store.has_ready_keys() {
         blocking::serve_ready(node);
@@ -416,11 +449,12 @@ fn run(
 /// Runs a command for a client, and replicates its effect (`call`).
 fn perform(
     node: &mut Node,
-    client: ClientId,
+    origin: Origin,
     number: CommandNumber,
     spec: &'static Spec,
     words: CommandLine,
 ) -> Option<Reply> {
+    let client = origin.client()?;
     let peer = node.data.clients.get(client).map(|client| client.peer);
     let Done {
         answer,
@@ -428,14 +462,14 @@ fn perform(
         written,
         redacted,
         ..
-    } = call::run(node, Origin::Client(client), spec, &words);
+    } = call::run(node, origin, spec, &words);
     if !redacted.is_empty() {
         clients::redact(&mut node.data, client, &redacted);
     }
     if node.data.clients.monitors > 0 && !spec.flags.intersects(Flags::SKIP_MONITOR | Flags::ADMIN)
     {
-        let line: Vec<String> = clients::without(&words, &redacted).map(quoted).collect();
-        clients::show_to_monitors(&mut node.data, peer, &line.join(" "));
+        let peer = peer.filter(|_| origin == Origin::Client(client));
+        show_to_monitors(&mut node.data, peer, clients::without(&words, &redacted));
     }
     let stats = &mut node.data.clients.stats;
     stats.commands += 1;
@@ -449,11 +483,19 @@ fn perform(
         }
     };
     Done::propagate(effect, written, node, words);
-    let offset = node.data.replication.own_offset();
-    if let Some(sender) = node.data.clients.get_mut(client) {
-        sender.write_offset = offset;
-    }
+    clients::has_written(&mut node.data, client);
     answer
+}
+
+fn show_to_monitors<'a>(
+    data: &mut Data,
+    peer: Option<SocketAddr>,
+    words: impl Iterator<Item = &'a Word>,
+) {
+    if data.clients.monitors > 0 {
+        let line: Vec<String> = words.map(quoted).collect();
+        clients::show_to_monitors(data, peer, &line.join(" "));
+    }
 }
 
 /// Whether the engine writes doubles with as few digits as needed.
@@ -464,7 +506,9 @@ fn has_short_doubles(data: &Data) -> bool {
 }
 
 fn may_have_scores(data: &Data, client: ClientId) -> bool {
-    const CATEGORIES: Categories = Categories::SORTED_SET.union(Categories::TRANSACTION);
+    const CATEGORIES: Categories = Categories::SORTED_SET
+        .union(Categories::TRANSACTION)
+        .union(Categories::SCRIPTING);
     let command = (data.clients.get(client)).and_then(|client| client.last_command);
     command.is_some_and(|command| command.categories.intersects(CATEGORIES))
 }
@@ -512,11 +556,7 @@ pub(crate) fn apply_from_master(
         persistence::append(&mut node.data, command);
         return Ok(lookup(command).spec());
     }
-    let found = if node.data.config.renames.is_empty() {
-        lookup(command)
-    } else {
-        lookup_renamed(&node.data.config.renames, command)
-    };
+    let found = find(&node.data, command);
     let known = found.spec();
     let error = match found {
         Lookup::Known(number, spec) if spec.takes(command.len()) => {

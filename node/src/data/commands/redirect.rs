@@ -6,6 +6,7 @@ use std::fmt;
 use crate::word::Word;
 
 use super::error::CommandError;
+use super::scripts;
 use super::spec::{Flags, Spec};
 use crate::config::EndpointType;
 use crate::data::Data;
@@ -95,10 +96,10 @@ struct Search<'a> {
 
 /// Decides whether this node serves a command.
 pub(super) fn route(node: &Node, client: ClientFlags, spec: &Spec, words: &[Word]) -> Route {
-    let writes = spec.flags.contains(Flags::WRITE);
+    let own = scripts::flags_of(&node.data, spec, words);
     let subject = Subject {
-        own: spec.flags,
-        writes,
+        own,
+        writes: own.contains(Flags::WRITE),
         is_migrate: spec.name == "migrate",
     };
     match served_here(node, client, subject, std::iter::once((spec, words))) {

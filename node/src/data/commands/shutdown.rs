@@ -69,6 +69,11 @@ fn shutdown(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
         }
         return abandon(&mut call.node.data).map(Some);
     }
+    if let Some(slow) = &call.node.data.scripts.slow
+        && how.save != Some(false)
+    {
+        return Err(slow.refusal());
+    }
     how.client = call.client();
     if let Some(client) = how.client {
         clients::block_for_shutdown(&mut call.node.data, client);
@@ -143,7 +148,8 @@ fn successor(node: &Node, offset: u64) -> Option<NodeId> {
 }
 
 fn begin(data: &mut Data, how: Shutdown, now: bool) {
-    if data.clients.shutdown.is_some() {
+    // No cron runs beside a script, so only `NOW` can end the wait then.
+    if data.clients.shutdown.is_some() && !(now && data.scripts.slow.is_some()) {
         return;
     }
     data.log(LogLevel::Warning, "User requested shutdown...");

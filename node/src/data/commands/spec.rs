@@ -536,7 +536,9 @@ pub fn key_of_command(words: &[Word]) -> Option<(&Word, bool)> {
         return None;
     };
     let key = spec.keys_of(words).next()?;
-    Some((key, spec.flags.contains(Flags::WRITE)))
+    let may_write =
+        spec.categories.contains(Categories::SCRIPTING) && !spec.flags.contains(Flags::READONLY);
+    Some((key, may_write || spec.flags.contains(Flags::WRITE)))
 }
 
 /// The name of a command in lower case. `None` if there is no such command, or if it is a

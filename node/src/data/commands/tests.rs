@@ -18,6 +18,7 @@ mod read_back;
 mod redirect;
 mod replication;
 mod saving;
+mod scripts;
 mod sequences;
 mod server;
 mod sets;
@@ -270,7 +271,8 @@ fn shown(reply: &Reply) -> String {
         Reply::Error(text) => format!("-{text}"),
         Reply::Integer(value) => value.to_string(),
         Reply::Bulk(bytes) => format!("{:?}", text(bytes)),
-        Reply::Verbatim(text) => text.clone(),
+        Reply::Verbatim(text) | Reply::BigNumber(text) => text.clone(),
+        Reply::Formatted(_, text) => String::from_utf8_lossy(text).into_owned(),
         Reply::Nil => "(nil)".to_owned(),
         Reply::NilArray => "(nil array)".to_owned(),
         Reply::Array(items) => format!("[{}]", all(items)),

@@ -2,15 +2,16 @@
 
 use redrill_cluster::ClientId;
 
-use super::call::Call;
+use super::call::{Call, Origin};
 use super::error::{CommandError, Outcome};
 use super::spec::{Categories, CommandNumber, Flags, Spec, command, keys, quiet_command};
-use super::{Refusal, perform};
+use super::{Refusal, perform, scripts};
 use crate::contract::input::CommandLine;
 use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::clients::{self, QueuedCommand, Transaction};
 use crate::data::replication;
+use crate::node::Node;
 
 const ANYTIME: Flags = Flags::NOSCRIPT.union(Flags::LOADING).union(Flags::STALE);
 const ALWAYS: Flags = ANYTIME.union(Flags::FAST).union(Flags::ALLOW_BUSY);
@@ -73,17 +74,21 @@ pub(super) fn queue(
     spec: &'static Spec,
     words: CommandLine,
 ) -> Reply {
+    let flags = scripts::flags_of(data, spec, &words);
     let session = data.clients.get_mut(client);
     if let Some(session) = session.and_then(|client| client.session.as_deref_mut())
         && let Some(transaction) = &mut session.transaction
         && !transaction.is_aborted
         && !session.is_stale
     {
-        transaction.push(QueuedCommand {
-            number,
-            spec,
-            words,
-        });
+        transaction.push(
+            QueuedCommand {
+                number,
+                spec,
+                words,
+            },
+            flags,
+        );
     }
     Reply::Simple("QUEUED".into())
 }
@@ -179,18 +184,31 @@ fn exec(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
     }
     node.data.clients.begin_collecting(client);
     replication::begin_transaction(&mut node.data);
-    for queued in transaction.commands {
+    Ok(run_queued(node, client, transaction.commands.into_iter()))
+}
+
+/// Returns the reply to `EXEC`, or `None` if a slow script continues the transaction later.
+pub(super) fn run_queued(
+    node: &mut Node,
+    client: ClientId,
+    mut commands: std::vec::IntoIter<QueuedCommand>,
+) -> Option<Reply> {
+    while let Some(queued) = commands.next() {
         let QueuedCommand {
             number,
             spec,
             words,
         } = queued;
-        if let Some(reply) = perform(node, client, number, spec, words) {
+        if let Some(reply) = perform(node, Origin::Client(client), number, spec, words) {
             clients::reply(&mut node.data, client, reply);
+        }
+        if let Some(slow) = &mut node.data.scripts.slow {
+            slow.rest = Some(commands);
+            return None;
         }
     }
     replication::end_transaction(&mut node.data);
-    Ok(Some(Reply::Array(node.data.clients.end_collecting())))
+    Some(Reply::Array(node.data.clients.end_collecting()))
 }
 
 fn watch(call: &mut Call<'_>) -> Outcome {

@@ -709,6 +709,7 @@ fn snapshot(data: &Data) -> Snapshot {
         entries: data.store.snapshot(),
         stream_digest: data.version,
         open_slots: Vec::new(),
+        libraries: data.scripts.libraries.sources(),
         imports: data.slot_migrations.imports(),
         cold_bytes: data.store.cold_bytes,
     }

@@ -9,6 +9,7 @@ use crate::data::cold;
 use crate::data::commands;
 use crate::data::loading;
 use crate::data::replication;
+use crate::data::scripts;
 use crate::data::slot_migration;
 use crate::formats::rdb::Rdb;
 use crate::node::Node;
@@ -76,6 +77,7 @@ impl Node {
         }
         self.data.store.cold_bytes = rdb.snapshot.cold_bytes;
         slot_migration::load_imports(&mut self.data, &rdb.snapshot.imports);
+        scripts::load_libraries(&mut self.data, &rdb.snapshot.libraries);
         self.data.persistence.loaded = counts;
         (counts.keys, counts.expired)
     }
@@ -88,6 +90,7 @@ impl Node {
         self.data.store.load(&rdb.snapshot.entries);
         self.data.store.cold_bytes = rdb.snapshot.cold_bytes;
         slot_migration::load_imports(&mut self.data, &rdb.snapshot.imports);
+        scripts::load_libraries(&mut self.data, &rdb.snapshot.libraries);
         self.data.persistence.loaded = Counts {
             keys: self.data.store.len() as u64,
             expired: 0,

@@ -17,6 +17,7 @@ use crate::data::clients;
 use crate::data::commands::{self, Spec};
 use crate::data::loading;
 use crate::data::persistence;
+use crate::data::scripts;
 use crate::data::slot_migration;
 use crate::formats::rdb::RdbFault;
 use crate::node::Node;
@@ -312,6 +313,7 @@ pub(crate) fn load(node: &mut Node, snapshot: &Snapshot) {
     clients::touch_all(&mut node.data);
     node.data.store.load(&snapshot.entries);
     node.data.store.cold_bytes = snapshot.cold_bytes;
+    scripts::load_libraries(&mut node.data, &snapshot.libraries);
     slot_migration::load_imports(&mut node.data, &snapshot.imports);
     let restarts_aof = node.data.persistence.appends();
     let keeps_history = node.data.has_bug(Bug::KeepsOldHistory);

@@ -5,6 +5,7 @@
 
 mod backlog;
 mod copies;
+mod effects;
 mod follower;
 mod idle;
 mod source;
@@ -23,14 +24,16 @@ use crate::data::commands::Spec;
 use crate::node::Node;
 
 use self::backlog::Backlog;
+pub(crate) use self::effects::{
+    begin_script, begin_transaction, end_script, end_transaction, propagate, set_targets,
+};
 pub(crate) use self::follower::{
     LinkState, authentication, close_master_link, exits_without_master, forget_history,
     from_master, keeps_old_keyspace, load, loads_while_receiving, refuse_snapshot,
 };
 pub(crate) use self::source::{
-    Replica, ReplicaState, acknowledged_by, ask_for_acks_now, begin_transaction, end_transaction,
-    feed_replicas, good_replicas, is_alive, propagate, psync, replconf, replica_closed,
-    request_acks, set_slot_takers,
+    Replica, ReplicaState, acknowledged_by, ask_for_acks_now, feed_replicas, good_replicas,
+    is_alive, psync, replconf, replica_closed, request_acks, set_slot_takers,
 };
 
 pub(crate) use self::transfer::cron as transfer_cron;
@@ -55,8 +58,8 @@ pub(crate) struct Replication {
     needs_all: bool,
     backlog: Option<Backlog>,
     replicas: BTreeMap<ClientId, Replica>,
-    /// The commands that a running transaction adds to the stream as a whole, each with the digest of a client's write.
-    transaction: Option<Vec<(CommandLine, Option<u64>)>>,
+    /// The commands that a running transaction adds to the stream as a whole.
+    transaction: Option<effects::Pending>,
     follower: Option<follower::Follower>,
     /// Since when the link to the master has been down, Unix s; 0 if it was never up.
     down_since_s: i64,
@@ -259,6 +262,7 @@ pub(crate) fn set_master(data: &mut Data, master: SocketAddr) {
         data.replication.has_history = true;
     }
     clients::redirect_blocked(data);
+    data.scripts.forget_master();
     follower::follow(data, master);
 }
 
@@ -274,6 +278,7 @@ pub(crate) fn unset_master(data: &mut Data) {
         return;
     }
     data.outbox.push(Action::CloseMaster);
+    data.scripts.forget_master();
     let id = data.random.names.replication_id();
     let replication = &mut data.replication;
     let previous = std::mem::replace(&mut replication.id, id);

@@ -18,8 +18,6 @@ use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::clients;
 use crate::data::cold;
-use crate::data::persistence;
-use crate::data::slot_migration;
 use crate::formats::rdb::Version;
 use crate::formats::resp::{command_len, string_to_i64};
 use crate::node::Node;
@@ -44,8 +42,7 @@ pub(crate) struct Replica {
     is_plain: bool,
     /// Whether it wants only a snapshot, without the stream (`rdb-only`).
     wants_no_stream: bool,
-    /// Whether it wants a snapshot without keys (`rdb-filter-only`). That leaves only functions,
-    /// which redrill does not have.
+    /// Whether it wants a snapshot without keys (`rdb-filter-only`). That leaves only functions.
     wants_no_keys: bool,
     /// Whether the stream begins only after its first acknowledgement
     /// (`repl_start_cmd_stream_on_ack`).
@@ -91,65 +88,6 @@ impl Replica {
     /// Whether it has asked for a sync, and so counts as a replica.
     pub(crate) fn is_attached(&self) -> bool {
         self.state != ReplicaState::Introduced
-    }
-}
-
-/// Adds a command that changed the keyspace to the append-only file and to the stream (`propagateNow`), and records it.
-/// `write` is the digest of a client's write. During a transaction, the command is kept until [`end_transaction`].
-pub(crate) fn propagate(data: &mut Data, command: impl Into<CommandLine>, write: Option<u64>) {
-    if let Some(held) = &mut data.replication.transaction {
-        held.push((command.into(), write));
-        return;
-    }
-    if replicate(data, command.into()) {
-        note_write(data, write);
-    }
-}
-
-/// Returns whether the command was about keys.
-fn replicate(data: &mut Data, command: CommandLine) -> bool {
-    let changes_data = data.advance_version(&command);
-    persistence::append(data, &command);
-    slot_migration::feed(data, &command);
-    feed_replicas(data, command);
-    changes_data
-}
-
-fn note_write(data: &mut Data, write: Option<u64>) {
-    data.note(Fact::Wrote {
-        write: write.unwrap_or_default(),
-        offset: data.replication.offset,
-        version: data.version,
-    });
-}
-
-/// From now on, collects propagated commands, because they belong to one transaction.
-pub(crate) fn begin_transaction(data: &mut Data) {
-    data.replication.transaction = Some(Vec::new());
-}
-
-/// Propagates the collected commands, between `MULTI` and `EXEC` if there are several
-/// (`propagatePendingCommands`).
-pub(crate) fn end_transaction(data: &mut Data) {
-    let Some(held) = data.replication.transaction.take() else {
-        return;
-    };
-    let wraps = held.len() > 1;
-    if wraps {
-        replicate(data, [Word::from_static(b"MULTI")].into());
-    }
-    let mut writes = Vec::with_capacity(held.len());
-    for (command, write) in held {
-        if replicate(data, command) {
-            writes.push(write);
-        }
-    }
-    if wraps {
-        replicate(data, [Word::from_static(b"EXEC")].into());
-    }
-    // A replica executes a transaction as a whole, so all its writes get the version after the transaction.
-    for write in writes {
-        note_write(data, write);
     }
 }
 
@@ -373,6 +311,7 @@ fn send_snapshot(node: &mut Node, client: ClientId) {
             stream_digest,
             open_slots,
             imports: node.data.slot_migrations.imports(),
+            libraries: node.data.scripts.libraries.sources(),
             cold_bytes: node.data.store.cold_bytes,
         },
         mark,

@@ -107,6 +107,7 @@ struct Body {
     stream_digest: u64,
     open_slots: Vec<(Slot, SlotMigration)>,
     imports: Vec<(Word, Box<[SlotRange]>)>,
+    libraries: Vec<Word>,
     cold_bytes: u64,
     database: u64,
     /// The expiry of the next key.
@@ -149,6 +150,21 @@ impl Decoder {
         let used = self.advance(input)?;
         input.advance(used);
         Ok(self.finished.take())
+    }
+
+    /// The sources in a payload of `FUNCTION DUMP` that has passed [`super::verify`].
+    pub(crate) fn restore_libraries(payload: &[u8]) -> Result<Vec<Word>, &'static str> {
+        let footer_len = size_of::<Version>() + size_of::<u64>();
+        let mut cursor = Cursor::new(&payload[..payload.len().saturating_sub(footer_len)], 0);
+        let mut sources = Vec::new();
+        while let Ok(code) = cursor.byte() {
+            if code != opcode::FUNCTION2 {
+                return Err("given type is not a function");
+            }
+            let source = cursor.string().ok().and_then(|source| source.word().ok());
+            sources.push(source.ok_or("Failed loading library payload")?);
+        }
+        Ok(sources)
     }
 
     /// Number of bytes read so far.
@@ -275,10 +291,7 @@ impl Body {
                     cursor.len()?;
                 }
             }
-            // We skip libraries of functions: they do not change any key.
-            opcode::FUNCTION2 => {
-                cursor.string()?;
-            }
+            opcode::FUNCTION2 => self.libraries.push(cursor.string()?.word()?),
             opcode::FUNCTION => return Err(failed(start, RdbFault::Function)),
             opcode::MODULE_AUX => {
                 let name = module::name(cursor.len()?);
@@ -369,6 +382,7 @@ impl Body {
                 stream_digest: self.stream_digest,
                 open_slots: self.open_slots,
                 imports: self.imports,
+                libraries: self.libraries,
                 cold_bytes: self.cold_bytes,
             },
             aux: self.aux,

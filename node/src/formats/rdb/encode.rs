@@ -9,6 +9,7 @@ use super::values::{put_value, type_code};
 use super::{Aux, COLD_BYTES, DEFAULT_LIST_FILL, DIGEST, OPEN_SLOTS, Version, checksum, opcode};
 use crate::contract::input::{Snapshot, SnapshotEntry};
 use crate::formats::resp::string_to_i64;
+use crate::word::Word;
 
 /// The value of `redis-ver`.
 const REDIS_VERSION: &[u8] = b"7.0.15";
@@ -61,6 +62,15 @@ impl Encoder {
         self
     }
 
+    /// The payload of `FUNCTION DUMP`.
+    pub(crate) fn dump_libraries(sources: &[Word], version: Version) -> BytesMut {
+        let mut out = BytesMut::new();
+        put_libraries(&mut out, sources);
+        out.put_u16_le(version.0);
+        out.put_u64_le(checksum::of(&out));
+        out
+    }
+
     /// Appends the next part: at least `min_len` bytes, unless the snapshot ends before. Returns
     /// false when everything is written.
     pub fn write(&mut self, out: &mut BytesMut, min_len: usize) -> bool {
@@ -91,6 +101,7 @@ fn head(snapshot: &Snapshot, aux: &Aux) -> BytesMut {
     let mut out = BytesMut::new();
     out.put_slice(snapshot.version.signature().as_bytes());
     put_aux_fields(snapshot, aux, &mut out);
+    put_libraries(&mut out, &snapshot.libraries);
     for (name, ranges) in &snapshot.imports {
         out.put_u8(opcode::SLOT_IMPORT);
         put_string(&mut out, name);
@@ -110,6 +121,14 @@ fn head(snapshot: &Snapshot, aux: &Aux) -> BytesMut {
         put_len(&mut out, expiring.count());
     }
     out
+}
+
+/// `rdbSaveFunctions`
+fn put_libraries(out: &mut BytesMut, sources: &[Word]) {
+    for source in sources {
+        out.put_u8(opcode::FUNCTION2);
+        put_string(out, source);
+    }
 }
 
 fn put_aux_fields(snapshot: &Snapshot, aux: &Aux, out: &mut BytesMut) {

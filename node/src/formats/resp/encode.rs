@@ -14,13 +14,11 @@ pub fn encode_reply(reply: &Reply, resp3: bool, out: &mut BytesMut) {
         Reply::Error(text) => put_line(out, b'-', text),
         Reply::Integer(value) => put_number(out, b':', *value),
         Reply::Bulk(bytes) => put_bulk(out, bytes),
-        Reply::Verbatim(text) if resp3 => {
-            put_number(out, b'=', text.len() as i64 + 4);
-            out.put_slice(b"txt:");
-            out.put_slice(text.as_bytes());
-            out.put_slice(b"\r\n");
-        }
-        Reply::Verbatim(text) => put_bulk(out, text.as_bytes()),
+        Reply::Verbatim(text) if resp3 => put_verbatim(out, b"txt", text.as_bytes()),
+        Reply::Formatted(format, text) if resp3 => put_verbatim(out, format, text),
+        Reply::Formatted(_, text) => put_bulk(out, text),
+        Reply::BigNumber(digits) if resp3 => put_line(out, b'(', digits),
+        Reply::Verbatim(text) | Reply::BigNumber(text) => put_bulk(out, text.as_bytes()),
         Reply::Nil | Reply::NilArray if resp3 => out.put_slice(b"_\r\n"),
         Reply::Nil => out.put_slice(b"$-1\r\n"),
         Reply::NilArray => out.put_slice(b"*-1\r\n"),
@@ -80,6 +78,13 @@ fn put_bulk(out: &mut BytesMut, bytes: &[u8]) {
     put_number(out, b'$', bytes.len() as i64);
     out.put_slice(bytes);
     out.put_slice(b"\r\n");
+}
+
+fn put_verbatim(out: &mut BytesMut, format: &[u8; 3], text: &[u8]) {
+    put_number(out, b'=', text.len() as i64 + 4);
+    for part in [format.as_slice(), b":", text, b"\r\n"] {
+        out.put_slice(part);
+    }
 }
 
 fn put_line(out: &mut BytesMut, kind: u8, text: &str) {

@@ -39,21 +39,26 @@ pub(super) fn digits(value: usize) -> usize {
 /// Formats a double like C's `%.17g`, which `addReplyDouble` uses.
 #[must_use]
 pub fn double_text(value: f64) -> String {
+    rounded_text(value, 17)
+}
+
+/// Formats a double like C's `%g` with this many digits, at least one.
+pub(crate) fn rounded_text(value: f64, digits: usize) -> String {
     if value.is_nan() {
         return "nan".to_owned();
     }
     if value.is_infinite() {
         return if value > 0.0 { "inf" } else { "-inf" }.to_owned();
     }
-    let scientific = format!("{value:.16e}");
+    let scientific = format!("{value:.*e}", digits - 1);
     let Some((mantissa, exponent)) = scientific.split_once('e') else {
         return scientific;
     };
     let Ok(exponent) = exponent.parse::<i32>() else {
         return scientific;
     };
-    if (-4..17).contains(&exponent) {
-        let decimals = (16 - exponent) as usize;
+    if (-4..digits as i32).contains(&exponent) {
+        let decimals = (digits as i32 - 1 - exponent) as usize;
         return without_trailing_zeros(&format!("{value:.decimals$}")).to_owned();
     }
     let sign = if exponent < 0 { '-' } else { '+' };

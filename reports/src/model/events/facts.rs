@@ -122,6 +122,8 @@ fn kind_of(fact: &Fact) -> Option<(EventKind, Importance)> {
         }
         Fact::KnownNodes { .. }
         | Fact::Stream { .. }
+        | Fact::ScriptBlocks
+        | Fact::ScriptEnded
         | Fact::Wrote { .. }
         | Fact::Keyspace { .. }
         | Fact::WaitAnswered { .. } => return None,
@@ -191,6 +193,8 @@ const fn subject(fact: &Fact) -> Option<NodeId> {
         | Fact::ReplicaAttached { .. }
         | Fact::ReplicationIdChanged { .. }
         | Fact::Stream { .. }
+        | Fact::ScriptBlocks
+        | Fact::ScriptEnded
         | Fact::Wrote { .. }
         | Fact::Keyspace { .. }
         | Fact::WaitAnswered { .. }

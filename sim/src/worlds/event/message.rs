@@ -48,6 +48,8 @@ fn reply_len(reply: &Reply) -> usize {
         Reply::Nil => 5,
         Reply::Integer(_)
         | Reply::Verbatim(_)
+        | Reply::Formatted(..)
+        | Reply::BigNumber(_)
         | Reply::NilArray
         | Reply::Array(_)
         | Reply::Map(_)

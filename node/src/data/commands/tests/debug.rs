@@ -100,15 +100,3 @@ fn the_bus_links_to_a_peer_can_be_closed() {
         ),
     ]);
 }
-
-#[test]
-fn function_flush_succeeds_because_there_are_no_functions() {
-    serving().check(&[
-        ("FUNCTION FLUSH", "OK"),
-        ("FUNCTION FLUSH ASYNC", "OK"),
-        (
-            "FUNCTION FLUSH now",
-            "-ERR FUNCTION FLUSH only supports SYNC|ASYNC option",
-        ),
-    ]);
-}

@@ -18,6 +18,7 @@ fn frame2(reply: &Reply) -> Frame2 {
         Reply::Error(text) => Frame2::Error(text.to_string()),
         Reply::Integer(value) => Frame2::Integer(*value),
         Reply::Bulk(bytes) => Frame2::BulkString(bytes.to_vec()),
+        Reply::Formatted(..) | Reply::BigNumber(_) => unreachable!("compared with a real server"),
         Reply::Verbatim(text) => Frame2::BulkString(text.clone().into_bytes()),
         Reply::Nil | Reply::NilArray => Frame2::Null,
         Reply::Array(items) | Reply::Set(items) | Reply::Push(items) => all(items),
@@ -54,6 +55,7 @@ fn frame3(reply: &Reply) -> Option<Frame3> {
             data: bytes.to_vec(),
             attributes,
         },
+        Reply::Formatted(..) | Reply::BigNumber(_) => unreachable!("compared with a real server"),
         Reply::Verbatim(text) => Frame3::VerbatimString {
             data: text.clone().into_bytes(),
             format: resp3::types::VerbatimStringFormat::Text,
