@@ -11,6 +11,7 @@ mod data;
 pub mod formats;
 mod lua;
 mod node;
+mod service;
 mod view;
 mod word;
 
@@ -42,7 +43,7 @@ pub use redrill_cluster::{
     MigrationJob, Mono, NodeFlags, NodeId, NodeTable, Now, Peer, PeerIndex, Ping, Quirk, Release,
     ReplicationId, Report, RoleChange, SLOT_BYTES, SLOT_COUNT, SavedNode, SavedState, Section,
     Seed, Slot, SlotChange, SlotMigration, SlotRange, SlotSet, StateFile, StateReason, VoteRefusal,
-    WallMillis, command_digest, key_digest, key_slot, write_digest, write_digest_of,
+    WallMillis, WriteRefusals, command_digest, key_digest, key_slot, write_digest, write_digest_of,
 };
 pub use view::{NodeView, ReadBack};
 pub use word::Word;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use redrill_cluster::{
     BadState, Bug, ClientId, Cluster, Directory, Fact, LinkId, LogLevel, MessageKind, Mono, Now,
-    SavedState, Seed,
+    SavedState, Seed, WriteRefusals,
 };
 
 use crate::config::{ClientClass, Config};
@@ -35,6 +35,8 @@ pub struct Node {
     pub(crate) cron_is_paused: bool,
     /// Bus messages of this type are dropped when they arrive (`DEBUG DROP-CLUSTER-PACKET-FILTER`).
     pub(crate) dropped_messages: Option<MessageKind>,
+    /// As recorded last.
+    pub(crate) refusals: WriteRefusals,
 }
 
 /// The next timer of a node.
@@ -114,6 +116,7 @@ impl Node {
             next_cron: now.mono.plus_us(1000),
             cron_is_paused: false,
             dropped_messages: None,
+            refusals: WriteRefusals::default(),
             data: Data {
                 replication: Replication::new(random.names.replication_id(), now_s),
                 persistence: Persistence::new(&config, now_s),
@@ -355,6 +358,7 @@ impl Node {
             Some(_) => return,
             None => {}
         }
+        self.record_service();
         let to_save = self.cluster.take_state_to_save();
         if self.data.has_bug(Bug::VotesBeforeSync) {
             hand_over(&mut self.data.outbox, actions);

@@ -1,6 +1,8 @@
 //! A read-only view of a node, for the simulator, scenarios and tests.
 
-use redrill_cluster::{Cluster, NodeId, NodeTable, Peer, PeerIndex, ReplicationId, Slot, key_slot};
+use redrill_cluster::{
+    Cluster, NodeId, NodeTable, Peer, PeerIndex, ReplicationId, Slot, WriteRefusals, key_slot,
+};
 
 use crate::config::Config;
 use crate::data::{commands, replication};
@@ -49,6 +51,12 @@ impl<'a> NodeView<'a> {
     #[must_use]
     pub const fn state_ok(&self) -> bool {
         self.cluster.is_ok()
+    }
+
+    /// Why it would not execute a write to its own slots.
+    #[must_use]
+    pub const fn refusals(&self) -> WriteRefusals {
+        self.node.refusals
     }
 
     /// `currentEpoch`.

@@ -5,7 +5,7 @@ use redrill_reports::measures::Measures;
 use redrill_reports::summary::{Invocation, RunSummary, Summary};
 use redrill_sim::checkers::{Findings, check};
 use redrill_sim::scenario::{Expected, Scenario};
-use redrill_sim::trace::{Event, LIVE_WORLD, Phase, Trace};
+use redrill_sim::trace::{Event, Phase, Trace};
 use redrill_sim::{Run, RunError, TraceHash};
 
 use crate::culprit::name_known_bugs;
@@ -96,7 +96,7 @@ fn judge_log(
     command: &str,
     each: Each<'_>,
 ) -> RunSummary {
-    let findings = match trace.header.world == LIVE_WORLD {
+    let findings = match trace.header.is_live() {
         true => without_truth(check(trace)),
         false => check(trace),
     };

@@ -371,3 +371,85 @@ fn a_result_names_the_settings_that_it_assumes() {
     assert!(real("").contains("Assumed: redis-7.0, cluster-node-timeout 15 s"));
     assert!(real("engine = \"redis-7.2\"\n").contains("Assumed: cluster-node-timeout 15 s"));
 }
+
+#[test]
+fn a_link_that_loses_everything_is_cut() {
+    let steps = [r#"at = "5s"; degrade = { between = ["m1", "all"], loss = 1.0 }; for = "10s""#];
+    assert_says(
+        &drill(&steps),
+        true,
+        &["Shard m1 was down for", "(step 1", "r1 took over"],
+    );
+}
+
+#[test]
+fn two_firewall_rules_together_cut_a_master_off() {
+    let steps = [
+        r#"at = "5s"; block = { from = "all", to = "m1" }; port = "bus"; for = "15s""#,
+        r#"at = "6s"; block = { from = "m1", to = "all" }; port = "bus"; for = "15s""#,
+    ];
+    assert_says(
+        &drill(&steps),
+        true,
+        &["Shard m1 was down for", "(step 2", "r1 took over"],
+    );
+}
+
+#[test]
+fn a_closed_client_port_stops_clients_and_replication_but_causes_no_failover() {
+    let drill = drill(&[r#"at = "5s"; cut = "m1"; port = "client"; for = "15s""#]);
+    assert_says(
+        &drill,
+        true,
+        &["c1 could not use m1 for 1", "the network did not let"],
+    );
+    assert_says(&drill, true, &["r1 could not reach m1 for 15.0 s"]);
+}
+
+#[test]
+fn a_master_without_memory_is_down_until_an_operator_helps() {
+    let steps = [r#"at = "5s"; run = "CONFIG SET maxmemory 1"; on = "m1""#];
+    let parts = [
+        "does not recover by itself",
+        "Raise maxmemory",
+        "Shard m1 was down for 55.0 s",
+    ];
+    assert_says(&drill(&steps), false, &parts);
+}
+
+#[test]
+fn a_promoted_replica_refuses_writes_if_it_needs_a_replica_itself() {
+    let drill = drill(&[r#"at = "5s"; crash = "m1""#])
+        .replace("[config]", "[config]\nmin-replicas-to-write = 1");
+    let parts = [
+        "r1 refused writes because it had fewer replicas",
+        "lower min-replicas-to-write",
+    ];
+    assert_says(&drill, false, &parts);
+}
+
+#[test]
+fn a_replica_that_deletes_its_data_is_marked_fail_unless_it_does_so_lazily() {
+    let drill = drill(&[r#"at = "5s"; resync = "r1""#]) + "[data]\nsize = \"2GB\"";
+    assert_says(
+        &drill,
+        true,
+        &[
+            "r1 was marked FAIL",
+            "deleted its old data",
+            "replica-lazy-flush",
+        ],
+    );
+    let lazy = drill.replace("[config]", "[config]\nreplica-lazy-flush = \"yes\"");
+    assert_eq!(first_lines(&lazy), (String::new(), true));
+}
+
+#[test]
+fn a_node_that_cannot_read_its_files_ends_at_every_start() {
+    let drill = drill(&[r#"at = "5s"; restart = "r1"; engine = "redis-7.0""#]).replace(
+        "[config]",
+        "engine = \"redis-8.8\"\n[config]\nsave = \"3600 1\"",
+    );
+    let (text, _) = first_lines(&drill);
+    assert!(text.contains("r1 ends at every start"), "{text}");
+}

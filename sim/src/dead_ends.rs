@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::{NodeId, SlotRange, SlotSet};
 
 use crate::checkers::describe_slots;
-use crate::state::{ClusterState, NodeState};
+use crate::state::{ClusterState, NodeState, Shortage};
 use crate::succession::quorum;
 use crate::trace::NodeInfo;
 use crate::words::list;
@@ -28,11 +28,64 @@ pub struct DeadEnd {
 /// The dead ends of a cluster, which had these nodes and slots at the start. There is none if all slots are served.
 #[must_use]
 pub fn dead_ends(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
-    let found = unavoidable(state, nodes);
-    match found.is_empty() && !unserved(state, nodes).is_empty() {
-        true => open_slots(state, nodes),
-        false => found,
+    let mut found = unavoidable(state, nodes);
+    if found.is_empty() && !unserved(state, nodes).is_empty() {
+        found = open_slots(state, nodes);
     }
+    let situation = Situation { state, nodes };
+    found.extend(refusing(state).map(|(node, _, lacks)| shortage(&situation.name_of(node), lacks)));
+    found
+}
+
+/// The masters that refuse writes, and will not stop by themselves. A replica that runs only needs time.
+fn refusing(state: &ClusterState) -> impl Iterator<Item = (u16, &NodeState, Shortage)> {
+    state.running().filter_map(|(number, node)| {
+        let lacks = node.lacks.filter(|_| !node.slots.is_empty())?;
+        let can_help =
+            |it: &NodeState| it.replica_of == Some(node.id) && it.unfinished_copies < MANY_COPIES;
+        let replicas = state.running().filter(|(_, it)| can_help(it)).count();
+        let ends = matches!(lacks, Shortage::Replicas(needed) if replicas >= needed.into());
+        (!ends).then_some((number, node, lacks))
+    })
+}
+
+fn shortage(master: &str, lacks: Shortage) -> DeadEnd {
+    let (why, remedy) = match lacks {
+        Shortage::Memory => (
+            "it uses more than maxmemory".to_owned(),
+            "Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts them",
+        ),
+        Shortage::Replicas(needed) => (
+            format!("min-replicas-to-write is {needed} and it has fewer replicas"),
+            "Start or add replicas, or lower min-replicas-to-write",
+        ),
+    };
+    DeadEnd {
+        problem: format!("{master} refuses writes, because {why}"),
+        remedy: remedy.into(),
+    }
+}
+
+/// A node whose process ends with this error whenever it is started.
+#[must_use]
+pub fn cannot_start(node: &str, error: &str) -> DeadEnd {
+    DeadEnd {
+        problem: format!(
+            "{node} ends at every start: {}",
+            error.trim_end_matches('.')
+        ),
+        remedy: "Repair or remove the file, or start the version that wrote it".into(),
+    }
+}
+
+/// The slots that are [`unserved`], or whose master refuses writes until an operator helps.
+#[must_use]
+pub fn unwritable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<SlotRange> {
+    let (unserved, refused) = (
+        unserved(state, nodes),
+        refusing(state).flat_map(|it| &it.1.slots),
+    );
+    unserved.iter().chain(refused).collect::<SlotSet>().ranges()
 }
 
 /// Masters that wait for slots whose source was replaced. Servers could find the new source, so a judge does not accept

@@ -229,6 +229,14 @@ impl FaultKind {
         matches!(self, Self::Stall(_))
     }
 
+    #[must_use]
+    pub const fn affects_links(self) -> bool {
+        matches!(
+            self,
+            Self::Partition | Self::Block | Self::BlockBusPort | Self::Degrade
+        )
+    }
+
     /// Whether it can cut connections to client ports. Replication uses them.
     #[must_use]
     pub const fn may_cut_client_port(self) -> bool {

@@ -5,6 +5,7 @@ pub mod checkers;
 pub mod client;
 #[doc(hidden)]
 pub mod clock;
+pub mod contact;
 pub mod dead_ends;
 #[doc(hidden)]
 pub mod director;

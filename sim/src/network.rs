@@ -6,6 +6,7 @@
 //! messages.
 
 mod distribution;
+mod reach;
 
 use std::collections::BTreeMap;
 

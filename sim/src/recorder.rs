@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use redrill_node::{Fact, SavedState, SleepReason};
 
+use crate::contact::RecordedContact;
+use crate::network::{Network, Port};
 use crate::scenario::Scenario;
 use crate::trace::{Event, NodeNumber, Operation, PauseKind, ProcessChange, Record, StateLoad};
 use crate::world::CommandId;
@@ -16,6 +18,7 @@ pub struct Recorder {
     paused: BTreeMap<NodeNumber, PauseReasons>,
     /// How often each node has started.
     starts: BTreeMap<NodeNumber, u32>,
+    contact: RecordedContact,
 }
 
 /// Shorter waits for the disk, and shorter forks and saves, are not recorded, µs.
@@ -222,6 +225,15 @@ impl Recorder {
                 last_vote_epoch,
             };
             self.record(at_us, saved);
+        }
+    }
+
+    /// Records who has lost or regained contact, after the network was changed. Its first `nodes` hosts are nodes.
+    pub fn contact(&mut self, at_us: u64, network: &Network, nodes: u16) {
+        for port in [Port::Bus, Port::Client] {
+            if let Some(change) = self.contact.update(network, nodes, port) {
+                self.record(at_us, Event::Contact(Box::new(change)));
+            }
         }
     }
 

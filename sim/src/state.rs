@@ -34,6 +34,9 @@ pub struct NodeState {
     pub slots: Vec<SlotRange>,
     /// Whether it reports `cluster_state:ok`. Otherwise it refuses clients.
     pub state_ok: bool,
+    /// What it lacks to execute writes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lacks: Option<Shortage>,
     /// Number of nodes in its table, with itself.
     pub knows: u16,
     /// Number of masters with slots in its table. These vote.
@@ -58,6 +61,15 @@ pub struct NodeState {
 )]
 const fn is_zero(number: &u16) -> bool {
     *number == 0
+}
+
+/// What a node can lack until an operator helps.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Shortage {
+    Memory,
+    /// It needs this many (`min-replicas-to-write`).
+    Replicas(u16),
 }
 
 /// A master that does not answer some node.

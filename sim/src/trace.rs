@@ -8,6 +8,7 @@
 use redrill_node::{Engine, Fact, NodeId, ReplicationId, SlotRange};
 use serde::{Deserialize, Serialize};
 
+use crate::contact::ContactChange;
 use crate::exam::Examined;
 use crate::fault::CrashKind;
 pub use crate::fault::FaultKind;
@@ -24,7 +25,7 @@ pub const SCHEMA_VERSION: u32 = 2;
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
 /// different numbers must not be mixed. Raise it in each change that alters event logs: a test
 /// (`scenarios/tests/simulation.rs`) says when. 1 and 2 are the simulations of versions 0.1 and 0.2.
-pub const SIMULATION: u32 = 4;
+pub const SIMULATION: u32 = 5;
 
 /// [`Header::world`] of a log that was concluded from the logs of real servers. Its faults are what happened to the nodes,
 /// not steps of a drill, and it lacks what only a simulator knows.
@@ -72,6 +73,19 @@ pub struct Header {
 }
 
 impl Header {
+    /// Whether the log was concluded from the logs of real servers.
+    #[must_use]
+    pub fn is_live(&self) -> bool {
+        self.world == LIVE_WORLD
+    }
+
+    /// Whether the log has `Fact::Service` and [`Event::Contact`]. In other logs, both follow roughly from what servers log
+    /// and from the faults.
+    #[must_use]
+    pub fn records_service_and_contact(&self) -> bool {
+        self.simulation >= Some(5)
+    }
+
     /// The engines with which the nodes start.
     pub fn engines(&self) -> impl Iterator<Item = Engine> {
         let of_nodes = self
@@ -249,6 +263,8 @@ pub enum Event {
         /// As in [`Event::WeatherBegan`].
         weather: u32,
     },
+    /// Some hosts can no longer reach others, or can again.
+    Contact(Box<ContactChange>),
     /// An operator's command was answered, or timed out.
     Operator {
         node: NodeNumber,

@@ -6,6 +6,7 @@
 
 mod log_lines;
 mod migration_job;
+mod refusals;
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +15,7 @@ use crate::slot::SlotRange;
 
 pub use log_lines::LogLevel;
 pub use migration_job::{JobState, MigrationJob};
+pub use refusals::WriteRefusals;
 
 /// One event on a node: something it did, observed or decided.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -385,7 +387,7 @@ pub enum Fact {
         /// The replication offset right after the write.
         offset: u64,
         /// The version of the node's data right after the write, as in [`Fact::Keyspace`]; 0 in logs that do not say it.
-        #[serde(default, skip_serializing_if = "is_nothing")]
+        #[serde(default, skip_serializing_if = "is_zero")]
         version: u64,
     },
     /// The keyspace of the node changed in another way than by one more command, or it may do so from now on.
@@ -412,6 +414,10 @@ pub enum Fact {
     },
 
     // -- clients ---------------------------------------------------------------------------
+    /// The reasons why the node would not execute a write to its own slots have changed. It starts without any.
+    Service {
+        refusals: WriteRefusals,
+    },
     /// The node paused its clients' writes.
     WritesPaused,
     /// The node resumed its clients' writes.
@@ -481,12 +487,8 @@ pub struct KnownNode {
     pub failed: bool,
 }
 
-const fn is_zero(number: &i64) -> bool {
-    *number == 0
-}
-
-const fn is_nothing(version: &u64) -> bool {
-    *version == 0
+fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
+    *number == T::default()
 }
 
 /// One failure report that counted for a FAIL.

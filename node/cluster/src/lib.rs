@@ -50,8 +50,8 @@ pub use engine::{Engine, Release};
 pub use fact::{
     ElectionReset, EpochChange, Fact, FailCleared, FailoverKind, FailoverObstacle, FailureReport,
     JobState, KeyspaceChange, KnownNode, LogLevel, MigrationJob, RoleChange, SlotChange,
-    SlotMigration, StateReason, VoteRefusal, command_digest, key_digest, write_digest,
-    write_digest_of,
+    SlotMigration, StateReason, VoteRefusal, WriteRefusals, command_digest, key_digest,
+    write_digest, write_digest_of,
 };
 pub use identity::{Address, Identity, NodeFlags};
 pub use ids::{ClientId, InvalidId, LinkId, MYSELF, NodeId, PeerIndex, ReplicationId};

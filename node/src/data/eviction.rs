@@ -22,6 +22,8 @@ pub(crate) struct Eviction {
     /// Whether the last call reached its limit before enough memory was free. The cron continues
     /// then.
     is_unfinished: bool,
+    /// Whether the last attempt found no key that the policy may evict.
+    is_exhausted: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -78,7 +80,9 @@ pub(crate) fn make_room(data: &mut Data, is_master: bool) -> bool {
             data.eviction.is_unfinished = false;
             return true;
         }
-        let Some(index) = next_to_go(data) else {
+        let next = next_to_go(data);
+        data.eviction.is_exhausted = next.is_none();
+        let Some(index) = next else {
             data.eviction.is_unfinished = false;
             return false;
         };
@@ -120,6 +124,11 @@ pub(crate) fn count_use(data: &mut Data, index: KeyIndex) {
     let is_counted = (drawn as f64) * odds < (1_u64 << 53) as f64;
     let uses = uses.saturating_add(u8::from(is_counted));
     data.store.set_uses(index, uses);
+}
+
+/// Whether commands that need more memory are refused.
+pub(crate) fn is_out_of_memory(data: &Data) -> bool {
+    data.eviction.is_exhausted && is_full(data)
 }
 
 fn is_full(data: &Data) -> bool {

@@ -1,8 +1,10 @@
 //! What is left when a cluster had time to recover from all faults: an outage that does not end, or damage that
 //! shows only with the next fault.
 
-use redrill_node::SlotRange;
-use redrill_sim::dead_ends::{dead_ends, unserved};
+use std::collections::BTreeMap;
+
+use redrill_node::{Fact, SlotRange};
+use redrill_sim::dead_ends::{DeadEnd, cannot_start, dead_ends, unwritable};
 use redrill_sim::state::{ClusterState, NodeState};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
 use serde::{Deserialize, Serialize};
@@ -31,11 +33,19 @@ pub struct Problem {
     pub remedy: String,
 }
 
+impl From<DeadEnd> for Problem {
+    fn from(DeadEnd { problem, remedy }: DeadEnd) -> Self {
+        Self { problem, remedy }
+    }
+}
+
 /// The real states of the nodes, as the log has them.
 #[derive(Debug, Default)]
 pub(super) struct States<'t> {
     before_heal: Option<&'t ClusterState>,
     last: Option<&'t ClusterState>,
+    /// The errors with which processes ended after all faults were undone.
+    fatal: BTreeMap<NodeNumber, &'t str>,
 }
 
 impl<'t> States<'t> {
@@ -43,12 +53,20 @@ impl<'t> States<'t> {
         if let Event::State(state) = &record.event {
             self.before_heal.get_or_insert(state);
             self.last = Some(state);
+        } else if let Event::Node {
+            node,
+            fact: fact @ Fact::Fatal { error },
+        } = &record.event
+            && self.before_heal.is_some()
+            && fact.crash().is_none()
+        {
+            self.fatal.insert(*node, error);
         }
     }
 
     /// The slots without a serving master at the end; `None` if the log lacks the real state.
     pub(super) fn unserved(&self, header: &Header) -> Option<Vec<SlotRange>> {
-        Some(unserved(self.last?, &header.nodes))
+        Some(unwritable(self.last?, &header.nodes))
     }
 
     /// `unserved` is the result of [`Self::unserved`]. `None` for logs of real servers and of old versions, which lack the
@@ -62,11 +80,7 @@ impl<'t> States<'t> {
         let (first, last) = (self.before_heal?, self.last?);
         let problems = |state| -> Vec<Problem> {
             let found = dead_ends(state, &header.nodes).into_iter();
-            let found = found.map(|it| Problem {
-                problem: it.problem,
-                remedy: it.remedy,
-            });
-            found.collect()
+            found.map(Problem::from).collect()
         };
         let shards = Shards {
             state: last,
@@ -74,7 +88,10 @@ impl<'t> States<'t> {
             log,
         };
         let is_down = !unserved?.is_empty();
-        let mut left = problems(last);
+        let has_ended = |node: NodeNumber| last.nodes.get(usize::from(node)) == Some(&None);
+        let ended = self.fatal.iter().filter(|(node, _)| has_ended(**node));
+        let ended = ended.map(|(node, error)| cannot_start(&shards.name(*node), error).into());
+        let mut left: Vec<Problem> = ended.chain(problems(last)).collect();
         if !is_down {
             left.extend(shards.damage());
         }

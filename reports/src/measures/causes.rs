@@ -10,6 +10,7 @@ use redrill_sim::trace::{FaultKind, NodeNumber};
 
 use super::node_outages::NodeOutage;
 use super::outages::{Evidence, OpenOutage, OutageReason, ShardOutage, StepFault};
+use super::side_effects::own_work;
 use super::stories::{Ending, Story, list};
 use super::takeovers::{Election, MasterLink, Quorum, Refusal};
 use crate::text::{counted, rough_time as time};
@@ -47,7 +48,8 @@ impl Explanation<'_> {
             }
             (Some(step), None, _) => format!("step {}", step + 1),
             (_, _, Some(kind)) => format!("{} by the weather", kind.words()),
-            (_, _, None) => String::new(),
+            (_, _, None) => (self.outage.pause.and_then(own_work))
+                .map_or_else(String::new, |work| format!("{} {work}", shard.shard)),
         }
     }
 
@@ -106,6 +108,16 @@ impl Explanation<'_> {
             OutageReason::DiskFailed => {
                 return healthy(
                     "refused writes because it could not save them, but still answered pings, so nobody took over",
+                );
+            }
+            OutageReason::OutOfMemory => {
+                return healthy(
+                    "refused writes because it used more than maxmemory, which is no reason for a failover",
+                );
+            }
+            OutageReason::NotReady if self.outage.refusals.paused => {
+                return healthy(
+                    "had paused writes, for CLIENT PAUSE, a manual failover or a shutdown",
                 );
             }
             OutageReason::NotReady => return healthy("was not ready to serve"),

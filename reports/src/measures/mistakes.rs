@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
+use redrill_sim::contact::{BusContact, ContactChange};
 use redrill_sim::trace::{
     Event, FaultEvent, FaultSource, NodeNumber, Phase, ProcessChange, Record,
 };
@@ -44,8 +45,7 @@ pub(super) struct MistakeRecorder {
     processes: Vec<Silence>,
     /// For each link that was ever cut, when it was silent. The key is sender and receiver.
     links: BTreeMap<(NodeNumber, NodeNumber), Silence>,
-    /// The links that each active fault cuts.
-    cut_by: BTreeMap<FaultSource, Vec<(NodeNumber, NodeNumber)>>,
+    contact: BusContact,
     /// The nodes that active weather pauses and that will survive it.
     held_up: BTreeMap<FaultSource, Vec<NodeNumber>>,
     /// The current mistakes: observer and suspect, and the start.
@@ -97,7 +97,7 @@ impl MistakeRecorder {
             is_under_load: false,
             processes: vec![Silence::default(); model.header().nodes.len()],
             links: BTreeMap::new(),
-            cut_by: BTreeMap::new(),
+            contact: BusContact::new(model.header()),
             held_up: BTreeMap::new(),
             open: BTreeMap::new(),
             mistakes: Mistakes::default(),
@@ -113,7 +113,10 @@ impl MistakeRecorder {
     ) {
         let at_us = record.at_us;
         if let Some(fault) = record.event.fault() {
-            self.fault(fault, at_us);
+            self.fault(fault);
+        }
+        if let Some(change) = self.contact.change(record) {
+            self.contact_changed(&change, at_us);
         }
         if let Event::Node { node, fact } = &record.event {
             self.fact(model, outages, *node, fact, at_us);
@@ -134,7 +137,7 @@ impl MistakeRecorder {
         self.mistakes
     }
 
-    fn fault(&mut self, fault: FaultEvent<'_>, at_us: u64) {
+    fn fault(&mut self, fault: FaultEvent<'_>) {
         match fault {
             FaultEvent::Began {
                 source,
@@ -142,13 +145,11 @@ impl MistakeRecorder {
                 targets,
                 ..
             } => {
-                self.cut(source, &targets.cut, at_us);
                 if weather.is_some_and(WeatherKind::host_survives) {
                     self.held_up.insert(source, targets.nodes.to_vec());
                 }
             }
             FaultEvent::Ended(source) => {
-                self.heal(source, at_us);
                 self.held_up.remove(&source);
             }
         }
@@ -257,21 +258,15 @@ impl MistakeRecorder {
         }
     }
 
-    fn cut(&mut self, source: FaultSource, cut: &[(u16, u16)], at_us: u64) {
-        let nodes = self.processes.len() as u16;
-        let between = cut.iter().filter(|(from, to)| *from < nodes && *to < nodes);
-        let pairs = self.cut_by.entry(source).or_default();
-        for pair in between {
+    fn contact_changed(&mut self, change: &ContactChange, at_us: u64) {
+        for pair in &change.lost {
             self.links.entry(*pair).or_default().begin(at_us);
-            pairs.push(*pair);
         }
-    }
-
-    fn heal(&mut self, source: FaultSource, at_us: u64) {
-        for pair in self.cut_by.remove(&source).unwrap_or_default() {
-            if let Some(silence) = self.links.get_mut(&pair) {
-                silence.end(at_us, self.timeout_us);
-            }
+        for pair in &change.regained {
+            self.links
+                .entry(*pair)
+                .or_default()
+                .end(at_us, self.timeout_us);
         }
     }
 

@@ -14,7 +14,9 @@ mod failovers;
 mod mistakes;
 mod node_outages;
 mod outages;
+mod side_effects;
 mod stories;
+mod stranded_clients;
 mod takeovers;
 #[cfg(test)]
 mod tests;
@@ -32,6 +34,7 @@ pub use aftermath::{Aftermath, Problem};
 pub use failovers::{Failover, FailoverHow};
 pub use mistakes::Mistakes;
 pub use outages::{OutageReason, ShardOutage};
+pub use side_effects::SideEffect;
 pub use unanswered::Unanswered;
 
 use aftermath::States;
@@ -42,6 +45,8 @@ use failovers::FailoverRecorder;
 use mistakes::MistakeRecorder;
 use node_outages::NodeOutages;
 use outages::{Evidence, OutageRecorder};
+use side_effects::ReplicaTroubles;
+use stranded_clients::StrandedClients;
 use takeovers::TakeoverLog;
 
 /// After a restart, nodes believe for a node-timeout that the others are there. A master that serves no longer than
@@ -60,6 +65,9 @@ pub struct Measures {
     /// node-timeout.
     #[serde(default)]
     pub outages: Vec<ShardOutage>,
+    /// What went wrong although the master of the shard served, the longest first; at most ten.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub side_effects: Vec<SideEffect>,
     /// The state in which the drill left the cluster. `None`: the event log does not say it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aftermath: Option<Aftermath>,
@@ -169,6 +177,8 @@ impl Measures {
         let mut times = RunTimes::default();
         let mut bus = Bus::default();
         let mut states = States::default();
+        let mut replicas = ReplicaTroubles::default();
+        let mut stranded = StrandedClients::new(&findings.coverage.unserved);
         for record in &trace.records {
             times.observe(record);
             // Data do not change the model, apart from its time.
@@ -177,6 +187,7 @@ impl Measures {
                     clients.observe(record);
                     operations.add(operation, record.at_us);
                     availability.add(operation, record.at_us);
+                    stranded.add(&model, &replicas.unreachable, operation, record.at_us);
                 }
             } else {
                 nodes.observe(&model, record);
@@ -186,6 +197,7 @@ impl Measures {
                 takeovers.observe(&model, record, is_outage);
                 detector.observe(&model, &nodes, record);
                 bus.observe(&model, record);
+                replicas.observe(&model, &times, record);
             }
             model.apply(record);
             nodes.note_change(&model);
@@ -213,6 +225,9 @@ impl Measures {
             false_failovers: count(failovers.iter().filter(|failover| failover.is_false)),
             failovers,
             outages,
+            side_effects: side_effects::longest(
+                [stranded.end(&model, &times), replicas.end(&model, &times)].concat(),
+            ),
             aftermath: states.aftermath(&trace.header, &takeovers, unserved.as_deref()),
             unanswered: unanswered::all(evidence),
             mistakes: detector.end(load_end_us),

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{SlotRange, StateReason};
+use redrill_node::{SlotRange, StateReason, WriteRefusals};
 use redrill_sim::checkers::{ClusterModel, UnservedSlots};
-use redrill_sim::trace::{Event, FaultKind, Header, LIVE_WORLD, NodeNumber, Record};
+use redrill_sim::trace::{Event, FaultKind, NodeNumber, PauseKind, Record};
 use redrill_sim::weather::WeatherKind;
 use serde::{Deserialize, Serialize};
 
@@ -83,6 +83,8 @@ pub enum OutageReason {
     TooFewReplicas,
     /// The master could not write its append-only file or a snapshot.
     DiskFailed,
+    /// The master used more than `maxmemory`, and had nothing to evict.
+    OutOfMemory,
     /// The master was starting or had paused its clients.
     NotReady,
 }
@@ -115,8 +117,9 @@ pub(super) struct OpenOutage {
     /// The master's replicas at the start.
     pub(super) replicas: Vec<NodeNumber>,
     state_why: Option<StateReason>,
-    too_few_replicas: bool,
-    disk_failed: bool,
+    pub(super) refusals: WriteRefusals,
+    /// Why the master was blocked at the start, if it was.
+    pub(super) pause: Option<PauseKind>,
     state_ok: bool,
 }
 
@@ -187,8 +190,8 @@ impl OutageRecorder {
                         to_us: gap.to_us,
                         replicas: Vec::new(),
                         state_why: None,
-                        too_few_replicas: false,
-                        disk_failed: false,
+                        refusals: WriteRefusals::default(),
+                        pause: None,
                         state_ok: false,
                     });
                 }
@@ -223,7 +226,7 @@ impl OutageRecorder {
                 step: *step,
                 kind: *fault,
                 nodes: targets.nodes.to_vec(),
-                real: is_real(model.header()).then(|| targets.words.clone()),
+                real: model.header().is_live().then(|| targets.words.clone()),
             });
         }
         record.at_us <= self.open_until_us
@@ -245,14 +248,18 @@ impl OutageRecorder {
             &mut outages,
             &stories,
             shards.filter(|it| !it.slots.is_empty()).count(),
-            is_real(evidence.model.header()),
+            evidence.model.header().is_live(),
         );
         outages
     }
 
     /// The step that filled the master's disk.
     fn full_disk(&self, outage: &OpenOutage) -> Option<Fault> {
-        let mut steps = self.steps.iter().rev().filter(|_| outage.disk_failed);
+        let mut steps = self
+            .steps
+            .iter()
+            .rev()
+            .filter(|_| outage.refusals.disk_failed);
         let filled = steps
             .find(|step| step.kind == FaultKind::FullDisk && step.nodes.contains(&outage.master));
         filled.map(|step| Fault::Step(step.step))
@@ -311,11 +318,6 @@ impl OutageRecorder {
     }
 }
 
-/// Whether the log is that of real servers.
-fn is_real(header: &Header) -> bool {
-    header.world == LIVE_WORLD
-}
-
 /// A failover's gaps are open if the shard was still down when the drill undid all faults.
 pub(super) fn mark_open_gaps(failovers: &mut [Failover], outages: &[ShardOutage]) {
     for outage in outages.iter().filter(|it| it.is_open && it.failed_over) {
@@ -343,16 +345,17 @@ impl OpenOutage {
         if let Some(master) = model.node(self.master) {
             self.state_why = master.state_why;
             self.state_ok = master.state_ok;
-            self.too_few_replicas = !master.has_enough_replicas;
-            self.disk_failed = master.disk_failed;
+            self.refusals = master.refusals;
+            self.pause = master.pause;
         }
     }
 
     /// Why the slots were not served although their master was healthy.
     const fn reason(&self) -> OutageReason {
         match self.state_why {
-            _ if self.disk_failed => OutageReason::DiskFailed,
-            _ if self.too_few_replicas => OutageReason::TooFewReplicas,
+            _ if self.refusals.out_of_memory => OutageReason::OutOfMemory,
+            _ if self.refusals.disk_failed => OutageReason::DiskFailed,
+            _ if self.refusals.too_few_replicas => OutageReason::TooFewReplicas,
             Some(StateReason::SlotOwnerFailed | StateReason::SlotUnowned) if !self.state_ok => {
                 OutageReason::FullCoverage
             }

@@ -1,12 +1,11 @@
 //! What each node was (master or replica) and what was wrong with it, over time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use redrill_node::{Fact, Slot, SlotSet};
+use redrill_sim::contact::{BusContact, Pair};
 use redrill_sim::scenario::CrashKind;
-use redrill_sim::trace::{
-    Event, FaultEvent, FaultSource, NodeNumber, PauseKind, Phase, ProcessChange, Record, Trace,
-};
+use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Trace};
 
 use super::{NodeLookup, Span};
 
@@ -276,13 +275,18 @@ impl Builder {
     }
 }
 
-/// Adds the times in which nodes were isolated, derived from the links that each fault blocked.
+/// Adds the times in which nodes were isolated.
 fn add_cuts(trace: &Trace, run: Span, nodes: &mut [NodeTimeline]) {
-    let mut cuts: BTreeMap<FaultSource, Vec<(u16, u16)>> = BTreeMap::new();
+    let mut contact = BusContact::new(&trace.header);
+    let mut cuts = BTreeSet::new();
     let mut open: Vec<Option<(Problem, u64)>> = vec![None; nodes.len()];
     for record in &trace.records {
-        if !change_cuts(record, &mut cuts) {
+        let Some(change) = contact.change(record) else {
             continue;
+        };
+        cuts.extend(&change.lost);
+        for pair in &change.regained {
+            cuts.remove(pair);
         }
         let problems = isolated_nodes(&cuts, nodes, record.at_us);
         for (index, problem) in problems.into_iter().enumerate() {
@@ -311,37 +315,17 @@ fn add_cuts(trace: &Trace, run: Span, nodes: &mut [NodeTimeline]) {
     }
 }
 
-/// Updates the set of blocked links; returns whether it changed.
-fn change_cuts(record: &Record, cuts: &mut BTreeMap<FaultSource, Vec<(u16, u16)>>) -> bool {
-    match record.event.fault() {
-        Some(FaultEvent::Began {
-            source, targets, ..
-        }) if !targets.cut.is_empty() => {
-            cuts.entry(source).or_default().extend(&targets.cut);
-            true
-        }
-        Some(FaultEvent::Began { .. }) => false,
-        Some(FaultEvent::Ended(source)) => cuts.remove(&source).is_some(),
-        None if record.event.begins(Phase::Converge) => {
-            let changed = !cuts.is_empty();
-            cuts.clear();
-            changed
-        }
-        None => false,
-    }
-}
-
 /// A node is isolated if it can exchange messages in both directions with at most half of the
 /// masters, itself included. A node that has lost only some hosts is partly isolated, but not if
 /// all lost hosts are themselves isolated: then it belongs to the majority, which continues to
 /// work.
 fn isolated_nodes(
-    cuts: &BTreeMap<FaultSource, Vec<(u16, u16)>>,
+    cuts: &BTreeSet<Pair>,
     nodes: &[NodeTimeline],
     at_us: u64,
 ) -> Vec<Option<Problem>> {
     let mut severed: Vec<BTreeSet<usize>> = vec![BTreeSet::new(); nodes.len()];
-    for &(from, to) in cuts.values().flatten() {
+    for &(from, to) in cuts {
         let (from, to) = (usize::from(from), usize::from(to));
         if from < nodes.len() && to < nodes.len() {
             severed[from].insert(to);

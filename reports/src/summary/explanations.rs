@@ -12,8 +12,8 @@ type Line = (f64, String);
 /// A cluster that does not recover is worse than any outage that ended.
 const DOWN: f64 = 1e15;
 
-/// The worst first: a cluster that is still down, outages without a failover, the longest other ones, and damage that
-/// remains. With several runs, one for each of the worst seeds. At the end, the assumptions on which the result depends.
+/// The worst first: a cluster that is still down, outages without a failover, the longest other ones, damage that
+/// remains, and side effects. With several runs, one for each of the worst seeds. At the end, the assumptions on which the result depends.
 #[must_use]
 pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
     let mut worst: Vec<Line> = Vec::new();
@@ -59,6 +59,21 @@ fn lines(run: &Measures) -> impl Iterator<Item = Line> {
         let worst = if aftermath.is_down { DOWN } else { 0.0 };
         lines.extend(sentences.map(|text| (worst, text)));
     }
+    let has_outage = |node: &str| {
+        run.outages
+            .iter()
+            .any(|it| it.shard == node && !it.reason.is_knock_on())
+    };
+    let needless = run
+        .failovers
+        .iter()
+        .filter(|it| it.is_false && !has_outage(&it.node));
+    lines.extend(needless.map(|it| {
+        let (old, new) = (&it.node, &it.promoted);
+        (0.0, format!("{new} replaced {old}, although {old} had not failed: its replies to pings came too late."))
+    }));
+    let side_effects = run.side_effects.iter();
+    lines.extend(side_effects.map(|it| (it.lasted_ms - DOWN, it.explanation.clone())));
     lines.sort_by(|one, other| other.0.total_cmp(&one.0));
     lines.into_iter()
 }

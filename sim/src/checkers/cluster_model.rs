@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use indexmap::IndexMap;
 use redrill_node::{
     Config, EpochChange, Fact, KnownNode, NodeId, RoleChange, SlotChange, SlotRange, StateReason,
+    WriteRefusals,
 };
 use rustc_hash::FxBuildHasher;
 
@@ -21,10 +22,11 @@ pub use self::view::{ClusterView, PeerView};
 use super::connectivity::Connectivity;
 use super::membership::Membership;
 use super::operator_commands::OperatorCommands;
+use crate::contact::BusContact;
 use crate::operator::{self, Placeholder};
 use crate::succession::Settings;
 use crate::trace::{
-    DataEvent, Event, FaultEvent, Header, NodeNumber, Phase, ProcessChange, Record,
+    DataEvent, Event, FaultEvent, Header, NodeNumber, PauseKind, Phase, ProcessChange, Record,
 };
 use crate::words::list;
 
@@ -38,6 +40,7 @@ pub struct ClusterModel<'t> {
     nodes: Vec<NodeModel>,
     phase: Option<Phase>,
     now_us: u64,
+    contact: BusContact,
     /// Which nodes can reach each other.
     pub connectivity: Connectivity,
     pub operator_commands: OperatorCommands,
@@ -71,14 +74,11 @@ pub struct NodeModel {
     pub master_link_up: bool,
     /// When a replica lost the connection to its master; `None` if it was never in sync since it started.
     pub master_link_lost_us: Option<u64>,
-    /// Whether enough replicas are in touch (`min-replicas-to-write`).
-    pub has_enough_replicas: bool,
-    /// Whether the node has paused its clients' writes, for a manual failover.
-    pub writes_are_paused: bool,
+    pub refusals: WriteRefusals,
+    /// Why its process is paused, if it is.
+    pub pause: Option<PauseKind>,
     /// Whether it ever got another IP address.
     pub has_moved: bool,
-    /// Whether the node refuses writes because its disk failed.
-    pub disk_failed: bool,
     /// Whether the node has ever logged a client's write (`Fact::Wrote`). Real servers do not.
     pub reports_writes: bool,
     /// Whether `CLUSTER RESET HARD` just removed its node id. The next id that it logs is its new
@@ -111,6 +111,7 @@ impl<'t> ClusterModel<'t> {
             nodes: Vec::with_capacity(count),
             phase: None,
             now_us: 0,
+            contact: BusContact::new(header),
             connectivity: Connectivity::new(count),
             operator_commands: OperatorCommands::default(),
             membership: Membership::new(&header.nodes),
@@ -130,10 +131,9 @@ impl<'t> ClusterModel<'t> {
                 config_epoch: 0,
                 master_link_up: false,
                 master_link_lost_us: None,
-                has_enough_replicas: true,
-                writes_are_paused: false,
+                refusals: WriteRefusals::default(),
+                pause: None,
                 has_moved: false,
-                disk_failed: false,
                 reports_writes: false,
                 awaits_new_id: false,
                 view: ClusterView::of_peers(peers_at_start(header, node)),
@@ -195,9 +195,7 @@ impl<'t> ClusterModel<'t> {
             now.process == Process::Running
                 && now.state_ok
                 && now.replica_of.is_none()
-                && now.has_enough_replicas
-                && !now.writes_are_paused
-                && !now.disk_failed
+                && !now.refusals.any()
         }) && !self.is_cut_off(node)
     }
 
@@ -282,6 +280,9 @@ impl<'t> ClusterModel<'t> {
             }
             return;
         }
+        if let Some(change) = self.contact.change(record) {
+            self.connectivity.contact_changed(&change, record.at_us);
+        }
         match record.event.fault() {
             Some(FaultEvent::Began {
                 source,
@@ -334,6 +335,7 @@ impl<'t> ClusterModel<'t> {
         let Some(model) = self.nodes.get_mut(usize::from(node)) else {
             return;
         };
+        model.pause = None;
         model.process = match change {
             ProcessChange::Started => {
                 model.started_us = at_us;
@@ -344,13 +346,14 @@ impl<'t> ClusterModel<'t> {
                 model.state_why = None;
                 model.master_link_up = false;
                 model.master_link_lost_us = None;
-                model.has_enough_replicas = true;
-                model.writes_are_paused = false;
-                model.disk_failed = false;
+                model.refusals = WriteRefusals::default();
                 Process::Running
             }
             ProcessChange::Crashed(_) => Process::Down,
-            ProcessChange::Stalled(_) => Process::Stalled,
+            ProcessChange::Stalled(kind) => {
+                model.pause = Some(kind);
+                Process::Stalled
+            }
             ProcessChange::Resumed => Process::Running,
         };
         let process = model.process;
@@ -404,12 +407,11 @@ impl<'t> ClusterModel<'t> {
         if self.nodes[index].process == Process::Unknown {
             self.nodes[index].process = Process::Running;
         }
+        if !self.header.records_service_and_contact() {
+            infer_refusals(&mut self.nodes[index].refusals, fact);
+        }
         match fact {
-            Fact::GoodReplicas { enough, .. } => self.nodes[index].has_enough_replicas = *enough,
-            Fact::DiskFailed { .. } => self.nodes[index].disk_failed = true,
-            Fact::DiskRecovered => self.nodes[index].disk_failed = false,
-            Fact::WritesPaused => self.nodes[index].writes_are_paused = true,
-            Fact::WritesResumed => self.nodes[index].writes_are_paused = false,
+            Fact::Service { refusals } => self.nodes[index].refusals = *refusals,
             Fact::Started {
                 id,
                 current_epoch,
@@ -645,6 +647,17 @@ impl NodeModel {
             self.master_link_lost_us = Some(at_us);
         }
         self.master_link_up = false;
+    }
+}
+
+/// For logs without [`Fact::Service`]. They do not show a lack of memory, or of replicas after a promotion.
+const fn infer_refusals(refusals: &mut WriteRefusals, fact: &Fact) {
+    if let Fact::GoodReplicas { enough, .. } = fact {
+        refusals.too_few_replicas = !*enough;
+    } else if let Fact::DiskFailed { .. } | Fact::DiskRecovered = fact {
+        refusals.disk_failed = matches!(fact, Fact::DiskFailed { .. });
+    } else if let Fact::WritesPaused | Fact::WritesResumed = fact {
+        refusals.paused = matches!(fact, Fact::WritesPaused);
     }
 }
 

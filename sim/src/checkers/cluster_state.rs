@@ -189,7 +189,7 @@ fn can_judge(cluster: &ClusterModel<'_>, node: NodeNumber, now: &NodeModel) -> b
     // A master that lost its files has a new id, but its old id still owns the slots.
     let mut masters = now.view.voting_masters().into_iter();
     let has_new_id = masters.any(|master| cluster.membership.has_left(master));
-    cluster.header().world != "live"
+    !cluster.header().is_live()
         && cluster.connectivity.is_running(node)
         && !is_blocked
         && !has_new_id

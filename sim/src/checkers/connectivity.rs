@@ -3,6 +3,7 @@
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
+use crate::contact::{ContactChange, Pair};
 use crate::succession::quorum;
 use crate::trace::{ClientNumber, FaultKind, FaultSource, FaultTargets, NodeNumber};
 
@@ -10,7 +11,8 @@ use crate::trace::{ClientNumber, FaultKind, FaultSource, FaultTargets, NodeNumbe
 #[derive(Debug)]
 pub struct Connectivity {
     nodes: Vec<Host>,
-    cuts: IndexMap<(NodeNumber, NodeNumber), Cut, FxBuildHasher>,
+    /// Since when each pair has had no contact on the bus.
+    cuts: IndexMap<Pair, u64, FxBuildHasher>,
     active: Vec<ActiveFault>,
     version: u64,
 }
@@ -26,12 +28,6 @@ struct Host {
     /// Until when data may still be on its way that was sent during a cut.
     resumes_by_us: u64,
     clock_was_moved: bool,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Cut {
-    faults: u32,
-    since_us: u64,
 }
 
 /// A fault that has begun and not ended.
@@ -139,7 +135,7 @@ impl Connectivity {
             .filter(|host| host.running)?;
         let speaker = self.nodes.get(usize::from(from))?;
         let stopped = (!speaker.running).then_some(speaker.since_us);
-        let cut = self.cuts.get(&(from, to)).map(|cut| cut.since_us);
+        let cut = self.cuts.get(&(from, to)).copied();
         let silent = match (stopped, cut) {
             (Some(stopped), Some(cut)) => stopped.min(cut),
             (Some(since), None) | (None, Some(since)) => since,
@@ -219,24 +215,32 @@ impl Connectivity {
         clients
     }
 
-    /// The last active fault that cuts a link of this node.
+    /// The last active fault that cuts a link of this node, or else the last one that disturbs its links in another way.
     #[must_use]
     pub fn cut_by(&self, node: NodeNumber) -> Option<FaultSource> {
-        let touches = |fault: &&ActiveFault| {
-            (fault.cut.iter()).any(|(from, to)| *from == node || *to == node)
-        };
-        let cutting = self.active.iter().filter(touches);
-        cutting
-            .max_by_key(|fault| fault.began_us)
-            .map(|fault| fault.source)
+        let cuts =
+            |fault: &ActiveFault| (fault.cut.iter()).any(|(from, to)| *from == node || *to == node);
+        let disturbs =
+            |fault: &ActiveFault| fault.fault.affects_links() && fault.nodes.contains(&node);
+        let faults = self.active.iter().filter(|it| cuts(it) || disturbs(it));
+        faults
+            .max_by_key(|it| (cuts(it), it.began_us))
+            .map(|it| it.source)
     }
 
-    fn between_nodes(&self, cut: &[(u16, u16)]) -> Vec<(NodeNumber, NodeNumber)> {
-        let count = self.nodes.len() as u16;
-        cut.iter()
-            .copied()
-            .filter(|(from, to)| *from < count && *to < count)
-            .collect()
+    pub(super) fn contact_changed(&mut self, change: &ContactChange, at_us: u64) {
+        self.cuts
+            .extend(change.lost.iter().map(|pair| (*pair, at_us)));
+        for pair in &change.regained {
+            let lasted_us = at_us.saturating_sub(self.cuts.swap_remove(pair).unwrap_or(at_us));
+            for node in [pair.0, pair.1] {
+                if let Some(host) = self.nodes.get_mut(usize::from(node)) {
+                    host.last_recovered_us = at_us;
+                    host.resumes_by_us = host.resumes_by_us.max(at_us + lasted_us);
+                }
+            }
+        }
+        self.version += 1;
     }
 
     pub(super) fn process_changed(&mut self, node: NodeNumber, running: bool, at_us: u64) {
@@ -261,15 +265,6 @@ impl Connectivity {
         targets: &FaultTargets,
         at_us: u64,
     ) {
-        for pair in self.between_nodes(&targets.cut) {
-            self.cuts
-                .entry(pair)
-                .or_insert(Cut {
-                    faults: 0,
-                    since_us: at_us,
-                })
-                .faults += 1;
-        }
         if fault.moves_clocks() {
             for node in &targets.nodes {
                 if let Some(host) = self.nodes.get_mut(usize::from(*node)) {
@@ -291,21 +286,6 @@ impl Connectivity {
         self.version += 1;
         while let Some(index) = self.active.iter().position(|fault| fault.source == source) {
             let ended = self.active.swap_remove(index);
-            for pair in self.between_nodes(&ended.cut) {
-                let Some(cut) = self.cuts.get_mut(&pair) else {
-                    continue;
-                };
-                cut.faults -= 1;
-                if cut.faults == 0 {
-                    let lasted_us = at_us - cut.since_us;
-                    self.cuts.swap_remove(&pair);
-                    for node in [pair.0, pair.1] {
-                        let host = &mut self.nodes[usize::from(node)];
-                        host.last_recovered_us = at_us;
-                        host.resumes_by_us = host.resumes_by_us.max(at_us + lasted_us);
-                    }
-                }
-            }
             if ended.leaves_bus() {
                 let lasted_us = at_us - ended.began_us;
                 for node in &ended.nodes {
@@ -329,8 +309,7 @@ impl Connectivity {
 mod tests {
     use super::*;
 
-    const FIRST: FaultSource = FaultSource::Step(0);
-    const SECOND: FaultSource = FaultSource::Step(1);
+    use crate::network::Port;
 
     fn both_ways(one: &[u16], other: &[u16]) -> Vec<(u16, u16)> {
         let pairs = |from: &[u16], to: &[u16]| -> Vec<(u16, u16)> {
@@ -341,27 +320,21 @@ mod tests {
         [pairs(one, other), pairs(other, one)].concat()
     }
 
-    fn targets(nodes: &[NodeNumber], cut: &[(u16, u16)]) -> FaultTargets {
-        FaultTargets {
-            nodes: nodes.into(),
-            clients: [].into(),
-            words: "".into(),
-            cut: cut.into(),
+    fn change(lost: Vec<Pair>, regained: Vec<Pair>) -> ContactChange {
+        ContactChange {
+            port: Port::Bus,
+            lost,
+            regained,
         }
     }
 
     #[test]
     fn a_master_is_in_a_minority_from_the_moment_it_is_cut_off() {
         let mut connectivity = Connectivity::new(3);
-        connectivity.fault_began(
-            FIRST,
-            FaultKind::Partition,
-            &targets(&[0], &both_ways(&[0], &[1, 2])),
-            1000,
-        );
+        connectivity.contact_changed(&change(both_ways(&[0], &[1, 2]), vec![]), 1000);
         assert_eq!(connectivity.minority_since_us(0, &[0, 1, 2]), Some(1000));
         assert_eq!(connectivity.minority_since_us(1, &[0, 1, 2]), None);
-        connectivity.fault_ended(FIRST, 5000);
+        connectivity.contact_changed(&change(vec![], both_ways(&[0], &[1, 2])), 5000);
         assert_eq!(connectivity.minority_since_us(0, &[0, 1, 2]), None);
         assert_eq!(connectivity.last_recovered_us(0), 5000);
     }
@@ -369,12 +342,7 @@ mod tests {
     #[test]
     fn a_node_that_reaches_the_others_through_a_third_is_not_in_a_minority() {
         let mut connectivity = Connectivity::new(4);
-        connectivity.fault_began(
-            FIRST,
-            FaultKind::Block,
-            &targets(&[0], &both_ways(&[0], &[1, 2])),
-            1000,
-        );
+        connectivity.contact_changed(&change(both_ways(&[0], &[1, 2]), vec![]), 1000);
         assert_eq!(connectivity.minority_since_us(0, &[0, 1, 2]), None);
     }
 
@@ -382,25 +350,8 @@ mod tests {
     fn silence_counts_from_the_end_of_a_stall() {
         let mut connectivity = Connectivity::new(3);
         connectivity.process_changed(0, false, 500);
-        connectivity.fault_began(
-            FIRST,
-            FaultKind::Partition,
-            &targets(&[0], &both_ways(&[0], &[1, 2])),
-            1000,
-        );
+        connectivity.contact_changed(&change(both_ways(&[0], &[1, 2]), vec![]), 1000);
         connectivity.process_changed(0, true, 9000);
         assert_eq!(connectivity.minority_since_us(0, &[0, 1, 2]), Some(9000));
-    }
-
-    #[test]
-    fn a_link_cut_by_two_faults_works_again_when_both_have_ended() {
-        let mut connectivity = Connectivity::new(2);
-        connectivity.fault_began(FIRST, FaultKind::Block, &targets(&[0], &[(0, 1)]), 10);
-        connectivity.fault_began(SECOND, FaultKind::Block, &targets(&[0], &[(0, 1)]), 20);
-        connectivity.fault_ended(FIRST, 30);
-        assert!(!connectivity.receives_from(1, 0));
-        assert!(connectivity.receives_from(0, 1));
-        connectivity.fault_ended(SECOND, 40);
-        assert!(connectivity.receives_from(1, 0));
     }
 }

@@ -94,7 +94,7 @@ impl Elections {
             .get(&(winner, epoch))
             .map_or(&[][..], Vec::as_slice);
         // Logs of real servers contain granted votes, but not counted ones.
-        let live = cluster.header().world == "live";
+        let live = cluster.header().is_live();
         let mut voters: Vec<NodeNumber> = granted
             .iter()
             .map(|(voter, _)| *voter)

@@ -163,7 +163,7 @@ impl Checker for FailureMarks {
             };
             self.marks.entry((*listener, suspect)).or_default().at_us = record.at_us;
             let by_sender = self.marks.get(&(from, suspect));
-            let live = cluster.header().world == "live";
+            let live = cluster.header().is_live();
             if !live && !by_sender.is_some_and(|mark| mark.by_itself) {
                 let words = format!(
                     "{} received a FAIL message about {} from {}, which never marked it FAIL",
@@ -269,7 +269,7 @@ impl FailureMarks {
         if report.age_ms > valid_ms && cluster.operator_commands.config_us.is_none() {
             return Some(format!("the report of {name} is {} ms old", report.age_ms));
         }
-        if cluster.header().world == "live" {
+        if cluster.header().is_live() {
             return None;
         }
         let received = self

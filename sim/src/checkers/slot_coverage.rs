@@ -229,6 +229,7 @@ pub(super) const fn changes_service(fact: &Fact) -> bool {
             | Fact::Started { .. }
             | Fact::PeerRole { .. }
             | Fact::NodeRemoved { .. }
+            | Fact::Service { .. }
             | Fact::GoodReplicas { .. }
             | Fact::WritesPaused
             | Fact::WritesResumed

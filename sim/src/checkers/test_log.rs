@@ -92,7 +92,8 @@ impl Log {
             clients: vec![client("c1"), client("c2")],
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 30_000_000,
-            simulation: Some(crate::trace::SIMULATION),
+            // In this one, contact follows from the faults, which keeps the logs of tests short.
+            simulation: Some(4),
             expected: None,
         };
         let trace = Trace {

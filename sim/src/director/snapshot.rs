@@ -8,7 +8,7 @@ use redrill_node::{NodeId, NodeView, Peer, SlotRange, SlotSet};
 
 use super::Director;
 use crate::dead_ends::MANY_COPIES;
-use crate::state::{ClusterState, NodeState, SilentMaster};
+use crate::state::{ClusterState, NodeState, Shortage, SilentMaster};
 use crate::succession::{Link, Settings};
 use crate::trace::{Event, NodeNumber};
 use crate::world::World;
@@ -75,6 +75,7 @@ fn state_of(
             importing: importing(view),
             misplaced: misplaced(view, running),
             state_ok: view.state_ok(),
+            lacks: shortage(view),
             knows: view.cluster().node_count() as u16,
             voters: voters as u16,
             silent: silent
@@ -90,6 +91,14 @@ fn state_of(
         });
     });
     state
+}
+
+fn shortage(view: NodeView<'_>) -> Option<Shortage> {
+    let (refusals, needed) = (view.refusals(), view.config().min_replicas_to_write);
+    let memory = refusals.out_of_memory.then_some(Shortage::Memory);
+    memory.or(refusals
+        .too_few_replicas
+        .then_some(Shortage::Replicas(needed)))
 }
 
 fn may_stand(view: NodeView<'_>) -> bool {

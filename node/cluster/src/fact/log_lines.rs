@@ -290,6 +290,8 @@ impl Fact {
             ),
             Self::Stream { offset, .. } => format!("Replication stream at offset {offset}."),
             Self::Wrote { offset, .. } => format!("Write executed, stream at offset {offset}."),
+            Self::Service { refusals } if refusals.any() => "Not executing writes.".into(),
+            Self::Service { .. } => "Executing writes again.".into(),
             Self::Keyspace { version, .. } => format!("The keyspace has version {version:016x}."),
             Self::WaitAnswered { offset, replicas } => {
                 format!("WAIT answered: {replicas} replicas have offset {offset}.")
@@ -411,6 +413,7 @@ impl Fact {
             | Self::Stream { .. }
             | Self::Wrote { .. }
             | Self::Keyspace { .. }
+            | Self::Service { .. }
             | Self::WaitAnswered { .. }
             | Self::UnknownSender { .. } => LogLevel::Debug,
         }

@@ -390,7 +390,7 @@ const SUBSCRIBERS_MAY: [&str; 9] = [
 ];
 
 /// `checkGoodReplicasStatus`.
-fn has_good_replicas(data: &Data) -> bool {
+pub(crate) fn has_good_replicas(data: &Data) -> bool {
     let config = &data.config;
     config.min_replicas_to_write == 0
         || config.min_replicas_max_lag_s == 0

@@ -126,6 +126,7 @@ fn kind_of(fact: &Fact) -> Option<(EventKind, Importance)> {
         | Fact::ScriptEnded
         | Fact::Wrote { .. }
         | Fact::Keyspace { .. }
+        | Fact::Service { .. }
         | Fact::WaitAnswered { .. } => return None,
     })
 }
@@ -197,6 +198,7 @@ const fn subject(fact: &Fact) -> Option<NodeId> {
         | Fact::ScriptEnded
         | Fact::Wrote { .. }
         | Fact::Keyspace { .. }
+        | Fact::Service { .. }
         | Fact::WaitAnswered { .. }
         | Fact::GoodReplicas { .. }
         | Fact::WritesPaused

@@ -43,6 +43,7 @@ pub(super) fn remedy(current: &Scenario, faults: &[Fault], reach: &Reach) -> Opt
             in_sync: true,
             unfinished_copies: 0,
             may_stand: false,
+            lacks: None,
             was_forgotten: false,
             importing: Vec::new(),
             misplaced: Vec::new(),

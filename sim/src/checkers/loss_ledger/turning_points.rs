@@ -123,7 +123,9 @@ impl TurningPoints {
         } = &record.event
         {
             let is_persistent = cluster.header().nodes.get(usize::from(*node));
-            let disk_failed = cluster.node(*node).is_some_and(|node| node.disk_failed);
+            let disk_failed = cluster
+                .node(*node)
+                .is_some_and(|node| node.refusals.disk_failed);
             self.crashes.push(Crash {
                 node: *node,
                 at_us,

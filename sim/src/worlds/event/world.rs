@@ -192,6 +192,10 @@ impl World for EventWorld<'_> {
     fn change_network(&mut self, change: &mut dyn FnMut(&mut Network)) {
         self.simulation.advance_all_connections();
         change(&mut self.simulation.network);
+        let Simulation {
+            now_us, network, ..
+        } = &self.simulation;
+        (self.recorder.borrow_mut()).contact(*now_us, network, self.hosts.nodes);
     }
 
     fn jump_clock(&mut self, node: NodeNumber, by_ms: i64) {

@@ -314,7 +314,11 @@ impl World for TurmoilWorld<'_> {
     fn change_network(&mut self, change: &mut dyn FnMut(&mut Network)) {
         self.tcp_layer
             .borrow_mut()
-            .change_network(self.now_us, change);
+            .change_network(self.now_us, |network| {
+                change(network);
+                let nodes = self.nodes.len() as u16;
+                (self.recorder.borrow_mut()).contact(self.now_us, network, nodes);
+            });
     }
 
     fn jump_clock(&mut self, node: NodeNumber, by_ms: i64) {
