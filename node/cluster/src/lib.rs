@@ -31,6 +31,7 @@ mod quirk;
 mod random;
 mod replica_migration;
 mod restore;
+mod rules;
 mod settings;
 mod slot;
 mod slot_migration;

@@ -32,6 +32,7 @@ use crate::ids::{LinkId, MYSELF, NodeId, PeerIndex};
 use crate::message::MessageKind;
 use crate::quirk::Quirk;
 use crate::random::{Seed, Stream};
+use crate::rules::Rules;
 use crate::settings::Settings;
 use crate::slot::Slot;
 use crate::state::{Election, Health, ManualFailover, ReplicaCounts, Todo};
@@ -42,6 +43,7 @@ use crate::time::WallMillis;
 #[derive(Debug)]
 pub struct Cluster {
     pub(crate) settings: Settings,
+    pub(crate) rules: Rules,
     /// `mstime()`: every deadline of the protocol uses the wall clock, as upstream.
     pub(crate) now: WallMillis,
     pub(crate) random: Randomness,
@@ -187,12 +189,14 @@ impl Cluster {
         self.todo |= Todo::UPDATE_STATE;
     }
 
+    #[inline]
     pub(crate) fn has_bug(&self, bug: Bug) -> bool {
-        self.settings.has_bug(bug)
+        self.rules.has_bug(bug)
     }
 
+    #[inline]
     pub(crate) fn has_quirk(&self, quirk: Quirk) -> bool {
-        self.settings.has_quirk(quirk)
+        self.rules.has_quirk(quirk)
     }
 
     /// `time(NULL)`
@@ -220,6 +224,7 @@ impl Cluster {
     pub fn configure(&mut self, settings: Settings) {
         let is_news = settings.address(None) != self.settings.address(None)
             || settings.announce_hostname != self.settings.announce_hostname;
+        self.rules = Rules::of(&settings);
         self.settings = settings;
         if is_news {
             let address = self.settings.address(self.nodes.myself().address.ip);

@@ -12,6 +12,7 @@ use crate::message::MessageKind;
 use crate::protocol::{Cluster, Randomness};
 use crate::quirk::Quirk;
 use crate::random::{Seed, Stream};
+use crate::rules::Rules;
 use crate::settings::Settings;
 use crate::slot::{SLOT_COUNT, Slot, SlotSet};
 use crate::state::{Election, Health, ManualFailover, ReplicaCounts, Todo};
@@ -62,6 +63,7 @@ impl Cluster {
         let size = u16::from(!settings.has_quirk(Quirk::SoleMasterMarksFail));
         let data_shard = nodes.myself().shard_id;
         let mut cluster = Self {
+            rules: Rules::of(&settings),
             settings,
             now,
             random: Randomness::new(seed),

@@ -88,7 +88,10 @@ impl SlotSet {
     }
 
     fn recount(&mut self) {
-        self.count = self.bits.iter().map(|byte| byte.count_ones() as u16).sum();
+        let words = self.bits.as_chunks().0.iter();
+        self.count = words
+            .map(|word| u64::from_le_bytes(*word).count_ones())
+            .sum::<u32>() as u16;
     }
 
     /// Adds every slot of another set.

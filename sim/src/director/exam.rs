@@ -33,6 +33,8 @@ pub(super) struct Exam {
     positions: Vec<(NodeId, (ReplicationId, u64))>,
     /// The state of a cluster that has not recovered, and since when it has not changed.
     last_state: Option<(ClusterState, u64)>,
+    /// When that state is read again. Reading all tables is slow.
+    next_look_us: u64,
 }
 
 /// A node as it sees itself.
@@ -56,6 +58,7 @@ impl Exam {
             heirs: Vec::new(),
             positions: Vec::new(),
             last_state: None,
+            next_look_us: 0,
         }
     }
 }
@@ -145,6 +148,10 @@ impl Director<'_> {
 
     /// Whether only an operator can help, so that there is nothing to wait for.
     fn needs_operator(&self, now_us: u64, exam: &mut Exam, world: &dyn World) -> bool {
+        if now_us < exam.next_look_us {
+            return false;
+        }
+        exam.next_look_us = now_us + exam.limits.node_timeout_us();
         let state = self.state(world);
         match &exam.last_state {
             Some((last, since_us)) if *last == state => {

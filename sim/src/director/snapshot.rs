@@ -121,7 +121,9 @@ fn importing(view: NodeView<'_>) -> Vec<SlotRange> {
 
 fn misplaced(view: NodeView<'_>, running: &BTreeMap<NodeId, Running>) -> Vec<SlotRange> {
     let wrong = view.peers().filter_map(|peer| {
-        let real = running.get(&peer.id)?;
+        let real = running
+            .get(&peer.id)
+            .filter(|it| !peer.slots.is_empty() && it.slots != peer.slots)?;
         let mut slots = SlotSet::clone(&peer.slots);
         slots.remove_all(&real.slots);
         Some(slots.ranges())
