@@ -4,7 +4,7 @@
 //! owns the slot according to its own view. Two such nodes are legal for a while, under different
 //! config epochs. But this is the time in which writes can be lost, so reports show it.
 
-use redrill_node::{SLOT_COUNT, SlotRange};
+use redrill_node::SlotRange;
 use serde::{Deserialize, Serialize};
 
 use super::cluster_model::{ClusterModel, Process};
@@ -33,8 +33,6 @@ pub struct DualMaster {
 
 pub(super) struct DualMasterTracker {
     served: ServedSlots,
-    /// Number of nodes that would serve each slot.
-    count: Vec<u16>,
     measuring: bool,
     open: Vec<OpenDualMaster>,
     ended: Vec<DualMaster>,
@@ -52,7 +50,6 @@ impl DualMasterTracker {
     pub(super) fn new(header: &Header) -> Self {
         Self {
             served: ServedSlots::new(header),
-            count: vec![0; SLOT_COUNT],
             measuring: false,
             open: Vec::new(),
             ended: Vec::new(),
@@ -100,16 +97,9 @@ impl DualMasterTracker {
             return;
         };
         let serves = now.process == Process::Running && now.state_ok && now.replica_of.is_none();
-        let Some((before, served)) = self.served.update(cluster, node, serves) else {
-            return;
-        };
-        for slot in served.iter().flat_map(|slots| slots.first..=slots.last) {
-            self.count[usize::from(slot)] += 1;
+        if self.served.update(cluster, node, serves).is_some() {
+            self.update_duals(cluster, node, at_us);
         }
-        for slot in before.iter().flat_map(|slots| slots.first..=slots.last) {
-            self.count[usize::from(slot)] -= 1;
-        }
-        self.update_duals(cluster, node, at_us);
     }
 
     fn update_duals(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber, at_us: u64) {
@@ -128,11 +118,7 @@ impl DualMasterTracker {
         for dual in ended {
             self.close(dual, at_us);
         }
-        let contested =
-            self.served.of(node).iter().any(|slots| {
-                (slots.first..=slots.last).any(|slot| self.count[usize::from(slot)] > 1)
-            });
-        if !contested || !self.measuring {
+        if self.served.of(node).is_empty() || !self.measuring {
             return;
         }
         for (other, _) in cluster.nodes() {

@@ -65,7 +65,8 @@ impl SlotCoverage {
 pub(super) struct CoverageTracker {
     /// For each node, the slots to which it accepts writes.
     served: ServedSlots,
-    slots: Vec<Slot>,
+    /// Neighbouring slots with the same history, in order. There are about as many as masters.
+    pieces: Vec<Piece>,
     /// Slots without an owner at the start are not measured.
     initial: Vec<SlotRange>,
     measuring: bool,
@@ -74,8 +75,9 @@ pub(super) struct CoverageTracker {
     unserved: Vec<UnservedSlots>,
 }
 
-#[derive(Clone, Copy, Default, Debug)]
-struct Slot {
+#[derive(Clone, Copy, Debug)]
+struct Piece {
+    slots: SlotRange,
     /// Number of nodes that accept writes.
     masters: u16,
     /// The node that accepted them last.
@@ -86,24 +88,32 @@ struct Slot {
 
 impl CoverageTracker {
     pub(super) fn new(header: &Header) -> Self {
-        let mut initial = Vec::new();
-        let mut slots = vec![Slot::default(); SLOT_COUNT];
-        for (node, info) in (0..).zip(&header.nodes) {
-            for range in &info.slots {
-                add_range(&mut initial, *range);
-                for slot in range.first..=range.last {
-                    slots[usize::from(slot)].last = Some(node);
-                }
-            }
-        }
-        Self {
+        let slots = SlotRange {
+            first: 0,
+            last: SLOT_COUNT as u16 - 1,
+        };
+        let mut tracker = Self {
             served: ServedSlots::new(header),
-            slots,
-            initial,
+            pieces: vec![Piece {
+                slots,
+                masters: 0,
+                last: None,
+                unserved_since_us: None,
+            }],
+            initial: Vec::new(),
             measuring: false,
             version: 0,
             unserved: Vec::new(),
+        };
+        for (node, info) in (0..).zip(&header.nodes) {
+            for range in &info.slots {
+                add_range(&mut tracker.initial, *range);
+                for piece in pieces_of(&mut tracker.pieces, *range) {
+                    piece.last = Some(node);
+                }
+            }
         }
+        tracker
     }
 
     /// Handles a record that `cluster` already includes.
@@ -136,9 +146,8 @@ impl CoverageTracker {
     fn begin(&mut self, at_us: u64) {
         self.measuring = true;
         for slots in &self.initial {
-            for slot in slots.first..=slots.last {
-                let slot = &mut self.slots[usize::from(slot)];
-                slot.unserved_since_us = (slot.masters == 0).then_some(at_us);
+            for piece in pieces_of(&mut self.pieces, *slots) {
+                piece.unserved_since_us = (piece.masters == 0).then_some(at_us);
             }
         }
     }
@@ -159,15 +168,18 @@ impl CoverageTracker {
         else {
             return;
         };
-        for slot in served.iter().flat_map(|slots| slots.first..=slots.last) {
-            self.slots[usize::from(slot)].masters += 1;
+        for slots in &served {
+            for piece in pieces_of(&mut self.pieces, *slots) {
+                piece.masters += 1;
+            }
         }
-        for slot in before.iter().flat_map(|slots| slots.first..=slots.last) {
-            let slot = &mut self.slots[usize::from(slot)];
-            slot.masters -= 1;
-            if self.measuring && slot.masters == 0 {
-                slot.unserved_since_us = Some(at_us);
-                slot.last = Some(node);
+        for slots in before {
+            for piece in pieces_of(&mut self.pieces, slots) {
+                piece.masters -= 1;
+                if self.measuring && piece.masters == 0 {
+                    piece.unserved_since_us = Some(at_us);
+                    piece.last = Some(node);
+                }
             }
         }
         for slots in served {
@@ -180,9 +192,8 @@ impl CoverageTracker {
         if !self.measuring {
             return;
         }
-        for number in slots.first..=slots.last {
-            let slot = &mut self.slots[usize::from(number)];
-            let Some(from_us) = slot.unserved_since_us.take() else {
+        for piece in pieces_of(&mut self.pieces, slots) {
+            let Some(from_us) = piece.unserved_since_us.take() else {
                 continue;
             };
             if from_us == at_us {
@@ -190,7 +201,7 @@ impl CoverageTracker {
             }
             let gap = UnservedSlots {
                 slots: Vec::new(),
-                last: slot.last,
+                last: piece.last,
                 next,
                 from_us,
                 to_us: at_us,
@@ -203,20 +214,26 @@ impl CoverageTracker {
                 self.unserved.push(gap);
             }
             if let Some(gap) = self.unserved.last_mut() {
-                add_slot(&mut gap.slots, number);
+                add_range(&mut gap.slots, piece.slots);
             }
         }
     }
 }
 
-fn add_slot(ranges: &mut Vec<SlotRange>, slot: u16) {
-    match ranges.last_mut() {
-        Some(last) if last.last + 1 == slot => last.last = slot,
-        Some(_) | None => ranges.push(SlotRange {
-            first: slot,
-            last: slot,
-        }),
-    }
+/// The pieces that make up these slots. A piece that contains others too is split.
+fn pieces_of(pieces: &mut Vec<Piece>, slots: SlotRange) -> &mut [Piece] {
+    let [first, end] = [slots.first, slots.last.saturating_add(1)].map(|border| {
+        let index = pieces.partition_point(|it| it.slots.first < border);
+        if let Some(before) = pieces[..index].last_mut()
+            && before.slots.last >= border
+        {
+            let mut after = *before;
+            (before.slots.last, after.slots.first) = (border - 1, border);
+            pieces.insert(index, after);
+        }
+        index
+    });
+    pieces.get_mut(first..end).unwrap_or_default()
 }
 
 /// Whether a fact can change which slots a node would serve.
