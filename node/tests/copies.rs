@@ -88,6 +88,23 @@ fn a_replica_starts_again_if_the_master_writes_too_much_during_the_resync() {
     });
 }
 
+/// Seen on Redis 7.0.15, 7.4.7 and 8.8.0 and Valkey 9.1.0.
+#[test]
+fn a_replica_keeps_its_offset_until_it_loads_the_copy() {
+    let mut cluster = Cluster::formed(3, 1, |_| {});
+    cluster.settle();
+    cluster.command(0, "SET b 1");
+    cluster.run_ms(100);
+    cluster.command(0, &format!("DEBUG COLD-DATA {}", 2_u64 << 30));
+    cluster.command(0, "DEBUG CHANGE-REPL-ID");
+    cluster.command(0, "CLIENT KILL TYPE replica");
+    cluster.run_ms(7_000);
+    assert!(!cluster.node(3).view().master_link_up());
+    assert!(cluster.node(3).view().replication_offset() > 0);
+    cluster.run_ms(8_000);
+    assert_eq!(cluster.node(3).view().replication_offset(), 0);
+}
+
 fn copies_done(cluster: &Cluster) -> usize {
     cluster.count(|fact| matches!(fact, Fact::FullResyncDone { .. }))
 }

@@ -212,6 +212,7 @@ impl Node {
 
 /// Loads the snapshot of the master, at once or in the time that it takes.
 pub(crate) fn load_from_master(node: &mut Node, snapshot: Box<Snapshot>) {
+    replication::begin_loading(&mut node.data);
     if let Some(fault) = snapshot.version.refusal(node.data.config.engine) {
         replication::refuse_snapshot(&mut node.data, &fault);
         return;

@@ -117,9 +117,9 @@ pub(crate) fn from_master(node: &mut Node, event: FromMaster) {
             follower.state = LinkState::Transfer;
             let unfinished = &mut node.data.replication.unfinished_copies;
             *unfinished = unfinished.saturating_add(1);
-            // `replicationDiscardCachedMaster`: if the transfer fails, the next one is a full one too. The
-            // offset of the replica is 0 until then, so `CLUSTER SLOTS` hides it.
-            node.data.replication.has_history = false;
+            if loads_while_receiving(&node.data) {
+                begin_loading(&mut node.data);
+            }
         }
         FromMaster::Continue { id } => resumed(&mut node.data, id),
         FromMaster::Snapshot(snapshot) => loading::load_from_master(node, snapshot),
@@ -253,6 +253,12 @@ pub(crate) fn loads_while_receiving(data: &Data) -> bool {
             "on-empty-db" => data.store.is_empty(),
             _ => false,
         }
+}
+
+/// The old data no longer count (`replicationAttachToNewMaster`): the offset of the replica is 0, so it gets the worst rank,
+/// and `CLUSTER SLOTS` hides it. Until now it kept its offset, and with `swapdb` it does so until it has the new data.
+pub(crate) fn begin_loading(data: &mut Data) {
+    data.replication.has_history &= keeps_old_keyspace(data);
 }
 
 const DISKLESS_LOAD: &str = "repl-diskless-load";

@@ -28,8 +28,8 @@ pub(crate) use self::effects::{
     begin_script, begin_transaction, end_script, end_transaction, propagate, set_targets,
 };
 pub(crate) use self::follower::{
-    LinkState, authentication, close_master_link, exits_without_master, forget_history,
-    from_master, keeps_old_keyspace, load, loads_while_receiving, refuse_snapshot,
+    LinkState, authentication, begin_loading, close_master_link, exits_without_master,
+    forget_history, from_master, keeps_old_keyspace, load, loads_while_receiving, refuse_snapshot,
 };
 pub(crate) use self::source::{
     Replica, ReplicaState, acknowledged_by, ask_for_acks_now, feed_replicas, good_replicas,
