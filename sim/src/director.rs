@@ -4,17 +4,16 @@
 //! [`Director::next_wake_us`] returns, and after records that the director may be waiting for. The
 //! director looks at the nodes, changes the world through [`World`], and records what it does.
 //!
-//! Note that the sentences which it records, in `descriptions.rs` and `health.rs` too, are part of
+//! Note that the sentences which it records, in `health.rs` and in the faults too, are part of
 //! the event log. Changing one changes the trace hashes.
 
 mod audit;
-mod descriptions;
 mod exam;
 mod formation;
 mod health;
-mod reshard;
+mod processes;
 mod snapshot;
-mod steps;
+mod stage;
 #[cfg(test)]
 mod tests;
 mod weather;
@@ -32,17 +31,17 @@ use crate::client::slots::Addresses;
 use crate::exam::{Limits, Task};
 use crate::plan::Plan;
 use crate::recorder::Recorder;
-use crate::rng::{Purpose, Stream};
 use crate::scenario::{Formation, NodeChange, Scenario, Step, Trigger};
 use crate::select::Roles;
-use crate::trace::{Event, FaultSource, NodeNumber, Phase, ProcessChange};
+use crate::trace::{Event, FaultSource, NodeNumber, Phase};
 use crate::world::{CommandId, Hosts, World};
 use audit::KeyReader;
 use exam::Exam;
-use formation::{ClusterCreation, Command};
+use formation::ClusterCreation;
+pub(crate) use formation::{Command, TIMEOUT_US};
 use health::NodeNames;
-use reshard::Reshard;
-use steps::ActiveStep;
+use stage::Reply;
+pub(crate) use stage::{Begun, Ending, Stage};
 use weather::WeatherState;
 
 /// How often we check whether the cluster is healthy.
@@ -74,7 +73,7 @@ pub struct Director<'a> {
     hosts: Hosts,
     recorder: Rc<RefCell<Recorder>>,
     /// The steps of the scenario, and then those that were added while it ran.
-    steps: Vec<Rc<Step>>,
+    steps: Vec<Step>,
     phase: Phase,
     /// When the current phase ends at the latest.
     phase_until_us: u64,
@@ -87,15 +86,13 @@ pub struct Director<'a> {
     /// Nodes that do not belong to the cluster at the start.
     spares: BTreeSet<NodeNumber>,
     due: BTreeSet<(u64, Due)>,
-    active: BTreeMap<u16, ActiveStep>,
+    active: BTreeMap<FaultSource, Ending>,
     triggers: Vec<PendingTrigger>,
     /// Number of records that were compared with the triggers.
     records_seen: usize,
     sent: BTreeMap<CommandId, SentCommand>,
     next_command_id: u32,
-    load_factors: BTreeMap<u16, f64>,
-    /// Slots that are being moved, by step.
-    reshards: BTreeMap<u16, Reshard>,
+    load_factors: BTreeMap<FaultSource, f64>,
     weather: WeatherState,
     /// For each process that is paused by a signal, the faults that pause it.
     paused_by: BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
@@ -113,10 +110,12 @@ pub struct Director<'a> {
     is_stopped: bool,
 }
 
-/// What to do with a step at some time.
+/// What to do at some time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Due {
-    Undo(u16),
+    End(FaultSource),
+    /// Index into [`Plan::weather_faults`].
+    Weather(usize),
     Fire(u16),
     /// Start a process whose predecessor had not ended yet.
     Start(NodeNumber),
@@ -143,8 +142,7 @@ struct SentCommand {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Sender {
     Formation,
-    Step(u16),
-    Weather(u32),
+    Fault(FaultSource),
     /// The reply does not matter.
     Nobody,
 }
@@ -185,7 +183,7 @@ impl<'a> Director<'a> {
             plan,
             hosts,
             recorder,
-            steps: scenario.steps.iter().cloned().map(Rc::new).collect(),
+            steps: scenario.steps.clone(),
             phase: Phase::Form,
             phase_until_us: form_within_us,
             next_check_us: 0,
@@ -214,7 +212,6 @@ impl<'a> Director<'a> {
             sent: BTreeMap::new(),
             next_command_id: 0,
             load_factors: BTreeMap::new(),
-            reshards: BTreeMap::new(),
             weather: WeatherState::default(),
             paused_by: BTreeMap::new(),
             stopped_by: BTreeMap::new(),
@@ -246,7 +243,6 @@ impl<'a> Director<'a> {
         let start_us = self.not_started.first().map_or(u64::MAX, |start| start.0);
         due_us
             .min(start_us)
-            .min(self.next_weather_us())
             .min(self.next_check_us)
             .min(self.phase_until_us)
     }
@@ -303,13 +299,13 @@ impl<'a> Director<'a> {
         }
         self.handle_answers(now_us, world);
         self.watch_triggers(now_us);
-        self.weather(now_us, world);
         while let Some(&(at_us, due)) = self.due.first()
             && at_us <= now_us
         {
             self.due.pop_first();
             match due {
-                Due::Undo(step) => self.undo(now_us, step, world),
+                Due::End(source) => self.stage(now_us, source, world).end(),
+                Due::Weather(index) => self.run_weather(now_us, index, world),
                 Due::Fire(step) => self.run_step(now_us, step, world),
                 Due::Start(node) => self.start_when_ended(now_us, node, world),
             }
@@ -416,7 +412,7 @@ impl Director<'_> {
             Trigger::After { .. } => 0,
         };
         self.plan_step(now_us + after_us, &step, index);
-        self.steps.push(Rc::new(step));
+        self.steps.push(step);
     }
 
     /// Ends the drill early: all faults end, and the cluster has to converge.
@@ -431,10 +427,12 @@ impl Director<'_> {
         self.phase
     }
 
-    /// The random choices of a step's selectors.
-    fn choices(&self, step: u16) -> Stream {
-        let entity = u64::from(step);
-        self.plan.streams.stream(Purpose::StepTarget, entity)
+    fn run_step(&mut self, now_us: u64, index: u16, world: &mut dyn World) {
+        self.observe_roles(world);
+        let step = &self.steps[usize::from(index)];
+        let (fault, lasts_us) = (step.action.fault(), step.lasts_us);
+        let mut stage = self.stage(now_us, FaultSource::Step(index), world);
+        stage.begin(&*fault, lasts_us);
     }
 
     /// The nodes get their cold data after the cluster has formed. Its first resyncs would take a long
@@ -466,13 +464,14 @@ impl Director<'_> {
                 Due::Start(_) => {
                     self.due.insert((at_us, due));
                 }
-                Due::Undo(_) => {}
+                Due::End(_) | Due::Weather(_) => {}
             }
         }
-        self.stop_weather(now_us, world);
-        let undone: Vec<u16> = self.active.keys().copied().collect();
-        for step in undone {
-            self.undo(now_us, step, world);
+        if !self.scenario.weather.recorded_links.is_empty() {
+            world.change_network(&mut |network| network.forget_measured());
+        }
+        for source in Vec::from_iter(self.active.keys().copied()) {
+            self.stage(now_us, source, world).end();
         }
         self.stopped_by.clear();
         for node in 0..self.hosts.nodes {
@@ -486,9 +485,7 @@ impl Director<'_> {
     /// `DEBUG SLEEP` cannot be interrupted. The phase lasts until all sleeping processes have
     /// answered.
     fn wait_for_stalled(&mut self, now_us: u64) {
-        let stalled = self.active.values().any(ActiveStep::waits_for_answers);
-        let paused = self.sent.values().any(|sent| sent.sender.is_weather());
-        if !stalled && !paused {
+        if self.sent.values().all(|it| it.sender == Sender::Formation) {
             let until_us = match self.scenario.has_exam {
                 true => u64::MAX,
                 false => now_us + self.scenario.converge_within_us,
@@ -650,38 +647,22 @@ impl Director<'_> {
             let Some(sent) = self.sent.remove(&command_id) else {
                 continue;
             };
-            let failed = answer.failed;
-            if !sent.sender.is_weather() && !self.is_part_of_reshard(sent.sender) {
-                self.record(
-                    now_us,
-                    Event::Operator {
-                        node: sent.node,
-                        command: sent.command.clone(),
-                        reply: answer.text.clone(),
-                        failed,
-                        optional: matches!(sent.sender, Sender::Step(step) if self.is_optional(step)),
-                    },
-                );
-            }
+            let reply = Reply {
+                node: sent.node,
+                command: sent.command,
+                answer,
+            };
             match sent.sender {
-                Sender::Step(step) => self.step_answered(now_us, step, &sent, &answer, world),
+                Sender::Fault(source) => self.stage(now_us, source, world).answered(&reply),
                 Sender::Formation => {
+                    self.record(now_us, reply.event(false));
                     if let Some(creation) = &mut self.creation {
-                        creation.answered(sent.node, &sent.command, failed, &answer.text);
+                        let answer = &reply.answer;
+                        creation.answered(reply.node, &reply.command, answer.failed, &answer.text);
                     }
                 }
-                Sender::Weather(number) => self.weather_command_answered(now_us, number, world),
                 Sender::Nobody => (),
             }
-        }
-    }
-
-    /// Whether the command is one of the many commands of a `move-slots` step. They are not
-    /// recorded one by one: the step records its result, and the nodes log every slot that changes.
-    fn is_part_of_reshard(&self, sender: Sender) -> bool {
-        match sender {
-            Sender::Step(step) => self.reshards.contains_key(&step),
-            Sender::Formation | Sender::Weather(_) | Sender::Nobody => false,
         }
     }
 
@@ -710,17 +691,6 @@ impl Director<'_> {
         );
         world.operate(command_id, node, words, timeout_us);
         command_id
-    }
-}
-
-impl Sender {
-    /// Whether the command simulates a background fault, such as a slow command. No operator sent
-    /// it, so it is not recorded as an operator's command.
-    const fn is_weather(self) -> bool {
-        match self {
-            Self::Weather(_) | Self::Nobody => true,
-            Self::Formation | Self::Step(_) => false,
-        }
     }
 }
 
@@ -771,37 +741,6 @@ impl Director<'_> {
         }
     }
 
-    fn start(&mut self, now_us: u64, node: NodeNumber, world: &mut dyn World) {
-        if let Some(change) = self.changes.remove(&node) {
-            if change.new_address {
-                *self.moves.entry(node).or_default() += 1;
-            }
-            if change.empty_disk {
-                self.record(now_us, Event::DiskErased { node });
-            }
-            let address = self.address(node);
-            if change.new_address {
-                let address = address.to_string();
-                self.record(now_us, Event::AddressChanged { node, address });
-            }
-            world.change_node(node, change, address);
-        }
-        let started = ProcessChange::Started;
-        self.recorder.borrow_mut().process(now_us, node, started);
-        world.start(node);
-    }
-
-    /// Starts a process, as soon as the previous one has ended.
-    fn start_when_ended(&mut self, now_us: u64, node: NodeNumber, world: &mut dyn World) {
-        if world.runs(node) {
-            self.due.insert((now_us + CHECK_EVERY_US, Due::Start(node)));
-        } else {
-            self.start(now_us, node, world);
-        }
-    }
-}
-
-impl Director<'_> {
     /// The present client address of a node.
     fn address(&self, node: NodeNumber) -> SocketAddr {
         let moves = self.moves.get(&node).copied().unwrap_or(0);

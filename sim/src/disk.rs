@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::network::Distribution;
+use crate::network::{Distribution, FaultNumber};
 use crate::rng::{Purpose, Streams, draw, scale};
 use crate::scenario::Latency;
 
@@ -19,9 +19,9 @@ pub struct HostDisk {
     /// How long an fsync takes without faults.
     usual: Distribution,
     /// How long an fsync takes with a slow disk, by fault. The last fault counts.
-    slow: BTreeMap<u16, Distribution>,
+    slow: BTreeMap<FaultNumber, Distribution>,
     /// The faults during which there is no space left.
-    full: BTreeSet<u16>,
+    full: BTreeSet<FaultNumber>,
     /// Until when the disk does nothing, microseconds since the run began.
     blocked_until_us: u64,
     files: BTreeMap<String, File>,
@@ -103,7 +103,7 @@ impl HostDisk {
     }
 
     /// Sets how long an fsync takes during a fault. `None` ends the fault.
-    pub fn set_slow(&mut self, fault: u16, fsync: Option<Latency>) {
+    pub fn set_slow(&mut self, fault: FaultNumber, fsync: Option<Latency>) {
         match fsync {
             Some(fsync) => self.slow.insert(fault, Distribution::new(fsync)),
             None => self.slow.remove(&fault),
@@ -111,7 +111,7 @@ impl HostDisk {
     }
 
     /// Begins or ends a fault during which there is no space left.
-    pub fn set_full(&mut self, fault: u16, full: bool) {
+    pub fn set_full(&mut self, fault: FaultNumber, full: bool) {
         match full {
             true => self.full.insert(fault),
             false => self.full.remove(&fault),

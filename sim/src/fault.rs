@@ -1,273 +1,214 @@
-//! The kinds of fault, and everything that other code asks about a kind.
+//! The faults. Each is one type in one file, and `faults!` below lists them.
 //!
-//! A step of a drill asks for a [`StepAction`]. When the step runs, the event log records it as a
-//! [`FaultKind`]; the weather (random background faults) records the same kinds.
-//!
-//! Checkers and reports do not list the kinds. They call the methods of [`FaultKind`], whose answer
-//! is `false` for every kind that is not named in them. So a new kind compiles everywhere at once,
-//! and this file is the place to decide what it means. The director carries faults out
-//! (`director/steps.rs`) and describes them (`director/descriptions.rs`).
+//! The file says how a drill writes the fault (`Declared`), and what it does (`Fault`). The drill
+//! language, `redrill check`, random drills, steps and the weather all get that from the list.
 
-use redrill_node::{Engine, SlotRange};
-use serde::{Deserialize, Serialize};
+mod block;
+mod clock;
+mod crash;
+mod degrade;
+mod full_disk;
+mod hang_disk;
+mod isolate;
+mod kind;
+#[doc(hidden)]
+pub mod links;
+mod load;
+mod move_slots;
+mod partition;
+mod restart;
+mod resync;
+mod run;
+mod slow_disk;
+mod stall;
+#[doc(hidden)]
+pub mod syntax;
 
+pub use crash::CrashKind;
+pub use kind::FaultKind;
+use redrill_node::SlotRange;
+pub use restart::{NodeChange, RESTART_TAKES_US};
+pub use stall::StallKind;
+use syntax::{Syntax, Values};
+
+use crate::director::{Begun, Stage};
 use crate::network::Port;
 use crate::scenario::{Latency, Selector};
+use crate::words::Wording;
 
-/// What a step of a drill does.
+/// What the file of a fault needs.
+mod prelude {
+    pub(super) use super::syntax::{Draw, Key, Lasts, Mistake, Random, Syntax, Type, Values};
+    pub(super) use super::{Declared, Effect, Fault, FaultKind};
+    pub(super) use crate::director::{Begun, Ending, Stage};
+    pub(super) use crate::scenario::Selector;
+    pub(super) use crate::words::Wording;
+}
+
+/// Defines [`StepAction`] and [`FAULTS`]. The list repeats the fields of each type, because programs
+/// of users build and match the cases of `StepAction` by their fields.
+macro_rules! faults {
+    ($($file:ident::$name:ident { $($field:ident: $type:ty),* })*) => {
+        /// What a step of a drill does. The fields are the keys of the action in `docs/drills.md`.
+        #[derive(Clone, PartialEq, Debug)]
+        pub enum StepAction {
+            $($name { $($field: $type),* },)*
+        }
+
+        /// All faults, in the order of `docs/drills.md`.
+        #[doc(hidden)]
+        pub const FAULTS: &[Listed] = &[$(Listed {
+            syntax: $file::$name::SYNTAX,
+            read: |values| {
+                let $file::$name { $($field),* } = Declared::read(values)?;
+                Some(StepAction::$name { $($field),* })
+            },
+        }),*];
+
+        impl StepAction {
+            pub(crate) fn fault(&self) -> Box<dyn Fault> {
+                match self.clone() {
+                    $(Self::$name { $($field),* } => Box::new($file::$name { $($field),* }),)*
+                }
+            }
+        }
+    };
+}
+
+faults! {
+    partition::Partition { groups: Vec<Vec<Selector>>, port: Option<Port> }
+    isolate::Isolate { targets: Vec<Selector>, port: Option<Port> }
+    block::Block { from: Selector, to: Selector, port: Option<Port> }
+    degrade::Degrade { from: Selector, to: Selector, both_ways: bool, loss: f64, delay_us: u64, port: Option<Port> }
+    stall::Stall { target: Selector, how: StallKind }
+    crash::Crash { target: Selector, how: CrashKind, restart_after_us: Option<u64>, change: NodeChange }
+    restart::Restart { target: Selector, change: NodeChange }
+    clock::Clock { target: Selector, jump_ms: i64 }
+    slow_disk::SlowDisk { target: Selector, fsync: Latency }
+    full_disk::FullDisk { target: Selector }
+    hang_disk::HangDisk { target: Selector }
+    resync::Resync { target: Selector }
+    run::Run { command: String, on: Selector }
+    move_slots::MoveSlots { slots: Vec<SlotRange>, from: Selector, to: Selector }
+    load::Load { factor: f64 }
+}
+
+/// An entry of [`FAULTS`].
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Listed {
+    pub syntax: Syntax,
+    pub read: fn(&mut Values) -> Option<StepAction>,
+}
+
+/// How a drill writes a fault.
+trait Declared: Sized {
+    const SYNTAX: Syntax;
+
+    /// Builds the fault, and rejects values that do not fit together. Keys that are missing or
+    /// invalid have been reported, and have no value.
+    fn read(values: &mut Values) -> Option<Self>;
+}
+
+/// What a fault does, whether a step or the weather begins it.
+pub(crate) trait Fault {
+    fn kind(&self) -> FaultKind;
+
+    /// Finds the targets, records the fault, and then changes the world.
+    fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun;
+
+    /// A sentence for the event log and for `redrill check`. Changing it changes the trace hashes.
+    fn words(&self, wording: &Wording<'_>) -> String;
+
+    fn effect(&self) -> Effect {
+        Effect::Disturbs
+    }
+}
+
+/// What is known about a fault without a run. `redrill check` predicts failovers from it, and sweeps
+/// choose their runs.
+#[doc(hidden)]
 #[derive(Clone, PartialEq, Debug)]
-pub enum StepAction {
-    /// Cuts all links between groups. Nodes and clients in no group are not affected.
-    Partition {
-        /// At least two groups.
+pub enum Effect {
+    /// Processes end.
+    Ends(Selector),
+    /// Processes start, after a shutdown if they run.
+    Starts(Selector),
+    /// Processes do not answer.
+    Pauses(Selector),
+    /// An fsync takes this long on average; `None`: until the fault ends.
+    DelaysDisk {
+        target: Selector,
+        fsync_us: Option<f64>,
+    },
+    /// No traffic between the groups, or none to one port.
+    Separates {
         groups: Vec<Vec<Selector>>,
-        /// Only connections to this port; `None`: all traffic.
         port: Option<Port>,
     },
-    /// Cuts all links between the selected hosts and all others (`cut` in a drill). Links among the
-    /// selected hosts stay up.
-    Isolate {
-        targets: Vec<Selector>,
-        /// As for a partition.
-        port: Option<Port>,
-    },
-    /// Cuts links in one direction only.
-    Block {
-        from: Selector,
-        to: Selector,
-        /// Cuts the connections that `from` opens to this port of `to`, in both directions. `None`:
-        /// all traffic from `from` to `to`.
-        port: Option<Port>,
-    },
-    /// Pauses processes for the duration of the step.
-    Stall { target: Selector, how: StallKind },
-    /// Ends processes.
-    Crash {
-        target: Selector,
-        how: CrashKind,
-        /// Time until they start again; `None`: when the step ends, or when the drill heals.
-        restart_after_us: Option<u64>,
-        change: NodeChange,
-    },
-    /// Starts crashed processes. Running ones are shut down first, and start again after
-    /// [`RESTART_TAKES_US`].
-    Restart {
-        target: Selector,
-        change: NodeChange,
-    },
-    /// Adds loss and latency to the links between two sets of hosts.
-    Degrade {
-        /// The senders, if `both_ways` is false.
-        from: Selector,
-        to: Selector,
-        both_ways: bool,
-        /// Share of segments lost, 0 to 1. TCP retransmits each of them.
+    /// Links between two sets of hosts lose up to this share of the segments, and are slower.
+    HarmsLinks {
+        ends: [Selector; 2],
         loss: f64,
-        /// Added one-way latency.
         delay_us: u64,
-        /// Only the connections that lead to this port, and with `both_ways` false only those that
-        /// `from` has opened.
-        port: Option<Port>,
     },
-    /// Moves the wall clock of hosts. The end of the step moves it back.
-    Clock { target: Selector, jump_ms: i64 },
-    /// Makes disks slow.
-    SlowDisk {
-        target: Selector,
-        /// Time of one fsync while the step lasts.
-        fsync: Latency,
-    },
-    /// Disks have no space left.
-    FullDisk { target: Selector },
-    /// Disks do not answer. Whatever needs them waits until the step ends.
-    HangDisk { target: Selector },
-    /// Replicas lose their replication history, so they copy all data from their masters again.
-    Resync { target: Selector },
-    /// An operator sends a command.
-    Run {
-        /// The command line, as typed into `redis-cli`. `{id:NAME}` is replaced by a node's id, and
-        /// `{address:NAME}` by its IP address and port.
-        command: String,
-        on: Selector,
-    },
-    /// An operator moves slots with their keys, as `redis-cli --cluster reshard` does.
-    MoveSlots {
-        slots: Vec<SlotRange>,
-        /// The master that owns the slots. Must select one node.
-        from: Selector,
-        /// Must select one node.
-        to: Selector,
-    },
-    /// Multiplies the request rate of all clients.
-    Load {
-        /// 0 stops the clients.
-        factor: f64,
-    },
+    /// An operator acts, and may promote a node, move slots or change the configuration.
+    Operates { changes_roles: bool },
+    /// Nothing is certain.
+    Disturbs,
+}
+
+impl Effect {
+    /// Whether nodes really fail or an operator acts, however short the fault is.
+    #[must_use]
+    pub const fn is_failure(&self) -> bool {
+        matches!(
+            self,
+            Self::Ends(_) | Self::Starts(_) | Self::Operates { .. }
+        )
+    }
+
+    /// Whether running nodes are away as long as the fault lasts.
+    #[must_use]
+    pub const fn is_absence(&self) -> bool {
+        matches!(self, Self::Pauses(_) | Self::Separates { .. })
+    }
 }
 
 impl StepAction {
     /// How nodes differ after this step, if it restarts any.
     #[must_use]
     pub const fn change(&self) -> Option<NodeChange> {
-        match self {
-            Self::Crash { change, .. } | Self::Restart { change, .. } => Some(*change),
-            Self::Partition { .. }
-            | Self::Isolate { .. }
-            | Self::Block { .. }
-            | Self::Stall { .. }
-            | Self::Degrade { .. }
-            | Self::Clock { .. }
-            | Self::SlowDisk { .. }
-            | Self::FullDisk { .. }
-            | Self::HangDisk { .. }
-            | Self::Resync { .. }
-            | Self::Run { .. }
-            | Self::MoveSlots { .. }
-            | Self::Load { .. } => None,
-        }
-    }
-}
-
-/// How long a node is down if an operator restarts it.
-pub const RESTART_TAKES_US: u64 = 1_000_000;
-
-/// How a node differs from before when its process starts again.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct NodeChange {
-    /// The server version that it runs from now on.
-    pub engine: Option<Engine>,
-    /// It has another IP address, as a pod that was scheduled again.
-    pub new_address: bool,
-    /// All its files are gone, `nodes.conf` too. So it is a new node with a new id.
-    pub empty_disk: bool,
-}
-
-impl NodeChange {
-    /// The changes in words, such as ` with a new address`; empty if nothing changes.
-    #[must_use]
-    pub fn in_words(self) -> String {
-        let changes = [
-            self.engine.map(|engine| engine.name().to_owned()),
-            self.new_address.then(|| "a new address".to_owned()),
-            self.empty_disk.then(|| "an empty disk".to_owned()),
-        ];
-        let changes: Vec<String> = changes.into_iter().flatten().collect();
-        match changes.is_empty() {
-            true => String::new(),
-            false => format!(" with {}", changes.join(" and ")),
-        }
-    }
-}
-
-/// How a process is paused.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum StallKind {
-    /// `DEBUG SLEEP`: the event loop blocks inside a command.
-    #[default]
-    DebugSleep,
-    /// `SIGSTOP` and `SIGCONT`: the process stops wherever it is, in practice while it polls.
-    Sigstop,
-}
-
-/// How a process ends.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum CrashKind {
-    /// `SIGKILL`: connections are reset. Files keep everything that was written.
-    #[default]
-    Kill,
-    /// The host loses power: it answers nothing, and files lose what was not synced.
-    PowerOff,
-    /// `SHUTDOWN`: the node saves its state, then connections are closed.
-    Shutdown,
-}
-
-/// What the event log calls a fault.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum FaultKind {
-    /// Links are cut in both directions.
-    Partition,
-    /// Links are cut in one direction.
-    Block,
-    /// One of the two bus connections between nodes is cut. Pings still arrive by the other one, but
-    /// for example requests for votes do not.
-    BlockBusPort,
-    Stall(StallKind),
-    Crash(CrashKind),
-    Restart,
-    /// Links lose segments or have a higher latency.
-    Degrade,
-    /// A wall clock jumps.
-    Clock,
-    SlowDisk,
-    FullDisk,
-    /// Replicas copy all data again.
-    Resync,
-    /// An operator sends commands.
-    Run,
-    /// The request rate of the clients changes.
-    Load,
-}
-
-/// What checkers and reports ask about a kind of fault. The answer is no unless a kind is named.
-impl FaultKind {
-    /// Whether the fault is over as soon as it has happened. Timelines draw it as a point in time,
-    /// not as a bar.
-    #[must_use]
-    pub const fn is_instant(self) -> bool {
-        matches!(
-            self,
-            Self::Crash(_) | Self::Restart | Self::Resync | Self::Run | Self::Clock
-        )
+        let (Self::Crash { change, .. } | Self::Restart { change, .. }) = self else {
+            return None;
+        };
+        Some(*change)
     }
 
-    /// Whether it pauses processes, which the event log then records for each of them.
+    /// How long the fault lasts, if a key of its own says that instead of `for`.
     #[must_use]
-    pub const fn stops_processes(self) -> bool {
-        matches!(self, Self::Stall(_))
+    pub const fn lasts_us(&self) -> Option<u64> {
+        let Self::Crash {
+            restart_after_us, ..
+        } = self
+        else {
+            return None;
+        };
+        *restart_after_us
     }
 
+    #[doc(hidden)]
     #[must_use]
-    pub const fn affects_links(self) -> bool {
-        matches!(
-            self,
-            Self::Partition | Self::Block | Self::BlockBusPort | Self::Degrade
-        )
+    pub fn effect(&self) -> Effect {
+        self.fault().effect()
     }
 
-    /// Whether it can cut connections to client ports. Replication uses them.
+    /// A sentence such as `the master of slot 0 is killed`. `zones` are those of the cluster.
     #[must_use]
-    pub const fn may_cut_client_port(self) -> bool {
-        matches!(self, Self::Partition | Self::Block)
-    }
-
-    /// Whether it can block the event loop of a node although the log shows a running process.
-    /// Redis syncs the state file, and sometimes the append-only file, on its main thread.
-    #[must_use]
-    pub const fn may_block_event_loop(self) -> bool {
-        matches!(self, Self::SlowDisk)
-    }
-
-    /// Whether a failover can take longer than the bounds of invariant L while the fault is
-    /// active. L is not checked then.
-    #[must_use]
-    pub const fn delays_failovers(self) -> bool {
-        matches!(self, Self::Degrade | Self::SlowDisk | Self::BlockBusPort)
-    }
-
-    /// Whether it moves wall clocks. Redis measures timeouts by the wall clock, so the deadlines of
-    /// these nodes cannot be checked any more.
-    #[must_use]
-    pub const fn moves_clocks(self) -> bool {
-        matches!(self, Self::Clock)
-    }
-
-    /// Whether connections of the targets need time to recover after it, although no link was cut:
-    /// TCP may be waiting for a retransmission timeout.
-    #[must_use]
-    pub const fn slows_connections(self) -> bool {
-        matches!(self, Self::Degrade)
+    pub fn words(&self, zones: &[String]) -> String {
+        self.fault().words(&Wording {
+            zones,
+            ..Wording::default()
+        })
     }
 }

@@ -451,6 +451,14 @@ impl Scenario {
     }
 }
 
+impl Step {
+    /// How long the fault lasts, by `for` or by a key of its own; `None` if the drill does not say it.
+    #[must_use]
+    pub fn length_us(&self) -> Option<u64> {
+        self.action.lasts_us().or(self.lasts_us)
+    }
+}
+
 impl Cluster {
     /// The nodes that own slots at the start.
     pub fn masters(&self) -> impl Iterator<Item = usize> {

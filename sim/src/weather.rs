@@ -4,10 +4,11 @@
 //! A drill describes them by distributions, or replays recorded ones. All of them are drawn before
 //! the run starts ([`draw`]). The random numbers depend only on the seed, the kind of weather and
 //! the host, not on the configuration of the nodes. So two configurations can be compared under
-//! exactly the same faults.
+//! exactly the same faults. The weather decides only when and where: the faults are those of steps.
 
 mod chance;
 mod draw;
+mod entries;
 mod extra;
 mod replay;
 
@@ -15,8 +16,7 @@ use std::sync::Arc;
 
 pub use chance::{Chosen, Source};
 pub use draw::{MAX_WEATHER_FAULTS, TooManyWeatherFaults, WeatherAction, WeatherFault, draw};
-pub(crate) use extra::WRITES_WAIT_US;
-pub use extra::{Extra, can_isolate, silence_us};
+pub use extra::{Extra, blocked_us, can_isolate, silence_us};
 pub use replay::Replay;
 use serde::{Deserialize, Serialize};
 

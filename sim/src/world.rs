@@ -8,8 +8,9 @@ use std::str::FromStr;
 use redrill_node::{CommandLine, NodeView};
 
 use crate::client::WrittenKey;
+use crate::disk::HostDisk;
 use crate::network::{HostNumber, Network};
-use crate::scenario::{CrashKind, Latency, NodeChange};
+use crate::scenario::{CrashKind, NodeChange};
 use crate::trace::{ClientNumber, NodeNumber};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -77,14 +78,8 @@ pub trait World {
     /// Moves the wall clock of a node's host.
     fn jump_clock(&mut self, node: NodeNumber, by_ms: i64);
 
-    /// Sets how long an fsync takes during a fault. `None` ends the fault.
-    fn slow_disk(&mut self, node: NodeNumber, fault: u16, fsync: Option<Latency>);
-
-    /// Fills the disk of a host during a fault, or ends the fault.
-    fn fill_disk(&mut self, node: NodeNumber, fault: u16, full: bool);
-
-    /// Blocks a host's disk until a time, microseconds since the run began.
-    fn hold_up_disk(&mut self, node: NodeNumber, until_us: u64);
+    /// Lets `change` make the disk of a node's host slow, full or blocked.
+    fn change_disk(&mut self, node: NodeNumber, change: &dyn Fn(&mut HostDisk));
 
     /// Sends an operator's command to a node. The answer goes to
     /// [`crate::recorder::Recorder::answered`], an error if there is none within `timeout_us`.

@@ -5,13 +5,12 @@
 //! gets the votes. The explanation names the first condition that was not met.
 
 use redrill_node::{FailoverObstacle, VoteRefusal};
-use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{FaultKind, NodeNumber};
 
 use super::node_outages::NodeOutage;
 use super::outages::{Evidence, OpenOutage, OutageReason, ShardOutage, StepFault};
 use super::side_effects::own_work;
-use super::stories::{Ending, Story, list};
+use super::stories::{Ending, Story};
 use super::takeovers::{Election, MasterLink, Quorum, Refusal};
 use crate::text::{counted, rough_time as time};
 
@@ -59,33 +58,11 @@ impl Explanation<'_> {
             .nodes
             .iter()
             .map(|node| self.evidence.model.name(*node));
-        let names = list(&names.collect::<Vec<String>>());
-        let were = if fault.nodes.len() == 1 {
-            "was"
-        } else {
-            "were"
-        };
-        let what = match fault.kind {
-            FaultKind::Crash(CrashKind::Kill) => "killed",
-            FaultKind::Crash(CrashKind::PowerOff) => "without power",
-            FaultKind::Crash(CrashKind::Shutdown) => "shut down",
-            FaultKind::Stall(_) => "paused",
-            FaultKind::Partition
-                if fault.nodes.len() == self.evidence.model.header().nodes.len() =>
-            {
-                return "the network was split".to_owned();
-            }
-            FaultKind::Partition | FaultKind::Block | FaultKind::BlockBusPort => "cut off",
-            FaultKind::Degrade => "behind bad links",
-            FaultKind::SlowDisk => return format!("the disk of {names} was slow"),
-            FaultKind::FullDisk => return format!("the disk of {names} was full"),
-            FaultKind::Resync => return format!("{names} copied all data again"),
-            FaultKind::Clock => return format!("the clock of {names} jumped"),
-            FaultKind::Restart => "restarted",
-            FaultKind::Run => return format!("an operator's command on {names}"),
-            FaultKind::Load => return "the load changed".to_owned(),
-        };
-        format!("{names} {were} {what}")
+        let is_everybody = fault.nodes.len() == self.evidence.model.header().nodes.len();
+        match fault.kind == FaultKind::Partition && is_everybody {
+            true => "the network was split".to_owned(),
+            false => fault.kind.happened_to(&names.collect::<Vec<String>>()),
+        }
     }
 
     /// How it went on after the fault, and why.

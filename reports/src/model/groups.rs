@@ -3,8 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_sim::scenario::CrashKind;
-use redrill_sim::trace::{FaultKind, NodeNumber};
+use redrill_sim::trace::NodeNumber;
 
 use super::{EventKind, EventLine, FaultBand, Importance, Model};
 use crate::text::length;
@@ -181,7 +180,7 @@ impl Model {
     fn label_of(&self, faults: &[&FaultBand]) -> String {
         let what = match faults[0].weather {
             Some(weather) => weather.plural(),
-            None => plural(faults[0].kind),
+            None => faults[0].kind.plural(),
         };
         let mut label = format!("{} {what}", faults.len());
         let lengths = || faults.iter().map(|fault| fault.span.length_us());
@@ -228,26 +227,6 @@ const fn spreads(kind: EventKind) -> bool {
             | EventKind::StateOk
             | EventKind::StateFail
     )
-}
-
-const fn plural(kind: FaultKind) -> &'static str {
-    match kind {
-        FaultKind::Partition => "partitions",
-        FaultKind::Block => "one-way partitions",
-        FaultKind::BlockBusPort => "blocked bus ports",
-        FaultKind::Stall(_) => "pauses",
-        FaultKind::Crash(CrashKind::Kill) => "crashes",
-        FaultKind::Crash(CrashKind::PowerOff) => "power losses",
-        FaultKind::Crash(CrashKind::Shutdown) => "shutdowns",
-        FaultKind::Restart => "restarts",
-        FaultKind::Degrade => "times of bad links",
-        FaultKind::Clock => "jumps of a wall clock",
-        FaultKind::SlowDisk => "times of a slow disk",
-        FaultKind::FullDisk => "full disks",
-        FaultKind::Resync => "full resyncs",
-        FaultKind::Run => "operator commands",
-        FaultKind::Load => "changes of the load",
-    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! What a drill can show: an objective that it cannot miss is not met, but not tested.
 
-use redrill_sim::scenario::{Measure, Per, Scenario, StepAction};
+use redrill_sim::scenario::{Measure, Per, Scenario};
 use serde::{Deserialize, Serialize};
 
 use super::{Goal, GoalStatistic, SweepData};
@@ -29,30 +29,13 @@ impl Faults {
             || !weather.spells.is_empty()
             || !weather.recorded_pauses.is_empty()
             || !weather.recorded_links.is_empty();
-        let steps = scenario.steps.iter().map(|step| match step.action {
-            StepAction::Stall { .. }
-            | StepAction::Isolate { .. }
-            | StepAction::Partition { .. } => {
-                match step
-                    .lasts_us
-                    .is_some_and(|lasts_us| lasts_us < node_timeout_us)
-                {
-                    true => Self::Disturbances,
-                    false => Self::Failures,
-                }
+        let steps = scenario.steps.iter().map(|step| {
+            let effect = step.action.effect();
+            let is_long = step.lasts_us.is_none_or(|us| us >= node_timeout_us);
+            match effect.is_failure() || effect.is_absence() && is_long {
+                true => Self::Failures,
+                false => Self::Disturbances,
             }
-            StepAction::Crash { .. }
-            | StepAction::Restart { .. }
-            | StepAction::Run { .. }
-            | StepAction::MoveSlots { .. } => Self::Failures,
-            StepAction::Block { .. }
-            | StepAction::Degrade { .. }
-            | StepAction::Clock { .. }
-            | StepAction::SlowDisk { .. }
-            | StepAction::FullDisk { .. }
-            | StepAction::HangDisk { .. }
-            | StepAction::Resync { .. }
-            | StepAction::Load { .. } => Self::Disturbances,
         });
         let of_weather = match (is_disturbed, weather.is_calm()) {
             (true, _) => Self::Disturbances,

@@ -7,14 +7,10 @@ use std::fmt::Write;
 use redrill_node::Engine;
 use redrill_node::formats::rdb::Version;
 use redrill_reports::text::counted;
-use redrill_sim::network::Port;
-use redrill_sim::scenario::{
-    CrashKind, Formation, Keys, Latency, Measure, Scenario, Selector, StallKind, Step, StepAction,
-    StepExpectation, Trigger,
-};
+use redrill_sim::scenario::{Formation, Keys, Measure, Scenario, Step, StepExpectation, Trigger};
+use redrill_sim::words::latency_text;
 
 use super::outlook::outlook;
-use super::selector::selector_text;
 use super::units::{duration_text, number_text};
 use super::{assumed, feasibility};
 use crate::upgrade::Differences;
@@ -219,12 +215,10 @@ pub(crate) fn step_text(step: &Step, zones: &[String]) -> String {
         }
     };
     text.push_str(formation);
-    text.push_str(": ");
-    text.push_str(&action_text(&step.action, zones));
-    if let Some(lasts_us) = step.lasts_us {
+    if let Some(lasts_us) = step.length_us() {
         let _ = write!(text, ", for {}", time_text(lasts_us));
     }
-    text.push('.');
+    let _ = write!(text, ": {}.", step.action.words(zones));
     if step.optional {
         text.push_str(" It may have no effect.");
     }
@@ -234,142 +228,6 @@ pub(crate) fn step_text(step: &Step, zones: &[String]) -> String {
         None => {}
     }
     text
-}
-
-/// Describes what a step does, as an imperative.
-fn action_text(action: &StepAction, zones: &[String]) -> String {
-    let of = |selector: &Selector| selector_text(selector, zones);
-    let list = |selectors: &[Selector]| {
-        let selectors: Vec<String> = selectors.iter().map(of).collect();
-        selectors.join(", ")
-    };
-    match action {
-        StepAction::Partition { groups, port } => {
-            let groups: Vec<String> = groups.iter().map(|group| list(group)).collect();
-            format!("separate {}{}", groups.join(" from "), port_text(*port))
-        }
-        StepAction::Isolate { targets, port } => {
-            format!(
-                "isolate {} from all others{}",
-                list(targets),
-                port_text(*port)
-            )
-        }
-        StepAction::Block {
-            from,
-            to,
-            port: None,
-        } => {
-            format!("block all traffic from {} to {}", of(from), of(to))
-        }
-        StepAction::Block { from, to, port } => {
-            let (from, to) = (of(from), of(to));
-            format!(
-                "block the connections from {from} to {to}{}",
-                port_text(*port)
-            )
-        }
-        StepAction::Stall { target, how } => match how {
-            StallKind::DebugSleep => format!("stall {} (DEBUG SLEEP)", of(target)),
-            StallKind::Sigstop => format!("stall {} (SIGSTOP)", of(target)),
-        },
-        StepAction::Crash {
-            target,
-            how,
-            restart_after_us,
-            change,
-        } => {
-            let mut text = match how {
-                CrashKind::Kill => format!("kill {}", of(target)),
-                CrashKind::PowerOff => {
-                    format!(
-                        "power off {}, which loses all data that is not synced to disk",
-                        of(target)
-                    )
-                }
-                CrashKind::Shutdown => format!("shut {} down", of(target)),
-            };
-            match (restart_after_us, change.in_words().as_str()) {
-                (None, "") => {}
-                (None, changes) => {
-                    let _ = write!(text, ", and restart it{changes} in the end");
-                }
-                (Some(after), changes) => {
-                    let _ = write!(text, ", and restart after {}{changes}", time_text(*after));
-                }
-            }
-            text
-        }
-        StepAction::Restart { target, change } => {
-            format!("restart {}{}", of(target), change.in_words())
-        }
-        StepAction::Degrade {
-            from,
-            to,
-            both_ways,
-            loss,
-            delay_us,
-            port,
-        } => {
-            let mut effects = Vec::new();
-            if *loss > 0.0 {
-                effects.push(format!(
-                    "lose {} % of the segments",
-                    number_text(loss * 100.0)
-                ));
-            }
-            if *delay_us > 0 {
-                effects.push(format!("add {} of latency", time_text(*delay_us)));
-            }
-            let (effects, port) = (effects.join(" and "), port_text(*port));
-            match both_ways {
-                true => format!("{effects} between {} and {}{port}", of(from), of(to)),
-                false => format!("{effects} from {} to {}{port}", of(from), of(to)),
-            }
-        }
-        StepAction::Clock { target, jump_ms } => {
-            let way = if *jump_ms < 0 { "back" } else { "forward" };
-            let jump = time_text(jump_ms.unsigned_abs() * 1000);
-            format!("move the wall clock of {} {way} by {jump}", of(target))
-        }
-        StepAction::SlowDisk { target, fsync } => {
-            format!(
-                "make every fsync of {} take {}",
-                of(target),
-                latency_text(*fsync)
-            )
-        }
-        StepAction::FullDisk { target } => format!("fill the disk of {}", of(target)),
-        StepAction::HangDisk { target } => format!("let the disk of {} hang", of(target)),
-        StepAction::Resync { target } => {
-            format!("let {} copy all data from its master again", of(target))
-        }
-        StepAction::Run { command, on } => format!("send {command} to {}", of(on)),
-        StepAction::MoveSlots { slots, from, to } => {
-            let slots = slots.iter().map(|range| match range.first == range.last {
-                true => range.first.to_string(),
-                false => format!("{}-{}", range.first, range.last),
-            });
-            let slots: Vec<String> = slots.collect();
-            format!(
-                "move slots {} with their keys from {} to {}",
-                slots.join(", "),
-                of(from),
-                of(to)
-            )
-        }
-        StepAction::Load { factor } if *factor == 0.0 => "stop the load".to_owned(),
-        StepAction::Load { factor } => format!("multiply the load by {}", number_text(*factor)),
-    }
-}
-
-/// Says that a step affects only one port.
-const fn port_text(port: Option<Port>) -> &'static str {
-    match port {
-        None => "",
-        Some(Port::Bus) => " (only the bus port)",
-        Some(Port::Client) => " (only the client port)",
-    }
 }
 
 fn expected(scenario: &Scenario) -> String {
@@ -395,27 +253,6 @@ fn expected(scenario: &Scenario) -> String {
         );
     }
     text
-}
-
-fn latency_text(latency: Latency) -> String {
-    match latency {
-        Latency::Constant { value_us } => duration_text(value_us),
-        Latency::Uniform { low_us, high_us } => {
-            format!("{} to {}", duration_text(low_us), duration_text(high_us))
-        }
-        Latency::Normal {
-            mean_us,
-            deviation_us,
-        } => format!(
-            "{} ± {}",
-            duration_text(mean_us),
-            duration_text(deviation_us)
-        ),
-        Latency::Lognormal { p50_us, p99_us } | Latency::Pareto { p50_us, p99_us } => {
-            format!("{} (p99 {})", duration_text(p50_us), duration_text(p99_us))
-        }
-        Latency::Exponential { mean_us } => format!("about {}", duration_text(mean_us)),
-    }
 }
 
 fn time_text(us: u64) -> String {

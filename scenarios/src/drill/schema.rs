@@ -1,29 +1,32 @@
 //! The tables and keys of the drill language, and the types of their values.
 //!
-//! All keys are optional here, also the actions of a step. `validate` checks the combinations and
-//! creates the scenario.
+//! All keys are optional here, and `validate` checks the combinations and creates the scenario. The
+//! faults declare their own keys, in `redrill_sim::fault`.
 
+use redrill_sim::fault::FAULTS;
 use redrill_sim::scenario::{Keys, Latency};
 
 use super::distributions::Delay;
 use super::read::{AnyValue, Context, Fraction, FromNode, OneOrMany};
 use super::source::Spanned;
 use super::tree::{Node, Table, Value, report_unknown_keys};
-use super::units::{Bandwidth, Duration, Jump, Rate, Size};
+use super::units::{Bandwidth, Duration, Rate, Size};
 
 /// Defines a table of the language: a struct with one optional field per key, and the code that
-/// reads it.
+/// reads it. After `..`, a table can name further keys, and a field that keeps them unread.
 macro_rules! section {
     (
         $(#[$about:meta])*
         $name:ident, $table:literal {
             $($(#[$doc:meta])* $field:ident: $type:ty = $key:literal,)*
+            $(..$rest:ident = $further:expr,)?
         }
     ) => {
         $(#[$about])*
         #[derive(Clone, PartialEq, Debug, Default)]
         pub(crate) struct $name {
             $($(#[$doc])* pub(crate) $field: Option<Spanned<$type>>,)*
+            $(pub(crate) $rest: Table,)?
             /// Keys with an invalid value. The error has been reported, so they must not be
             /// reported as missing.
             pub(crate) unreadable: Vec<&'static str>,
@@ -31,7 +34,9 @@ macro_rules! section {
 
         impl $name {
             /// The keys in the order of `docs/drills.md`.
-            pub(crate) const KEYS: &'static [&'static str] = &[$($key),*];
+            pub(crate) fn keys() -> Vec<&'static str> {
+                [$($key),*].into_iter()$(.chain($further))?.collect()
+            }
         }
 
         impl FromNode for $name {
@@ -42,10 +47,11 @@ macro_rules! section {
                 };
                 let table_name = concat!("in ", $table);
                 let diagnostics = &mut *context.diagnostics;
-                report_unknown_keys(table, Self::KEYS, table_name, hint_for_misplaced_key, diagnostics);
+                report_unknown_keys(table, &Self::keys(), table_name, hint_for_misplaced_key, diagnostics);
                 let mut unreadable = Vec::new();
                 Some(Self {
                     $($field: field(table, $key, &mut unreadable, context),)*
+                    $($rest: table.clone(),)?
                     unreadable,
                 })
             }
@@ -191,14 +197,12 @@ section! {
     /// `[[weather.spell]]`
     WeatherSpell, "[[weather.spell]]" {
         on: OneOrMany<String> = "on",
-        between: Vec<Spanned<OneOrMany<String>>> = "between",
-        from: OneOrMany<String> = "from",
-        to: OneOrMany<String> = "to",
         every: Latency = "every",
         rate: Rate = "rate",
         lasts: Latency = "for",
         loss: Fraction = "loss",
         delay: Delay = "delay",
+        ..links = ["between", "from", "to"],
     }
 }
 
@@ -243,83 +247,11 @@ section! {
         after: String = "after",
         nth: u64 = "nth",
         delay: Duration = "delay",
-        partition: OneOrMany<AnyValue> = "partition",
-        cut: OneOrMany<String> = "cut",
-        block: Block = "block",
-        port: String = "port",
-        stall: OneOrMany<String> = "stall",
-        crash: OneOrMany<String> = "crash",
-        restart: OneOrMany<String> = "restart",
-        degrade: Degrade = "degrade",
-        clock: Clock = "clock",
-        slow_disk: SlowDisk = "slow-disk",
-        fill_disk: OneOrMany<String> = "fill-disk",
-        hang_disk: OneOrMany<String> = "hang-disk",
-        resync: OneOrMany<String> = "resync",
-        run: String = "run",
-        move_slots: MoveSlots = "move-slots",
-        load: Load = "load",
-        how: String = "how",
-        disk: String = "disk",
-        address: String = "address",
-        engine: String = "engine",
-        restart_after: Duration = "restart-after",
-        on: OneOrMany<String> = "on",
         lasts: Duration = "for",
         expect: String = "expect",
         optional: bool = "optional",
         while_forming: bool = "while-forming",
-    }
-}
-
-section! {
-    /// `block = { ... }`
-    Block, "`block`" {
-        from: OneOrMany<String> = "from",
-        to: OneOrMany<String> = "to",
-    }
-}
-
-section! {
-    /// `move-slots = { ... }`
-    MoveSlots, "`move-slots`" {
-        slots: OneOrMany<AnyValue> = "slots",
-        from: OneOrMany<String> = "from",
-        to: OneOrMany<String> = "to",
-    }
-}
-
-section! {
-    /// `degrade = { ... }`
-    Degrade, "`degrade`" {
-        between: Vec<Spanned<OneOrMany<String>>> = "between",
-        from: OneOrMany<String> = "from",
-        to: OneOrMany<String> = "to",
-        loss: Fraction = "loss",
-        delay: Jump = "delay",
-    }
-}
-
-section! {
-    /// `clock = { ... }`
-    Clock, "`clock`" {
-        node: OneOrMany<String> = "node",
-        jump: Jump = "jump",
-    }
-}
-
-section! {
-    /// `slow-disk = { ... }`
-    SlowDisk, "`slow-disk`" {
-        node: OneOrMany<String> = "node",
-        fsync: Latency = "fsync",
-    }
-}
-
-section! {
-    /// `load = { ... }`
-    Load, "`load`" {
-        factor: f64 = "factor",
+        ..action = fault_keys(),
     }
 }
 
@@ -333,23 +265,34 @@ section! {
     }
 }
 
+/// The keys that name a fault, and then those beside them, each once.
+pub(super) fn fault_keys() -> Vec<&'static str> {
+    let mut names: Vec<&str> = FAULTS.iter().map(|fault| fault.syntax.name()).collect();
+    for key in FAULTS.iter().flat_map(|fault| fault.syntax.keys) {
+        if !names.contains(&key.name) {
+            names.push(key.name);
+        }
+    }
+    names
+}
+
 /// A hint for a key in the wrong table: where it belongs.
 pub(super) fn hint_for_misplaced_key(key: &str) -> Option<String> {
-    let homes: &[(&[&str], &str)] = &[
-        (Cluster::KEYS, "under [cluster]"),
-        (Network::KEYS, "under [network]"),
-        (Disk::KEYS, "under [disk]"),
-        (Data::KEYS, "under [data]"),
-        (Workload::KEYS, "under [workload]"),
-        (Clients::KEYS, "in `clients = { ... }` under [workload]"),
-        (Step::KEYS, "in a [[step]]"),
-        (Weather::KEYS, "under [weather]"),
-        (WeatherPause::KEYS, "in a [[weather.pause]]"),
-        (WeatherSpell::KEYS, "in a [[weather.spell]]"),
-        (WeatherOutage::KEYS, "in a [[weather.zone-outage]]"),
-        (Sweep::KEYS, "under [sweep]"),
+    let homes = [
+        (Cluster::keys(), "under [cluster]"),
+        (Network::keys(), "under [network]"),
+        (Disk::keys(), "under [disk]"),
+        (Data::keys(), "under [data]"),
+        (Workload::keys(), "under [workload]"),
+        (Clients::keys(), "in `clients = { ... }` under [workload]"),
+        (Step::keys(), "in a [[step]]"),
+        (Weather::keys(), "under [weather]"),
+        (WeatherPause::keys(), "in a [[weather.pause]]"),
+        (WeatherSpell::keys(), "in a [[weather.spell]]"),
+        (WeatherOutage::keys(), "in a [[weather.zone-outage]]"),
+        (Sweep::keys(), "under [sweep]"),
         (
-            Drill::KEYS,
+            Drill::keys(),
             "at the top of the drill, before the first [table]",
         ),
     ];
@@ -382,19 +325,19 @@ fn field<T: FromNode>(
 /// All keys of the language.
 pub(super) fn keys() -> impl Iterator<Item = &'static str> {
     let tables = [
-        Drill::KEYS,
-        Cluster::KEYS,
-        Network::KEYS,
-        Disk::KEYS,
-        Data::KEYS,
-        Workload::KEYS,
-        Clients::KEYS,
-        Step::KEYS,
-        Weather::KEYS,
-        WeatherPause::KEYS,
-        WeatherSpell::KEYS,
-        WeatherOutage::KEYS,
-        Sweep::KEYS,
+        Drill::keys(),
+        Cluster::keys(),
+        Network::keys(),
+        Disk::keys(),
+        Data::keys(),
+        Workload::keys(),
+        Clients::keys(),
+        Step::keys(),
+        Weather::keys(),
+        WeatherPause::keys(),
+        WeatherSpell::keys(),
+        WeatherOutage::keys(),
+        Sweep::keys(),
     ];
-    tables.into_iter().flatten().copied()
+    tables.into_iter().flatten()
 }

@@ -173,44 +173,6 @@ pub(crate) fn fixed_members(selector: &Selector, names: &Names<'_>) -> Option<BT
     Some(members)
 }
 
-/// Describes a selector as text, for `redrill check`.
-pub(crate) fn selector_text(selector: &Selector, zones: &[String]) -> String {
-    match selector {
-        Selector::Name(name) => name.clone(),
-        Selector::Zones(selected) => {
-            let selected: Vec<&str> = (selected.iter())
-                .filter_map(|zone| zones.get(*zone))
-                .map(String::as_str)
-                .collect();
-            match &selected[..] {
-                [zone] => format!("zone {zone}"),
-                many => format!("zones {}", many.join(" and ")),
-            }
-        }
-        Selector::MasterOfSlot(slot) => format!("the master of slot {slot}"),
-        Selector::ReplicaOf(of) => format!("the replicas of {}", selector_text(of, zones)),
-        Selector::MasterOf(of) => format!("the master of {}", selector_text(of, zones)),
-        Selector::Masters => "all masters".to_owned(),
-        Selector::Replicas => "all replicas".to_owned(),
-        Selector::All => "all nodes".to_owned(),
-        Selector::Clients => "the clients".to_owned(),
-        Selector::One(of) if **of == Selector::All => "a node drawn per seed".to_owned(),
-        Selector::One(of) if **of == Selector::Masters => "a master drawn per seed".to_owned(),
-        Selector::One(of) if **of == Selector::Replicas => "a replica drawn per seed".to_owned(),
-        Selector::One(of) if **of == Selector::Clients => "a client drawn per seed".to_owned(),
-        Selector::One(of) => format!("one of {} (drawn per seed)", selector_text(of, zones)),
-        Selector::Union(parts) => {
-            let parts: Vec<String> = parts
-                .iter()
-                .map(|part| selector_text(part, zones))
-                .collect();
-            parts.join(", ")
-        }
-        Selector::Minority => "a minority of the masters (drawn per seed)".to_owned(),
-        Selector::Rest => "all others".to_owned(),
-    }
-}
-
 impl<'a> Names<'a> {
     pub(crate) fn new(cluster: &'a Cluster, clients: &'a [ClientSpec], complete: bool) -> Self {
         let nodes = cluster.nodes.iter().map(|node| node.name.as_str());

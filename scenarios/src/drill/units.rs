@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+pub(crate) use redrill_sim::words::{duration_text, number_text};
+
 /// Longest duration that a drill may contain.
 pub(crate) const MAX_DURATION_US: u64 = 30 * 24 * 3600 * SECOND_US;
 
@@ -263,29 +265,6 @@ fn split_number(text: &str) -> Result<(f64, &str, Range<usize>), ParseError> {
             format!("`{body}` does not start with a number"),
             "expected a number and a unit",
         )),
-    }
-}
-
-/// Formats a duration: `30 s`, `2.5 s`, `400 ms`.
-pub(crate) fn duration_text(us: f64) -> String {
-    let (value, unit) = if us >= 600e6 && us % 60e6 == 0.0 {
-        (us / 60e6, "min")
-    } else if us >= 1e6 {
-        (us / 1e6, "s")
-    } else if us >= 1e3 {
-        (us / 1e3, "ms")
-    } else {
-        (us, "us")
-    };
-    format!("{} {unit}", number_text(value))
-}
-
-/// Formats a number with at most three decimals and no trailing zeros.
-pub(crate) fn number_text(value: f64) -> String {
-    let text = format!("{value:.3}");
-    match text.trim_end_matches('0').trim_end_matches('.') {
-        "" | "-" | "-0" => "0".to_owned(),
-        trimmed => trimmed.to_owned(),
     }
 }
 

@@ -1,8 +1,11 @@
 //! The kinds of fault that random drills contain.
 
 use proptest::prelude::*;
-use proptest::sample::select;
+use proptest::sample::{select, subsequence};
+use proptest::strategy::Union;
 use redrill_node::{Engine, Quirk, SlotRange};
+use redrill_sim::fault::FAULTS;
+use redrill_sim::fault::syntax::{Draw, Lasts, Random, Syntax};
 use toml::{Table, Value};
 
 use super::generate::{BUSY_SLOTS, Shape, Time, ms, table};
@@ -20,26 +23,19 @@ pub(super) struct FaultStrategy {
 
 #[derive(Clone, Copy, Debug)]
 enum Steps {
+    Declared(&'static Syntax, &'static Random),
     One(fn(&Shape) -> BoxedStrategy<Table>),
     Several(fn(&Shape) -> BoxedStrategy<Incident>),
 }
 
 impl FaultStrategy {
     pub(super) fn steps(&self, shape: &Shape) -> BoxedStrategy<Incident> {
-        match self.steps {
-            Steps::One(step) => step(shape)
-                .prop_map(|step| vec![(step, Time::Soon(0.0))])
-                .boxed(),
-            Steps::Several(steps) => steps(shape),
-        }
-    }
-}
-
-const fn survivable(step: fn(&Shape) -> BoxedStrategy<Table>) -> FaultStrategy {
-    FaultStrategy {
-        survivable: true,
-        weight: 1,
-        steps: Steps::One(step),
+        let step = match self.steps {
+            Steps::Declared(syntax, form) => derived(syntax, form, shape),
+            Steps::One(step) => step(shape),
+            Steps::Several(steps) => return steps(shape),
+        };
+        step.prop_map(|step| vec![(step, Time::Soon(0.0))]).boxed()
     }
 }
 
@@ -60,29 +56,13 @@ const fn several(steps: fn(&Shape) -> BoxedStrategy<Incident>) -> FaultStrategy 
     }
 }
 
-const ALL: &[FaultStrategy] = &[
-    survivable(kill),
-    survivable(kill_some),
-    survivable(lose_power),
-    survivable(stall),
-    survivable(cut),
-    survivable(restart),
-    survivable(resync),
+/// What no single fault can declare: commands that depend on the cluster, and incidents.
+const COMPOSED: &[FaultStrategy] = &[
     FaultStrategy {
+        survivable: true,
         weight: 4,
-        ..survivable(fail_over)
+        steps: Steps::One(fail_over),
     },
-    harmful(partition),
-    harmful(cut_zone),
-    harmful(block),
-    harmful(block_port),
-    harmful(cut_port),
-    harmful(delay_bus_port),
-    harmful(degrade),
-    harmful(slow_disk),
-    harmful(hang_disk),
-    harmful(fill_disk),
-    harmful(jump_clock),
     harmful(fail_over_by_force),
     harmful(move_slots),
     harmful(move_slots_at_once),
@@ -93,7 +73,6 @@ const ALL: &[FaultStrategy] = &[
     harmful(replicate),
     harmful(reset),
     harmful(return_changed),
-    harmful(change_load),
     several(incidents::interrupted_change),
     several(incidents::answered_failure),
     several(incidents::divided_changes),
@@ -114,10 +93,18 @@ const ALL: &[FaultStrategy] = &[
     },
 ];
 
+fn all() -> impl Iterator<Item = FaultStrategy> {
+    let declared = declared().map(|(syntax, form)| FaultStrategy {
+        survivable: form.is_survivable,
+        weight: 1,
+        steps: Steps::Declared(syntax, form),
+    });
+    declared.chain(COMPOSED.iter().copied())
+}
+
 /// All kinds, or those that a cluster must survive, each as often as its weight says.
 pub(super) fn kinds(survivable: bool) -> Vec<FaultStrategy> {
-    let kinds = ALL.iter().copied();
-    kinds
+    all()
         .filter(|kind| kind.survivable || !survivable)
         .flat_map(|kind| std::iter::repeat_n(kind, kind.weight))
         .collect()
@@ -125,9 +112,8 @@ pub(super) fn kinds(survivable: bool) -> Vec<FaultStrategy> {
 
 /// All kinds with a single step, each once.
 pub(super) fn single_kinds() -> Vec<FaultStrategy> {
-    let kinds = ALL.iter().copied();
-    kinds
-        .filter(|kind| matches!(kind.steps, Steps::One(_)))
+    all()
+        .filter(|kind| !matches!(kind.steps, Steps::Several(_)))
         .collect()
 }
 
@@ -187,60 +173,6 @@ pub(super) fn word(word: &'static str) -> impl Strategy<Value = Value> {
     Just(Value::from(word))
 }
 
-fn kill(shape: &Shape) -> BoxedStrategy<Table> {
-    fault("crash", any_node(shape), "restart-after", lasts(shape))
-}
-
-/// Several masters at the same moment, but less than half of them.
-fn kill_some(shape: &Shape) -> BoxedStrategy<Table> {
-    let masters = shape.masters();
-    let most = (masters.len().saturating_sub(1) / 2).max(1);
-    let some = proptest::sample::subsequence(masters, 1..=most).prop_map(Value::from);
-    fault("crash", some, "restart-after", lasts(shape))
-}
-
-fn lose_power(shape: &Shape) -> BoxedStrategy<Table> {
-    with(kill(shape), "how", word("power-off"))
-}
-
-fn stall(shape: &Shape) -> BoxedStrategy<Table> {
-    let stalls = fault("stall", any_node(shape), "for", lasts(shape));
-    with(
-        stalls,
-        "how",
-        select(vec!["debug-sleep", "sigstop"]).prop_map(Value::from),
-    )
-}
-
-pub(super) fn cut(shape: &Shape) -> BoxedStrategy<Table> {
-    fault("cut", any_node(shape), "for", lasts(shape))
-}
-
-fn restart(shape: &Shape) -> BoxedStrategy<Table> {
-    any_node(shape)
-        .prop_map(|node| table([("restart", node)]))
-        .boxed()
-}
-
-fn resync(shape: &Shape) -> BoxedStrategy<Table> {
-    replica(shape)
-        .prop_map(|node| table([("resync", node)]))
-        .boxed()
-}
-
-pub(super) fn partition(shape: &Shape) -> BoxedStrategy<Table> {
-    let nodes = shape.nodes();
-    let some = 1..nodes.len();
-    let group = proptest::sample::subsequence(nodes, some).prop_map(Value::from);
-    let groups = group.prop_map(|group| Value::from(vec![group, Value::from("rest")]));
-    fault("partition", groups, "for", lasts(shape))
-}
-
-fn cut_zone(shape: &Shape) -> BoxedStrategy<Table> {
-    let zone = select(shape.zones.clone()).prop_map(|zone| format!("zone:{zone}").into());
-    fault("cut", zone, "for", lasts(shape))
-}
-
 /// Two different nodes.
 fn pair(shape: &Shape) -> impl Strategy<Value = (String, String)> + use<> {
     let nodes = shape.nodes();
@@ -253,84 +185,73 @@ fn pair(shape: &Shape) -> impl Strategy<Value = (String, String)> + use<> {
     })
 }
 
-fn between(shape: &Shape) -> impl Strategy<Value = Value> + use<> {
-    pair(shape).prop_map(|(from, to)| table([("from", from.into()), ("to", to.into())]).into())
+/// The forms in which the faults want to appear.
+fn declared() -> impl Iterator<Item = (&'static Syntax, &'static Random)> {
+    let all = FAULTS.iter().map(|fault| &fault.syntax);
+    all.flat_map(|syntax| syntax.random.iter().map(move |form| (syntax, form)))
 }
 
-pub(super) fn block(shape: &Shape) -> BoxedStrategy<Table> {
-    fault("block", between(shape), "for", lasts(shape))
+/// Steps of the form with this name.
+pub(super) fn named(name: &str, shape: &Shape) -> BoxedStrategy<Table> {
+    match declared().find(|(_, form)| form.name == name) {
+        Some((syntax, form)) => derived(syntax, form, shape),
+        None => unreachable!("no fault has the random form {name}"),
+    }
 }
 
-fn block_port(shape: &Shape) -> BoxedStrategy<Table> {
-    with(block(shape), "port", port())
-}
-
-/// A firewall closes one port of a node: then only clients and replicas reach it, or only the bus.
-fn cut_port(shape: &Shape) -> BoxedStrategy<Table> {
-    with(cut(shape), "port", port())
-}
-
-fn port() -> impl Strategy<Value = Value> {
-    prop_oneof![2 => word("bus"), 1 => word("client")]
-}
-
-pub(super) fn delay_bus_port(shape: &Shape) -> BoxedStrategy<Table> {
-    let timeout_ms = shape.node_timeout_ms;
-    let links = (pair(shape), 0.1..1.5_f64).prop_map(move |((from, to), factor)| {
-        let delay = format!("+{}ms", (timeout_ms as f64 * factor) as u64);
-        table([
-            ("from", from.into()),
-            ("to", to.into()),
-            ("delay", delay.into()),
-        ])
-        .into()
+fn derived(syntax: &'static Syntax, form: &Random, shape: &Shape) -> BoxedStrategy<Table> {
+    let keys: Vec<_> = form
+        .keys
+        .iter()
+        .map(|(key, how)| drawn(key, how, shape))
+        .collect();
+    let steps = keys.prop_map(|keys| {
+        let is_outer = |(name, _): &(String, Value)| syntax.keys.iter().any(|it| it.name == name);
+        let (mut step, inner): (Table, Table) = keys.into_iter().flatten().partition(is_outer);
+        step.entry(syntax.name()).or_insert(inner.into());
+        step
     });
-    with(
-        fault("degrade", links, "for", lasts(shape)),
-        "port",
-        word("bus"),
-    )
+    match syntax.lasts {
+        Lasts::Never => steps.boxed(),
+        Lasts::Optional | Lasts::Required => with(steps.boxed(), syntax.length_key(), lasts(shape)),
+    }
 }
 
-fn degrade(shape: &Shape) -> BoxedStrategy<Table> {
-    let links = (pair(shape), select(vec![0.01, 0.1, 0.4]), 0..300_u64).prop_map(
-        |((one, other), loss, delay_ms)| {
-            let ends = vec![one, other];
-            let delay = format!("+{delay_ms}ms");
-            table([
-                ("between", ends.into()),
-                ("loss", loss.into()),
-                ("delay", delay.into()),
-            ])
-            .into()
-        },
-    );
-    fault("degrade", links, "for", lasts(shape))
-}
-
-fn slow_disk(shape: &Shape) -> BoxedStrategy<Table> {
-    let disk = (any_node(shape), select(vec!["20ms", "200ms", "1s"]))
-        .prop_map(|(node, fsync)| table([("node", node), ("fsync", fsync.into())]).into());
-    fault("slow-disk", disk, "for", lasts(shape))
-}
-
-fn hang_disk(shape: &Shape) -> BoxedStrategy<Table> {
-    fault("hang-disk", any_node(shape), "for", lasts(shape))
-}
-
-fn fill_disk(shape: &Shape) -> BoxedStrategy<Table> {
-    fault("fill-disk", any_node(shape), "for", lasts(shape))
-}
-
-fn jump_clock(shape: &Shape) -> BoxedStrategy<Table> {
+/// A key with a random value.
+fn drawn(key: &'static str, how: &'static Draw, shape: &Shape) -> BoxedStrategy<Table> {
     let timeout_ms = shape.node_timeout_ms as f64;
-    let clock = (any_node(shape), prop_oneof![-5.0..-0.1_f64, 0.1..5.0_f64]).prop_map(
-        move |(node, factor)| {
-            let jump = format!("{:+}ms", (timeout_ms * factor) as i64);
-            table([("node", node), ("jump", jump.into())]).into()
-        },
-    );
-    fault("clock", clock, "for", lasts(shape))
+    let value = match how {
+        Draw::Node => any_node(shape).boxed(),
+        Draw::Replica => replica(shape).boxed(),
+        Draw::SomeMasters => {
+            let most = (shape.masters().len().saturating_sub(1) / 2).max(1);
+            values(subsequence(shape.masters(), 1..=most))
+        }
+        Draw::Zone => values(select(shape.zones.clone()).prop_map(|zone| format!("zone:{zone}"))),
+        Draw::Groups => {
+            let group = subsequence(shape.nodes(), 1..shape.nodes().len());
+            values(group.prop_map(|group| vec![Value::from(group), "rest".into()]))
+        }
+        Draw::Pair => values(pair(shape).prop_map(|(one, other)| vec![one, other])),
+        Draw::PairWith(second) => {
+            let both = move |(one, other): (String, String)| {
+                table([(key, one.into()), (*second, other.into())])
+            };
+            return pair(shape).prop_map(both).boxed();
+        }
+        Draw::Word(words) => values(select(*words)),
+        Draw::Number(numbers) => values(select(*numbers)),
+        Draw::Milliseconds(range) => values(range.clone().prop_map(|ms| format!("+{ms}ms"))),
+        Draw::Timeouts(ranges) => {
+            let factors = Union::new(ranges.iter().cloned());
+            values(factors.prop_map(move |it| format!("{:+}ms", (timeout_ms * it) as i64)))
+        }
+    };
+    value.prop_map(move |value| table([(key, value)])).boxed()
+}
+
+fn values(of: impl Strategy<Value: Into<Value>> + 'static) -> BoxedStrategy<Value> {
+    of.prop_map(Into::into).boxed()
 }
 
 /// An operator's command.
@@ -473,7 +394,7 @@ fn return_changed(shape: &Shape) -> BoxedStrategy<Table> {
             .into_iter()
             .map(|engine| ("engine", engine.name())),
     );
-    (kill(shape), select(changes))
+    (named("kill", shape), select(changes))
         .prop_map(|(mut step, (key, value))| {
             step.insert(key.to_owned(), value.into());
             step
@@ -487,10 +408,4 @@ fn successors(engine: Engine) -> Vec<Engine> {
     later
         .filter(|later| *later > engine && later.is_valkey() == engine.is_valkey())
         .collect()
-}
-
-fn change_load(shape: &Shape) -> BoxedStrategy<Table> {
-    let factor =
-        select(vec![0.0, 5.0]).prop_map(|factor| table([("factor", Value::Float(factor))]).into());
-    fault("load", factor, "for", lasts(shape))
 }

@@ -180,15 +180,11 @@ pub(super) fn answered_failure(shape: &Shape) -> BoxedStrategy<Incident> {
 /// The network is divided or slow, and operators change something on both sides.
 pub(super) fn divided_changes(shape: &Shape) -> BoxedStrategy<Incident> {
     let shape = shape.clone();
-    let networks = [
-        faults::partition,
-        faults::partition,
-        faults::cut,
-        faults::delay_bus_port,
-    ];
+    let networks = ["partition", "partition", "cut", "delay bus port"];
     at_once(cast(&shape).prop_flat_map(move |cast| {
         let inner = shape.clone();
-        let network = select(networks.to_vec()).prop_flat_map(move |network| network(&inner));
+        let network =
+            select(networks.to_vec()).prop_flat_map(move |name| faults::named(name, &inner));
         let changes = [change(cast.clone(), &shape), change(cast, &shape)];
         (network, changes)
             .prop_map(|(network, [one, two])| [vec![network], one.steps, two.steps].concat())

@@ -11,14 +11,14 @@ use crate::trace::NodeNumber;
 use crate::world::World;
 
 /// How long an operator waits for a reply.
-pub(super) const TIMEOUT_US: u64 = 5_000_000;
+pub(crate) const TIMEOUT_US: u64 = 5_000_000;
 
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct Command {
-    pub(super) words: CommandLine,
+pub(crate) struct Command {
+    pub(crate) words: CommandLine,
     /// The command line as typed.
-    pub(super) text: String,
-    pub(super) timeout_us: u64,
+    pub(crate) text: String,
+    pub(crate) timeout_us: u64,
 }
 
 /// The remaining stages of creating a cluster.
@@ -41,7 +41,7 @@ enum Stage {
 }
 
 impl Command {
-    pub(super) fn new(text: String) -> Self {
+    pub(crate) fn new(text: String) -> Self {
         let words = text
             .split(' ')
             .map(|word| Word::copy_from_slice(word.as_bytes()))

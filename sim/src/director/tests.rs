@@ -420,7 +420,7 @@ fn a_one_way_block_breaks_connections_in_both_directions() {
     };
     let scenario = with_steps(vec![at(2 * SECOND, Some(3 * SECOND), block)]);
     for (world, trace) in traces(&scenario, 1) {
-        assert_eq!(words(&trace, 0), "nothing passes from m1 to clients");
+        assert_eq!(words(&trace, 0), "nothing passes from m1 to the clients");
         assert_eq!(acknowledgements(&trace, 0, 2.01, 5.0), 0, "{world}");
         assert!(acknowledgements(&trace, 0, 6.0, 10.0) > 150, "{world}");
         let wrote = times(&trace, |event| {
@@ -537,7 +537,7 @@ fn a_blocked_client_port_leaves_the_cluster_healthy() {
     let scenario = with_steps(vec![at(2 * SECOND, Some(3 * SECOND), block)]);
     for (world, trace) in traces(&scenario, 1) {
         let words = words(&trace, 0);
-        assert_eq!(words, "clients cannot connect to m1 (client port only)");
+        assert_eq!(words, "the clients cannot connect to m1 (client port only)");
         assert_eq!(acknowledgements(&trace, 0, 2.01, 5.0), 0, "{world}");
         assert!(wins(&trace).is_empty(), "{world}");
     }
@@ -793,7 +793,7 @@ fn a_step_without_targets_is_missed_and_one_without_effect_is_recorded_as_such()
     ]);
     for (world, trace) in traces(&scenario, 1) {
         let expected = [
-            (0, "nobody is replica of r1"),
+            (0, "nothing matches the replicas of r1"),
             (3, "it was due after the end of the drill"),
         ];
         assert_eq!(missed(&trace), expected, "{world}");

@@ -421,40 +421,35 @@ fn links_are_as_slow_as_they_were_recorded() {
 }
 
 #[test]
-fn an_fsync_pause_delays_writes_according_to_appendfsync() {
-    for (fsync, stalled_us) in [
-        (None, 0),
-        (Some(AppendFsync::Everysec), 1_000_000),
-        (Some(AppendFsync::Always), 3_000_000),
-        (Some(AppendFsync::No), 0),
+fn a_busy_disk_does_the_same_whether_a_step_or_the_weather_blocks_it() {
+    for (writes, fsync, failovers) in [
+        (0.0, AppendFsync::Everysec, 0),
+        (1.0, AppendFsync::Everysec, 1),
+        (1.0, AppendFsync::Always, 1),
+        (1.0, AppendFsync::No, 0),
     ] {
-        let mut scenario = pauses(&[recorded(SECOND, Some(0), 3 * SECOND, PauseCause::AofFsync)]);
-        scenario.config.cluster_node_timeout_ms = 8_000;
-        if let Some(fsync) = fsync {
-            scenario.config.appendonly = true;
-            scenario.config.appendfsync = fsync;
-        }
-        for (world, trace) in traces(&scenario) {
-            let times: Vec<u64> = trace
-                .records
-                .iter()
-                .filter(|record| {
-                    matches!(
-                        record.event,
-                        Event::Process {
-                            node: 0,
-                            change: ProcessChange::Stalled(_) | ProcessChange::Resumed
-                        }
-                    )
-                })
-                .map(|record| record.at_us)
-                .collect();
-            let took_us = times.chunks(2).map(|pair| pair[1] - pair[0]).sum::<u64>();
-            assert!(
-                took_us.abs_diff(stalled_us) < 20_000,
-                "{world}, {fsync:?}: {took_us}"
-            );
-            judged(&trace);
+        let mut by_weather = pauses(&[recorded(SECOND, Some(0), 8 * SECOND, PauseCause::AofFsync)]);
+        by_weather.config.appendonly = true;
+        by_weather.config.appendfsync = fsync;
+        by_weather.workload.writes = writes;
+        let target = named("m1");
+        let by_step = Scenario {
+            steps: vec![at(
+                SECOND,
+                Some(8 * SECOND),
+                StepAction::HangDisk { target },
+            )],
+            weather: Weather::default(),
+            ..by_weather.clone()
+        };
+        for ((world, one), (_, other)) in traces(&by_weather).zip(traces(&by_step)) {
+            assert_eq!(wins(&one), failovers, "{world}, {writes}, {fsync:?}");
+            judged(&one);
+            let [one, other] = [one, other].map(|trace| {
+                let records = trace.records.into_iter();
+                records.filter(|record| record.event.fault().is_none())
+            });
+            assert!(one.eq(other), "{world}, {writes}, {fsync:?}");
         }
     }
 }

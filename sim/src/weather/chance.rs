@@ -3,8 +3,8 @@
 //! A simulation cannot wait for a fault that occurs once a month. So a sweep adds one to a short run,
 //! and multiplies what it causes by how often such a fault occurs. This file knows the second factor.
 
-use super::draw::{hosts, length_us};
-use super::{SpellLinks, WeatherAction, WeatherFault, ZoneOutageKind};
+use super::draw::length_us;
+use super::{WeatherAction, WeatherFault};
 use crate::rng::Stream;
 use crate::scenario::{Latency, Scenario};
 
@@ -56,66 +56,18 @@ impl Source {
     /// All sources of faults in a drill.
     #[must_use]
     pub fn all(scenario: &Scenario) -> Vec<Self> {
-        let Scenario {
-            weather, cluster, ..
-        } = scenario;
-        let random = |every: Latency, lasts: Latency, actions: Vec<WeatherAction>| Self {
-            per_year: US_PER_YEAR / every.mean_us() * actions.len() as f64,
-            ends_processes: false,
-            lengths: Lengths::Drawn(lasts),
-            actions,
-            delay: None,
-        };
-        let nodes = |target| hosts(cluster, target).into_iter().map(|host| host.0);
-        let mut sources = Vec::new();
-        for (spell, it) in (0..).zip(&weather.spells) {
-            let action = |node| WeatherAction::Spell {
-                spell,
-                node,
-                delay_us: 0,
-            };
-            let actions = match &it.links {
-                SpellLinks::OfEach(target) => {
-                    nodes(target).map(|node| action(Some(node))).collect()
-                }
-                SpellLinks::Between(..) | SpellLinks::OneWay(..) => vec![action(None)],
-            };
-            sources.push(Self {
-                delay: it.delay,
-                ..random(it.every, it.lasts, actions)
-            });
-        }
-        for (pause, it) in (0..).zip(&weather.pauses) {
-            let action = |node| WeatherAction::Pause {
-                cause: it.cause,
-                pause: Some(pause),
-                node,
-            };
-            sources.push(random(
-                it.every,
-                it.lasts,
-                nodes(&it.target).map(action).collect(),
-            ));
-        }
-        for (outage, it) in (0..).zip(&weather.zone_outages) {
-            let zones = it.zones.iter().map(|zone| *zone as u16);
-            let actions = zones.map(|zone| WeatherAction::ZoneOutage { outage, zone });
-            sources.push(Self {
-                ends_processes: it.how == ZoneOutageKind::PowerOff,
-                ..random(it.every, it.lasts, actions.collect())
-            });
-        }
-        for (crash, it) in (0..).zip(&weather.crashes) {
-            let action = |node| WeatherAction::Crash { crash, node };
-            sources.push(Self {
-                ends_processes: true,
-                ..random(
-                    it.every,
-                    it.restart_after,
-                    nodes(&it.target).map(action).collect(),
-                )
-            });
-        }
+        let entries = scenario.weather.entries(&scenario.cluster);
+        let mut sources = Vec::from_iter(entries.into_iter().map(|entry| {
+            let actions: Vec<WeatherAction> = entry.places.iter().map(|place| place.1).collect();
+            let first = actions.first().and_then(|it| it.occurrence(scenario));
+            Self {
+                per_year: US_PER_YEAR / entry.every.mean_us() * actions.len() as f64,
+                ends_processes: first.is_some_and(|it| it.action.effect().is_failure()),
+                lengths: Lengths::Drawn(entry.lasts),
+                actions,
+                delay: entry.delay,
+            }
+        }));
         sources.extend(Self::recorded(scenario).into_iter().flatten());
         sources.retain(|source| source.per_year > 0.0 && !source.actions.is_empty());
         sources
@@ -185,10 +137,7 @@ impl Source {
                 Chosen::Recorded { offset_us, fault }
             }
             Lengths::Drawn(lengths) => {
-                let mut action = self.actions[target as usize];
-                if let WeatherAction::Spell { delay_us, .. } = &mut action {
-                    *delay_us = self.delay.map_or(0, |it| length_us(it, delay));
-                }
+                let action = self.actions[target as usize].varied(self.delay, delay);
                 Chosen::Fault(WeatherFault {
                     at_us,
                     lasts_us: length_us(*lengths, 1.0 - share_above),

@@ -5,14 +5,13 @@
 //! gets other weather, another distribution of lengths, a longer duration, or another configuration
 //! of its nodes.
 
-use std::collections::BTreeMap;
-
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::entries::Entry;
 use super::replay::Segment;
-use super::{PauseCause, Spell, SpellLinks, Weather};
+use super::{PauseCause, Weather};
 use crate::network::quantile_us;
-use crate::rng::{Purpose, Stream, Streams};
+use crate::rng::{Stream, Streams};
 use crate::scenario::{Cluster, Latency, Selector};
 use crate::trace::NodeNumber;
 
@@ -72,6 +71,16 @@ pub enum WeatherAction {
     },
 }
 
+impl WeatherAction {
+    /// Fills in what differs from one fault of an entry to the next. `share` is random, 0 to 1.
+    pub(super) fn varied(mut self, delay: Option<Latency>, share: f64) -> Self {
+        if let Self::Spell { delay_us, .. } = &mut self {
+            *delay_us = delay.map_or(0, |delay| length_us(delay, share));
+        }
+        self
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
     "the weather has more than {MAX_WEATHER_FAULTS} events in this run: reduce its rate or the number \
@@ -100,10 +109,12 @@ pub fn draw(
         streams,
         weather_faults: Vec::new(),
     };
-    generator.spells(weather)?;
-    generator.pauses(weather)?;
-    generator.zone_outages(weather)?;
-    generator.crashes(weather)?;
+    for entry in weather.entries(cluster) {
+        for (name, action) in &entry.places {
+            let stream = streams.stream(entry.purpose, xxh3_64(name.as_bytes()));
+            generator.add_repeatedly(stream, &entry, *action)?;
+        }
+    }
     generator.recorded(weather)?;
     for fault in extra.faults {
         generator.add(fault)?;
@@ -126,86 +137,6 @@ struct Generator<'a> {
 }
 
 impl Generator<'_> {
-    fn spells(&mut self, weather: &Weather) -> Result<(), TooManyWeatherFaults> {
-        for (number, spell) in (0..).zip(&weather.spells) {
-            let SpellLinks::OfEach(target) = &spell.links else {
-                self.spell(number, spell, None, "links")?;
-                continue;
-            };
-            for (node, name) in hosts(self.cluster, target) {
-                self.spell(number, spell, Some(node), &name)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn spell(
-        &mut self,
-        number: u16,
-        spell: &Spell,
-        node: Option<NodeNumber>,
-        name: &str,
-    ) -> Result<(), TooManyWeatherFaults> {
-        let stream = self.stream(Purpose::WeatherSpell, number, name);
-        self.add_repeatedly(stream, spell.every, spell.lasts, |word| {
-            WeatherAction::Spell {
-                spell: number,
-                node,
-                delay_us: spell.delay.map_or(0, |delay| time_us(delay, word)),
-            }
-        })
-    }
-
-    fn pauses(&mut self, weather: &Weather) -> Result<(), TooManyWeatherFaults> {
-        let mut seen: BTreeMap<PauseCause, u16> = BTreeMap::new();
-        for (number, pause) in (0..).zip(&weather.pauses) {
-            let index = seen.entry(pause.cause).or_insert(0);
-            let ordinal = *index;
-            *index += 1;
-            for (node, name) in hosts(self.cluster, &pause.target) {
-                let key = format!("{} {name}", pause.cause.name());
-                let stream = self.stream(Purpose::WeatherPause, ordinal, &key);
-                self.add_repeatedly(stream, pause.every, pause.lasts, |_| WeatherAction::Pause {
-                    cause: pause.cause,
-                    pause: Some(number),
-                    node,
-                })?;
-            }
-        }
-        Ok(())
-    }
-
-    fn zone_outages(&mut self, weather: &Weather) -> Result<(), TooManyWeatherFaults> {
-        for (number, outage) in (0..).zip(&weather.zone_outages) {
-            for &zone in &outage.zones {
-                let name = self.cluster.zones.get(zone).map_or("", String::as_str);
-                let stream = self.stream(Purpose::WeatherOutage, number, name);
-                self.add_repeatedly(stream, outage.every, outage.lasts, |_| {
-                    WeatherAction::ZoneOutage {
-                        outage: number,
-                        zone: zone as u16,
-                    }
-                })?;
-            }
-        }
-        Ok(())
-    }
-
-    fn crashes(&mut self, weather: &Weather) -> Result<(), TooManyWeatherFaults> {
-        for (number, crash) in (0..).zip(&weather.crashes) {
-            for (node, name) in hosts(self.cluster, &crash.target) {
-                let stream = self.stream(Purpose::WeatherCrash, number, &name);
-                self.add_repeatedly(stream, crash.every, crash.restart_after, |_| {
-                    WeatherAction::Crash {
-                        crash: number,
-                        node,
-                    }
-                })?;
-            }
-        }
-        Ok(())
-    }
-
     fn recorded(&mut self, weather: &Weather) -> Result<(), TooManyWeatherFaults> {
         weather.replayed(self.duration_us, self.streams, |segment| {
             self.recorded_pauses(weather, segment)?;
@@ -275,20 +206,15 @@ impl Generator<'_> {
         Ok(())
     }
 
-    fn stream(&self, purpose: Purpose, ordinal: u16, name: &str) -> Stream {
-        let entity = xxh3_64(format!("{ordinal} {name}").as_bytes());
-        self.streams.stream(purpose, entity)
-    }
-
     /// Adds faults until the end of the drill. Each takes three values from the stream, whether
     /// they are needed or not.
     fn add_repeatedly(
         &mut self,
         mut stream: Stream,
-        every: Latency,
-        lasts: Latency,
-        action: impl Fn(u64) -> WeatherAction,
+        entry: &Entry,
+        action: WeatherAction,
     ) -> Result<(), TooManyWeatherFaults> {
+        let Entry { every, lasts, .. } = *entry;
         let mut next_us: i64 = match every {
             // An exponential distribution has no memory, so we can start anywhere.
             Latency::Exponential { .. } => 0,
@@ -316,7 +242,7 @@ impl Generator<'_> {
             self.add(WeatherFault {
                 at_us,
                 lasts_us: time_us(lasts, length),
-                action: action(rest),
+                action: action.varied(entry.delay, share_of(rest)),
             })?;
         }
     }
@@ -368,7 +294,11 @@ const LONGEST_US: f64 = 1e13;
 
 /// Converts 64 random bits to a time in microseconds.
 fn time_us(times: Latency, word: u64) -> u64 {
-    length_us(times, ((word >> 11) as f64 + 0.5) / (1_u64 << 53) as f64)
+    length_us(times, share_of(word))
+}
+
+fn share_of(word: u64) -> f64 {
+    ((word >> 11) as f64 + 0.5) / (1_u64 << 53) as f64
 }
 
 /// The time that a share of all draws does not exceed, µs, at least 1. The tail is not cut off,

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use redrill_node::AppendFsync;
+use redrill_node::{AppendFsync, Config};
 
+use super::WeatherFault;
 use super::draw::hosts;
-use super::{LinkEnd, SpellLinks, WeatherAction, WeatherFault, ZoneOutageKind};
+use crate::fault::Effect;
 use crate::scenario::{Scenario, Selector};
 use crate::succession::quorum;
 
 /// With `appendfsync everysec`, Redis postpones writes to the append-only file for this long while
 /// a sync is in progress (`flushAppendOnlyFile`). After that the event loop blocks.
-pub(crate) const WRITES_WAIT_US: u64 = 2_000_000;
+const WRITES_WAIT_US: u64 = 2_000_000;
 
 /// TCP sends a lost segment again after this time, and then after twice the time, and so on.
 const RETRANSMIT_US: f64 = 200_000.0;
@@ -36,41 +37,36 @@ pub struct Extra {
 #[must_use]
 pub fn silence_us(scenario: &Scenario, fault: &WeatherFault) -> u64 {
     let lasts_us = fault.lasts_us;
-    let weather = &scenario.weather;
-    match fault.action {
-        WeatherAction::Pause { cause, node, .. } if cause.is_of_disk() => {
-            let config = scenario.config_of(usize::from(node));
-            match config.appendfsync {
-                _ if !config.appendonly => 0,
-                AppendFsync::Always => lasts_us,
-                AppendFsync::Everysec => lasts_us.saturating_sub(WRITES_WAIT_US),
-                AppendFsync::No => 0,
-            }
-        }
-        WeatherAction::Pause { .. } => lasts_us,
-        WeatherAction::Spell {
-            spell, delay_us, ..
-        } => {
-            let loss = weather
-                .spells
-                .get(usize::from(spell))
-                .map_or(0.0, |it| it.loss);
+    match effect(scenario, fault) {
+        None => 0,
+        Some(Effect::Ends(_) | Effect::Starts(_) | Effect::Operates { .. }) => u64::MAX,
+        Some(Effect::Pauses(_) | Effect::Disturbs) => lasts_us,
+        Some(Effect::Separates { .. }) => lasts_us.saturating_mul(2),
+        Some(Effect::HarmsLinks { loss, delay_us, .. }) => {
             silence_of_links_us(lasts_us, loss, delay_us)
         }
-        WeatherAction::ZoneOutage { outage, .. } => {
-            let outage = weather.zone_outages.get(usize::from(outage));
-            match outage.map(|it| it.how) {
-                Some(ZoneOutageKind::PowerOff) => u64::MAX,
-                Some(ZoneOutageKind::Cut) | None => lasts_us.saturating_mul(2),
-            }
+        Some(Effect::DelaysDisk { target, fsync_us }) => {
+            let fsync_us = fsync_us.map_or(lasts_us, |us| us as u64);
+            let nodes = hosts(&scenario.cluster, &target).into_iter();
+            let times =
+                nodes.map(|(node, _)| blocked_us(scenario.config_of(node.into()), fsync_us));
+            times.max().unwrap_or(0)
         }
-        WeatherAction::Crash { .. } => u64::MAX,
-        WeatherAction::Links { first, .. } => {
-            let line = weather.recorded_links.get(first as usize);
-            line.map_or(0, |it| {
-                silence_of_links_us(lasts_us, it.loss, it.latency_us())
-            })
-        }
+    }
+}
+
+fn effect(scenario: &Scenario, fault: &WeatherFault) -> Option<Effect> {
+    Some(fault.action.occurrence(scenario)?.action.effect())
+}
+
+/// How long an fsync of this duration blocks the event loop of a node with writes, µs.
+#[must_use]
+pub fn blocked_us(config: &Config, fsync_us: u64) -> u64 {
+    match config.appendfsync {
+        _ if !config.appendonly => 0,
+        AppendFsync::Always => fsync_us,
+        AppendFsync::Everysec => fsync_us.saturating_sub(WRITES_WAIT_US),
+        AppendFsync::No => 0,
     }
 }
 
@@ -88,30 +84,11 @@ fn silence_of_links_us(lasts_us: u64, loss: f64, delay_us: u64) -> u64 {
 /// link between two zones cannot, if each has only one of three masters.
 #[must_use]
 pub fn can_isolate(scenario: &Scenario, fault: &WeatherFault) -> bool {
-    let (one, other) = match fault.action {
-        WeatherAction::Spell { spell, node, .. } => {
-            let spell = scenario.weather.spells.get(usize::from(spell));
-            match spell.map(|it| &it.links) {
-                Some(SpellLinks::Between(one, other) | SpellLinks::OneWay(one, other))
-                    if node.is_none() =>
-                {
-                    (masters(scenario, one), masters(scenario, other))
-                }
-                _ => return true,
-            }
+    let [one, other] = match effect(scenario, fault) {
+        Some(Effect::HarmsLinks { ends, .. }) if !ends.contains(&Selector::Rest) => {
+            ends.map(|end| masters(scenario, &end))
         }
-        WeatherAction::Links { first, .. } => {
-            let Some(line) = scenario.weather.recorded_links.get(first as usize) else {
-                return false;
-            };
-            (
-                masters_at(scenario, line.ends.0),
-                masters_at(scenario, line.ends.1),
-            )
-        }
-        WeatherAction::Pause { .. }
-        | WeatherAction::ZoneOutage { .. }
-        | WeatherAction::Crash { .. } => return true,
+        other => return other.is_some(),
     };
     let quorum = quorum(scenario.cluster.masters().count());
     let hears_too_little = |some: &BTreeSet<usize>, others: &BTreeSet<usize>| {
@@ -127,12 +104,4 @@ fn masters(scenario: &Scenario, selector: &Selector) -> BTreeSet<usize> {
     let selected: BTreeSet<usize> = hosts.into_iter().map(|host| host.0.into()).collect();
     let masters = scenario.cluster.masters();
     masters.filter(|master| selected.contains(master)).collect()
-}
-
-fn masters_at(scenario: &Scenario, end: LinkEnd) -> BTreeSet<usize> {
-    let is_there = |master: &usize| match end {
-        LinkEnd::Host(host) => *master == usize::from(host),
-        LinkEnd::Zone(zone) => scenario.cluster.nodes[*master].zone == usize::from(zone),
-    };
-    scenario.cluster.masters().filter(is_there).collect()
 }

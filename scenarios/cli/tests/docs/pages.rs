@@ -103,17 +103,19 @@ fn every_key_in_a_table_is_a_key_of_the_language() {
 }
 
 #[test]
-fn every_action_in_the_reference_is_a_valid_step() {
+fn the_reference_shows_every_fault_with_its_example_which_is_a_valid_step() {
     let page = std::fs::read_to_string(root().join("docs/drills.md")).unwrap();
     let (_, table) = page
         .split_once("| action | effect |\n| --- | --- |\n")
         .unwrap();
     let rows = table.lines().take_while(|line| line.starts_with('|'));
     let mut drill = "[cluster]\nzones = [\"a\", \"b\"]\n".to_owned();
+    let mut faults = redrill::sim::fault::FAULTS.iter();
     for row in rows {
         let action = row.split(" | ").next().unwrap();
         let keys = action.split('`').skip(1).step_by(2);
         let keys: Vec<&str> = keys.filter(|key| key.contains(" = ")).collect();
+        assert_eq!(keys.join("\n"), faults.next().unwrap().syntax.example);
         let stall = if action.contains("stall") {
             "for = \"5s\""
         } else {
@@ -121,6 +123,7 @@ fn every_action_in_the_reference_is_a_valid_step() {
         };
         drill += &format!("[[step]]\nat = \"10s\"\n{}\n{stall}\n", keys.join("\n"));
     }
+    assert!(faults.next().is_none(), "the table lacks a fault");
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("drill.toml"), drill).unwrap();
     printed(folder.path(), &["check", "drill.toml"], 0);

@@ -3,10 +3,10 @@
 use std::fmt::Write;
 
 use redrill_reports::text::counted;
-use redrill_sim::scenario::{CrashKind, Latency, Scenario, Selector};
-use redrill_sim::weather::{PauseCause, Replay, Spell, SpellLinks, Weather, ZoneOutageKind};
+use redrill_sim::scenario::{Latency, Scenario, Selector, StepAction};
+use redrill_sim::weather::{Replay, Spell, SpellLinks, Weather, WeatherKind};
+use redrill_sim::words::selector_text;
 
-use super::super::selector::selector_text;
 use super::super::units::number_text;
 use super::{latency_text, time_text};
 
@@ -14,14 +14,15 @@ use super::{latency_text, time_text};
 pub(super) fn weather(scenario: &Scenario) -> String {
     let weather = &scenario.weather;
     let mut lines: Vec<String> = Vec::new();
-    for pause in &weather.pauses {
-        lines.push(format!(
-            "{}, {} of {}: {}",
-            frequency(pause.every, scenario, &on_each(&pause.target, scenario)),
-            with_article(pause.cause),
-            latency_text(pause.lasts),
-            effect_of(pause.cause),
-        ));
+    let line = |every, whose: &str, kind: WeatherKind, lasts, action: StepAction| {
+        let (often, time) = (frequency(every, scenario, whose), latency_text(lasts));
+        let what = action.words(&scenario.cluster.zones);
+        format!("{often}, {} for {time}: {what}", kind.words())
+    };
+    let the = |noun: &str| Selector::Name(format!("the {noun}"));
+    for it in &weather.pauses {
+        let (whose, action) = (on_each(&it.target, scenario), it.cause.action(the("node")));
+        lines.push(line(it.every, &whose, it.cause.kind(), it.lasts, action));
     }
     for spell in &weather.spells {
         lines.push(spell_text(spell, scenario));
@@ -36,27 +37,13 @@ pub(super) fn weather(scenario: &Scenario) -> String {
             [zone] => format!("in zone {zone}"),
             zones => format!("in each of the zones {}", zones.join(", ")),
         };
-        let what = match outage.how {
-            ZoneOutageKind::Cut => "no traffic between this zone and the others",
-            ZoneOutageKind::PowerOff => "all its hosts lose power",
-        };
-        lines.push(format!(
-            "{}, an outage of {}: {what}",
-            frequency(outage.every, scenario, &whose),
-            latency_text(outage.lasts),
-        ));
+        let (kind, action) = (WeatherKind::ZoneOutage, outage.how.action(the("zone")));
+        lines.push(line(outage.every, &whose, kind, outage.lasts, action));
     }
-    for crash in &weather.crashes {
-        let what = match crash.how {
-            CrashKind::Kill => "the process is killed",
-            CrashKind::PowerOff => "the host loses power",
-            CrashKind::Shutdown => "the process shuts down",
-        };
-        lines.push(format!(
-            "{}, {what} and restarts after {}",
-            frequency(crash.every, scenario, &on_each(&crash.target, scenario)),
-            latency_text(crash.restart_after),
-        ));
+    for it in &weather.crashes {
+        let (kind, action) = (WeatherKind::Crash, it.how.action(the("node")));
+        let whose = on_each(&it.target, scenario);
+        lines.push(line(it.every, &whose, kind, it.restart_after, action));
     }
     recorded(weather, &mut lines);
     let mut text = String::new();
@@ -196,25 +183,5 @@ fn long_duration(time_us: f64) -> String {
         )
     } else {
         time_text(time_us as u64)
-    }
-}
-
-const fn with_article(cause: PauseCause) -> &'static str {
-    match cause {
-        PauseCause::Fork => "a fork pause",
-        PauseCause::SlowCommand => "a slow command",
-        PauseCause::VmSteal => "a VM steal",
-        PauseCause::Swap => "a swap pause",
-        PauseCause::AofFsync => "an AOF fsync pause",
-    }
-}
-
-const fn effect_of(cause: PauseCause) -> &'static str {
-    match cause {
-        PauseCause::Fork | PauseCause::SlowCommand => {
-            "the event loop is blocked, as with DEBUG SLEEP"
-        }
-        PauseCause::VmSteal | PauseCause::Swap => "the process is paused, as with SIGSTOP",
-        PauseCause::AofFsync => "fsync blocks, and writes wait as configured by appendfsync",
     }
 }

@@ -13,7 +13,8 @@ mod survival;
 #[cfg(test)]
 mod tests;
 
-use redrill_sim::scenario::{Scenario, Step, StepAction, Trigger};
+use redrill_sim::fault::Effect;
+use redrill_sim::scenario::{Scenario, Step, Trigger};
 
 pub(crate) use obstacle::{Obstacle, no_majority_text};
 pub(crate) use redrill_sim::succession::quorum;
@@ -93,8 +94,8 @@ fn waits_for_log_line(step: &Step) -> bool {
 /// Whether a step can bring nodes back or change their roles at a time that is not known.
 fn may_repair_later(step: &Step) -> bool {
     let repairs = matches!(
-        step.action,
-        StepAction::Restart { .. } | StepAction::Run { .. } | StepAction::MoveSlots { .. }
+        step.action.effect(),
+        Effect::Starts(_) | Effect::Operates { .. }
     );
     repairs && waits_for_log_line(step)
 }

@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{AppendFsync, Config, NodeId};
+use redrill_node::{Config, NodeId};
+use redrill_sim::fault::Effect as Known;
 use redrill_sim::network::Port;
 use redrill_sim::rng::{Purpose, Stream, Streams};
-use redrill_sim::scenario::{Scenario, Selector, Step, StepAction, StepExpectation, Trigger};
+use redrill_sim::scenario::{Scenario, Selector, Step, StepExpectation, Trigger};
 use redrill_sim::select::{self, Roles, Selection};
 use redrill_sim::succession::{Link, Refusal, Settings};
+use redrill_sim::weather::blocked_us;
 
 use super::reach::{Effect, Fault, Reach};
 use super::remedy::remedy;
@@ -19,20 +21,6 @@ const MAX_WORK: usize = 2_000_000;
 
 /// A replica waits at least this long after the FAIL before it asks for votes.
 const ELECTION_DELAY_US: u64 = 500_000;
-
-/// Commands that an operator may send without changing who replaces a master.
-const HARMLESS_COMMANDS: [&str; 10] = [
-    "SAVE",
-    "BGSAVE",
-    "BGREWRITEAOF",
-    "PING",
-    "INFO",
-    "GET",
-    "SET",
-    "WAIT",
-    "KEYS",
-    "DBSIZE",
-];
 
 /// What the prediction found out about the masters that are lost.
 #[derive(Debug, Default)]
@@ -139,27 +127,15 @@ impl<'a> Simulated<'a> {
     /// Starts the effect of a step. Returns when it ends, if it has one.
     fn start(&mut self, index: usize, step: &Step, now_us: u64) -> Option<u64> {
         let mut choices = self.streams.stream(Purpose::StepTarget, index as u64);
-        let mut lasts_us = step.lasts_us;
-        let effect = match &step.action {
-            StepAction::Crash {
-                target,
-                restart_after_us,
-                ..
-            } => {
-                lasts_us = restart_after_us.or(lasts_us);
-                Effect::Ended(self.select(target, &mut choices))
-            }
-            StepAction::Stall { target, .. } => Effect::Paused(self.select(target, &mut choices)),
-            StepAction::Isolate { targets, port } if *port != Some(Port::Client) => {
-                let inside = self.select(&Selector::Union(targets.clone()), &mut choices);
-                let outside = (0..self.links.len()).filter(|node| !inside.contains(node));
-                Effect::Cut(vec![outside.collect(), inside])
-            }
-            StepAction::Partition { groups, port } if *port != Some(Port::Client) => {
+        let lasts_us = step.length_us();
+        let effect = match &step.action.effect() {
+            Known::Ends(target) => Effect::Ended(self.select(target, &mut choices)),
+            Known::Pauses(target) => Effect::Paused(self.select(target, &mut choices)),
+            Known::Separates { groups, port } if *port != Some(Port::Client) => {
                 let groups = select::groups(groups, &self.current, &self.roles, &mut choices);
                 Effect::Cut(groups.into_iter().map(nodes_of).collect())
             }
-            StepAction::Restart { target, .. } => {
+            Known::Starts(target) => {
                 let started = self.select(target, &mut choices);
                 for fault in &mut self.faults {
                     if let Effect::Ended(nodes) = &mut fault.effect {
@@ -168,22 +144,19 @@ impl<'a> Simulated<'a> {
                 }
                 return None;
             }
-            StepAction::SlowDisk { target, fsync } => {
+            Known::DelaysDisk {
+                target,
+                fsync_us: Some(fsync_us),
+            } => {
                 let mut nodes = self.select(target, &mut choices);
-                nodes.retain(|node| blocks_node(self.drill.config_of(*node), fsync.mean_us()));
+                nodes.retain(|node| blocks_node(self.drill.config_of(*node), *fsync_us));
                 Effect::Paused(nodes)
             }
-            StepAction::Isolate { .. }
-            | StepAction::Partition { .. }
-            | StepAction::Block { .. }
-            | StepAction::Degrade { .. }
-            | StepAction::Clock { .. }
-            | StepAction::FullDisk { .. }
-            | StepAction::HangDisk { .. }
-            | StepAction::Resync { .. }
-            | StepAction::Run { .. }
-            | StepAction::MoveSlots { .. }
-            | StepAction::Load { .. } => return None,
+            Known::Separates { .. }
+            | Known::DelaysDisk { .. }
+            | Known::HarmsLinks { .. }
+            | Known::Operates { .. }
+            | Known::Disturbs => return None,
         };
         self.last_fault = index;
         let until_us = lasts_us.map_or(u64::MAX, |lasts_us| now_us.saturating_add(lasts_us));
@@ -468,23 +441,12 @@ fn starts_us(step: &Step) -> Option<u64> {
 
 /// Whether an operator may promote a node, move slots, or change the configuration.
 fn changes_roles(step: &Step) -> bool {
-    if let StepAction::Run { command, .. } = &step.action {
-        let name = command.split_whitespace().next().unwrap_or_default();
-        return !HARMLESS_COMMANDS.contains(&name.to_uppercase().as_str());
-    }
-    matches!(step.action, StepAction::MoveSlots { .. })
+    matches!(step.action.effect(), Known::Operates { changes_roles } if changes_roles)
 }
 
-/// Whether an fsync of this duration blocks a node with writes for longer than the node-timeout. With
-/// `appendfsync everysec`, a write waits only if an fsync has already taken 2 s.
+/// Whether an fsync of this duration blocks a node with writes for longer than the node-timeout.
 fn blocks_node(config: &Config, fsync_us: f64) -> bool {
-    let waits_after_us = match config.appendfsync {
-        AppendFsync::Always => 0.0,
-        AppendFsync::Everysec => 2_000_000.0,
-        AppendFsync::No => return false,
-    };
-    let node_timeout_us = config.cluster_node_timeout_ms as f64 * 1000.0;
-    config.appendonly && fsync_us > waits_after_us + node_timeout_us
+    blocked_us(config, fsync_us as u64) as f64 > config.cluster_node_timeout_ms as f64 * 1000.0
 }
 
 fn node_timeout_us(scenario: &Scenario) -> u64 {

@@ -1,18 +1,20 @@
 //! Turns a parsed drill into a scenario, and checks all rules that concern more than one key.
 
+mod actions;
 mod cluster;
 mod cluster_nodes;
 mod network;
 mod recording;
 mod sizes;
-mod step_actions;
 mod steps;
+mod values;
 mod weather;
 mod workload;
 
 use redrill_node::{Bug, Config, Engine, Quirk, SlotRange};
+use redrill_sim::fault::Effect;
 use redrill_sim::run::{RunError, check_limits};
-use redrill_sim::scenario::{Cluster, Scenario, Step, StepAction, Trigger};
+use redrill_sim::scenario::{Cluster, Scenario, Step, Trigger};
 use redrill_sim::weather::Weather;
 
 pub(crate) use self::cluster::even_slots;
@@ -21,7 +23,7 @@ use self::steps::SpannedStep;
 use super::diagnostic::{Diagnostics, Draft};
 use super::directives::{self, Directives};
 use super::expectations;
-use super::read::{Context, OneOrMany};
+use super::read::OneOrMany;
 use super::schema;
 use super::selector::Names;
 use super::source::{Sources, Span, Spanned};
@@ -147,11 +149,7 @@ pub(super) fn scenario(
     recording::report_length(drill, &weather.weather, duration_us, &mut checker);
     report_late_steps(drill, &steps, duration_us, &mut checker);
     let expectations = drill.expect.as_ref().map_or_else(Vec::new, |expect| {
-        let mut context = Context {
-            sources,
-            diagnostics: checker.diagnostics,
-        };
-        expectations::read(&expect.value, &mut context)
+        expectations::read(&expect.value, &mut checker.context())
     });
     // The last faults may end with a restart, after which replicas load all data again.
     let copy_us = data.1.save_time_us(data.0) + data.1.load_time_us(data.0);
@@ -375,14 +373,12 @@ fn duration(
 
 /// Whether a step takes nodes away for so long that a replica may take over.
 fn may_fail_over(step: &Step, node_timeout_us: u64) -> bool {
-    let takes_away = matches!(
-        step.action,
-        StepAction::Crash { .. }
-            | StepAction::Stall { .. }
-            | StepAction::Isolate { .. }
-            | StepAction::Partition { .. }
-            | StepAction::HangDisk { .. }
-    );
+    let effect = step.action.effect();
+    let takes_away = effect.is_absence()
+        || matches!(
+            effect,
+            Effect::Ends(_) | Effect::DelaysDisk { fsync_us: None, .. }
+        );
     let lasts_us = end_us(step) - start_us(step);
     takes_away && (lasts_us == 0 || lasts_us > node_timeout_us)
 }
@@ -402,15 +398,7 @@ fn start_us(step: &Step) -> u64 {
 
 /// When a step ends, as far as this is known before the run.
 fn end_us(step: &Step) -> u64 {
-    let restart_us = if let StepAction::Crash {
-        restart_after_us, ..
-    } = &step.action
-    {
-        *restart_after_us
-    } else {
-        None
-    };
-    start_us(step) + step.lasts_us.or(restart_us).unwrap_or(0)
+    start_us(step) + step.length_us().unwrap_or(0)
 }
 
 fn report_late_steps(

@@ -1,17 +1,16 @@
 //! `[[step]]`: each step has one action and one trigger.
 
-use redrill_sim::scenario::{Step, Trigger};
+use redrill_sim::fault::syntax::Lasts;
+use redrill_sim::scenario::{Step, StepExpectation, Trigger};
 
 use super::Checker;
-use super::step_actions::StepReader;
+use super::actions::action;
+use super::values::above_zero;
 use crate::drill::diagnostic::Draft;
 use crate::drill::log_lines;
 use crate::drill::schema;
 use crate::drill::selector::Names;
 use crate::drill::source::{Span, Spanned};
-
-const ACTIONS: &str = "partition, cut, block, stall, crash, restart, degrade, clock, slow-disk, \
-                     fill-disk, hang-disk, resync, run, move-slots, load";
 
 /// A step, and the positions of its action and its times.
 pub(super) struct SpannedStep {
@@ -27,134 +26,54 @@ pub(super) fn steps(
     checker: &mut Checker<'_, '_>,
 ) -> Vec<SpannedStep> {
     let written = written.map_or(&[][..], |steps| &steps.value);
-    (written.iter())
-        .filter_map(|step| {
-            let kind = ActionKind::of(&step.value, step.span, checker);
-            let trigger = trigger(step, names, checker);
-            // Read the other keys even after an error, so that all errors are reported at once.
-            let reader = StepReader {
-                step: &step.value,
-                span: step.span,
-                names,
-            };
-            let (kind, action_span) = kind?;
-            reader.report_misplaced_keys(kind, checker);
-            let action = reader.action(kind, checker);
-            let lasts_us = reader.lasts(kind, checker);
-            let expectation = reader.expectation(checker);
-            let while_forming = reader.while_forming(kind, checker);
-            let step = Step {
-                trigger: trigger?,
-                action: action?,
-                lasts_us,
-                expectation,
-                optional: (reader.step.optional.as_ref()).is_some_and(|flag| flag.value),
-                while_forming,
-                line: checker.line(step.span),
-            };
-            let lasts = (reader.step.lasts.as_ref()).or(reader.step.restart_after.as_ref());
-            Some(SpannedStep {
-                step,
-                action: action_span,
-                at: reader.step.at.as_ref().map_or(reader.span, |at| at.span),
-                lasts: lasts.map_or(reader.span, |lasts| lasts.span),
-            })
-        })
-        .collect()
+    let steps = written.iter().filter_map(|it| step(it, names, checker));
+    steps.collect()
 }
 
-/// The keys that define the action of a step.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum ActionKind {
-    Partition,
-    Cut,
-    Block,
-    Stall,
-    Crash,
-    Restart,
-    Degrade,
-    Clock,
-    SlowDisk,
-    FillDisk,
-    HangDisk,
-    Resync,
-    Run,
-    MoveSlots,
-    Load,
-}
-
-impl ActionKind {
-    pub(super) const fn name(self) -> &'static str {
-        match self {
-            Self::Partition => "partition",
-            Self::Cut => "cut",
-            Self::Block => "block",
-            Self::Stall => "stall",
-            Self::Crash => "crash",
-            Self::Restart => "restart",
-            Self::Degrade => "degrade",
-            Self::Clock => "clock",
-            Self::SlowDisk => "slow-disk",
-            Self::FillDisk => "fill-disk",
-            Self::HangDisk => "hang-disk",
-            Self::Resync => "resync",
-            Self::Run => "run",
-            Self::MoveSlots => "move-slots",
-            Self::Load => "load",
-        }
-    }
-
-    /// The action of a step, and its position. Reports a step without an action or with more than
-    /// one.
-    fn of(step: &schema::Step, span: Span, checker: &mut Checker<'_, '_>) -> Option<(Self, Span)> {
-        let action_names = || ACTIONS.split(", ");
-        let written = [
-            (Self::Partition, step.partition.as_ref().map(|it| it.span)),
-            (Self::Cut, step.cut.as_ref().map(|it| it.span)),
-            (Self::Block, step.block.as_ref().map(|it| it.span)),
-            (Self::Stall, step.stall.as_ref().map(|it| it.span)),
-            (Self::Crash, step.crash.as_ref().map(|it| it.span)),
-            (Self::Restart, step.restart.as_ref().map(|it| it.span)),
-            (Self::Degrade, step.degrade.as_ref().map(|it| it.span)),
-            (Self::Clock, step.clock.as_ref().map(|it| it.span)),
-            (Self::SlowDisk, step.slow_disk.as_ref().map(|it| it.span)),
-            (Self::FillDisk, step.fill_disk.as_ref().map(|it| it.span)),
-            (Self::HangDisk, step.hang_disk.as_ref().map(|it| it.span)),
-            (Self::Resync, step.resync.as_ref().map(|it| it.span)),
-            (Self::Run, step.run.as_ref().map(|it| it.span)),
-            (Self::MoveSlots, step.move_slots.as_ref().map(|it| it.span)),
-            (Self::Load, step.load.as_ref().map(|it| it.span)),
+/// Reads all keys even after an error, so that all errors are reported at once.
+fn step(
+    written: &Spanned<schema::Step>,
+    names: &Names<'_>,
+    checker: &mut Checker<'_, '_>,
+) -> Option<SpannedStep> {
+    let (step, span) = (&written.value, written.span);
+    let action = action(&step.action, "step", span, names, checker);
+    let trigger = trigger(written, names, checker);
+    let lasts_us = step.lasts.as_ref().map(|it| above_zero("for", it, checker));
+    let expectation = step.expect.as_ref().map(|word| {
+        let words = [
+            ("failover", StepExpectation::Failover),
+            ("no-failover", StepExpectation::NoFailover),
         ];
-        let mut given = written
-            .into_iter()
-            .filter_map(|(kind, span)| Some((kind, span?)));
-        let Some((kind, first)) = given.next() else {
-            if action_names().any(|name| step.unreadable.contains(&name)) {
-                return None;
-            }
-            checker.add(
-                Draft::error("this step has no action", span, "missing action")
-                    .help(format!("add one of {ACTIONS}")),
-            );
-            return None;
-        };
-        if let Some((other, second)) = given.next() {
-            checker.add(
-                Draft::error("this step has two actions", second, other.name())
-                    .also(first, kind.name())
-                    .help("use two steps with the same `at`"),
-            );
-        }
-        Some((kind, first))
+        checker.choice(word, "expect", &words)
+    });
+    let action = action?;
+    let is_endless = action.length.is_none() && action.syntax.lasts != Lasts::Never;
+    if is_endless && action.syntax.lasts == Lasts::Required {
+        let message = format!("`{}` has no duration", action.syntax.name());
+        checker.add(Draft::error(message, span, "missing `for`").help("add for = \"20s\""));
     }
-
-    /// Whether it happens once and cannot be undone after a time.
-    pub(super) const fn is_instant(self) -> bool {
-        matches!(
-            self,
-            Self::Restart | Self::Resync | Self::Run | Self::MoveSlots
-        )
+    let while_forming = step.while_forming.as_ref().filter(|flag| flag.value);
+    if let Some(flag) = while_forming.filter(|_| is_endless) {
+        let message = "a fault while the cluster forms must end";
+        checker.add(
+            Draft::error(message, flag.span, "this step has no `for`").help("add for = \"5s\""),
+        );
     }
+    Some(SpannedStep {
+        step: Step {
+            trigger: trigger?,
+            action: action.value?,
+            lasts_us,
+            expectation,
+            optional: step.optional.as_ref().is_some_and(|flag| flag.value),
+            while_forming: while_forming.is_some(),
+            line: checker.line(span),
+        },
+        action: action.span,
+        at: step.at.as_ref().map_or(span, |at| at.span),
+        lasts: action.length.unwrap_or(span),
+    })
 }
 
 fn trigger(

@@ -1,11 +1,13 @@
 //! `[weather]`: random disturbances with their frequency, duration and targets.
 
+use redrill_sim::fault::links::{BETWEEN, FROM, TO, read_ends};
 use redrill_sim::scenario::{Cluster, CrashKind, Latency, Selector};
 use redrill_sim::weather::{
     HostCrash, MAX_WEATHER_FAULTS, Pause, PauseCause, Spell, SpellLinks, Weather, ZoneOutage,
     ZoneOutageKind,
 };
 
+use super::values::{KeyReader, set};
 use super::{Checker, recording};
 use crate::drill::diagnostic::Draft;
 use crate::drill::read::OneOrMany;
@@ -378,7 +380,7 @@ impl Reader<'_> {
             self.missing("on", "on = \"all\"", checker);
             return None;
         };
-        let target = self.set(written, Scope::Processes, checker)?;
+        let target = set(written, Scope::Processes, self.names, checker)?;
         if is_drawn(&target) {
             checker.add(
                 Draft::error(
@@ -393,16 +395,6 @@ impl Reader<'_> {
         Some(target)
     }
 
-    fn set(
-        &self,
-        written: &Spanned<OneOrMany<String>>,
-        scope: Scope,
-        checker: &mut Checker<'_, '_>,
-    ) -> Option<Selector> {
-        let written = super::step_actions::require_non_empty(written, checker)?;
-        selector::read_all(written, scope, self.names, checker.diagnostics)
-    }
-
     fn links(
         &self,
         spell: &schema::WeatherSpell,
@@ -410,74 +402,25 @@ impl Reader<'_> {
     ) -> Option<SpellLinks> {
         const USAGE: &str = "write on = \"all\" for the links of each host, between = [\"zone:a\", \
                              \"zone:b\"], or both `from` and `to`";
-        let one_way = spell.from.is_some() || spell.to.is_some();
-        let ways = [spell.on.is_some(), spell.between.is_some(), one_way];
-        match ways.iter().filter(|given| **given).count() {
-            1 => (),
-            0 => {
-                let keys = ["on", "between", "from", "to"];
-                if !keys.iter().any(|key| self.unreadable.contains(key)) {
-                    checker.add(
-                        Draft::error(
-                            "this spell does not say which links it affects",
-                            self.span,
-                            "missing `on` or `between`",
-                        )
-                        .help(USAGE),
-                    );
-                }
-                return None;
+        let keys = [BETWEEN, FROM, TO];
+        if spell.links.get("on").is_some() {
+            if keys.iter().any(|key| spell.links.get(key.name).is_some()) {
+                let message = "`on`, `between` and `from` with `to` cannot be combined";
+                checker.add(Draft::error(message, self.span, "more than one of them").help(USAGE));
             }
-            _ => {
-                checker.add(
-                    Draft::error(
-                        "`on`, `between` and `from` with `to` cannot be combined",
-                        self.span,
-                        "more than one of them",
-                    )
-                    .help(USAGE),
-                );
-                return None;
-            }
-        }
-        if spell.on.is_some() {
             return Some(SpellLinks::OfEach(self.target(spell.on.as_ref(), checker)?));
         }
-        let two = match (&spell.between, &spell.from, &spell.to) {
-            (Some(between), _, _) => match &between.value[..] {
-                [one, other] => Some((one, other)),
-                sides => {
-                    checker.add(
-                        Draft::error(
-                            "`between` needs two selectors",
-                            between.span,
-                            format!("found {}", sides.len()),
-                        )
-                        .help(USAGE),
-                    );
-                    None
-                }
-            },
-            (None, Some(from), Some(to)) => Some((from, to)),
-            (None, _, _) => {
-                self.missing(
-                    if spell.from.is_none() { "from" } else { "to" },
-                    "both `from` and `to`",
-                    checker,
-                );
-                None
-            }
+        let reader = KeyReader {
+            fault: Spanned::new(self.what, self.span),
+            usage: USAGE.to_owned(),
+            names: self.names,
         };
-        let (one, other) = two?;
-        let (one, other) = (
-            self.set(one, Scope::Links, checker),
-            self.set(other, Scope::Links, checker),
-        );
-        Some(if one_way {
-            SpellLinks::OneWay(one?, other?)
-        } else {
-            SpellLinks::Between(one?, other?)
-        })
+        Some(
+            match reader.read(&spell.links, &keys, read_ends, checker)? {
+                ([one, other], true) => SpellLinks::Between(one, other),
+                ([from, to], false) => SpellLinks::OneWay(from, to),
+            },
+        )
     }
 }
 

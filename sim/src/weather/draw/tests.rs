@@ -6,7 +6,8 @@ use super::*;
 use crate::samples::{SECOND, cluster, named};
 use crate::scenario::{CrashKind, Scenario};
 use crate::weather::{
-    HostCrash, LinkEnd, Pause, RecordedLink, RecordedPause, Replay, ZoneOutage, ZoneOutageKind,
+    HostCrash, LinkEnd, Pause, RecordedLink, RecordedPause, Replay, Spell, SpellLinks, ZoneOutage,
+    ZoneOutageKind,
 };
 
 const HOUR_US: u64 = 3600 * SECOND;

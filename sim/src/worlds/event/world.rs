@@ -16,7 +16,7 @@ use crate::network::{HostNumber, Network, Port};
 use crate::plan::Plan;
 use crate::recorder::Recorder;
 use crate::run::Ended;
-use crate::scenario::{CrashKind, Latency, NodeChange, Scenario};
+use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::trace::{NodeNumber, StateLoad};
 use crate::world::{CommandId, Hosts, World};
 
@@ -202,20 +202,8 @@ impl World for EventWorld<'_> {
         self.simulation.hosts[usize::from(node)].clock_ahead_ms += by_ms;
     }
 
-    fn slow_disk(&mut self, node: NodeNumber, fault: u16, fsync: Option<Latency>) {
-        let disk = &mut self.simulation.disks[usize::from(node)].times;
-        disk.set_slow(fault, fsync);
-    }
-
-    fn fill_disk(&mut self, node: NodeNumber, fault: u16, full: bool) {
-        let disk = &mut self.simulation.disks[usize::from(node)].times;
-        disk.set_full(fault, full);
-    }
-
-    fn hold_up_disk(&mut self, node: NodeNumber, until_us: u64) {
-        self.simulation.disks[usize::from(node)]
-            .times
-            .hold_up(until_us);
+    fn change_disk(&mut self, node: NodeNumber, change: &dyn Fn(&mut HostDisk)) {
+        change(&mut self.simulation.disks[usize::from(node)].times);
     }
 
     fn operate(

@@ -28,7 +28,7 @@ use crate::plan::Plan;
 use crate::program::{ClusterAccess, Program};
 use crate::recorder::Recorder;
 use crate::run::Ended;
-use crate::scenario::{CrashKind, Latency, NodeChange, Scenario};
+use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::trace::{ClientNumber, NodeNumber, PauseKind, ProcessChange};
 use crate::world::{CommandId, Hosts, World};
 use clients::{Request, RequestQueue, SharedClient};
@@ -328,19 +328,11 @@ impl World for TurmoilWorld<'_> {
         host.clock.set(clock);
     }
 
-    fn slow_disk(&mut self, node: NodeNumber, fault: u16, fsync: Option<Latency>) {
-        self.node(node).disk.borrow_mut().set_slow(fault, fsync);
-    }
-
-    fn fill_disk(&mut self, node: NodeNumber, fault: u16, full: bool) {
+    fn change_disk(&mut self, node: NodeNumber, change: &dyn Fn(&mut HostDisk)) {
         let host = self.node(node);
         let mut disk = host.disk.borrow_mut();
-        disk.set_full(fault, full);
+        change(&mut disk);
         host.data.set_free_bytes(disk.is_full().then_some(0));
-    }
-
-    fn hold_up_disk(&mut self, node: NodeNumber, until_us: u64) {
-        self.node(node).disk.borrow_mut().hold_up(until_us);
     }
 
     fn operate(

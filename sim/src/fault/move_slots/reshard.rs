@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 
 use redrill_node::{NodeId, Slot, SlotRange, Word};
 
-use super::formation::{Command, TIMEOUT_US};
+use crate::director::{Command, TIMEOUT_US};
 use crate::recorder::Answer;
 use crate::trace::NodeNumber;
 

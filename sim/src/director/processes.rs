@@ -1,0 +1,156 @@
+//! Pauses, stops and starts processes. Several faults can hold the same process at the same time.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_node::{Fact, KeyspaceChange};
+
+use super::{CHECK_EVERY_US, Director, Due, Stage};
+use crate::scenario::{CrashKind, NodeChange};
+use crate::trace::{Event, FaultSource, NodeNumber, PauseKind, ProcessChange};
+use crate::world::World;
+
+impl Stage<'_, '_> {
+    pub(crate) fn runs(&self, node: NodeNumber) -> bool {
+        self.world.runs(node)
+    }
+
+    /// A step that finds a process down has missed it. The weather keeps it down: otherwise a node that had
+    /// crashed by chance would start in a zone without power.
+    pub(crate) fn can_stop(&self, node: NodeNumber) -> bool {
+        self.runs(node) || self.is_weather() && self.director.stopped_by.contains_key(&node)
+    }
+
+    /// Sends `SIGSTOP`.
+    pub(crate) fn pause(&mut self, node: NodeNumber) {
+        let sources = self.director.paused_by.entry(node).or_default();
+        sources.insert(self.source);
+        let change = ProcessChange::Stalled(PauseKind::Sigstop);
+        let recorder = &self.director.recorder;
+        recorder.borrow_mut().process(self.now_us, node, change);
+        self.world.freeze(node);
+    }
+
+    /// The process continues, unless another fault pauses it.
+    pub(crate) fn resume(&mut self, node: NodeNumber) {
+        if release(&mut self.director.paused_by, node, self.source) {
+            self.world.thaw(node);
+            if self.runs(node) {
+                let recorder = &self.director.recorder;
+                recorder.borrow_mut().continued(self.now_us, node);
+            }
+        }
+    }
+
+    pub(crate) fn stop(&mut self, node: NodeNumber, how: CrashKind) {
+        (self.director).stop_process(self.now_us, node, how, self.source, self.world);
+    }
+
+    /// The process starts, unless another fault keeps it down.
+    pub(crate) fn restart(&mut self, node: NodeNumber) {
+        (self.director).restart_process(self.now_us, node, self.source, self.world);
+    }
+
+    /// Starts a process, whichever faults have stopped it.
+    pub(crate) fn start(&mut self, node: NodeNumber) {
+        self.director.stopped_by.remove(&node);
+        self.director.start(self.now_us, node, self.world);
+    }
+
+    pub(crate) fn change_at_start(&mut self, node: NodeNumber, change: NodeChange) {
+        if change != NodeChange::default() {
+            self.director.changes.insert(node, change);
+        }
+    }
+}
+
+impl Director<'_> {
+    pub(super) fn start(&mut self, now_us: u64, node: NodeNumber, world: &mut dyn World) {
+        if let Some(change) = self.changes.remove(&node) {
+            if change.new_address {
+                *self.moves.entry(node).or_default() += 1;
+            }
+            if change.empty_disk {
+                self.record(now_us, Event::DiskErased { node });
+            }
+            let address = self.address(node);
+            if change.new_address {
+                let address = address.to_string();
+                self.record(now_us, Event::AddressChanged { node, address });
+            }
+            world.change_node(node, change, address);
+        }
+        let started = ProcessChange::Started;
+        self.recorder.borrow_mut().process(now_us, node, started);
+        world.start(node);
+    }
+
+    /// Starts a process, as soon as the previous one has ended.
+    pub(super) fn start_when_ended(
+        &mut self,
+        now_us: u64,
+        node: NodeNumber,
+        world: &mut dyn World,
+    ) {
+        if world.runs(node) {
+            self.due.insert((now_us + CHECK_EVERY_US, Due::Start(node)));
+        } else {
+            self.start(now_us, node, world);
+        }
+    }
+
+    /// Stops a process. It stays down until [`Self::restart_process`] is called for the same fault.
+    pub(super) fn stop_process(
+        &mut self,
+        now_us: u64,
+        node: NodeNumber,
+        how: CrashKind,
+        source: FaultSource,
+        world: &mut dyn World,
+    ) {
+        self.stopped_by.entry(node).or_default().insert(source);
+        if !world.runs(node) {
+            return;
+        }
+        // The process may wait for its replicas and save its data first. The world records its end.
+        if how != CrashKind::Shutdown {
+            self.paused_by.remove(&node);
+            self.record_last_data(now_us, node, world);
+            let change = ProcessChange::Crashed(how);
+            self.recorder.borrow_mut().process(now_us, node, change);
+        }
+        world.crash(node, how);
+    }
+
+    /// A process that is killed cannot record itself which data it had.
+    fn record_last_data(&self, now_us: u64, node: NodeNumber, world: &dyn World) {
+        world.look(node, &mut |view| {
+            let (version, why) = (view.data_version(), KeyspaceChange::Ended);
+            let fact = Fact::Keyspace { version, why };
+            self.record(now_us, Event::Node { node, fact });
+        });
+    }
+
+    /// Ends the outage of a process by one fault. It starts when no other fault keeps it down.
+    pub(super) fn restart_process(
+        &mut self,
+        now_us: u64,
+        node: NodeNumber,
+        source: FaultSource,
+        world: &mut dyn World,
+    ) {
+        if release(&mut self.stopped_by, node, source) {
+            self.start_when_ended(now_us, node, world);
+        }
+    }
+}
+
+/// Removes one of the faults that hold a process. Returns whether none is left.
+fn release(
+    held: &mut BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
+    node: NodeNumber,
+    source: FaultSource,
+) -> bool {
+    let sources = held.entry(node).or_default();
+    sources.remove(&source);
+    sources.is_empty() && held.remove(&node).is_some()
+}

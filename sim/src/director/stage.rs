@@ -1,0 +1,367 @@
+//! Begins and ends faults, and gives them what they need: targets, the event log and the world.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+
+use super::health::NodeNames;
+use super::{Command, Director, Due, Sender};
+use crate::disk::HostDisk;
+use crate::fault::{Fault, FaultKind};
+use crate::network::{FaultNumber, HostNumber};
+use crate::recorder::Answer;
+use crate::rng::{Purpose, Stream};
+use crate::scenario::Selector;
+use crate::select::{self, Roles, Selection};
+use crate::trace::{Event, FaultSource, NodeNumber};
+use crate::weather::WeatherKind;
+use crate::words::{Wording, selector_text};
+use crate::world::World;
+
+/// Longer lists of names are shortened to this length.
+const LISTED: usize = 8;
+
+/// The run as one fault sees it, at one moment.
+pub(crate) struct Stage<'s, 'a> {
+    pub(crate) world: &'s mut dyn World,
+    pub(crate) now_us: u64,
+    /// Time until a fault that begins now is undone; `None`: at the end of the drill.
+    pub(crate) lasts_us: Option<u64>,
+    pub(super) director: &'s mut Director<'a>,
+    pub(super) source: FaultSource,
+    /// For selectors such as `one`. Each selector gets a copy, so equal ones select the same hosts.
+    pub(super) choices: Stream,
+    /// The kind of weather that begins the fault, and the words before its sentence.
+    pub(super) weather: Option<(WeatherKind, String)>,
+}
+
+/// How a fault that has begun will end, or why it could not begin.
+pub(crate) type Begun = Result<Ending, String>;
+
+type Undo = dyn FnOnce(&mut Stage<'_, '_>);
+type OnReply = dyn FnMut(&mut Stage<'_, '_>, &Reply);
+
+pub(crate) enum Ending {
+    /// When its time is over, or the drill is.
+    Undo(Box<Undo>),
+    /// When all its commands are answered, so at once if it sent none. Nothing ends it earlier.
+    Replies(Box<OnReply>),
+}
+
+impl Ending {
+    pub(crate) fn undo(undo: impl FnOnce(&mut Stage<'_, '_>) + 'static) -> Begun {
+        Ok(Self::Undo(Box::new(undo)))
+    }
+
+    pub(crate) fn undo_each(
+        nodes: BTreeSet<NodeNumber>,
+        undo: impl Fn(&mut Stage<'_, '_>, NodeNumber) + 'static,
+    ) -> Begun {
+        Self::undo(move |stage| nodes.into_iter().for_each(|node| undo(stage, node)))
+    }
+
+    pub(crate) fn replies(on_reply: impl FnMut(&mut Stage<'_, '_>, &Reply) + 'static) -> Begun {
+        Ok(Self::Replies(Box::new(on_reply)))
+    }
+}
+
+/// An operator's command with its answer.
+pub(crate) struct Reply {
+    pub(crate) node: NodeNumber,
+    pub(crate) command: String,
+    pub(crate) answer: Answer,
+}
+
+impl Reply {
+    pub(super) fn event(&self, optional: bool) -> Event {
+        Event::Operator {
+            node: self.node,
+            command: self.command.clone(),
+            reply: self.answer.text.clone(),
+            failed: self.answer.failed,
+            optional,
+        }
+    }
+}
+
+impl<'a> Director<'a> {
+    pub(super) fn stage<'s>(
+        &'s mut self,
+        now_us: u64,
+        source: FaultSource,
+        world: &'s mut dyn World,
+    ) -> Stage<'s, 'a> {
+        let choices = match source {
+            FaultSource::Step(step) => self.plan.streams.stream(Purpose::StepTarget, step.into()),
+            FaultSource::Weather(_) => self.plan.streams.stream(Purpose::WeatherSpell, 0),
+        };
+        Stage {
+            world,
+            now_us,
+            lasts_us: None,
+            director: self,
+            source,
+            choices,
+            weather: None,
+        }
+    }
+}
+
+/// The life of a fault.
+impl Stage<'_, '_> {
+    /// Returns whether the fault has begun.
+    pub(super) fn begin(&mut self, fault: &dyn Fault, lasts_us: Option<u64>) -> bool {
+        self.lasts_us = lasts_us;
+        let begun = fault.begin(self).map_err(|why| self.missed(why));
+        if let (Ok(Ending::Undo(_)), Some(lasts_us)) = (&begun, self.lasts_us) {
+            let end = (self.now_us + lasts_us, Due::End(self.source));
+            self.director.due.insert(end);
+        }
+        begun.map(|ending| self.go_on(ending)).is_ok()
+    }
+
+    /// Ends the fault, unless it waits for replies.
+    pub(super) fn end(&mut self) {
+        match self.director.active.remove(&self.source) {
+            Some(Ending::Undo(undo)) => {
+                undo(self);
+                self.record_end();
+            }
+            Some(waiting) => self.go_on(waiting),
+            None => {}
+        }
+    }
+
+    pub(super) fn answered(&mut self, reply: &Reply) {
+        if let Some(mut ending) = self.director.active.remove(&self.source) {
+            if let Ending::Replies(on_reply) = &mut ending {
+                on_reply(self, reply);
+            }
+            self.go_on(ending);
+        }
+    }
+
+    /// Keeps the fault active, unless it has got its last reply.
+    fn go_on(&mut self, ending: Ending) {
+        let mut senders = self.director.sent.values().map(|sent| sent.sender);
+        if matches!(ending, Ending::Undo(_)) || senders.any(|it| it == Sender::Fault(self.source)) {
+            self.director.active.insert(self.source, ending);
+        } else {
+            self.record_end();
+        }
+    }
+
+    fn record_end(&self) {
+        let ended = match self.source {
+            FaultSource::Step(step) => Event::FaultEnded { step },
+            FaultSource::Weather(weather) => Event::WeatherEnded { weather },
+        };
+        self.director.record(self.now_us, ended);
+    }
+
+    /// When a fault that begins now will end.
+    pub(crate) fn ends_us(&self) -> u64 {
+        let last_us = self.director.phase_until_us.max(self.now_us);
+        self.lasts_us.map_or(last_us, |us| self.now_us + us)
+    }
+
+    /// Tells this fault from others on the same link or disk.
+    pub(crate) fn number(&self) -> FaultNumber {
+        match self.source {
+            FaultSource::Step(step) => step.into(),
+            FaultSource::Weather(number) => (1 << u16::BITS) + number,
+        }
+    }
+
+    pub(crate) const fn is_weather(&self) -> bool {
+        matches!(self.source, FaultSource::Weather(_))
+    }
+
+    /// Whether the run is conclusive even if the fault has no effect.
+    fn is_optional(&self) -> bool {
+        match self.source {
+            FaultSource::Step(step) => self.director.is_optional(step),
+            FaultSource::Weather(_) => true,
+        }
+    }
+}
+
+/// Targets. Roles are those of this moment, and it is an error if a selector selects nothing.
+impl Stage<'_, '_> {
+    pub(crate) fn select(&self, selector: &Selector) -> Result<Selection, String> {
+        let found = selector.resolve(
+            self.director.scenario,
+            self.roles(),
+            &mut self.choices.clone(),
+        );
+        match found.is_empty() {
+            true => Err(format!("nothing matches {}", self.describe(selector))),
+            false => Ok(found),
+        }
+    }
+
+    pub(crate) fn select_nodes(&self, selector: &Selector) -> Result<Selection, String> {
+        let mut found = self.select(selector)?;
+        found.clients.clear();
+        match found.is_empty() {
+            true => Err(format!("no node matches {}", self.describe(selector))),
+            false => Ok(found),
+        }
+    }
+
+    pub(crate) fn select_groups(&self, groups: &[Vec<Selector>]) -> Vec<Selection> {
+        let choices = &mut self.choices.clone();
+        select::groups(groups, self.director.scenario, self.roles(), choices)
+    }
+
+    /// Selects nodes, and records that the fault begins for them.
+    pub(crate) fn hit(
+        &self,
+        fault: &dyn Fault,
+        target: &Selector,
+    ) -> Result<BTreeSet<NodeNumber>, String> {
+        self.hit_those(fault, target, |_, _| true)
+    }
+
+    pub(crate) fn hit_those(
+        &self,
+        fault: &dyn Fault,
+        target: &Selector,
+        is_affected: fn(&Self, NodeNumber) -> bool,
+    ) -> Result<BTreeSet<NodeNumber>, String> {
+        let mut targets = self.select_nodes(target)?;
+        targets.nodes.retain(|&node| is_affected(self, node));
+        self.record(fault, &targets)?;
+        Ok(targets.nodes)
+    }
+
+    pub(crate) fn all_hosts(&self) -> Selection {
+        select::all_hosts(self.director.scenario)
+    }
+
+    pub(crate) const fn node_count(&self) -> u16 {
+        self.director.hosts.nodes
+    }
+
+    pub(crate) const fn roles(&self) -> &Roles {
+        &self.director.roles
+    }
+
+    pub(crate) fn address(&self, node: NodeNumber) -> SocketAddr {
+        self.director.address(node)
+    }
+
+    pub(crate) fn name(&self, node: NodeNumber) -> String {
+        self.director.node(node)
+    }
+
+    pub(crate) fn describe(&self, selector: &Selector) -> String {
+        selector_text(selector, &self.director.scenario.cluster.zones)
+    }
+}
+
+/// The event log.
+impl Stage<'_, '_> {
+    /// Records that the fault begins. Call it before the world changes, so that causes precede effects.
+    pub(crate) fn record(&self, fault: &dyn Fault, targets: &Selection) -> Result<(), String> {
+        self.record_as(fault.kind(), fault, targets, Vec::new())
+    }
+
+    /// `cut` lists the links on which no message of the cluster bus passes.
+    pub(crate) fn record_as(
+        &self,
+        kind: FaultKind,
+        fault: &dyn Fault,
+        targets: &Selection,
+        cut: Vec<(HostNumber, HostNumber)>,
+    ) -> Result<(), String> {
+        if targets.is_empty() && self.is_optional() {
+            return Err("no node or client was affected".to_owned());
+        }
+        let words = fault.words(&Wording {
+            zones: &self.director.scenario.cluster.zones,
+            targets: Some(self.names(targets)),
+            lasts_us: self.lasts_us,
+            is_weather: self.is_weather(),
+        });
+        let began = match (self.source, &self.weather) {
+            (FaultSource::Step(step), _) => {
+                Event::fault_began(step, kind, targets.to_fault_targets(words, cut))
+            }
+            (FaultSource::Weather(number), Some((weather, title))) => {
+                let targets = targets.to_fault_targets(format!("{title}: {words}"), cut);
+                Event::weather_began(number, *weather, kind, self.lasts_us.unwrap_or(0), targets)
+            }
+            (FaultSource::Weather(_), None) => return Err("it has begun already".to_owned()),
+        };
+        self.director.record(self.now_us, began);
+        Ok(())
+    }
+
+    /// The names of nodes, with their addresses, and of clients; and how many they are.
+    fn names(&self, hosts: &Selection) -> (String, usize) {
+        let Director { plan, scenario, .. } = &*self.director;
+        let nodes = hosts.nodes.iter().map(|&node| {
+            let address = plan.nodes[usize::from(node)].shown_address();
+            format!("{} ({address})", self.name(node))
+        });
+        let clients = hosts.clients.iter();
+        let clients = clients.map(|&it| scenario.workload.clients[usize::from(it)].name.clone());
+        let listed = Vec::from_iter(nodes.chain(clients).take(LISTED)).join(", ");
+        let count = hosts.nodes.len() + hosts.clients.len();
+        let names = match count {
+            0 => "nobody".to_owned(),
+            1..=LISTED => listed,
+            _ => format!("{listed} and {} more", count - LISTED),
+        };
+        (names, count)
+    }
+
+    /// Records that a step had no effect. Weather without an effect is skipped silently.
+    pub(crate) fn missed(&self, why: String) {
+        if let FaultSource::Step(step) = self.source {
+            self.director.missed(self.now_us, step, why);
+        }
+    }
+
+    pub(crate) fn remark(&mut self, text: String) {
+        self.director.remark(self.now_us, text);
+    }
+
+    pub(crate) fn record_reply(&self, reply: &Reply) {
+        (self.director).record(self.now_us, reply.event(self.is_optional()));
+    }
+
+    /// Records the reply to a command without which the fault has no effect.
+    pub(crate) fn expect_success(&self, reply: &Reply) {
+        self.record_reply(reply);
+        if reply.answer.failed {
+            let (command, answer) = (&reply.command, &reply.answer.text);
+            self.missed(format!("{command} was answered with {answer}"));
+        }
+    }
+}
+
+/// Changes of the world. Those of processes are in `processes.rs`.
+impl Stage<'_, '_> {
+    pub(crate) fn send(&mut self, node: NodeNumber, command: Command) {
+        (self.director).send_command(node, command, Sender::Fault(self.source), self.world);
+    }
+
+    pub(crate) fn change_disks(
+        &mut self,
+        nodes: &BTreeSet<NodeNumber>,
+        change: impl Fn(&mut HostDisk),
+    ) {
+        for &node in nodes {
+            self.world.change_disk(node, &change);
+        }
+    }
+
+    /// Sets or removes the factor of this fault. Clients get the product of all factors.
+    pub(crate) fn multiply_load(&mut self, factor: Option<f64>) {
+        let factors = &mut self.director.load_factors;
+        factors.remove(&self.source);
+        factors.extend(factor.map(|factor| (self.source, factor)));
+        self.world.set_load(factors.values().product());
+    }
+}

@@ -1,0 +1,117 @@
+//! `crash`: ends processes. They start again when the fault ends.
+
+use serde::{Deserialize, Serialize};
+
+use super::prelude::*;
+use super::restart::{ADDRESS, ENGINE, NodeChange};
+
+/// How a process ends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CrashKind {
+    /// `SIGKILL`: connections are reset. Files keep everything that was written.
+    #[default]
+    Kill,
+    /// The host loses power: it answers nothing, and files lose what was not synced.
+    PowerOff,
+    /// `SHUTDOWN`: the node saves its state, then connections are closed.
+    Shutdown,
+}
+
+pub(super) struct Crash {
+    pub(super) target: Selector,
+    pub(super) how: CrashKind,
+    /// Another way to say how long the fault lasts.
+    pub(super) restart_after_us: Option<u64>,
+    pub(super) change: NodeChange,
+}
+
+impl Declared for Crash {
+    const SYNTAX: Syntax = Syntax {
+        keys: &[
+            Key::required("crash", Type::Nodes),
+            Key::optional("how", Type::Word(&["kill", "power-off", "shutdown"])),
+            Key::optional("disk", Type::Word(&["lose-unsynced", "keep", "empty"])),
+            Key::optional("restart-after", Type::Length),
+            ADDRESS,
+            ENGINE,
+        ],
+        example: r#"crash = "m1""#,
+        lasts: Lasts::Optional,
+        random: &[
+            Random::survivable("kill", &[("crash", Draw::Node)]),
+            Random::survivable("kill some", &[("crash", Draw::SomeMasters)]),
+            Random::survivable(
+                "lose power",
+                &[("crash", Draw::Node), ("how", Draw::Word(&["power-off"]))],
+            ),
+        ],
+    };
+
+    fn read(values: &mut Values) -> Option<Self> {
+        let disk = values.text("disk");
+        let how = match (values.word("how"), disk.as_deref()) {
+            (None | Some(CrashKind::PowerOff), Some("lose-unsynced")) => CrashKind::PowerOff,
+            (Some(how), Some("lose-unsynced"))
+            | (Some(how @ CrashKind::PowerOff), Some("keep")) => {
+                values.reject(Mistake {
+                    message: "`how` and `disk` contradict each other",
+                    at: &[
+                        (
+                            "disk",
+                            "unsynced data is lost by `power-off`, and only by it",
+                        ),
+                        ("how", "how the process ends"),
+                    ],
+                });
+                how
+            }
+            (how, _) => how.unwrap_or_default(),
+        };
+        if values.has("restart-after") && values.has("for") {
+            values.reject(Mistake {
+                message: "`restart-after` and `for` have the same meaning",
+                at: &[("restart-after", "remove this"), ("for", "or this")],
+            });
+        }
+        Some(Self {
+            target: values.selector("crash")?,
+            how,
+            restart_after_us: values.time_us("restart-after").map(i64::unsigned_abs),
+            change: NodeChange::read(values),
+        })
+    }
+}
+
+impl Fault for Crash {
+    fn kind(&self) -> FaultKind {
+        FaultKind::Crash(self.how)
+    }
+
+    fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
+        stage.lasts_us = self.restart_after_us.or(stage.lasts_us);
+        let nodes = stage.hit_those(self, &self.target, Stage::can_stop)?;
+        for &node in &nodes {
+            stage.change_at_start(node, self.change);
+            stage.stop(node, self.how);
+        }
+        Ending::undo_each(nodes, |stage, node| stage.restart(node))
+    }
+
+    fn words(&self, wording: &Wording<'_>) -> String {
+        let end = match self.how {
+            CrashKind::Kill => wording.clause(&self.target, "is killed", "are killed"),
+            CrashKind::PowerOff => wording.clause(&self.target, "loses power", "lose power"),
+            CrashKind::Shutdown => wording.clause(&self.target, "shuts down", "shut down"),
+        };
+        let returns = wording.verb(&self.target, "returns", "return");
+        match self.change.in_words().as_str() {
+            "" => end,
+            changes => format!("{end}, and {returns}{changes}"),
+        }
+    }
+
+    fn effect(&self) -> Effect {
+        Effect::Ends(self.target.clone())
+    }
+}

@@ -1,0 +1,111 @@
+//! `restart`: starts crashed processes. Running ones are shut down first.
+
+use redrill_node::Engine;
+
+use super::CrashKind;
+use super::prelude::*;
+
+pub(super) const ADDRESS: Key = Key::optional("address", Type::Word(&["new"]));
+pub(super) const ENGINE: Key = Key::optional("engine", Type::Engine);
+
+/// How long a node is down if an operator restarts it.
+pub const RESTART_TAKES_US: u64 = 1_000_000;
+
+/// How a node differs from before when its process starts again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct NodeChange {
+    /// The server version that it runs from now on.
+    pub engine: Option<Engine>,
+    /// It has another IP address, as a pod that was scheduled again.
+    pub new_address: bool,
+    /// All its files are gone, `nodes.conf` too. So it is a new node with a new id.
+    pub empty_disk: bool,
+}
+
+impl NodeChange {
+    pub(super) fn read(values: &Values) -> Self {
+        Self {
+            engine: values.engine("engine"),
+            new_address: values.has("address"),
+            empty_disk: values.text("disk").is_some_and(|disk| disk == "empty"),
+        }
+    }
+
+    /// The changes in words, such as ` with a new address`; empty if nothing changes.
+    #[must_use]
+    pub fn in_words(self) -> String {
+        let changes = [
+            self.engine.map(|engine| engine.name().to_owned()),
+            self.new_address.then(|| "a new address".to_owned()),
+            self.empty_disk.then(|| "an empty disk".to_owned()),
+        ];
+        let changes: Vec<String> = changes.into_iter().flatten().collect();
+        match changes.is_empty() {
+            true => String::new(),
+            false => format!(" with {}", changes.join(" and ")),
+        }
+    }
+}
+
+pub(super) struct Restart {
+    pub(super) target: Selector,
+    pub(super) change: NodeChange,
+}
+
+impl Declared for Restart {
+    const SYNTAX: Syntax = Syntax {
+        keys: &[
+            Key::required("restart", Type::Nodes),
+            Key::optional("disk", Type::Word(&["empty"])),
+            ADDRESS,
+            ENGINE,
+        ],
+        example: r#"restart = "m1""#,
+        lasts: Lasts::Never,
+        random: &[Random::survivable("restart", &[("restart", Draw::Node)])],
+    };
+
+    fn read(values: &mut Values) -> Option<Self> {
+        Some(Self {
+            target: values.selector("restart")?,
+            change: NodeChange::read(values),
+        })
+    }
+}
+
+impl Fault for Restart {
+    fn kind(&self) -> FaultKind {
+        FaultKind::Restart
+    }
+
+    fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
+        let targets = stage.select_nodes(&self.target)?;
+        let mut running = targets.nodes.clone();
+        running.retain(|&node| stage.runs(node));
+        let kind = match running.is_empty() {
+            true => self.kind(),
+            false => FaultKind::Crash(CrashKind::Shutdown),
+        };
+        stage.record_as(kind, self, &targets, Vec::new())?;
+        for node in targets.nodes {
+            stage.change_at_start(node, self.change);
+            match running.contains(&node) {
+                true => stage.stop(node, CrashKind::Shutdown),
+                false => stage.start(node),
+            }
+        }
+        if running.is_empty() {
+            return Ending::replies(|_, _| ());
+        }
+        stage.lasts_us = Some(RESTART_TAKES_US);
+        Ending::undo_each(running, |stage, node| stage.restart(node))
+    }
+
+    fn words(&self, wording: &Wording<'_>) -> String {
+        wording.clause(&self.target, "starts again", "start again") + &self.change.in_words()
+    }
+
+    fn effect(&self) -> Effect {
+        Effect::Starts(self.target.clone())
+    }
+}
