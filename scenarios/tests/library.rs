@@ -6,7 +6,11 @@
 use std::path::Path;
 
 use rayon::prelude::*;
+use redrill::sim::WorldKind;
 use redrill::sim::checkers::Verdict;
+use redrill::sim::fault::syntax::Lasts;
+use redrill::sim::fault::{FAULTS, FaultKind};
+use redrill::sim::trace::FaultEvent;
 use redrill::{Drill, hunt};
 use redrill_node::Engine;
 
@@ -127,4 +131,64 @@ fn in_redis_7_an_importing_target_sees_no_owner_if_the_source_fails() {
         ),
         "{lines}"
     );
+}
+
+/// A short drill with this text at its end.
+fn short(text: &str) -> Drill {
+    let start = "duration = '9s'\nconfig.cluster-node-timeout = 1000\ncluster.zones = ['a', 'b']\n\
+                 [workload]\nclients = { count = 1, rate = '20/s' }";
+    Drill::parse(&format!("{start}\n{text}")).unwrap()
+}
+
+/// What the event log says about each fault that began.
+fn faults_in(drill: &Drill, world: WorldKind) -> Vec<(FaultKind, Vec<u16>)> {
+    let trace = redrill::sim::run(drill.scenario(), 0, world).unwrap().trace;
+    assert_eq!(redrill::sim::checkers::check(&trace).violations, []);
+    let began = trace
+        .records
+        .iter()
+        .filter_map(|record| match record.event.fault()? {
+            FaultEvent::Began { fault, targets, .. } => Some((fault, targets.nodes.to_vec())),
+            FaultEvent::Ended(_) => None,
+        });
+    began.collect()
+}
+
+#[test]
+fn the_weather_can_begin_every_fault_that_a_step_can() {
+    for syntax in FAULTS.iter().map(|fault| &fault.syntax) {
+        let lasts = if syntax.lasts == Lasts::Never {
+            ""
+        } else {
+            "for = '2s'"
+        };
+        let [step, weather] = ["[[step]]\nat = '1s'", "[[weather.fault]]\nevery = '9s'"]
+            .map(|table| short(&format!("{table}\n{}\n{lasts}", syntax.example)))
+            .map(|drill| faults_in(&drill, WorldKind::Event));
+        assert_eq!((step.len(), &step), (1, &weather), "{}", syntax.name());
+    }
+}
+
+#[test]
+fn the_weather_gives_a_new_address_to_another_node_each_time() {
+    let drill = short("[[weather.fault]]\nrestart = 'one:replica'\naddress = 'new'\nevery = '2s'");
+    for world in WorldKind::ALL {
+        let faults = faults_in(&drill, *world);
+        assert!(faults.iter().any(|fault| *fault != faults[0]), "{faults:?}");
+    }
+}
+
+#[test]
+fn a_failover_is_false_after_a_pause_by_the_weather_but_not_after_a_step() {
+    for (table, count) in [
+        ("[[step]]\nat = '1s'", 0.0),
+        ("[[weather.fault]]\nevery = '4s'", 1.0),
+    ] {
+        let drill = short(&format!(
+            "{table}\nstall = 'm1'\nhow = 'sigstop'\nfor = '5s'"
+        ));
+        let measures = drill.run().unwrap().summary.quantiles;
+        assert_eq!(measures["failovers"].max, 1.0, "{table}");
+        assert_eq!(measures["false_failovers"].max, count, "{table}");
+    }
 }

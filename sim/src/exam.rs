@@ -7,7 +7,7 @@
 use redrill_node::Quirk;
 use serde::{Deserialize, Serialize};
 
-use crate::scenario::{Scenario, Step, StepAction};
+use crate::scenario::{Scenario, StepAction};
 use crate::succession::Settings;
 use crate::trace::NodeNumber;
 
@@ -102,13 +102,13 @@ impl Limits {
                 .count()
         };
         let masters = (0..nodes.len()).filter(|node| nodes[*node].replica_of.is_none());
-        let jumps = scenario.steps.iter().filter_map(|step| {
-            let StepAction::Clock { jump_ms, .. } = &step.action else {
+        let jumps = scenario.actions().filter_map(|action| {
+            let StepAction::Clock { jump_ms, .. } = action else {
                 return None;
             };
             Some(jump_ms.unsigned_abs() * 1000)
         });
-        let forgets = |step: &Step| matches!(&step.action, StepAction::Run { command, .. } if command.contains("FORGET"));
+        let forgets = |action: &StepAction| matches!(action, StepAction::Run { command, .. } if command.contains("FORGET"));
         let (speed, size) = (&scenario.config.data_speed, scenario.cold_bytes);
         let engines = scenario.engines();
         Self {
@@ -121,7 +121,7 @@ impl Limits {
             copy_us: speed.save_time_us(size) + speed.load_time_us(size),
             repl_timeout_us: scenario.config.repl_timeout_s.max(0).unsigned_abs() * SECOND_US,
             clock_jump_us: jumps.max().unwrap_or(0),
-            forget_us: if scenario.steps.iter().any(forgets) {
+            forget_us: if scenario.actions().any(forgets) {
                 60 * SECOND_US
             } else {
                 0

@@ -47,7 +47,7 @@ pub struct Plan {
     pub steps: Vec<StepPlan>,
     /// Random background faults, ordered by time.
     pub weather_faults: Arc<[WeatherFault]>,
-    /// How many steps give nodes a new address.
+    /// How many faults give nodes a new address.
     moves: usize,
 }
 
@@ -94,7 +94,7 @@ pub enum PlanError {
         id: NodeId,
     },
     /// Each step could move every node, and all addresses are numbered with 16 bits.
-    #[error("{steps} steps give nodes a new address, which is too many for {nodes} nodes")]
+    #[error("{steps} faults give nodes a new address, which is too many for {nodes} nodes")]
     TooManyMoves { nodes: usize, steps: usize },
     #[error(transparent)]
     Weather(#[from] TooManyWeatherFaults),
@@ -110,7 +110,6 @@ impl Plan {
         let streams = Streams::new(seed);
         let specs = &scenario.cluster.nodes;
         check_count(specs)?;
-        let moves = moves(scenario)?;
         let addresses = addresses(specs)?;
         let ids = ids(specs, &streams)?;
         let epoch = streams.stream(Purpose::Epoch, 0).below(EPOCH_WITHIN_MS);
@@ -161,8 +160,8 @@ impl Plan {
             epoch_ms: EPOCH_MS + epoch.cast_signed(),
             nodes: nodes.collect(),
             steps: steps.collect(),
+            moves: moves(scenario, &weather_faults)?,
             weather_faults: weather_faults.into(),
-            moves,
         })
     }
 
@@ -173,7 +172,7 @@ impl Plan {
     pub fn check(scenario: &Scenario) -> Result<(), PlanError> {
         let specs = &scenario.cluster.nodes;
         check_count(specs)?;
-        moves(scenario)?;
+        moves(scenario, &[])?;
         addresses(specs)?;
         ids(specs, &Streams::new(0))?;
         Ok(())
@@ -248,12 +247,13 @@ impl NodePlan {
     }
 }
 
-/// How many steps give nodes a new address.
-fn moves(scenario: &Scenario) -> Result<usize, PlanError> {
-    let changes = scenario
-        .steps
+/// How many steps and faults of the weather give nodes a new address.
+fn moves(scenario: &Scenario, weather: &[WeatherFault]) -> Result<usize, PlanError> {
+    let of_steps = scenario.steps.iter().map(|step| step.action.change());
+    let of_weather = weather
         .iter()
-        .filter_map(|step| step.action.change());
+        .map(|it| it.action.occurrence(scenario)?.action.change());
+    let changes = of_steps.chain(of_weather).flatten();
     let steps = changes.filter(|change| change.new_address).count();
     let nodes = scenario.cluster.nodes.len();
     // Clients number all addresses and host names with 16 bits.

@@ -54,6 +54,8 @@ pub enum Purpose {
     ExtraFault = 20,
     /// Which nodes an exam chooses. Entity: the task.
     Exam = 21,
+    /// Repeated faults. Entity: the entry of the drill for the times, and a drawn number for the targets.
+    WeatherFault = 22,
 }
 
 /// All streams of one seed.

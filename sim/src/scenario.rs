@@ -436,14 +436,17 @@ impl Scenario {
         self.cluster.nodes[node].engine.unwrap_or(self.engine)
     }
 
+    /// The actions of the steps, and those that the weather repeats.
+    pub fn actions(&self) -> impl Iterator<Item = &StepAction> {
+        let repeated = self.weather.faults.iter().map(|fault| &fault.action);
+        self.steps.iter().map(|step| &step.action).chain(repeated)
+    }
+
     /// All engines that nodes of this drill run at some time, each once.
     #[must_use]
     pub fn engines(&self) -> Vec<Engine> {
         let nodes = (0..self.cluster.nodes.len()).map(|node| self.engine_of(node));
-        let steps = self
-            .steps
-            .iter()
-            .filter_map(|step| step.action.change()?.engine);
+        let steps = self.actions().filter_map(|action| action.change()?.engine);
         let mut engines: Vec<Engine> = nodes.chain(steps).collect();
         engines.sort_unstable();
         engines.dedup();

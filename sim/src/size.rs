@@ -22,7 +22,19 @@ impl Scenario {
     pub fn operations(&self) -> f64 {
         let clients = self.workload.clients.iter();
         let rate_per_s: f64 = clients.map(|client| client.rate_per_s).sum();
-        rate_per_s * self.loaded_us() / 1e6
+        rate_per_s * self.loaded_us() / 1e6 * self.load_by_weather()
+    }
+
+    /// The mean factor by which the weather multiplies the load. Factors that overlap are multiplied, and their
+    /// number has a Poisson distribution.
+    fn load_by_weather(&self) -> f64 {
+        let exponents = self.weather.faults.iter().filter_map(|fault| {
+            let StepAction::Load { factor } = fault.action else {
+                return None;
+            };
+            Some((factor - 1.0) * fault.lasts.mean_us() / fault.every.mean_us())
+        });
+        exponents.sum::<f64>().exp()
     }
 
     /// How much memory a run needs, bytes. This is an estimate.

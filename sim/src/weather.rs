@@ -20,7 +20,7 @@ pub use extra::{Extra, blocked_us, can_isolate, silence_us};
 pub use replay::Replay;
 use serde::{Deserialize, Serialize};
 
-use crate::scenario::{CrashKind, Latency, Selector};
+use crate::scenario::{CrashKind, Latency, Selector, StepAction};
 use crate::trace::NodeNumber;
 
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -33,6 +33,8 @@ pub struct Weather {
     pub zone_outages: Vec<ZoneOutage>,
     /// Crashes of processes, and power losses of hosts.
     pub crashes: Vec<HostCrash>,
+    /// Any action of a step, at random times.
+    pub faults: Vec<RepeatedFault>,
     /// Pauses from a recording, ordered by time.
     pub recorded_pauses: Arc<[RecordedPause]>,
     /// Round-trip times from a recording, ordered by time.
@@ -130,6 +132,15 @@ pub struct HostCrash {
     pub restart_after: Latency,
 }
 
+/// The action of a step, again and again. Selectors such as `one` choose again each time.
+#[derive(Clone, PartialEq, Debug)]
+pub struct RepeatedFault {
+    pub action: StepAction,
+    /// Time between two starts.
+    pub every: Latency,
+    pub lasts: Latency,
+}
+
 /// A pause from a recording.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecordedPause {
@@ -181,6 +192,10 @@ pub enum WeatherKind {
     ZoneOutage,
     /// A process or a host crashed.
     Crash,
+    /// A [`RepeatedFault`] that hosts survive, such as a closed port or a clock jump.
+    Disturbance,
+    /// A [`RepeatedFault`] by an operator: a restart, a command or a move of slots.
+    Maintenance,
 }
 
 impl WeatherKind {
@@ -196,8 +211,9 @@ impl WeatherKind {
             | Self::SlowCommand
             | Self::VmSteal
             | Self::Swap
-            | Self::AofFsync => true,
-            Self::ZoneOutage | Self::Crash => false,
+            | Self::AofFsync
+            | Self::Disturbance => true,
+            Self::ZoneOutage | Self::Crash | Self::Maintenance => false,
         }
     }
 }
@@ -210,6 +226,7 @@ impl Weather {
             && self.pauses.is_empty()
             && self.zone_outages.is_empty()
             && self.crashes.is_empty()
+            && self.faults.is_empty()
             && self.recorded_pauses.is_empty()
             && self.recorded_links.is_empty()
     }
@@ -281,6 +298,8 @@ impl WeatherKind {
             Self::AofFsync => "AOF fsync pause",
             Self::ZoneOutage => "zone outage",
             Self::Crash => "host crash",
+            Self::Disturbance => "disturbance",
+            Self::Maintenance => "maintenance task",
         }
     }
 
@@ -296,6 +315,8 @@ impl WeatherKind {
             Self::AofFsync => "AOF fsync pauses",
             Self::ZoneOutage => "zone outages",
             Self::Crash => "host crashes",
+            Self::Disturbance => "disturbances",
+            Self::Maintenance => "maintenance tasks",
         }
     }
 }

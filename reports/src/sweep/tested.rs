@@ -27,6 +27,7 @@ impl Faults {
         let weather = &scenario.weather;
         let is_disturbed = !weather.pauses.is_empty()
             || !weather.spells.is_empty()
+            || weather.faults.iter().any(|it| it.kind().host_survives())
             || !weather.recorded_pauses.is_empty()
             || !weather.recorded_links.is_empty();
         let steps = scenario.steps.iter().map(|step| {

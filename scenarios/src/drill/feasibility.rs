@@ -2,7 +2,7 @@
 //! because the failover protocol takes longer.
 
 use redrill_sim::scenario::{
-    Comparison, CrashKind, Expectation, Measure, Scenario, Statistic, Step, StepAction,
+    Comparison, CrashKind, Expectation, Measure, Scenario, Statistic, StepAction,
 };
 
 use super::diagnostic::{Diagnostics, Draft};
@@ -68,8 +68,7 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
         return;
     }
     // A manual failover does not wait for any timeout.
-    let steps = &checked.scenario.steps;
-    if steps.iter().any(asks_for_failover) || hands_over(&checked.scenario) {
+    if checked.scenario.actions().any(asks_for_failover) || hands_over(&checked.scenario) {
         return;
     }
     let node_timeout_ms = checked.scenario.config.cluster_node_timeout_ms as f64;
@@ -112,9 +111,9 @@ fn impossible_failover(impossible: &ImpossibleFailover, span: Span) -> Draft {
     ))
 }
 
-/// Whether a step sends `CLUSTER FAILOVER`.
-pub(crate) fn asks_for_failover(step: &Step) -> bool {
-    let StepAction::Run { command, .. } = &step.action else {
+/// Whether an operator sends `CLUSTER FAILOVER`.
+pub(crate) fn asks_for_failover(action: &StepAction) -> bool {
+    let StepAction::Run { command, .. } = action else {
         return false;
     };
     let command = command.to_uppercase();
@@ -124,9 +123,9 @@ pub(crate) fn asks_for_failover(step: &Step) -> bool {
 
 /// Whether a master asks a replica to take over before it shuts down.
 fn hands_over(scenario: &Scenario) -> bool {
-    let shuts_down = |step: &Step| {
+    let shuts_down = |action: &StepAction| {
         matches!(
-            step.action,
+            action,
             StepAction::Restart { .. }
                 | StepAction::Crash {
                     how: CrashKind::Shutdown,
@@ -136,7 +135,7 @@ fn hands_over(scenario: &Scenario) -> bool {
     };
     let options = scenario.config.get("shutdown-on-sigterm");
     options.is_some_and(|options| options.contains("failover"))
-        && scenario.steps.iter().any(shuts_down)
+        && scenario.actions().any(shuts_down)
 }
 
 fn infeasible(

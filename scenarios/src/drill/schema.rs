@@ -185,6 +185,7 @@ section! {
         pauses: Vec<Spanned<WeatherPause>> = "pause",
         zone_outages: Vec<Spanned<WeatherOutage>> = "zone-outage",
         crashes: Vec<Spanned<WeatherCrash>> = "crash",
+        faults: Vec<Spanned<WeatherFault>> = "fault",
         records: String = "records",
         trace: String = "trace",
         rtt_trace: String = "rtt-trace",
@@ -236,6 +237,16 @@ section! {
         every: Latency = "every",
         rate: Rate = "rate",
         restart_after: Latency = "restart-after",
+    }
+}
+
+section! {
+    /// `[[weather.fault]]`
+    WeatherFault, "[[weather.fault]]" {
+        every: Latency = "every",
+        rate: Rate = "rate",
+        lasts: Latency = "for",
+        ..action = fault_keys(),
     }
 }
 

@@ -6,6 +6,7 @@ use super::{Begun, Director, Due, Ending, Stage};
 use crate::fault::links::Links;
 use crate::fault::{Fault, FaultKind};
 use crate::network::MeasuredLink;
+use crate::rng::Purpose;
 use crate::scenario::Selector;
 use crate::trace::FaultSource;
 use crate::weather::{LinkEnd, RecordedLink, WeatherAction, WeatherFault, WeatherKind};
@@ -55,6 +56,10 @@ impl Director<'_> {
         self.observe_roles(world);
         let mut stage = self.stage(now_us, FaultSource::Weather(self.weather.number), world);
         stage.weather = Some((occurrence.kind, title));
+        if let WeatherAction::Fault { choice, .. } = planned.action {
+            let streams = stage.director.plan.streams;
+            stage.choices = streams.stream(Purpose::WeatherFault, choice.into());
+        }
         let has_role = occurrence
             .role
             .is_none_or(|(node, role)| stage.select(role).is_ok_and(|it| it.nodes.contains(&node)));

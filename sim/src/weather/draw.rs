@@ -36,8 +36,8 @@ impl WeatherFault {
     }
 }
 
-/// What a weather fault does. `spell`, `pause`, `outage` and `crash` are indexes into the lists of
-/// [`Weather`].
+/// What a weather fault does. `spell`, `pause`, `outage`, `crash` and `fault` are indexes into the
+/// lists of [`Weather`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum WeatherAction {
     /// Links become slow or lose segments.
@@ -69,6 +69,12 @@ pub enum WeatherAction {
         first: u32,
         count: u32,
     },
+    /// The action of a step.
+    Fault {
+        fault: u16,
+        /// Decides which hosts selectors such as `one` choose.
+        choice: u32,
+    },
 }
 
 impl WeatherAction {
@@ -76,6 +82,8 @@ impl WeatherAction {
     pub(super) fn varied(mut self, delay: Option<Latency>, share: f64) -> Self {
         if let Self::Spell { delay_us, .. } = &mut self {
             *delay_us = delay.map_or(0, |delay| length_us(delay, share));
+        } else if let Self::Fault { choice, .. } = &mut self {
+            *choice = (share * f64::from(u32::MAX)) as u32;
         }
         self
     }

@@ -2,9 +2,10 @@
 
 use super::draw::hosts;
 use super::{
-    LinkEnd, PauseCause, SpellLinks, Weather, WeatherAction, WeatherFault, WeatherKind,
-    ZoneOutageKind,
+    LinkEnd, PauseCause, RepeatedFault, SpellLinks, Weather, WeatherAction, WeatherFault,
+    WeatherKind, ZoneOutageKind,
 };
+use crate::fault::Effect;
 use crate::rng::Purpose;
 use crate::scenario::{
     Cluster, CrashKind, Latency, NodeChange, Scenario, Selector, StallKind, StepAction,
@@ -76,6 +77,10 @@ impl Weather {
             );
             add(Purpose::WeatherCrash, it.every, lasts, None, places);
         }
+        for (fault, it) in (0..).zip(&self.faults) {
+            let places = vec![(fault.to_string(), WeatherAction::Fault { fault, choice: 0 })];
+            add(Purpose::WeatherFault, it.every, it.lasts, None, places);
+        }
         entries
     }
 }
@@ -125,6 +130,10 @@ impl WeatherAction {
                 let role = Some((node, &entry.target));
                 (WeatherKind::Crash, entry.how.action(host(node)), role)
             }
+            Self::Fault { fault, .. } => {
+                let entry = weather.faults.get(usize::from(fault))?;
+                (entry.kind(), entry.action.clone(), None)
+            }
             Self::Links { first, .. } => {
                 let line = weather.recorded_links.get(first as usize)?;
                 let ends = [line.ends.0, line.ends.1].map(|end| end.selector(scenario));
@@ -144,6 +153,18 @@ fn degrade([from, to]: [Selector; 2], both_ways: bool, loss: f64, delay_us: u64)
         loss,
         delay_us,
         port: None,
+    }
+}
+
+impl RepeatedFault {
+    #[must_use]
+    pub fn kind(&self) -> WeatherKind {
+        let effect = self.action.effect();
+        match (matches!(effect, Effect::Ends(_)), effect.is_failure()) {
+            (true, _) => WeatherKind::Crash,
+            (false, true) => WeatherKind::Maintenance,
+            (false, false) => WeatherKind::Disturbance,
+        }
     }
 }
 
@@ -203,6 +224,9 @@ impl LinkEnd {
 impl WeatherFault {
     /// For example `fork pause for 80 ms`.
     pub(crate) fn title(self, kind: WeatherKind, scenario: &Scenario) -> String {
+        if kind == WeatherKind::Maintenance {
+            return kind.words().to_owned();
+        }
         let time = match self.lasts_us {
             us @ 0..1_000 => format!("{us} us"),
             us @ 1_000..1_000_000 => format!("{} ms", us / 1_000),

@@ -17,7 +17,10 @@ pub(super) fn weather(scenario: &Scenario) -> String {
     let line = |every, whose: &str, kind: WeatherKind, lasts, action: StepAction| {
         let (often, time) = (frequency(every, scenario, whose), latency_text(lasts));
         let what = action.words(&scenario.cluster.zones);
-        format!("{often}, {} for {time}: {what}", kind.words())
+        match kind == WeatherKind::Maintenance {
+            true => format!("{often}: {what}"),
+            false => format!("{often}, {} for {time}: {what}", kind.words()),
+        }
     };
     let the = |noun: &str| Selector::Name(format!("the {noun}"));
     for it in &weather.pauses {
@@ -44,6 +47,10 @@ pub(super) fn weather(scenario: &Scenario) -> String {
         let (kind, action) = (WeatherKind::Crash, it.how.action(the("node")));
         let whose = on_each(&it.target, scenario);
         lines.push(line(it.every, &whose, kind, it.restart_after, action));
+    }
+    for it in &weather.faults {
+        let (whose, action) = ("in the cluster", it.action.clone());
+        lines.push(line(it.every, whose, it.kind(), it.lasts, action));
     }
     recorded(weather, &mut lines);
     let mut text = String::new();

@@ -15,6 +15,7 @@ mod tests;
 
 use redrill_sim::fault::Effect;
 use redrill_sim::scenario::{Scenario, Step, Trigger};
+use redrill_sim::weather::WeatherKind;
 
 pub(crate) use obstacle::{Obstacle, no_majority_text};
 pub(crate) use redrill_sim::succession::quorum;
@@ -51,7 +52,9 @@ pub(crate) struct Outlook {
 /// Predicts the failovers of a valid drill.
 pub(crate) fn outlook(scenario: &Scenario) -> Outlook {
     let survives = survives_a_lost_master(scenario);
-    if scenario.steps.iter().any(may_repair_later) {
+    let mut repeated = scenario.weather.faults.iter();
+    let has_operator = repeated.any(|it| it.kind() == WeatherKind::Maintenance);
+    if has_operator || scenario.steps.iter().any(may_repair_later) {
         return Outlook {
             impossible: Vec::new(),
             no_failover: !survives,
@@ -68,6 +71,7 @@ pub(crate) fn outlook(scenario: &Scenario) -> Outlook {
     let weather = &scenario.weather;
     let may_lose_more = !weather.crashes.is_empty()
         || !weather.zone_outages.is_empty()
+        || !weather.faults.is_empty()
         || scenario.steps.iter().any(waits_for_log_line);
     Outlook {
         no_failover: !survives || (losses.all_impossible && !may_lose_more),

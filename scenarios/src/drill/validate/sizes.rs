@@ -21,6 +21,7 @@ const LISTS: &[(&[&str], Limit)] = &[
     (&["weather", "spell"], WEATHER_ENTRIES),
     (&["weather", "zone-outage"], WEATHER_ENTRIES),
     (&["weather", "crash"], WEATHER_ENTRIES),
+    (&["weather", "fault"], WEATHER_ENTRIES),
     (&["expect"], EXPECTATIONS),
 ];
 

@@ -1,12 +1,15 @@
 //! `[weather]`: random disturbances with their frequency, duration and targets.
 
+use redrill_sim::fault::RESTART_TAKES_US;
 use redrill_sim::fault::links::{BETWEEN, FROM, TO, read_ends};
+use redrill_sim::fault::syntax::Lasts;
 use redrill_sim::scenario::{Cluster, CrashKind, Latency, Selector};
 use redrill_sim::weather::{
-    HostCrash, MAX_WEATHER_FAULTS, Pause, PauseCause, Spell, SpellLinks, Weather, ZoneOutage,
-    ZoneOutageKind,
+    HostCrash, MAX_WEATHER_FAULTS, Pause, PauseCause, RepeatedFault, Spell, SpellLinks, Weather,
+    ZoneOutage, ZoneOutageKind,
 };
 
+use super::actions::action;
 use super::values::{KeyReader, set};
 use super::{Checker, recording};
 use crate::drill::diagnostic::Draft;
@@ -56,6 +59,9 @@ pub(super) fn weather(
     }
     for crash in list(section.crashes.as_ref()) {
         checked.crash(crash, names, checker);
+    }
+    for fault in list(section.faults.as_ref()) {
+        checked.fault(fault, names, checker);
     }
     recording::add(section, &traces, names, &mut checked.weather, checker);
     checked
@@ -275,6 +281,44 @@ impl CheckedWeather {
                 how: how.unwrap_or_default(),
                 every: every.0,
                 restart_after: restart_after.map_or(RESTART_AFTER, |after| after.value),
+            });
+        }
+    }
+
+    fn fault(
+        &mut self,
+        written: &Spanned<schema::WeatherFault>,
+        names: &Names<'_>,
+        checker: &mut Checker<'_, '_>,
+    ) {
+        let fault = &written.value;
+        let reader = Reader {
+            what: "fault",
+            span: written.span,
+            unreadable: &fault.unreadable,
+            names,
+        };
+        let every = reader.every(fault.every.as_ref(), fault.rate.as_ref(), checker);
+        let Some(action) = action(&fault.action, reader.what, written.span, names, checker) else {
+            return;
+        };
+        let fixed_us = match action.syntax.lasts {
+            // Such an action takes its own time, but sweeps group all faults by a length.
+            Lasts::Never => Some(RESTART_TAKES_US),
+            Lasts::Optional | Lasts::Required => action.value.as_ref().and_then(|it| it.lasts_us()),
+        };
+        let lasts = match fixed_us {
+            Some(us) => Some(Latency::Constant {
+                value_us: us as f64,
+            }),
+            None => reader.lasts("for", fault.lasts.as_ref(), checker),
+        };
+        if let (Some(action), Some(every), Some(lasts)) = (action.value, every, lasts) {
+            self.note(every, 1);
+            self.weather.faults.push(RepeatedFault {
+                action,
+                every: every.0,
+                lasts,
             });
         }
     }
