@@ -50,6 +50,7 @@ pub const LIBRARY: &[LibraryDrill] = library! {
     "tune-slow-disk"
     "tune-three-zones"
     "upgrade-master-first"
+    "wrong-mtu"
 };
 
 impl LibraryDrill {

@@ -15,6 +15,7 @@ mod kind;
 pub mod links;
 mod load;
 mod move_slots;
+mod mtu;
 mod partition;
 mod restart;
 mod resync;
@@ -80,6 +81,7 @@ faults! {
     isolate::Isolate { targets: Vec<Selector>, port: Option<Port> }
     block::Block { from: Selector, to: Selector, port: Option<Port> }
     degrade::Degrade { from: Selector, to: Selector, both_ways: bool, loss: f64, delay_us: u64, port: Option<Port> }
+    mtu::Mtu { ends: [Selector; 2], both_ways: bool, bytes: u32 }
     stall::Stall { target: Selector, how: StallKind }
     crash::Crash { target: Selector, how: CrashKind, restart_after_us: Option<u64>, change: NodeChange }
     restart::Restart { target: Selector, change: NodeChange }

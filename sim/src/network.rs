@@ -47,6 +47,9 @@ pub type FaultNumber = u32;
 /// arrive together.
 const LATENCY_CHANGES_EVERY_US: u64 = 1_000;
 
+/// No ping or vote of the cluster bus is smaller (`CLUSTERMSG_MIN_LEN`).
+pub(crate) const BUS_HEADER_BYTES: u32 = 2256;
+
 /// What happens to a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Transit {
@@ -87,6 +90,8 @@ pub struct Network {
     degraded: BTreeMap<(HostNumber, HostNumber), BTreeMap<FaultNumber, Degradation>>,
     /// Faults that affect only connections to one port. Empty in most runs.
     routes: BTreeMap<Route, RouteFaults>,
+    /// The largest payload that passes a link, by fault.
+    segment_limits: BTreeMap<((HostNumber, HostNumber), FaultNumber), u32>,
     powered_off: Vec<bool>,
     /// Links that behave as measured on a real network, instead of by `distributions`.
     measured: BTreeMap<(HostNumber, HostNumber), MeasuredLink>,
@@ -163,6 +168,7 @@ impl Network {
             cuts: BTreeMap::new(),
             degraded: BTreeMap::new(),
             routes: BTreeMap::new(),
+            segment_limits: BTreeMap::new(),
             powered_off,
             measured: BTreeMap::new(),
         }
@@ -173,8 +179,8 @@ impl Network {
         self.zones.len()
     }
 
-    /// Whether segments wait until earlier ones are sent. Without a bandwidth, [`Self::send`] does
-    /// not depend on the size of a segment.
+    /// Whether segments wait until earlier ones are sent. Without a bandwidth, the time of arrival
+    /// does not depend on the size of a segment.
     #[must_use]
     pub const fn has_bandwidth(&self) -> bool {
         self.bandwidth_bytes_per_s.is_some()
@@ -201,6 +207,9 @@ impl Network {
         attempt: u8,
     ) -> Transit {
         if self.is_cut(from, to) || self.is_powered_off(from) || self.is_powered_off(to) {
+            return Transit::Lost;
+        }
+        if !self.segment_limits.is_empty() && self.is_too_large((from, to), bytes) {
             return Transit::Lost;
         }
         let measured = self.measured(from, to);
@@ -351,8 +360,24 @@ impl Network {
             .insert(fault, by);
     }
 
+    /// Drops segments with a larger payload until [`Self::restore`] is called for the same fault.
+    pub fn limit_segments(
+        &mut self,
+        fault: FaultNumber,
+        link: (HostNumber, HostNumber),
+        bytes: u32,
+    ) {
+        self.segment_limits.insert((link, fault), bytes);
+    }
+
+    fn is_too_large(&self, link: (HostNumber, HostNumber), bytes: u64) -> bool {
+        let faults = (link, 0)..=(link, FaultNumber::MAX);
+        (self.segment_limits.range(faults)).any(|(_, most)| bytes > u64::from(*most))
+    }
+
     /// Ends everything that a fault degrades.
     pub fn restore(&mut self, fault: FaultNumber) {
+        self.segment_limits.retain(|(_, by), _| *by != fault);
         self.degraded.retain(|_, faults| {
             faults.remove(&fault);
             !faults.is_empty()

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Network, Port, Route, sum};
+use super::{BUS_HEADER_BYTES, Network, Port, Route, sum};
 use crate::contact::Pair;
 
 impl Network {
@@ -13,6 +13,7 @@ impl Network {
             .cuts
             .keys()
             .chain(self.degraded.keys())
+            .chain(self.segment_limits.keys().map(|(link, _)| link))
             .copied()
             .chain(routes);
         let both_ways = faulty.flat_map(|(one, other)| [(one, other), (other, one)]);
@@ -31,7 +32,9 @@ impl Network {
             });
             faults.is_none_or(|it| it.cuts == 0 && sum(it.degraded.values()).loss < 1.0)
         };
+        let ping_bytes = BUS_HEADER_BYTES.min(self.segment_bytes(from, to));
         match port {
+            Port::Bus if self.is_too_large((from, to), ping_bytes.into()) => false,
             Port::Bus => delivers(from, to) && (is_open(from, to) || is_open(to, from)),
             Port::Client => delivers(from, to) && delivers(to, from) && is_open(from, to),
         }
