@@ -31,6 +31,7 @@ pub const LIBRARY: &[LibraryDrill] = library! {
     "minority-partition"
     "old-master-returns"
     "one-way-partition"
+    "overloaded-host"
     "pod-empty-volume"
     "pod-new-address"
     "power-loss-of-a-shard"

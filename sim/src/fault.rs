@@ -16,6 +16,7 @@ pub mod links;
 mod load;
 mod move_slots;
 mod mtu;
+mod overload;
 mod partition;
 mod restart;
 mod resync;
@@ -83,6 +84,7 @@ faults! {
     degrade::Degrade { from: Selector, to: Selector, both_ways: bool, loss: f64, delay_us: u64, port: Option<Port> }
     mtu::Mtu { ends: [Selector; 2], both_ways: bool, bytes: u32 }
     stall::Stall { target: Selector, how: StallKind }
+    overload::Overload { target: Selector, steal: f64 }
     crash::Crash { target: Selector, how: CrashKind, restart_after_us: Option<u64>, change: NodeChange }
     restart::Restart { target: Selector, change: NodeChange }
     clock::Clock { target: Selector, jump_ms: i64 }

@@ -25,6 +25,7 @@ pub mod operator;
 pub mod panics;
 #[doc(hidden)]
 pub mod plan;
+mod processor;
 #[doc(hidden)]
 pub mod program;
 #[doc(hidden)]

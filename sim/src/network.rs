@@ -40,7 +40,7 @@ pub struct Route {
     pub port: Port,
 }
 
-/// Identifies a fault of links or disks.
+/// Identifies a fault of links, disks or processors.
 pub type FaultNumber = u32;
 
 /// For this long the latency between two hosts stays the same, so that segments sent together

@@ -9,7 +9,7 @@ use redrill_node::{CommandLine, NodeView};
 
 use crate::client::WrittenKey;
 use crate::disk::HostDisk;
-use crate::network::{HostNumber, Network};
+use crate::network::{FaultNumber, HostNumber, Network};
 use crate::scenario::{CrashKind, NodeChange};
 use crate::trace::{ClientNumber, NodeNumber};
 
@@ -80,6 +80,9 @@ pub trait World {
 
     /// Lets `change` make the disk of a node's host slow, full or blocked.
     fn change_disk(&mut self, node: NodeNumber, change: &dyn Fn(&mut HostDisk));
+
+    /// Takes a share of the processor time from a node during a fault, 0 to 1. `None` ends the fault.
+    fn take_processor(&mut self, node: NodeNumber, fault: FaultNumber, share: Option<f64>);
 
     /// Sends an operator's command to a node. The answer goes to
     /// [`crate::recorder::Recorder::answered`], an error if there is none within `timeout_us`.

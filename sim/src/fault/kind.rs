@@ -34,6 +34,8 @@ pub enum FaultKind {
     Run,
     /// The request rate of the clients changes.
     Load,
+    /// Processes get only a part of the processor time.
+    Overload,
 }
 
 /// What checkers and reports ask about a kind of fault. The answer is no unless a kind is named.
@@ -72,14 +74,17 @@ impl FaultKind {
     /// Redis syncs the state file, and sometimes the append-only file, on its main thread.
     #[must_use]
     pub const fn may_block_event_loop(self) -> bool {
-        matches!(self, Self::SlowDisk)
+        matches!(self, Self::SlowDisk | Self::Overload)
     }
 
     /// Whether a failover can take longer than the bounds of invariant L while the fault is
     /// active. L is not checked then.
     #[must_use]
     pub const fn delays_failovers(self) -> bool {
-        matches!(self, Self::Degrade | Self::SlowDisk | Self::BlockBusPort)
+        matches!(
+            self,
+            Self::Degrade | Self::SlowDisk | Self::BlockBusPort | Self::Overload
+        )
     }
 
     /// Whether it moves wall clocks. Redis measures timeouts by the wall clock, so the deadlines of
@@ -115,6 +120,7 @@ impl FaultKind {
             Self::Resync => return format!("{names} copied all data again"),
             Self::Clock => return format!("the clock of {names} jumped"),
             Self::Restart => "restarted",
+            Self::Overload => "overloaded",
             Self::Run => return format!("an operator's command on {names}"),
             Self::Load => return "the load changed".to_owned(),
         };
@@ -133,6 +139,7 @@ impl FaultKind {
             Self::Crash(CrashKind::PowerOff) => "power losses",
             Self::Crash(CrashKind::Shutdown) => "shutdowns",
             Self::Restart => "restarts",
+            Self::Overload => "times of overload",
             Self::Degrade => "times of bad links",
             Self::Clock => "jumps of a wall clock",
             Self::SlowDisk => "times of a slow disk",

@@ -68,7 +68,7 @@ impl Simulation {
     pub(super) fn on_poll_timeout(&mut self, node: NodeNumber) {
         let is_over = self.hosts[usize::from(node)].poll_until_us <= self.now_us;
         if is_over && self.can_run(node) {
-            match self.hosts[usize::from(node)].busy_until_us > self.now_us {
+            match self.hosts[usize::from(node)].free_at_us(self.now_us) > self.now_us {
                 true => self.schedule_turn(node),
                 false => self.run_turn(node),
             }
@@ -78,7 +78,7 @@ impl Simulation {
     /// Schedules a turn for the time at which the process has finished its last one.
     pub(super) fn schedule_turn(&mut self, node: NodeNumber) {
         let host = &mut self.hosts[usize::from(node)];
-        let at_us = host.busy_until_us.max(self.now_us);
+        let at_us = host.free_at_us(self.now_us);
         if host.turn_at_us != at_us {
             host.turn_at_us = at_us;
             // The turn comes after everything else that arrives at this time, so one poll finds it
@@ -155,7 +155,7 @@ impl Simulation {
     /// Whether a process waits in its poll and has no file events.
     pub(super) fn is_idle(&self, node: NodeNumber) -> bool {
         let host = &self.hosts[usize::from(node)];
-        let is_busy = host.busy_until_us > self.now_us || host.turn_at_us == self.now_us;
+        let is_busy = host.free_at_us(self.now_us) > self.now_us || host.turn_at_us == self.now_us;
         self.can_run(node) && host.ready.is_empty() && !is_busy
     }
 
@@ -290,7 +290,8 @@ impl Simulation {
             self.queue.push(now_us, ScheduledEvent::Exit(node));
             return;
         }
-        host.busy_until_us = now_us + std::mem::take(&mut host.work_ns) / 1000;
+        let work_us = std::mem::take(&mut host.work_ns) / 1000;
+        host.busy_until_us = host.processor.after_work_us(now_us, work_us);
         if host.stop_requested {
             host.poll_until_us = host.busy_until_us;
             self.queue.set_timer(node, host.poll_until_us);

@@ -9,6 +9,7 @@ use redrill_node::{Action, FromDisk, Node, TargetId};
 use super::connection_table::{ConnectionHandle, Owner};
 use super::early_votes::LastTurn;
 use super::exchange::{CachedConnection, PendingExchange};
+use crate::processor::Processor;
 use crate::tcp::Side;
 
 #[derive(Debug)]
@@ -38,6 +39,7 @@ pub(super) struct Host {
     pub(super) work_ns: u64,
     /// Until when it is busy with the last turn.
     pub(super) busy_until_us: u64,
+    pub(super) processor: Processor,
     pub(super) last_turn: LastTurn,
     /// Connections whose output buffer the process can continue to write.
     pub(super) unwritten: Vec<(ConnectionHandle, Side)>,
@@ -108,6 +110,7 @@ impl Host {
             disk_results: VecDeque::new(),
             work_ns: 0,
             busy_until_us: 0,
+            processor: Processor::default(),
             last_turn: LastTurn::default(),
             unwritten: Vec::new(),
             poll_until_us: u64::MAX,
@@ -122,6 +125,11 @@ impl Host {
             starts: 0,
             clock_ahead_ms: 0,
         }
+    }
+
+    /// When the process can begin its next turn: it has finished the last one, and has the processor.
+    pub(super) fn free_at_us(&self, now_us: u64) -> u64 {
+        (self.processor).after_work_us(self.busy_until_us.max(now_us), 0)
     }
 
     /// Removes the process and everything that belonged to it. The clock and the counters stay.

@@ -12,7 +12,7 @@ use super::simulation::Simulation;
 use crate::client::{Client, Setup, WrittenKey};
 use crate::director::Director;
 use crate::disk::HostDisk;
-use crate::network::{HostNumber, Network, Port};
+use crate::network::{FaultNumber, HostNumber, Network, Port};
 use crate::plan::Plan;
 use crate::recorder::Recorder;
 use crate::run::Ended;
@@ -204,6 +204,11 @@ impl World for EventWorld<'_> {
 
     fn change_disk(&mut self, node: NodeNumber, change: &dyn Fn(&mut HostDisk)) {
         change(&mut self.simulation.disks[usize::from(node)].times);
+    }
+
+    fn take_processor(&mut self, node: NodeNumber, fault: FaultNumber, share: Option<f64>) {
+        let host = &mut self.simulation.hosts[usize::from(node)];
+        host.processor.take(fault, share);
     }
 
     fn operate(

@@ -21,6 +21,7 @@ use super::time::{HostTime, TICK_US};
 use crate::clock::HostClock;
 use crate::disk::HostDisk;
 use crate::plan::Plan;
+use crate::processor::Processor;
 use crate::recorder::{MIN_PAUSE_US, Recorder};
 use crate::scenario::CrashKind;
 use crate::tcp::NEVER;
@@ -44,6 +45,9 @@ pub(super) struct NodeHost {
     pub(super) sleeps_until_us: Cell<Option<u64>>,
     /// When a wait in `MIGRATE` becomes long enough to be recorded.
     pub(super) waits_long_us: Cell<Option<u64>>,
+    pub(super) processor: RefCell<Processor>,
+    /// Whether the process is frozen only because it waits for the processor.
+    pub(super) is_throttled: Cell<bool>,
     starts: Cell<u32>,
     start_wanted: Cell<bool>,
     waker: RefCell<Option<Waker>>,
@@ -70,6 +74,8 @@ impl NodeHost {
             runs: Cell::new(false),
             sleeps_until_us: Cell::new(None),
             waits_long_us: Cell::new(None),
+            processor: RefCell::default(),
+            is_throttled: Cell::new(false),
             starts: Cell::new(0),
             start_wanted: Cell::new(false),
             waker: RefCell::new(None),
@@ -89,6 +95,18 @@ impl NodeHost {
         self.start_wanted.set(true);
         if let Some(waker) = self.waker.borrow_mut().take() {
             waker.wake();
+        }
+    }
+
+    /// Freezes the process while it does not have the processor. Work takes no time in this world.
+    pub(super) fn throttle(&self, now_us: u64) {
+        let must_wait = self.processor.borrow().after_work_us(now_us, 0) > now_us;
+        let control = self.control.borrow();
+        if must_wait && !control.is_frozen() {
+            self.is_throttled.set(true);
+            control.freeze();
+        } else if !must_wait && self.is_throttled.take() {
+            control.thaw();
         }
     }
 

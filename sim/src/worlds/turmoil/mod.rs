@@ -23,7 +23,7 @@ use crate::clock::HostClock;
 use crate::director::Director;
 use crate::disk::HostDisk;
 use crate::live::{Conductor, Moment, Order};
-use crate::network::Network;
+use crate::network::{FaultNumber, Network};
 use crate::plan::Plan;
 use crate::program::{ClusterAccess, Program};
 use crate::recorder::Recorder;
@@ -214,10 +214,11 @@ impl<'a> TurmoilWorld<'a> {
         &self.nodes[usize::from(node)]
     }
 
-    /// Records pauses of event loops that are over, or long enough by now.
+    /// Throttles overloaded hosts. Records pauses of event loops that are over, or long enough by now.
     fn note_pauses(&self) {
         let now_us = self.now_us;
         for host in &self.nodes {
+            host.throttle(now_us);
             let is_due = |time: &Cell<Option<u64>>| {
                 let is_due = time.get().is_some_and(|at_us| at_us <= now_us);
                 if is_due {
@@ -251,7 +252,8 @@ impl World for TurmoilWorld<'_> {
     fn answers(&self, node: NodeNumber) -> bool {
         let host = self.node(node);
         let control = host.control.borrow();
-        let is_awake = host.sleeps_until_us.get().is_none() && !control.is_frozen();
+        let is_stopped = control.is_frozen() && !host.is_throttled.get();
+        let is_awake = host.sleeps_until_us.get().is_none() && !is_stopped;
         host.runs.get() && is_awake && control.is_running()
     }
 
@@ -304,6 +306,7 @@ impl World for TurmoilWorld<'_> {
     }
 
     fn freeze(&mut self, node: NodeNumber) {
+        self.node(node).is_throttled.set(false);
         self.node(node).control.borrow().freeze();
     }
 
@@ -333,6 +336,10 @@ impl World for TurmoilWorld<'_> {
         let mut disk = host.disk.borrow_mut();
         change(&mut disk);
         host.data.set_free_bytes(disk.is_full().then_some(0));
+    }
+
+    fn take_processor(&mut self, node: NodeNumber, fault: FaultNumber, share: Option<f64>) {
+        self.node(node).processor.borrow_mut().take(fault, share);
     }
 
     fn operate(
