@@ -205,6 +205,7 @@ impl Run {
                     name: format!("c{}", zone + 1),
                     zone,
                     is_program: false,
+                    keys_expire: false,
                 })
                 .collect(),
             epoch_ms: 1_700_000_000_000,

@@ -10,7 +10,7 @@ use redrill::sim::WorldKind;
 use redrill::sim::checkers::Verdict;
 use redrill::sim::fault::syntax::Lasts;
 use redrill::sim::fault::{FAULTS, FaultKind};
-use redrill::sim::trace::FaultEvent;
+use redrill::sim::trace::{Event, FaultEvent};
 use redrill::{Drill, hunt};
 use redrill_node::Engine;
 
@@ -190,5 +190,44 @@ fn a_failover_is_false_after_a_pause_by_the_weather_but_not_after_a_step() {
         let measures = drill.run().unwrap().summary.quantiles;
         assert_eq!(measures["failovers"].max, 1.0, "{table}");
         assert_eq!(measures["false_failovers"].max, count, "{table}");
+    }
+}
+
+#[test]
+fn a_client_that_refreshes_seldom_notices_a_failover_late() {
+    let [at_once, seldom] = ["", "refresh-interval = '10s'"].map(|refresh| {
+        let drill = short(&format!("{refresh}\n[[step]]\nat = '1s'\ncrash = 'm1'"));
+        let drill = drill.set("duration=20s").unwrap().seeds(0..4);
+        drill.run().unwrap().summary.quantiles["write_gap_ms"].max
+    });
+    assert!(
+        (3e3..11e3).contains(&(seldom - at_once)),
+        "{at_once} {seldom}"
+    );
+}
+
+#[test]
+fn keys_that_expire_are_not_lost_but_writes_to_a_replaced_master_are() {
+    let cut = "[[step]]\nat = '1s'\ncut = 'zone:a'\nfor = '6s'";
+    for (steps, loses) in [("", false), (cut, true)] {
+        let drill = short(&format!("ttl = '200ms'\nwrites = 1\n{steps}"));
+        let drill = drill.set("cluster.zones=['a', 'b', 'c']").unwrap();
+        let summary = drill.run().unwrap().summary;
+        assert_eq!(summary.verdict, Verdict::Valid);
+        assert_eq!(summary.quantiles["lost_acked_writes"].max > 0.0, loses);
+    }
+}
+
+#[test]
+fn keys_are_gone_after_their_ttl() {
+    let steps =
+        "[[step]]\nat = '3s'\nload.factor = 0\n[[step]]\nat = '8s'\nrun = 'DBSIZE'\non = 'r1'";
+    for (ttl, is_empty) in [("1s", true), ("1m", false)] {
+        let drill = short(&format!("ttl = '{ttl}'\n{steps}"));
+        let run = redrill::sim::run(drill.scenario(), 0, WorldKind::Event).unwrap();
+        let mut events = run.trace.records.iter().map(|record| &record.event);
+        let is_zero =
+            |it: &Event| matches!(it, Event::Operator { reply, .. } if reply.ends_with(" 0"));
+        assert_eq!(events.any(is_zero), is_empty, "{ttl}");
     }
 }

@@ -225,6 +225,7 @@ fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind) -> Head
         name: client.name.clone(),
         zone: client.zone,
         is_program: client.is_program,
+        keys_expire: scenario.workload.ttl_ms.is_some(),
     });
     Header {
         schema_version: SCHEMA_VERSION,

@@ -95,6 +95,8 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
             read_from_replicas: false,
             value_bytes: 24,
             wait_for_replicas: 0,
+            refresh_interval_us: None,
+            ttl_ms: None,
         },
         weather: Weather::default(),
         steps: vec![],

@@ -162,6 +162,10 @@ pub struct Workload {
     pub value_bytes: usize,
     /// After each write, the clients wait until this many replicas have it (`WAIT`). 0: they do not wait.
     pub wait_for_replicas: u16,
+    /// Clients ask for the slot map only at this interval; `None`: after each failure or redirection.
+    pub refresh_interval_us: Option<u64>,
+    /// Each write lets its key expire after this time.
+    pub ttl_ms: Option<u64>,
 }
 
 /// A cluster-aware client. See [`crate::client`] for its two kinds.

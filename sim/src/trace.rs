@@ -159,6 +159,9 @@ pub struct ClientInfo {
     /// Whether its code is the user's own. Then no audit reads its keys.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_program: bool,
+    /// Whether its keys expire. Then no audit reads them either.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keys_expire: bool,
 }
 
 /// One event. Millions of them are kept in memory, so it fits in one cache line: the large parts of

@@ -52,6 +52,8 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
             read_from_replicas: false,
             value_bytes: 24,
             wait_for_replicas: 0,
+            refresh_interval_us: None,
+            ttl_ms: None,
         },
         weather: redrill_sim::weather::Weather::default(),
         steps: vec![Step {

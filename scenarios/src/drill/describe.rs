@@ -168,7 +168,7 @@ fn load(scenario: &Scenario) -> String {
     if workload.clients.is_empty() {
         return "  No clients.\n".to_owned();
     }
-    let keys = match workload.keys {
+    let mut keys = match workload.keys {
         Keys::Unique => "a new key for each operation".to_owned(),
         Keys::Uniform { count } => format!("{} (uniform)", counted(u64::from(count), "key")),
         Keys::Zipf { count, exponent } => {
@@ -176,6 +176,12 @@ fn load(scenario: &Scenario) -> String {
             format!("{keys} (Zipf, exponent {exponent})")
         }
     };
+    if let Some(ttl_ms) = workload.ttl_ms {
+        let _ = write!(keys, ". Keys expire after {}", time_text(ttl_ms * 1000));
+    }
+    if let Some(interval) = workload.refresh_interval_us.map(time_text) {
+        let _ = write!(keys, ". Clients refresh their slot map every {interval}");
+    }
     format!(
         "  {} with {} operations per second in total, {} % writes; {keys}.\n",
         counted(workload.clients.len() as u64, "client"),

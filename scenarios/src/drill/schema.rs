@@ -159,6 +159,8 @@ section! {
         value_size: Size = "value-size",
         read_from_replicas: bool = "read-from-replicas",
         wait_for_replicas: u64 = "wait-for-replicas",
+        refresh_interval: Duration = "refresh-interval",
+        ttl: Duration = "ttl",
     }
 }
 

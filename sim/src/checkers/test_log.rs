@@ -77,6 +77,7 @@ impl Log {
             name: name.into(),
             zone: 0,
             is_program: false,
+            keys_expire: false,
         };
         let header = Header {
             schema_version: SCHEMA_VERSION,

@@ -26,6 +26,7 @@ pub(super) struct OperationGenerator {
     writes: f64,
     read_from_replicas: bool,
     value_bytes: usize,
+    ttl_ms: Option<Word>,
     key_stream: Stream,
     operation_stream: Stream,
     next_number: u32,
@@ -104,6 +105,7 @@ impl OperationGenerator {
             writes: setup.workload.writes,
             read_from_replicas: setup.workload.read_from_replicas,
             value_bytes: setup.workload.value_bytes,
+            ttl_ms: setup.workload.ttl_ms.map(|ms| ms.to_string().into()),
             key_stream: setup.streams.stream(Purpose::ClientKeys, entity),
             operation_stream: setup.streams.stream(Purpose::ClientOperations, entity),
             next_number: 0,
@@ -135,13 +137,14 @@ impl OperationGenerator {
                 Keys::Unique => true,
                 Keys::Uniform { .. } | Keys::Zipf { .. } => self.known.insert(key_index),
             };
-            if is_new {
+            // The audit could not tell a key that has expired from one that was lost.
+            if is_new && self.ttl_ms.is_none() {
                 let key = key.clone();
                 self.written.push(WrittenKey { digest, slot, key });
             }
             let value = self.value(number);
             let write = write_digest_of(digest, &value);
-            ([Word::from_static(b"SET"), key, value].into(), Some(write))
+            (self.set(key, value), Some(write))
         } else {
             ([Word::from_static(b"GET"), key].into(), None)
         };
@@ -164,11 +167,21 @@ impl OperationGenerator {
             match work.write {
                 Some(_) => {
                     let value = self.value(work.number);
-                    [Word::from_static(b"SET"), key, value].into()
+                    self.set(key, value)
                 }
                 None => [Word::from_static(b"GET"), key].into(),
             }
         })
+    }
+
+    fn set(&self, key: Word, value: Word) -> CommandLine {
+        let set = Word::from_static(b"SET");
+        match self.ttl_ms.clone() {
+            None => [set, key, value].into(),
+            Some(ttl_ms) => {
+                CommandLine::from_iter([set, key, value, Word::from_static(b"PX"), ttl_ms])
+            }
+        }
     }
 
     pub(super) fn take_written(&mut self) -> Vec<WrittenKey> {

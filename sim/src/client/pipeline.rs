@@ -11,6 +11,7 @@ use super::in_flight::TasksInFlight;
 use super::operations::{OperationGenerator, PlannedOperation};
 use super::slots::{Addresses, ErrorReply, Slots};
 use super::{ClientAction, ClientInput, Pace, Setup};
+use crate::rng::Purpose;
 use crate::trace::{ClientNumber, NodeNumber, Operation, Outcome};
 
 /// The most redirects that an operation follows.
@@ -46,6 +47,8 @@ pub(super) struct Pipeline {
     deadlines: VecDeque<(u64, u32)>,
     retries: BTreeSet<(u64, u32)>,
     refresh: Refresh,
+    /// If the slot map is refreshed only periodically: the interval, and this client's random offset.
+    refresh_period_us: Option<(u64, u64)>,
     suspect_until_us: BTreeMap<NodeNumber, u64>,
 }
 
@@ -116,6 +119,11 @@ impl Pipeline {
                 not_before_us: setup.start_us,
                 next_node: setup.number % node_count.max(1),
             },
+            refresh_period_us: setup.workload.refresh_interval_us.map(|interval_us| {
+                let interval_us = interval_us.max(REFRESH_EVERY_US);
+                let mut phase = (setup.streams).stream(Purpose::ClientPhase, setup.number.into());
+                (interval_us, phase.below(interval_us))
+            }),
             suspect_until_us: BTreeMap::new(),
         }
     }
@@ -481,6 +489,11 @@ impl Pipeline {
             self.refresh.asking = None;
         }
         if self.slots.learn(reply, &self.addresses) {
+            if let Some((interval_us, offset_us)) = self.refresh_period_us {
+                self.refresh.wanted = true;
+                self.refresh.not_before_us =
+                    now_us + interval_us - (now_us + offset_us) % interval_us;
+            }
             // The operations that waited for the slots can be retried now.
             let waiting: Vec<u32> = self.retries.iter().map(|retry| retry.1).collect();
             self.retries = waiting.into_iter().map(|number| (now_us, number)).collect();

@@ -104,6 +104,8 @@ fn workload() -> Workload {
         read_from_replicas: false,
         value_bytes: 32,
         wait_for_replicas: 0,
+        refresh_interval_us: None,
+        ttl_ms: None,
     }
 }
 

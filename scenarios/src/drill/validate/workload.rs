@@ -6,6 +6,7 @@ use redrill_sim::limits::CLIENTS;
 use redrill_sim::scenario::{ClientSpec, Cluster, Keys, Workload};
 
 use super::Checker;
+use super::values::above_zero;
 use crate::drill::diagnostic::Draft;
 use crate::drill::schema;
 use crate::drill::source::Spanned;
@@ -49,6 +50,7 @@ pub(super) fn workload(
             }
         }
     }
+    report_ignored_keys(section, checker);
     Workload {
         clients,
         keys: section.keys.as_ref().map_or(KEYS, |keys| keys.value),
@@ -58,27 +60,35 @@ pub(super) fn workload(
             .map_or(WRITES, |share| share.value.0),
         read_from_replicas: (section.read_from_replicas.as_ref()).is_some_and(|flag| flag.value),
         value_bytes: value_bytes(section, checker),
-        wait_for_replicas: wait_for_replicas(section, checker),
+        wait_for_replicas: (section.wait_for_replicas.as_ref())
+            .map_or(0, |count| u16::try_from(count.value).unwrap_or(u16::MAX)),
+        refresh_interval_us: (section.refresh_interval.as_ref())
+            .map(|time| above_zero("refresh-interval", time, checker)),
+        ttl_ms: (section.ttl.as_ref())
+            .map(|time| above_zero("ttl", time, checker).div_ceil(MILLISECOND_US)),
     }
 }
 
-fn wait_for_replicas(section: &schema::Workload, checker: &mut Checker<'_, '_>) -> u16 {
-    let Some(count) = &section.wait_for_replicas else {
-        return 0;
-    };
-    let groups = section.clients.iter().flat_map(|groups| &groups.value.0);
-    let mut groups = groups.map(|group| &group.value);
-    if groups.any(|group| group.hedge.is_some() || group.sticky.is_some()) {
-        checker.add(
-            Draft::error(
-                "clients with `hedge` or `sticky` cannot wait for replicas",
-                count.span,
-                "only other clients send WAIT",
-            )
-            .help("remove `hedge` and `sticky`, or this key"),
-        );
+/// Reports keys that only clients without `hedge` and `sticky` follow.
+fn report_ignored_keys(section: &schema::Workload, checker: &mut Checker<'_, '_>) {
+    let mut groups = section.clients.iter().flat_map(|groups| &groups.value.0);
+    if !groups.any(|group| group.value.hedge.is_some() || group.value.sticky.is_some()) {
+        return;
     }
-    u16::try_from(count.value).unwrap_or(u16::MAX)
+    let wait = section.wait_for_replicas.as_ref().map(|it| it.span);
+    let refresh = section.refresh_interval.as_ref().map(|it| it.span);
+    for (span, what, command) in [
+        (wait, "wait for replicas", "WAIT"),
+        (refresh, "refresh their slot map", "CLUSTER SLOTS"),
+    ] {
+        if let Some(span) = span {
+            let message = format!("clients with `hedge` or `sticky` cannot {what}");
+            checker.add(
+                Draft::error(message, span, format!("only other clients send {command}"))
+                    .help("remove `hedge` and `sticky`, or this key"),
+            );
+        }
+    }
 }
 
 fn value_bytes(section: &schema::Workload, checker: &mut Checker<'_, '_>) -> usize {
@@ -126,14 +136,8 @@ fn add_group(
         );
     }
     for (written, key) in [(&group.timeout, "timeout"), (&group.hedge, "hedge")] {
-        if let Some(written) = written
-            && written.value.us == 0
-        {
-            checker.add(Draft::error(
-                format!("`{key}` must not be zero"),
-                written.span,
-                "expected more than zero",
-            ));
+        if let Some(written) = written {
+            above_zero(key, written, checker);
         }
     }
     let is_lone = placements.len() == 1;

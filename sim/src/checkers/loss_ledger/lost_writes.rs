@@ -6,7 +6,8 @@
 //! without an acknowledgement may be executed late; it ends when it was last executed.
 //!
 //! No audit reads the keys of the user's own clients: a service overwrites, deletes and expires them, so the value at
-//! the end says nothing. There, a write is lost if the data of the final master do not contain it.
+//! the end says nothing. There, a write is lost if the data of the final master do not contain it. Keys of the
+//! workload that expire are judged like those of a program.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -120,7 +121,7 @@ impl LedgerBuilder {
         let clients = &cluster.header().clients;
         let is_program = |write: &Write| {
             let client = clients.get(usize::from(write.client));
-            client.is_some_and(|client| client.is_program)
+            client.is_some_and(|client| client.is_program || client.keys_expire)
         };
         if self.audits.is_empty() && !self.writes.iter().all(is_program) {
             report_missing_audit(cluster, findings);

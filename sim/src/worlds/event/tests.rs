@@ -160,6 +160,8 @@ pub(super) fn world(seed: u64, rate_per_s: f64) -> Simulation {
         read_from_replicas: false,
         value_bytes: 24,
         wait_for_replicas: 0,
+        refresh_interval_us: None,
+        ttl_ms: None,
     };
     let setup = Setup {
         number: 0,
