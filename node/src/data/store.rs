@@ -38,10 +38,11 @@ pub(crate) use access::{AccessClock, NEW_KEY_USES};
 
 pub use hash::Hash;
 pub use list::List;
+pub(crate) use list::fits_node;
 pub use set::Set;
 pub use sorted_set::SortedSet;
 pub use stream::Stream;
-pub(crate) use value::Collection;
+pub(crate) use value::{Collection, EMBEDDED_BYTES};
 pub use value::{Encoding, Limits, Value, ValueType};
 
 /// The keyspace of a node.
@@ -458,16 +459,6 @@ impl Store {
     /// How a string was created.
     pub(crate) fn made(&self, index: KeyIndex) -> Made {
         self.entries[index.0].made
-    }
-
-    /// The encoding that upstream would report.
-    pub(crate) fn encoding(&self, index: KeyIndex) -> Encoding {
-        let entry = &self.entries[index.0];
-        match (entry.value.encoding(), entry.made) {
-            (Encoding::Int | Encoding::EmbStr, Made::InPlace) => Encoding::Raw,
-            (Encoding::Int, Made::Text) => Encoding::EmbStr,
-            (encoding, Made::Whole | Made::Text | Made::InPlace) => encoding,
-        }
     }
 
     /// Changes a value in place.

@@ -1,8 +1,10 @@
 //! Commands that treat strings as bitmaps (`bitops.c`).
 
+use redrill_cluster::Engine;
+
 use super::call::Call;
 use super::error::{CommandError, Outcome};
-use super::shapes::{FAST_READ, READ, READ_KEY, UPDATE_KEY, WRITE};
+use super::shapes::{FAST_READ, READ, READ_KEY, SINCE_7_4, UPDATE_KEY, WRITE};
 use super::spec::{Categories, Spec, command, key, keys};
 use crate::contract::reply::Reply;
 use crate::data::store::{Made, Value};
@@ -144,12 +146,30 @@ pub(super) fn bit(text: &[u8], index: usize) -> bool {
         .is_some_and(|held| held >> (7 - index % 8) & 1 == 1)
 }
 
+/// Since Redis 7.4, a wrong range is an error whatever the key has. `first` is the index of its start.
+fn check_range(call: &Call<'_>, first: usize, needs_end: bool) -> Result<(), CommandError> {
+    if !call.has(SINCE_7_4) {
+        return Ok(());
+    }
+    let count = call.words.len() - first;
+    if count > 3 || (count == 1 && needs_end) {
+        return Err(CommandError::SYNTAX);
+    }
+    for index in first..first + count.min(2) {
+        call.integer(index)?;
+    }
+    counts_bits(call, first + 2).map(drop)
+}
+
 fn bitcount(call: &mut Call<'_>) -> Outcome {
+    let needs_end = !call.has(&[Engine::Valkey80]);
+    check_range(call, 2, needs_end)?;
     let Some(text) = call.read_string(call.word(1))? else {
         return Ok(Reply::Integer(0));
     };
     let range = match call.words.len() {
         2 => 0..text.len() * 8,
+        3 if !needs_end => bit_range(call.integer(2)?, -1, text.len(), 8),
         4 | 5 => {
             let (start, end) = (call.integer(2)?, call.integer(3)?);
             if start < 0 && end < 0 && start > end {
@@ -183,6 +203,7 @@ fn bitpos(call: &mut Call<'_>) -> Outcome {
             return Err(CommandError::fixed("ERR The bit argument must be 1 or 0."));
         }
     };
+    check_range(call, 3, false)?;
     let Some(text) = call.read_string(call.word(1))? else {
         return Ok(Reply::Integer(if wanted { -1 } else { 0 }));
     };

@@ -5,7 +5,7 @@ use sha1::{Digest, Sha1};
 
 use crate::data::Data;
 use crate::data::store::{KeyIndex, Value};
-use crate::formats::resp::double_text;
+use crate::formats::resp::{double_text, short_double_text};
 
 #[derive(Clone, Copy, Default)]
 struct Sum([u8; 20]);
@@ -50,9 +50,9 @@ impl Sum {
             Value::String(text) => self.append(text),
             Value::List(list) => list.iter().for_each(|item| self.append(item)),
             Value::Set(set) => set.iter().for_each(|member| self.add(&member)),
-            Value::SortedSet(set) => set
-                .iter()
-                .for_each(|(member, score)| self.add_pair(member, double_text(score).as_bytes())),
+            Value::SortedSet(set) => set.iter().for_each(|(member, score)| {
+                self.add_pair(member, score_text(data, score).as_bytes())
+            }),
             Value::Hash(hash) => hash
                 .iter()
                 .for_each(|(field, value)| self.add_pair(field, value)),
@@ -68,6 +68,17 @@ impl Sum {
 
     fn text(self) -> String {
         self.0.iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+}
+
+/// Since Redis 7.2 this is `fpconv_dtoa`. Unlike in replies, round numbers get an exponent.
+fn score_text(data: &Data, score: f64) -> String {
+    if !super::has_short_doubles(data) {
+        return double_text(score);
+    }
+    match short_double_text(score) {
+        round if round.ends_with("00000000") => format!("{score:e}").replace('e', "e+"),
+        text => text,
     }
 }
 

@@ -7,7 +7,7 @@ use super::sampling::{Sample, pick};
 use super::scanning::scan_collection;
 use super::shapes::{
     ADD_TO_KEY, CHANGE_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ, READ_KEY,
-    REMOVE_FROM_KEY, UPDATE_KEY,
+    REMOVE_FROM_KEY, SINCE_7_2, UPDATE_KEY,
 };
 use super::spec::{Categories, Spec, command};
 use crate::contract::reply::Reply;
@@ -139,7 +139,11 @@ fn put_pairs(call: &mut Call<'_>) -> Result<usize, CommandError> {
     }
     let (key, pairs) = (call.word(1), &call.words[2..]);
     let index = call.find_as::<Hash>(key)?;
+    let prepares = call.has(SINCE_7_2);
     let added = call.change(key, index, |hash: &mut Hash, limits| {
+        if prepares && pairs.len() / 2 > limits.hash_entries {
+            hash.enlarge();
+        }
         let put = |pair: &[Word]| hash.insert_within(pair[0].clone(), pair[1].clone(), limits);
         pairs
             .chunks_exact(2)
@@ -353,10 +357,5 @@ fn fields(
 }
 
 fn hscan(call: &mut Call<'_>) -> Outcome {
-    scan_collection(
-        call,
-        Hash::scan,
-        |(field, _)| field,
-        |(field, value), found| found.extend([Reply::Bulk(field), Reply::Bulk(value)]),
-    )
+    scan_collection(call, Hash::scan, |(field, value)| (field, Some(value)))
 }

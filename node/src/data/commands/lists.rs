@@ -1,11 +1,14 @@
 //! Lists (`t_list.c`).
 
+use std::slice;
+
 use super::blocking::{self, Awaited, End};
 use super::call::{Call, decimal, fixed};
 use super::error::{CommandError, Outcome};
+use super::sampling::negatable;
 use super::shapes::{
     ADD_TO_KEY, BLOCKING, CHANGE_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ,
-    READ_KEY, REMOVE, REMOVE_FROM_KEY, TAKE_FROM_KEY, WRITE,
+    READ_KEY, REMOVE, REMOVE_FROM_KEY, SINCE_7_2, TAKE_FROM_KEY, WRITE,
 };
 use super::spec::{Categories, Flags, Spec, command, counted_keys, key, keys, quiet_command};
 use crate::contract::reply::Reply;
@@ -186,7 +189,8 @@ fn push_all(call: &mut Call<'_>, end: End, creates: bool) -> Outcome {
     if index.is_none() && !creates {
         return Ok(Reply::Integer(0));
     }
-    let len = call.change(key, index, |list: &mut List, _| {
+    let len = call.change(key, index, |list: &mut List, limits| {
+        list.prepare_for(items, limits);
         for item in items {
             push(list, end, item.clone());
         }
@@ -287,7 +291,8 @@ fn lset(call: &mut Call<'_>) -> Outcome {
         .find_as::<List>(key)?
         .ok_or(CommandError::NO_SUCH_KEY)?;
     let index = call.integer(2)?;
-    let is_set = call.change(key, Some(key_index), |list: &mut List, _| {
+    let is_set = call.change(key, Some(key_index), |list: &mut List, limits| {
+        list.prepare_for(slice::from_ref(item), limits);
         index_of(index, list.len()).is_some_and(|index| list.set(index, item.clone()))
     });
     if !is_set {
@@ -342,8 +347,17 @@ fn ltrim(call: &mut Call<'_>) -> Outcome {
     Ok(Reply::OK)
 }
 
+/// Parses a number whose sign is a direction.
+fn directed(call: &Call<'_>, index: usize) -> Result<i64, CommandError> {
+    if call.has(SINCE_7_2) {
+        negatable(call, index)
+    } else {
+        call.integer(index)
+    }
+}
+
 fn lrem(call: &mut Call<'_>) -> Outcome {
-    let count = call.integer(2)?;
+    let count = directed(call, 2)?;
     let (key, item) = (call.word(1), call.word(3));
     let Some(index) = call.find_as::<List>(key)? else {
         return Ok(Reply::Integer(0));
@@ -373,7 +387,8 @@ fn linsert(call: &mut Call<'_>) -> Outcome {
     let Some(key_index) = call.find_as::<List>(key)? else {
         return Ok(Reply::Integer(0));
     };
-    let len = call.change(key, Some(key_index), |list: &mut List, _| {
+    let len = call.change(key, Some(key_index), |list: &mut List, limits| {
+        list.prepare_for(slice::from_ref(item), limits);
         let index = list.iter().position(|held| held == pivot)?;
         list.insert(index + behind, item.clone());
         Some(list.len())
@@ -404,7 +419,7 @@ fn search(call: &Call<'_>) -> Result<Search, CommandError> {
     while index < call.words.len() {
         let has_value = index + 1 < call.words.len();
         if has_value && call.says(index, "rank") {
-            search.rank = call.integer(index + 1)?;
+            search.rank = directed(call, index + 1)?;
             if search.rank == 0 {
                 return Err(CommandError::fixed(
                     "ERR RANK can't be zero: use 1 to start from the first match, 2 from the \
@@ -496,8 +511,9 @@ fn move_between(
     // The destination may have expired. Its removal can move the source to another position.
     let index = call.find_as::<List>(source)?.unwrap_or(index);
     if source == destination {
-        let item = call.change(source, Some(index), |list: &mut List, _| {
+        let item = call.change(source, Some(index), |list: &mut List, limits| {
             let item = pop(list, from)?;
+            list.prepare_for(slice::from_ref(&item), limits);
             push(list, to, item.clone());
             Some(item)
         });
@@ -507,7 +523,8 @@ fn move_between(
         return Ok(Reply::Nil);
     };
     let index = call.find_as::<List>(destination)?;
-    call.change(destination, index, |list: &mut List, _| {
+    call.change(destination, index, |list: &mut List, limits| {
+        list.prepare_for(slice::from_ref(&item), limits);
         push(list, to, item.clone());
     });
     Ok(Reply::Bulk(item))

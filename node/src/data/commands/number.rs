@@ -3,8 +3,21 @@
 use std::fmt;
 use std::ops::Add;
 
+use redrill_cluster::Engine;
 use rustc_apfloat::Float;
 use rustc_apfloat::ieee::X87DoubleExtended;
+
+use super::call::Call;
+use super::shapes::Since;
+
+/// These releases do not use C's `strtod`. They accept neither hexadecimal numbers nor leading spaces.
+pub(super) const STRICT_FLOATS: Since = &[Engine::Valkey91];
+
+/// Like [`float`], as the node's engine does it.
+pub(super) fn float_of(call: &Call<'_>, text: &[u8]) -> Option<f64> {
+    let is_hexadecimal = matches!(sign(text).1, [b'0', b'x' | b'X', ..]);
+    float(text).filter(|_| !(is_hexadecimal && call.has(STRICT_FLOATS)))
+}
 
 /// Parses a number as C's `strtod` does. The whole text has to be a number, and NaN is refused
 /// (`getDoubleFromObject`).

@@ -1,12 +1,14 @@
 //! `OBJECT` and `MEMORY`: how values are stored, and how much memory they need.
 
+use redrill_cluster::Engine::{Redis82, Valkey81, Valkey91};
+
 use super::call::Call;
 use super::error::{CommandError, Outcome};
-use super::shapes::READ;
+use super::shapes::{READ, SINCE_7_2};
 use super::spec::{Categories, Flags, Spec, command, container, key};
 use crate::contract::reply::Reply;
 use crate::data::Data;
-use crate::data::store::{Encoding, KeyIndex};
+use crate::data::store::{EMBEDDED_BYTES, Encoding, KeyIndex, Made, Value};
 
 const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
 const VARYING: &[&str] = &["nondeterministic_output"];
@@ -129,7 +131,43 @@ fn encoding(call: &mut Call<'_>) -> Outcome {
 
 /// The encoding that the engine would report for a value.
 pub(super) fn encoding_of(data: &Data, index: KeyIndex) -> Encoding {
-    data.store.encoding(index)
+    let (value, made) = (data.store.value(index), data.store.made(index));
+    let has_listpacks = data.config.engine.has_reached(SINCE_7_2);
+    match value {
+        Value::String(_) if made == Made::Whole && value.encoding() == Encoding::Int => {
+            Encoding::Int
+        }
+        Value::String(_) if made != Made::InPlace && is_embedded(data, index) => Encoding::EmbStr,
+        Value::String(_) => Encoding::Raw,
+        Value::List(list) if has_listpacks && list.is_compact(&data.config.limits) => {
+            Encoding::Listpack
+        }
+        Value::Set(set) if has_listpacks && set.is_listpack() => Encoding::Listpack,
+        Value::List(_)
+        | Value::Set(_)
+        | Value::SortedSet(_)
+        | Value::Hash(_)
+        | Value::Stream(_) => value.encoding(),
+    }
+}
+
+/// Whether a string fits into the allocation of its object. In newer versions the key is there too, and in Valkey
+/// also the expiry (`kvobjSet`, `shouldEmbedStringObject`).
+fn is_embedded(data: &Data, index: KeyIndex) -> bool {
+    /// The object, and the headers and ends of key and string.
+    const OVERHEAD_BYTES: usize = 16 + 3 + 4;
+    let (engine, store) = (data.config.engine, &data.store);
+    let (key_len, len) = (store.key(index).len(), store.value(index).len());
+    let expiry_bytes = 8 * usize::from(engine.is_valkey() && store.expiry(index).is_some());
+    let bytes = OVERHEAD_BYTES + key_len + len + expiry_bytes;
+    if engine.has_reached(&[Valkey91]) {
+        // The object has no pointer of 8 bytes, and a long key has a longer header.
+        bytes - 8 + 2 * usize::from(key_len >= 32) <= 128
+    } else if engine.has_reached(&[Redis82, Valkey81]) {
+        bytes <= 64
+    } else {
+        len <= EMBEDDED_BYTES
+    }
 }
 
 fn freq(call: &mut Call<'_>) -> Outcome {
@@ -180,7 +218,7 @@ pub(super) fn shared_by(data: &Data, index: KeyIndex) -> i64 {
     // Upstream shares no objects if the eviction policy stores the last use in them.
     let shares = config.maxmemory_bytes == 0 || !config.maxmemory_policy.marks_uses();
     let is_shared = shares
-        && store.encoding(index) == Encoding::Int
+        && encoding_of(data, index) == Encoding::Int
         && store
             .value(index)
             .as_string()

@@ -22,14 +22,7 @@ const MAX_REPEATED: usize = 1 << 22;
 impl Sample {
     /// Parses a count. If it is negative, the same element may occur several times.
     pub(super) fn read(call: &Call<'_>, index: usize) -> Result<Self, CommandError> {
-        let count = call.integer(index)?;
-        if count == i64::MIN {
-            return Err(CommandError::err(format_args!(
-                "value is out of range, value must between {} and {}",
-                -i64::MAX,
-                i64::MAX
-            )));
-        }
+        let count = negatable(call, index)?;
         let size = usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX);
         if count < 0 && size > MAX_REPEATED {
             return Err(CommandError::fixed("ERR value is out of range"));
@@ -59,6 +52,19 @@ impl Sample {
             Self::Any(count) => (0..count).map(|_| pick(call, len)).collect(),
         }
     }
+}
+
+/// Parses an integer whose sign can be changed.
+pub(super) fn negatable(call: &Call<'_>, index: usize) -> Result<i64, CommandError> {
+    let count = call.integer(index)?;
+    if count == i64::MIN {
+        return Err(CommandError::err(format_args!(
+            "value is out of range, value must between {} and {}",
+            -i64::MAX,
+            i64::MAX
+        )));
+    }
+    Ok(count)
 }
 
 /// Picks one index below `len`.

@@ -1,8 +1,11 @@
 //! Shared code of `SCAN`, `SSCAN`, `HSCAN` and `ZSCAN` (`scanGenericCommand`).
 
+use redrill_cluster::Engine;
+
 use super::call::Call;
 use super::error::CommandError;
 use super::glob;
+use super::shapes::SINCE_7_4;
 use crate::contract::reply::Reply;
 use crate::data::store::Collection;
 use crate::word::Word;
@@ -12,6 +15,8 @@ pub(super) struct Scan<'a> {
     pub(super) count: usize,
     pattern: Option<&'a Word>,
     pub(super) type_name: Option<&'a Word>,
+    /// `NOVALUES` or `NOSCORES`.
+    only_names: bool,
 }
 
 impl<'a> Scan<'a> {
@@ -25,9 +30,15 @@ impl<'a> Scan<'a> {
             count: 10,
             pattern: None,
             type_name: None,
+            only_names: false,
         };
         let mut index = start;
         while index < call.words.len() {
+            if asks_for_names(call, index)? {
+                wanted.only_names = true;
+                index += 1;
+                continue;
+            }
             if index + 1 == call.words.len() {
                 return Err(CommandError::SYNTAX);
             }
@@ -55,13 +66,29 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// Scans a collection. `scan` returns the next cursor and the elements, `reply` adds an element to
-/// the reply, and `name` is the text that has to match the pattern.
+fn asks_for_names(call: &Call<'_>, index: usize) -> Result<bool, CommandError> {
+    let options = [
+        ("NOVALUES", "HSCAN", SINCE_7_4),
+        ("NOSCORES", "ZSCAN", &[Engine::Valkey80]),
+    ];
+    match options
+        .into_iter()
+        .find(|(option, _, since)| call.says(index, option) && call.has(since))
+    {
+        None => Ok(false),
+        Some((_, command, _)) if command.eq_ignore_ascii_case(call.spec.name) => Ok(true),
+        Some((option, command, _)) => Err(CommandError::err(format_args!(
+            "{option} option can only be used in {command}"
+        ))),
+    }
+}
+
+/// Scans a collection. `scan` returns the next cursor and the elements. `parts` splits an element into the name
+/// that has to match the pattern, and its value.
 pub(super) fn scan_collection<T: Collection, E>(
     call: &mut Call<'_>,
     scan: impl Fn(&T, u64, usize) -> (u64, Vec<E>),
-    name: impl Fn(&E) -> &[u8],
-    reply: impl Fn(E, &mut Vec<Reply>),
+    parts: impl Fn(E) -> (Word, Option<Word>),
 ) -> Result<Reply, CommandError> {
     let cursor = cursor(call.word(2))?;
     if call.read_as::<T>(call.word(1))?.is_none() {
@@ -73,9 +100,10 @@ pub(super) fn scan_collection<T: Collection, E>(
     };
     let (next, elements) = scan(call.collection(index)?, cursor, wanted.count);
     let mut found = Vec::with_capacity(elements.len());
-    for element in elements {
-        if wanted.matches(name(&element)) {
-            reply(element, &mut found);
+    for (name, value) in elements.into_iter().map(parts) {
+        if wanted.matches(&name) {
+            found.push(Reply::Bulk(name));
+            found.extend(value.filter(|_| !wanted.only_names).map(Reply::Bulk));
         }
     }
     Ok(answer(next, found))

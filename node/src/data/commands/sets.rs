@@ -8,11 +8,11 @@ use super::sampling::{Sample, distinct, pick};
 use super::scanning::scan_collection;
 use super::shapes::{
     ADD_TO_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ, READ_KEY, REMOVE_FROM_KEY,
-    TAKE_FROM_KEY, WRITE,
+    SINCE_7_2, TAKE_FROM_KEY, WRITE,
 };
 use super::spec::{Categories, Spec, command, counted_keys, key, keys};
 use crate::contract::reply::Reply;
-use crate::data::store::{Set, Value};
+use crate::data::store::{Limits, Set, Value};
 use crate::word::Word;
 
 const fn set(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
@@ -134,7 +134,11 @@ pub(super) const COMMANDS: &[Spec] = &[
 fn sadd(call: &mut Call<'_>) -> Outcome {
     let (key, members) = (call.word(1), &call.words[2..]);
     let index = call.find_as::<Set>(key)?;
+    let prepares = call.has(SINCE_7_2);
     let added = call.change(key, index, |set: &mut Set, limits| {
+        if prepares {
+            set.prepare_for(members, limits);
+        }
         let add = |member: &&Word| set.insert_within(Word::clone(member), limits);
         members.iter().filter(add).count()
     });
@@ -341,18 +345,32 @@ fn put_together(call: &mut Call<'_>, algebra: Algebra, keys: &[Word]) -> Result<
                 result.insert_within(member, &limits);
             }
         }
-        Algebra::Difference => {
-            let mut sets = sets.into_iter();
-            let first = sets.next().flatten();
-            let others: Vec<Arc<Set>> = sets.flatten().collect();
-            for member in first.iter().flat_map(|set| set.iter()) {
-                if !others.iter().any(|set| set.contains(&member)) {
-                    result.insert_within(member, &limits);
-                }
-            }
-        }
+        Algebra::Difference => return Ok(difference(&sets, &limits)),
     }
     Ok(result)
+}
+
+/// If the other sets are many and small, upstream copies the first one and removes their members. The result then has
+/// the encoding of that copy.
+fn difference(sets: &[Option<Arc<Set>>], limits: &Limits) -> Set {
+    let mut result = Set::new();
+    let [Some(first), others @ ..] = sets else {
+        return result;
+    };
+    let lens = sets.iter().flatten().map(|set| set.len());
+    let copies = first.len() * lens.clone().count() / 2 > lens.sum();
+    let others = || others.iter().flatten();
+    for member in first.iter() {
+        if copies || !others().any(|set| set.contains(&member)) {
+            result.insert_within(member, limits);
+        }
+    }
+    if copies {
+        for member in others().flat_map(|set| set.iter()) {
+            result.remove(&member);
+        }
+    }
+    result
 }
 
 fn tell(call: &mut Call<'_>, algebra: Algebra) -> Outcome {
@@ -411,10 +429,13 @@ fn sintercard(call: &mut Call<'_>) -> Outcome {
 }
 
 fn sscan(call: &mut Call<'_>) -> Outcome {
+    let has_listpacks = call.has(SINCE_7_2);
     scan_collection(
         call,
-        Set::scan,
-        |member| member,
-        |member, found| found.push(Reply::Bulk(member)),
+        |set: &Set, cursor, count| match has_listpacks && set.is_listpack() {
+            true => (0, set.iter().collect()),
+            false => set.scan(cursor, count),
+        },
+        |member| (member, None),
     )
 }

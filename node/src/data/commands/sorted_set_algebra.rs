@@ -9,7 +9,7 @@ use rustc_hash::FxBuildHasher;
 
 use super::call::Call;
 use super::error::{CommandError, Outcome};
-use super::number::float;
+use super::number::float_of;
 use super::shapes::{READ, WRITE};
 use super::sorted_sets::{members_reply, sorted_set};
 use super::spec::{Spec, command, counted_keys, key};
@@ -202,7 +202,7 @@ fn wanted(
         if weighs && left > wanted.sources.len() && call.says(index, "weights") {
             for source in &mut wanted.sources {
                 index += 1;
-                source.weight = float(call.word(index))
+                source.weight = float_of(call, call.word(index))
                     .ok_or(CommandError::fixed("ERR weight value is not a float"))?;
             }
         } else if weighs && left >= 2 && call.says(index, "aggregate") {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::lists::span;
-use super::number::float;
+use super::number::{STRICT_FLOATS, float_of};
 use super::sorted_sets::members_reply;
 use crate::contract::reply::Reply;
 use crate::data::store::SortedSet;
@@ -47,7 +47,7 @@ impl Span {
             By::Rank => Self::Ranks(call.integer(min)?, call.integer(max)?),
             By::Score => {
                 const INVALID: CommandError = CommandError::fixed("ERR min or max is not a float");
-                let limit = |index| score_limit(call.word(index)).ok_or(INVALID);
+                let limit = |index| score_limit(call, call.word(index)).ok_or(INVALID);
                 Self::Scores(limit(min)?, limit(max)?)
             }
             By::Name => {
@@ -109,16 +109,20 @@ impl Limit<Name> {
 }
 
 /// `zslParseRange`: C's `strtod` parses an empty text as 0, and skips spaces before a number.
-fn score_limit(word: &[u8]) -> Option<Limit<f64>> {
+fn score_limit(call: &Call<'_>, word: &[u8]) -> Option<Limit<f64>> {
     let (is_open, number) = match word {
         [b'(', number @ ..] => (true, number),
         number => (false, number),
     };
-    let number = number.trim_ascii_start();
+    let number = if call.has(STRICT_FLOATS) {
+        number
+    } else {
+        number.trim_ascii_start()
+    };
     let at = if number.is_empty() && word.len() < 2 {
         0.0
     } else {
-        float(number)?
+        float_of(call, number)?
     };
     Some(Limit { at, is_open })
 }
@@ -227,6 +231,10 @@ fn wanted_members(
     };
     wanted.read_options(call, index + 3, stores, backwards.is_none())?;
     let by = wanted.by()?;
+    if by == By::Rank {
+        // `LIMIT` with a count of -1 is accepted, and has no effect.
+        wanted.offset = 0;
+    }
     let (min, max) = if wanted.backwards && by != By::Rank {
         (index + 2, index + 1)
     } else {

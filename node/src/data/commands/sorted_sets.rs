@@ -1,14 +1,16 @@
 //! Sorted sets: members and their scores (`t_zset.c`).
 
+use redrill_cluster::Engine;
+
 use super::blocking::{self, Awaited};
 use super::call::{Call, decimal, fixed};
 use super::error::{CommandError, Outcome};
-use super::number::float;
+use super::number::float_of;
 use super::sampling::{Sample, pick};
 use super::scanning::scan_collection;
 use super::shapes::{
     BLOCKING, CHANGE_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ, READ_KEY, REMOVE,
-    REMOVE_FROM_KEY, TAKE_FROM_KEY, UPDATE_KEY, WRITE,
+    REMOVE_FROM_KEY, SINCE_7_2, TAKE_FROM_KEY, UPDATE_KEY, WRITE,
 };
 use super::sorted_set_ranges::{
     zcount, zlexcount, zrange, zrangebylex, zrangebyscore, zrangestore, zremrangebylex,
@@ -16,7 +18,7 @@ use super::sorted_set_ranges::{
 };
 use super::spec::{Categories, Flags, Spec, command, counted_keys, key, keys, quiet_command};
 use crate::contract::reply::Reply;
-use crate::data::store::{KeyIndex, Limits, SortedSet};
+use crate::data::store::{Encoding, KeyIndex, Limits, SortedSet};
 use crate::formats::resp::{double_text, short_double_text};
 use crate::word::Word;
 
@@ -75,13 +77,13 @@ pub(super) const COMMANDS: &[Spec] = &[
     )
     .keys(READ_KEY),
     sorted_set(
-        command("zrank", 3, FAST_READ, zrank),
+        command("zrank", -3, FAST_READ, zrank),
         "2.0.0",
         "Tells how many members come before one.",
     )
     .keys(READ_KEY),
     sorted_set(
-        command("zrevrank", 3, FAST_READ, zrevrank),
+        command("zrevrank", -3, FAST_READ, zrank),
         "2.0.0",
         "Tells how many members come after one.",
     )
@@ -317,14 +319,18 @@ fn add_all(call: &mut Call<'_>, mut options: Options) -> Outcome {
     let scores: Vec<f64> = pairs
         .iter()
         .step_by(2)
-        .map(|word| score(word))
+        .map(|word| score(call, word))
         .collect::<Result<_, _>>()?;
     let key = call.word(1);
     let index = call.find_as::<SortedSet>(key)?;
     let (mut new, mut updated, mut last) = (0, 0, None);
     if index.is_some() || !options.contains(Options::XX) {
         let members = pairs.iter().skip(1).step_by(2);
+        let is_large = looks_large(call, pairs);
         let is_sound = call.change(key, index, |set: &mut SortedSet, limits| {
+            if is_large {
+                set.enlarge();
+            }
             for (member, score) in members.zip(scores) {
                 match add(set, limits, options, member, score) {
                     Added::New(score) => (new, last) = (new + 1, Some(score)),
@@ -356,8 +362,16 @@ fn add_all(call: &mut Call<'_>, mut options: Options) -> Outcome {
     Ok(Reply::Integer(counted))
 }
 
-pub(super) fn score(word: &[u8]) -> Result<f64, CommandError> {
-    float(word).ok_or(CommandError::fixed("ERR value is not a valid float"))
+/// Whether the arguments alone end the compact encoding, even if they add nothing (`zsetTypeMaybeConvert`).
+fn looks_large(call: &Call<'_>, pairs: &[Word]) -> bool {
+    let limits = &call.node.data.config.limits;
+    let is_long = |pair: &[Word]| pair[1].len() > limits.sorted_set_value_bytes;
+    (pairs.len() / 2 > limits.sorted_set_entries && call.has(SINCE_7_2))
+        || (pairs.chunks_exact(2).any(is_long) && call.has(&[Engine::Valkey80]))
+}
+
+pub(super) fn score(call: &Call<'_>, word: &[u8]) -> Result<f64, CommandError> {
+    float_of(call, word).ok_or(CommandError::fixed("ERR value is not a valid float"))
 }
 
 fn zrem(call: &mut Call<'_>) -> Outcome {
@@ -400,18 +414,31 @@ fn zmscore(call: &mut Call<'_>) -> Outcome {
     Ok(Reply::Array(scores.collect()))
 }
 
+/// `ZRANK` and `ZREVRANK`.
 fn zrank(call: &mut Call<'_>) -> Outcome {
-    let member = call.word(2);
+    let with_score = match (call.words.len(), call.has(SINCE_7_2)) {
+        (3, _) => false,
+        (4, true) if call.says(3, "withscore") => true,
+        (4, true) => return Err(CommandError::SYNTAX),
+        _ => return Err(CommandError::arity(call.spec.name)),
+    };
+    let (member, is_reversed) = (call.word(2), call.spec.name == "zrevrank");
     let set = call.read_as::<SortedSet>(call.word(1))?;
-    let rank = set.and_then(|set| set.rank(member));
-    Ok(rank.map_or(Reply::Nil, |rank| Reply::Integer(rank as i64)))
-}
-
-fn zrevrank(call: &mut Call<'_>) -> Outcome {
-    let member = call.word(2);
-    let set = call.read_as::<SortedSet>(call.word(1))?;
-    let rank = set.and_then(|set| Some(set.len() - 1 - set.rank(member)?));
-    Ok(rank.map_or(Reply::Nil, |rank| Reply::Integer(rank as i64)))
+    let rank = set.and_then(|set| {
+        let rank = set.rank(member)?;
+        let rank = if is_reversed {
+            set.len() - 1 - rank
+        } else {
+            rank
+        };
+        Some(Reply::Integer(rank as i64))
+    });
+    Ok(match rank {
+        Some(rank) if with_score => Reply::Array(vec![rank, score_of(set, member)]),
+        Some(rank) => rank,
+        None if with_score => Reply::NilArray,
+        None => Reply::Nil,
+    })
 }
 
 /// Replies with members, and optionally their scores. RESP3 clients get pairs, RESP2 clients a flat
@@ -593,17 +620,15 @@ fn members_at(call: &mut Call<'_>, ranks: &[usize]) -> Result<Vec<(Word, f64)>, 
 }
 
 fn zscan(call: &mut Call<'_>) -> Outcome {
-    let text = match super::has_short_doubles(&call.node.data) {
+    let data = &call.node.data;
+    let value = data.store.get(call.word(1), data.wall());
+    // Scores of large sets have 17 digits in all versions.
+    let is_compact = value.is_some_and(|value| value.encoding() == Encoding::Listpack);
+    let text = match is_compact && super::has_short_doubles(data) {
         true => short_double_text,
         false => double_text,
     };
-    scan_collection(
-        call,
-        SortedSet::scan,
-        |(member, _)| member,
-        |(member, score), found| {
-            let score = Reply::bulk(text(score));
-            found.extend([Reply::Bulk(member), score]);
-        },
-    )
+    scan_collection(call, SortedSet::scan, |(member, score)| {
+        (member, Some(text(score).into()))
+    })
 }

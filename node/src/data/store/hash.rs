@@ -161,7 +161,8 @@ impl Hash {
         COLLECTION_BYTES + pairs + self.words_bytes
     }
 
-    fn enlarge(&mut self) {
+    /// Leaves the compact encoding.
+    pub(crate) fn enlarge(&mut self) {
         if let Held::Small(pairs) = &mut self.held {
             self.held = Held::Large(std::mem::take(pairs).into_iter().collect());
         }

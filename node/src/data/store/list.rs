@@ -2,15 +2,38 @@
 
 use std::collections::VecDeque;
 
-use super::memory::{COLLECTION_BYTES, heap_bytes, more_room, with_room};
+use super::Limits;
+use super::memory::{COLLECTION_BYTES, heap_bytes_of, more_room, with_room};
+use crate::formats::rdb::{EMPTY_LISTPACK_BYTES, Element};
 use crate::word::Word;
 
 /// A list of strings in a ring buffer: fast at both ends, and with fast access by index.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct List {
     items: VecDeque<Word>,
-    /// Heap memory of the elements, bytes.
-    words_bytes: usize,
+    sizes: Sizes,
+    /// Whether it was compact after it last grew; `None` if it was made as a whole.
+    was_compact: Option<bool>,
+}
+
+/// The size of all elements.
+#[derive(Clone, Copy, Debug, Default)]
+struct Sizes {
+    heap_bytes: usize,
+    /// In a listpack.
+    packed_bytes: usize,
+}
+
+impl Sizes {
+    fn add(&mut self, item: &[u8]) {
+        self.heap_bytes += heap_bytes_of(item.len());
+        self.packed_bytes += Element::of(item).packed_len();
+    }
+
+    fn remove(&mut self, item: &[u8]) {
+        self.heap_bytes -= heap_bytes_of(item.len());
+        self.packed_bytes -= Element::of(item).packed_len();
+    }
 }
 
 impl List {
@@ -82,7 +105,7 @@ impl List {
         let Some(slot) = self.items.get_mut(index) else {
             return false;
         };
-        self.words_bytes += heap_bytes(&item);
+        self.sizes.add(&item);
         let old = std::mem::replace(slot, item);
         self.removed(&old);
         true
@@ -91,10 +114,9 @@ impl List {
     /// Removes all elements except those from `start` (included) to `end` (excluded).
     pub fn keep(&mut self, start: usize, end: usize) {
         let gone = self.items.drain(end.min(self.items.len())..);
-        let tail_bytes: usize = gone.map(|item| heap_bytes(&item)).sum();
+        gone.for_each(|item| self.sizes.remove(&item));
         let gone = self.items.drain(..start.min(self.items.len()));
-        let head_bytes: usize = gone.map(|item| heap_bytes(&item)).sum();
-        self.words_bytes -= tail_bytes + head_bytes;
+        gone.for_each(|item| self.sizes.remove(&item));
         self.give_back();
     }
 
@@ -123,26 +145,44 @@ impl List {
             index += 1;
             !goes
         });
-        let each = super::memory::heap_bytes_of(item.len());
-        self.words_bytes -= each * indices.len();
+        indices.iter().for_each(|_| self.sizes.remove(item));
         self.give_back();
         indices.len()
     }
 
+    /// Whether Redis 7.2 would keep it in one listpack. A large list becomes compact again at half of the limit.
+    /// Upstream also requires that only one of its nodes is left, which we do not know.
+    pub(crate) fn is_compact(&self, limits: &Limits) -> bool {
+        let bytes = EMPTY_LISTPACK_BYTES + self.sizes.packed_bytes;
+        match self.was_compact {
+            Some(true) => true,
+            Some(false) => fits_node(limits.list_fill, 2 * bytes, 2 * self.len()),
+            None => fits_node(limits.list_fill, bytes, self.len()),
+        }
+    }
+
+    /// Decides about the encoding before a command adds elements (`listTypeTryConversionAppend`).
+    pub(crate) fn prepare_for(&mut self, items: &[Word], limits: &Limits) {
+        let added: usize = items.iter().map(|item| item.len()).sum();
+        let bytes = EMPTY_LISTPACK_BYTES + self.sizes.packed_bytes + added;
+        let fits = fits_node(limits.list_fill, bytes, self.len() + items.len());
+        self.was_compact = Some(fits && self.is_compact(limits));
+    }
+
     /// Estimated heap memory, bytes.
     pub(super) fn heap_bytes(&self) -> usize {
-        COLLECTION_BYTES + with_room(self.len() * size_of::<Word>()) + self.words_bytes
+        COLLECTION_BYTES + with_room(self.len() * size_of::<Word>()) + self.sizes.heap_bytes
     }
 
     fn make_room(&mut self, item: &Word) {
-        self.words_bytes += heap_bytes(item);
+        self.sizes.add(item);
         if self.items.len() == self.items.capacity() {
             self.items.reserve_exact(more_room(self.items.len()));
         }
     }
 
     fn removed(&mut self, item: &Word) {
-        self.words_bytes -= heap_bytes(item);
+        self.sizes.remove(item);
         self.give_back();
     }
 
@@ -155,10 +195,40 @@ impl List {
     }
 }
 
+impl PartialEq for List {
+    fn eq(&self, other: &Self) -> bool {
+        self.items == other.items
+    }
+}
+
 impl FromIterator<Word> for List {
     fn from_iter<I: IntoIterator<Item = Word>>(items: I) -> Self {
         let items: VecDeque<Word> = items.into_iter().collect();
-        let words_bytes = items.iter().map(heap_bytes).sum();
-        Self { items, words_bytes }
+        let mut sizes = Sizes::default();
+        items.iter().for_each(|item| sizes.add(item));
+        Self {
+            items,
+            sizes,
+            was_compact: None,
+        }
+    }
+}
+
+/// Maximum size of a list node for a `list-max-listpack-size` of -1 to -5, bytes
+/// (`optimization_level`).
+const NODE_BYTES: [usize; 5] = [4096, 8192, 16_384, 32_768, 65_536];
+
+/// Maximum size of a list node if `list-max-listpack-size` limits the number of elements, bytes
+/// (`SIZE_SAFETY_LIMIT`).
+const COUNTED_NODE_BYTES: usize = 8192;
+
+/// Whether a listpack is within `fill`, the value of `list-max-listpack-size` (`quicklistNodeExceedsLimit`).
+pub(crate) fn fits_node(fill: i64, bytes: usize, count: usize) -> bool {
+    match usize::try_from(fill) {
+        Ok(max_count) => bytes <= COUNTED_NODE_BYTES && count <= max_count.max(1),
+        Err(_) => {
+            let level = fill.unsigned_abs().min(NODE_BYTES.len() as u64) as usize;
+            bytes <= NODE_BYTES[level - 1]
+        }
     }
 }

@@ -15,6 +15,8 @@ pub struct Set {
     held: Held,
     /// Heap memory of the members, bytes.
     words_bytes: usize,
+    /// Whether it has ever exceeded the limits of a compact encoding.
+    is_large: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -107,6 +109,7 @@ impl Set {
                     }
                     numbers.insert(index, number);
                     if numbers.len() > limits.intset_entries {
+                        self.is_large = true;
                         self.enlarge();
                     }
                     return true;
@@ -116,9 +119,11 @@ impl Set {
             }
             Held::Words(words) => {
                 let bytes = heap_bytes(&member);
+                let is_long = member.len() > limits.set_value_bytes;
                 let added = words.insert(member);
                 if added {
                     self.words_bytes += bytes;
+                    self.is_large |= is_long || words.len() > limits.set_entries;
                 }
                 added
             }
@@ -169,6 +174,28 @@ impl Set {
         match &self.held {
             Held::Integers(_) => Encoding::IntSet,
             Held::Words(_) => Encoding::HashTable,
+        }
+    }
+
+    /// Whether Redis 7.2 would keep it in a listpack.
+    pub(crate) const fn is_listpack(&self) -> bool {
+        matches!(self.held, Held::Words(_)) && !self.is_large
+    }
+
+    /// Since Redis 7.2, the number of members in a command decides about the encoding, even if some of them are equal
+    /// (`setTypeMaybeConvert`).
+    pub(crate) fn prepare_for(&mut self, members: &[Word], limits: &Limits) {
+        let is_text = |member: &Word| string_to_i64(member).is_none();
+        if self.is_empty() && members.first().is_some_and(is_text) {
+            self.enlarge();
+        }
+        let max = match self.held {
+            Held::Integers(_) => limits.intset_entries,
+            Held::Words(_) => limits.set_entries,
+        };
+        if members.len() > max {
+            self.is_large = true;
+            self.enlarge();
         }
     }
 

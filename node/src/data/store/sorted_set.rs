@@ -266,7 +266,8 @@ impl SortedSet {
         COLLECTION_BYTES + members + self.words_bytes
     }
 
-    fn enlarge(&mut self) {
+    /// Leaves the compact encoding.
+    pub(crate) fn enlarge(&mut self) {
         if let Held::Small(items) = &mut self.held {
             let items = std::mem::take(items);
             let mut order = Ranked::default();

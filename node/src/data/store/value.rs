@@ -98,7 +98,7 @@ impl Default for Limits {
 }
 
 /// The longest string with the encoding `embstr`, bytes (`OBJ_ENCODING_EMBSTR_SIZE_LIMIT`).
-const EMBEDDED_BYTES: usize = 44;
+pub(crate) const EMBEDDED_BYTES: usize = 44;
 
 impl Value {
     #[must_use]
@@ -143,7 +143,7 @@ impl Value {
         self.len() == 0 && self.as_stream().is_none()
     }
 
-    /// The encoding that follows from the content (`strEncoding`).
+    /// The encoding in Redis 7.0 that follows from the content (`strEncoding`).
     #[must_use]
     pub fn encoding(&self) -> Encoding {
         match self {

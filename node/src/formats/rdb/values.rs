@@ -6,20 +6,12 @@ use super::encode::{put_len, put_string};
 use super::stream::{Format, put_stream};
 use super::types::TypeCode;
 use super::{Version, intset, listpack};
-use crate::data::store::{Encoding, Hash, List, SortedSet, Value};
+use crate::data::store::{Encoding, Hash, List, SortedSet, Value, fits_node};
 use crate::formats::resp::double_text;
 use crate::word::Word;
 
 /// A quicklist node that is a listpack (`QUICKLIST_NODE_CONTAINER_PACKED`).
 const PACKED: u8 = 2;
-
-/// Maximum size of a list node for a `list-max-listpack-size` of -1 to -5, bytes
-/// (`optimization_level`).
-const NODE_BYTES: [usize; 5] = [4096, 8192, 16_384, 32_768, 65_536];
-
-/// Maximum size of a list node if `list-max-listpack-size` limits the number of elements, bytes
-/// (`SIZE_SAFETY_LIMIT`).
-const COUNTED_NODE_BYTES: usize = 8192;
 
 /// Estimated overhead of each element in a list node, bytes (`SIZE_ESTIMATE_OVERHEAD`).
 const ELEMENT_BYTES: usize = 8;
@@ -81,13 +73,7 @@ fn put_list(out: &mut BytesMut, list: &List, fill: i64) {
 /// Whether an element fits into a list node (`_quicklistNodeAllowInsert`).
 fn has_room(node: &listpack::Writer, element: &Word, fill: i64) -> bool {
     let len = node.len_bytes() + element.len() + ELEMENT_BYTES;
-    match usize::try_from(fill) {
-        Ok(max_count) => len <= COUNTED_NODE_BYTES && node.count() < max_count,
-        Err(_) => {
-            let level = fill.unsigned_abs().min(NODE_BYTES.len() as u64) as usize;
-            len <= NODE_BYTES[level - 1]
-        }
-    }
+    fits_node(fill, len, node.count() + 1)
 }
 
 fn put_sorted_set(out: &mut BytesMut, set: &SortedSet) {
