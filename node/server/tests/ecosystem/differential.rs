@@ -37,10 +37,13 @@ const COMMANDS: usize = 20_000;
 
 /// Commands that need keys of their own kind to do something, and how many of them are sent.
 ///
-/// A file has templates like [`TEMPLATES`], and placeholders of its own: `<name> = one other`.
+/// A file has templates like [`TEMPLATES`], and placeholders of its own: `<name> = one other`. `1..5` is a number
+/// with decimals in that range, and `<many>` are hundreds of integers.
 const FAMILIES: &[(&str, usize)] = &[
     (include_str!("differential/streams.txt"), 6000),
     (include_str!("differential/bitfields.txt"), 1000),
+    (include_str!("differential/hyperloglogs.txt"), 400),
+    (include_str!("differential/geo.txt"), 2000),
 ];
 
 /// The seed of the random commands. Set `ANSWERS_SEED` to test others.
@@ -368,6 +371,15 @@ impl Random {
         if let Some(values) = family.values.get(part) {
             let value = self.pick(values);
             self.expand(family, &value, words);
+        } else if part == "<many>" {
+            let count = self.below(600);
+            words.extend((0..count).map(|_| self.below(100_000).to_string()));
+        } else if let Some((min, max)) = part.split_once("..") {
+            let [min, max] = [min, max].map(|end| end.parse::<f64>().unwrap());
+            words.push(format!(
+                "{:.6}",
+                min + (max - min) * self.below(1_000_000) as f64 / 1e6
+            ));
         } else if let Some(kinds) = part.strip_suffix('+').filter(|kinds| is_kind(kinds)) {
             for _ in 0..=self.below(4) {
                 words.extend(kinds.chars().map(|kind| self.value(kind)));
@@ -466,6 +478,9 @@ fn normalize(name: &str, reply: Reply) -> Reply {
     if name.starts_with('X') {
         hide_times(name, &mut parts);
     }
+    if name.starts_with("GEO") {
+        parts.iter_mut().for_each(shorten_doubles);
+    }
     if !UNORDERED.contains(&name) {
         return Reply::Aggregate(kind, parts);
     }
@@ -496,6 +511,17 @@ fn hide_times(name: &str, parts: &mut [Reply]) {
             }
             Reply::Line(_) | Reply::Bulk(_) => {}
         }
+    }
+}
+
+/// In RESP3 we compare coordinates as numbers. Their digits are compared in RESP2.
+fn shorten_doubles(reply: &mut Reply) {
+    match reply {
+        Reply::Aggregate(_, parts) => parts.iter_mut().for_each(shorten_doubles),
+        Reply::Line(line) if line.starts_with(',') => {
+            *line = format!(",{}", line[1..].trim().parse::<f64>().unwrap());
+        }
+        Reply::Line(_) | Reply::Bulk(_) => {}
     }
 }
 

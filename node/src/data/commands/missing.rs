@@ -38,11 +38,7 @@ const KEYLESS: Shape = (Flags::empty(), &[]);
 
 /// Each command as `name/arity`.
 const COMMANDS: &[(Since, Shape, &str)] = &[
-    (
-        ALL,
-        WRITES,
-        "eval/-3 evalsha/-3 fcall/-3 geoadd/-5 georadius/-6 georadiusbymember/-5 geosearchstore/-8 pfadd/-2 pfcount/-2 pfmerge/-2 function|load/-3",
-    ),
+    (ALL, WRITES, "eval/-3 evalsha/-3 fcall/-3 function|load/-3"),
     (
         ALL,
         KEYLESS,

@@ -116,6 +116,9 @@ fn events(data: &Data, spec: &Spec, words: &[Word], key: &Word) -> Vec<(KeyEvent
         "setnx" | "getset" | "mset" | "msetnx" | "bitop" | "setex" | "psetex" => "set",
         "incr" | "decr" | "decrby" => "incrby",
         "hmset" | "hsetnx" => "hset",
+        "pfmerge" => "pfadd",
+        "geoadd" => "zadd",
+        "georadius" | "georadiusbymember" => "georadiusstore",
         "bitfield" => "setbit",
         "lpushx" => "lpush",
         "rpushx" => "rpush",
@@ -142,10 +145,10 @@ fn events(data: &Data, spec: &Spec, words: &[Word], key: &Word) -> Vec<(KeyEvent
         name => name,
     };
     let class = match spec.group {
-        "string" | "bitmap" => KeyEvents::STRING,
+        "string" | "bitmap" | "hyperloglog" => KeyEvents::STRING,
         "list" => KeyEvents::LIST,
         "set" => KeyEvents::SET,
-        "sorted-set" => KeyEvents::SORTED_SET,
+        "sorted-set" | "geo" => KeyEvents::SORTED_SET,
         "hash" => KeyEvents::HASH,
         "stream" => KeyEvents::STREAM,
         _ => KeyEvents::GENERIC,

@@ -296,16 +296,21 @@ fn add(set: &mut SortedSet, limits: &Limits, options: Options, member: &Word, sc
 }
 
 fn zadd(call: &mut Call<'_>) -> Outcome {
-    add_all(call, Options::empty())
+    add_all(call, None, Options::empty())
 }
 
 fn zincrby(call: &mut Call<'_>) -> Outcome {
-    add_all(call, Options::INCR)
+    add_all(call, None, Options::INCR)
+}
+
+/// Runs and replicates this `ZADD` instead of the client's command.
+pub(super) fn run_as_zadd(call: &mut Call<'_>, words: &[Word]) -> Outcome {
+    add_all(call, Some(words), Options::empty())
 }
 
 /// `zaddGenericCommand`
-fn add_all(call: &mut Call<'_>, mut options: Options) -> Outcome {
-    let words = call.words;
+fn add_all(call: &mut Call<'_>, rewritten: Option<&[Word]>, mut options: Options) -> Outcome {
+    let words = rewritten.unwrap_or(call.words);
     let mut first = 2;
     while let Some(option) = words.get(first).and_then(|word| Options::of(word)) {
         options |= option;
@@ -348,8 +353,10 @@ fn add_all(call: &mut Call<'_>, mut options: Options) -> Outcome {
             ));
         }
     }
-    if new + updated > 0 {
-        call.changed();
+    match rewritten {
+        _ if new + updated == 0 => {}
+        Some(words) => call.changed_as(words),
+        None => call.changed(),
     }
     if options.contains(Options::INCR) {
         return Ok(last.map_or(Reply::Nil, Reply::Double));
