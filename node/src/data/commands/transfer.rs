@@ -6,7 +6,7 @@ use super::spec::{Categories, Flags, Spec, command, key};
 use crate::contract::input::CommandLine;
 use crate::contract::reply::Reply;
 use crate::data::Data;
-use crate::data::store::Value;
+use crate::data::store::{Encoding, Value};
 use crate::formats::rdb;
 use crate::word::Word;
 
@@ -99,6 +99,7 @@ fn restore(call: &mut Call<'_>) -> Outcome {
     let config = &call.node.data.config;
     let value = rdb::restore(call.word(3), &config.limits, config.engine);
     let value = value.map_err(CommandError::err)?;
+    count_sanitization(call, &value);
     let old = if options.replace {
         call.find(key)
     } else {
@@ -139,6 +140,27 @@ fn restore(call: &mut Call<'_>) -> Outcome {
         Some(_) | None => call.changed(),
     }
     Ok(Reply::OK)
+}
+
+/// We always check payloads. Upstream checks and counts compact ones if `sanitize-dump-payload` says so.
+fn count_sanitization(call: &mut Call<'_>, value: &Value) {
+    let is_compact = matches!(
+        value.encoding(),
+        Encoding::Listpack | Encoding::IntSet | Encoding::Quicklist | Encoding::Stream
+    );
+    let is_checked = || match call
+        .node
+        .data
+        .config
+        .text_of("sanitize-dump-payload")
+        .as_str()
+    {
+        "clients" => call.client().is_some(),
+        setting => setting == "yes",
+    };
+    if is_compact && is_checked() {
+        call.node.data.clients.stats.sanitized_payloads += 1;
+    }
 }
 
 fn options(call: &Call<'_>) -> Result<Options, CommandError> {
