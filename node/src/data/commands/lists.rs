@@ -8,7 +8,7 @@ use super::error::{CommandError, Outcome};
 use super::sampling::negatable;
 use super::shapes::{
     ADD_TO_KEY, BLOCKING, CHANGE_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ,
-    READ_KEY, REMOVE, REMOVE_FROM_KEY, SINCE_7_2, TAKE_FROM_KEY, WRITE,
+    READ_KEY, REMOVE, REMOVE_FROM_KEY, SINCE_7_2, SINCE_7_4, Since, TAKE_FROM_KEY, WRITE,
 };
 use super::spec::{Categories, Flags, Spec, command, counted_keys, key, keys, quiet_command};
 use crate::contract::reply::Reply;
@@ -347,9 +347,9 @@ fn ltrim(call: &mut Call<'_>) -> Outcome {
     Ok(Reply::OK)
 }
 
-/// Parses a number whose sign is a direction.
-fn directed(call: &Call<'_>, index: usize) -> Result<i64, CommandError> {
-    if call.has(SINCE_7_2) {
+/// Parses a number whose sign is a direction. Newer releases refuse the lowest one.
+fn directed(call: &Call<'_>, index: usize, checked: Since) -> Result<i64, CommandError> {
+    if call.has(checked) {
         negatable(call, index)
     } else {
         call.integer(index)
@@ -357,7 +357,7 @@ fn directed(call: &Call<'_>, index: usize) -> Result<i64, CommandError> {
 }
 
 fn lrem(call: &mut Call<'_>) -> Outcome {
-    let count = directed(call, 2)?;
+    let count = directed(call, 2, SINCE_7_4)?;
     let (key, item) = (call.word(1), call.word(3));
     let Some(index) = call.find_as::<List>(key)? else {
         return Ok(Reply::Integer(0));
@@ -419,7 +419,7 @@ fn search(call: &Call<'_>) -> Result<Search, CommandError> {
     while index < call.words.len() {
         let has_value = index + 1 < call.words.len();
         if has_value && call.says(index, "rank") {
-            search.rank = directed(call, index + 1)?;
+            search.rank = directed(call, index + 1, SINCE_7_2)?;
             if search.rank == 0 {
                 return Err(CommandError::fixed(
                     "ERR RANK can't be zero: use 1 to start from the first match, 2 from the \
@@ -448,6 +448,11 @@ fn lpos(call: &mut Call<'_>) -> Outcome {
     } = search(call)?;
     let Some(list) = call.read_as::<List>(call.word(1))? else {
         return Ok(count.map_or(Reply::Nil, |_| Reply::Array(Vec::new())));
+    };
+    // In Redis 7.0 the lowest rank overflows. Then no match is skipped, and `COUNT` is never reached.
+    let (rank, count) = match rank {
+        i64::MIN => (-1, count.and(Some(0))),
+        _ => (rank, count),
     };
     let or_all = |limit: usize| if limit == 0 { usize::MAX } else { limit };
     let (looked_at, wanted) = (or_all(max_len), count.map_or(1, or_all));

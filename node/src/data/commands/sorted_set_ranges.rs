@@ -2,13 +2,15 @@
 
 use std::ops::Range;
 
+use redrill_cluster::Engine;
+
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::lists::span;
 use super::number::{STRICT_FLOATS, float_of};
 use super::sorted_sets::members_reply;
 use crate::contract::reply::Reply;
-use crate::data::store::SortedSet;
+use crate::data::store::{Encoding, SortedSet};
 use crate::word::Word;
 
 /// What the ends of a range refer to.
@@ -241,10 +243,15 @@ fn wanted_members(
         (index + 1, index + 2)
     };
     let span = Span::read(call, by, min, max)?;
+    let counts_from_end = call.has(&[Engine::Valkey80]);
     let Some(set) = call.read_as::<SortedSet>(call.word(index))? else {
         return Ok((Vec::new(), wanted.with_scores));
     };
     let ranks = span.ranks(set, wanted.backwards);
+    // Valkey lacks redis#14043: in a large set, a negative offset counts from the end of the range.
+    if wanted.offset < 0 && counts_from_end && set.encoding() == Encoding::SkipList {
+        wanted.offset += ranks.len() as i64;
+    }
     Ok((wanted.members(set, ranks), wanted.with_scores))
 }
 
