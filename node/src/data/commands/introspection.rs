@@ -312,7 +312,7 @@ fn key_spec(keys: &KeySpec) -> Reply {
         FindKeys::After(option) => (keyword(option), range((0, 1), 0)),
         FindKeys::AfterStore | FindKeys::Unknown => (None, None),
     };
-    map(vec![
+    Reply::fields(vec![
         ("flags", Reply::Set(flags.collect())),
         ("begin_search", key_search(begin)),
         ("find_keys", key_search(find)),
@@ -322,14 +322,10 @@ fn key_spec(keys: &KeySpec) -> Reply {
 /// The `begin_search` or `find_keys` part of a key spec.
 fn key_search(how: Option<(&'static str, Vec<(&'static str, Reply)>)>) -> Reply {
     let (kind, spec) = how.unwrap_or(("unknown", Vec::new()));
-    map(vec![("type", Reply::bulk(kind)), ("spec", map(spec))])
-}
-
-pub(super) fn map(pairs: Vec<(&'static str, Reply)>) -> Reply {
-    let pairs = pairs
-        .into_iter()
-        .map(|(name, value)| (Reply::bulk(name), value));
-    Reply::Map(pairs.collect())
+    Reply::fields(vec![
+        ("type", Reply::bulk(kind)),
+        ("spec", Reply::fields(spec)),
+    ])
 }
 
 /// Unlike `COMMAND INFO`, this omits unknown names.
@@ -356,7 +352,7 @@ fn documentation(spec: &'static Spec) -> (Reply, Reply) {
         let subcommands = spec.subcommands.iter().map(documentation);
         pairs.push(("subcommands", Reply::Map(subcommands.collect())));
     }
-    (Reply::bulk(spec.name), map(pairs))
+    (Reply::bulk(spec.name), Reply::fields(pairs))
 }
 
 fn list(call: &mut Call<'_>) -> Outcome {

@@ -17,7 +17,7 @@ use redrill_cluster::Engine::{
 
 use super::error::CommandError;
 use super::shapes::{CHANGE_KEY, READ_KEY, SINCE_7_2, Since};
-use super::spec::{FindKeys, Flags, KeySpec, Spec, by_full_name, command, found_by, key, lookup};
+use super::spec::{FindKeys, Flags, KeySpec, Spec, command, found_by, key, lookup};
 use crate::word::Word;
 
 const ALL: Since = &[Redis62, Valkey72];
@@ -38,12 +38,10 @@ const KEYLESS: Shape = (Flags::empty(), &[]);
 
 /// Each command as `name/arity`.
 const COMMANDS: &[(Since, Shape, &str)] = &[
-    (ALL, WRITES, "eval/-3 evalsha/-3 fcall/-3 function|load/-3"),
     (
         ALL,
         KEYLESS,
-        "acl|genpass/-2 acl|load/2 acl|save/2 failover/-1 latency|graph/3 module/-2 pfselftest/1 \
-         script|debug/3",
+        "acl|genpass/-2 acl|load/2 acl|save/2 failover/-1 latency|graph/3 module/-2 pfselftest/1",
     ),
     (ALL, WRITES_SECOND, "pfdebug/3"),
     (&[Redis70, Valkey72], KEYLESS, "acl|dryrun/-4"),
@@ -104,16 +102,15 @@ static SPECS: LazyLock<Vec<(Since, Spec)>> = LazyLock::new(|| {
                 Err(CommandError::unknown_command(call.words))
             });
             let summary = "redrill does not support this command.";
-            if by_full_name(name.as_bytes()).is_none() {
-                specs.push((
-                    since,
-                    Spec {
-                        keys,
-                        summary,
-                        ..spec
-                    },
-                ));
-            }
+
+            specs.push((
+                since,
+                Spec {
+                    keys,
+                    summary,
+                    ..spec
+                },
+            ));
         }
     }
     specs
@@ -218,6 +215,7 @@ pub(super) fn explain(engine: Engine, command: &[Word], error: CommandError) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::data::commands::spec::by_full_name;
 
     fn lacks(engine: Engine, line: &str) -> Option<String> {
         let words = line

@@ -6,7 +6,6 @@ use super::{array, count_reply, entry_reply, idle_ms, lag, no_group};
 use crate::contract::reply::Reply;
 use crate::data::commands::call::Call;
 use crate::data::commands::error::{CommandError, Outcome};
-use crate::data::commands::introspection::map;
 use crate::data::commands::shapes::SINCE_7_2;
 use crate::data::store::KeyIndex;
 use crate::data::store::stream::{Consumer, Group, Log, Stream, StreamId};
@@ -42,7 +41,7 @@ pub(super) fn groups(call: &mut Call<'_>) -> Outcome {
             ("pending", count_reply(group.pending().len())),
         ];
         fields.extend(position(call, log, group));
-        map(fields)
+        Reply::fields(fields)
     })))
 }
 
@@ -63,7 +62,7 @@ pub(super) fn consumers(call: &mut Call<'_>) -> Outcome {
                 Reply::Integer(consumer.active_ms.map_or(-1, idle)),
             ));
         }
-        map(fields)
+        Reply::fields(fields)
     })))
 }
 
@@ -93,7 +92,7 @@ pub(super) fn stream(call: &mut Call<'_>) -> Outcome {
             ("groups", array(groups)),
         ]);
     }
-    Ok(map(fields))
+    Ok(Reply::fields(fields))
 }
 
 /// Parses `FULL [COUNT count]`.
@@ -186,7 +185,7 @@ fn full_group(call: &Call<'_>, log: &Log, (name, group): (&Word, &Group), listed
         .iter()
         .map(|consumer| full_consumer(call, group, consumer, listed));
     fields.extend([("pending", array(pending)), ("consumers", array(consumers))]);
-    map(fields)
+    Reply::fields(fields)
 }
 
 fn full_consumer(
@@ -216,5 +215,5 @@ fn full_consumer(
         ("pel-count", count_reply(consumer.pending().len())),
         ("pending", array(pending.take(listed))),
     ]);
-    map(fields)
+    Reply::fields(fields)
 }
