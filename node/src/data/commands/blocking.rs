@@ -10,6 +10,7 @@ use super::error::{CommandError, Outcome};
 use super::number::Extended;
 use super::redirect;
 use super::shapes::SINCE_7_2;
+use super::spec::{Lookup, lookup};
 use super::{lists, sorted_sets, streams};
 use crate::contract::reply::Reply;
 use crate::data::clients::{self, ClientFlags};
@@ -217,12 +218,14 @@ fn serve_client(node: &mut Node, client: ClientId, key: &Word, awaited: &Awaited
         Ok(None | Some(Reply::NilArray)) => return,
         Ok(Some(answer)) if super::has_short_doubles(&node.data) => answer.with_short_doubles(),
         Ok(Some(answer)) => answer,
-        Err(error) => error.into(),
+        Err(error) => {
+            if let Lookup::Known(number, _) = lookup(&[spec.name]) {
+                node.data.clients.stats.of(number).failed += 1;
+            }
+            error.into()
+        }
     };
-    let offset = node.data.replication.own_offset();
-    if let Some(served) = node.data.clients.get_mut(client) {
-        served.write_offset = offset;
-    }
+    clients::has_written(&mut node.data, client);
     clients::stop_waiting_for_keys(&mut node.data, client, Some(answer));
 }
 

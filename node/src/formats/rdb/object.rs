@@ -23,7 +23,7 @@ const PACKED: u64 = 2;
 #[derive(Debug)]
 pub(super) struct ObjectReader {
     code: TypeCode,
-    limits: Limits,
+    limits: Box<Limits>,
     state: State,
 }
 
@@ -53,10 +53,10 @@ pub(super) enum Step {
 }
 
 impl ObjectReader {
-    pub(super) const fn new(code: TypeCode, limits: Limits) -> Self {
+    pub(super) fn new(code: TypeCode, limits: Limits) -> Self {
         Self {
             code,
-            limits,
+            limits: Box::new(limits),
             state: State::Start,
         }
     }

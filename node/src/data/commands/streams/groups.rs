@@ -166,6 +166,10 @@ pub(super) fn delete_consumer(call: &mut Call<'_>) -> Outcome {
     let pending = found.change(call, |_, group| group.remove_consumer(name));
     if pending.is_some() {
         changed_metadata(call, found.key, "xgroup-delconsumer");
+    } else if call.client().is_none() {
+        // Replicas may not know a consumer that never got an entry. Their append-only file still needs the command,
+        // because it counts for the version of the data.
+        call.also_replicate(call.words);
     }
     Ok(count_reply(pending.unwrap_or(0)))
 }
