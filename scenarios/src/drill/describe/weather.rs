@@ -50,7 +50,8 @@ pub(super) fn weather(scenario: &Scenario) -> String {
     }
     for it in &weather.faults {
         let (whose, action) = ("in the cluster", it.action.clone());
-        lines.push(line(it.every, whose, it.kind(), it.lasts, action));
+        let line = line(it.every, whose, it.kind(), it.lasts, action);
+        lines.push(line.replace("drawn per seed", "drawn each time"));
     }
     recorded(weather, &mut lines);
     let mut text = String::new();
