@@ -75,4 +75,13 @@ pub trait Disk: 'static {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> impl Future<Output = Option<T>> + 'static;
+
+    /// Notes that a background sync of the append-only file begins.
+    fn append_sync_begins(&self) {}
+
+    /// Waits for that sync: Linux blocks a write to a file while it syncs the file. Only a simulated
+    /// disk needs this, because on a real one the write itself waits.
+    fn ready_to_append(&self) -> impl Future<Output = ()> {
+        std::future::ready(())
+    }
 }

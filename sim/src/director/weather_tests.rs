@@ -432,6 +432,9 @@ fn a_busy_disk_does_the_same_whether_a_step_or_the_weather_blocks_it() {
         by_weather.config.appendonly = true;
         by_weather.config.appendfsync = fsync;
         by_weather.workload.writes = writes;
+        for client in &mut by_weather.workload.clients {
+            client.rate_per_s = 10.0;
+        }
         let target = named("m1");
         let by_step = Scenario {
             steps: vec![at(

@@ -25,6 +25,10 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
         commands: &[CommandLine],
         sync: AppendSync,
     ) -> Result<(), Exit> {
+        if !commands.is_empty() {
+            let ready = self.disk.ready_to_append();
+            self.control.wait_for(ready).await.ok_or(Exit::Killed)?;
+        }
         let now_s = self.clock.now().mono.0 / 1_000_000;
         let written = self.data.append(commands, now_s);
         self.log_lines();
@@ -53,6 +57,7 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
             AppendSync::Beside => {
                 match self.data.file_to_sync() {
                     Some(mut file) => {
+                        self.disk.append_sync_begins();
                         let sync = self.disk.run_in_background(move || file.sync());
                         self.spawn_task(Box::pin(async { sync.await.map(TaskResult::Synced) }));
                     }

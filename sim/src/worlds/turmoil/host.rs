@@ -155,6 +155,7 @@ pub(super) async fn run_host(host: Rc<NodeHost>, run: RunContext) {
                 time,
             },
             disk: ProcessDisk {
+                append_synced_us: Cell::new(0),
                 host: Rc::clone(&host),
                 time,
                 recorder: Rc::clone(&run.recorder),
@@ -235,6 +236,8 @@ impl Clock for ProcessClock {
 }
 
 struct ProcessDisk {
+    /// When the last background sync of the append-only file ends.
+    append_synced_us: Cell<u64>,
     host: Rc<NodeHost>,
     time: HostTime,
     recorder: Rc<RefCell<Recorder>>,
@@ -244,6 +247,10 @@ impl ProcessDisk {
     async fn sync(&self) {
         let now_us = self.time.now_us();
         let takes_us = self.host.disk.borrow().sync_time_us(now_us);
+        self.wait(now_us, takes_us).await;
+    }
+
+    async fn wait(&self, now_us: u64, takes_us: u64) {
         let node = self.host.node;
         self.recorder
             .borrow_mut()
@@ -287,6 +294,20 @@ impl Disk for ProcessDisk {
             self.host.disk.borrow_mut().sync(STATE_FILE);
         }
         Ok(())
+    }
+
+    fn append_sync_begins(&self) {
+        let now_us = self.time.now_us();
+        let takes_us = self.host.disk.borrow().sync_time_us(now_us);
+        self.append_synced_us.set(now_us + takes_us);
+    }
+
+    async fn ready_to_append(&self) {
+        let now_us = self.time.now_us();
+        let left_us = self.append_synced_us.get().saturating_sub(now_us);
+        if left_us >= TICK_US {
+            self.wait(now_us, left_us).await;
+        }
     }
 
     fn files(&self) -> Arc<dyn FileSystem> {
