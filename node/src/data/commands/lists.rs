@@ -290,7 +290,11 @@ fn lset(call: &mut Call<'_>) -> Outcome {
     let key_index = call
         .find_as::<List>(key)?
         .ok_or(CommandError::NO_SUCH_KEY)?;
-    let index = call.integer(2)?;
+    // Since Redis 7.2, only the lower 32 bits of the index count (`listTypeReplaceAtIndex`).
+    let index = match call.integer(2)? {
+        index if call.has(SINCE_7_2) => (index as i32).into(),
+        index => index,
+    };
     let is_set = call.change(key, Some(key_index), |list: &mut List, limits| {
         list.prepare_for(slice::from_ref(item), limits);
         index_of(index, list.len()).is_some_and(|index| list.set(index, item.clone()))
