@@ -28,6 +28,8 @@ pub(crate) enum Request {
     Command(Command),
     /// It needs to know whether a command exists, as a [`Reply::Boolean`].
     Exists(CommandLine),
+    /// It needs the monotonic clock, as a [`Reply::Double`] in seconds.
+    Clock,
     Log(LogLevel, String),
     /// It has used up its steps.
     Steps,

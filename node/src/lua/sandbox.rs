@@ -7,10 +7,11 @@ use mlua::{FromLuaMulti, Function, IntoLuaMulti, Lua, LuaOptions, Result, StdLib
 use redrill_cluster::Engine;
 
 use super::arguments::{Arguments, define};
-use super::context::{BYTES_PER_STEP, Context, charge};
+use super::context::{BYTES_PER_STEP, Context, Request, ask, charge};
 use super::errors::{self, Position};
 use super::random::Random;
 use super::{bit, cjson, cmsgpack, key_order, redis, strings, structs};
+use crate::contract::reply::Reply;
 
 /// The name of `sandbox.lua` in Lua's messages.
 pub(super) const NAME: &str = "(sandbox)";
@@ -27,6 +28,9 @@ pub(super) fn create(engine: Engine, random: &Random) -> Result<Lua> {
     globals.set("cjson", cjson::library(&lua)?)?;
     globals.set("cmsgpack", cmsgpack::library(&lua)?)?;
     globals.set("struct", structs::library(&lua)?)?;
+    if engine.has_reached(&[Engine::Redis74, Engine::Valkey80]) {
+        globals.set("os", os(&lua)?)?;
+    }
     let loading = lua.create_table()?;
     redis::install(&lua, engine, &globals, &loading)?;
     let chunk = lua.load(include_str!("sandbox.lua"));
@@ -36,6 +40,17 @@ pub(super) fn create(engine: Engine, random: &Random) -> Result<Lua> {
     lua.set_globals(environment)?;
     lua.set_memory_limit(super::MAX_BYTES)?;
     Ok(lua)
+}
+
+fn os(lua: &Lua) -> Result<Table> {
+    let os = lua.create_table()?;
+    define(lua, &os, "clock", |given| {
+        match ask(given.lua, Request::Clock)? {
+            Reply::Double(seconds) => Ok(seconds),
+            _ => Ok(0.0),
+        }
+    })?;
+    Ok(os)
 }
 
 /// Calls one of the `entries` of `sandbox.lua`.

@@ -4,6 +4,8 @@ mod rules;
 mod run;
 pub(super) mod slow;
 
+use redrill_cluster::Engine;
+
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::spec::{
@@ -107,9 +109,6 @@ const SUBCOMMANDS: &[Spec] = &[
     ),
 ];
 
-const NO_SCRIPT: CommandError =
-    CommandError::fixed("NOSCRIPT No matching script. Please use EVAL.");
-
 fn eval(call: &mut Call<'_>) -> Answer {
     let key_count = key_count(call, CommandError::NOT_AN_INTEGER)?;
     let data = &mut call.node.data;
@@ -118,12 +117,24 @@ fn eval(call: &mut Call<'_>) -> Answer {
 }
 
 fn eval_sha(call: &mut Call<'_>) -> Answer {
+    let unknown = CommandError::fixed(
+        match call
+            .node
+            .data
+            .config
+            .engine
+            .has_reached(&[Engine::Valkey80])
+        {
+            true => "NOSCRIPT No matching script.",
+            false => "NOSCRIPT No matching script. Please use EVAL.",
+        },
+    );
     if call.word(1).len() != 40 {
-        return Err(NO_SCRIPT);
+        return Err(unknown);
     }
     let key_count = key_count(call, CommandError::NOT_AN_INTEGER)?;
     let script = call.node.data.scripts.cached(call.word(1)).cloned();
-    run::start(call, script.ok_or(NO_SCRIPT)?, key_count)
+    run::start(call, script.ok_or(unknown)?, key_count)
 }
 
 fn fcall(call: &mut Call<'_>) -> Answer {

@@ -21,7 +21,7 @@ use crate::node::Node;
 /// The steps of a command: 2 µs.
 const COMMAND_STEPS: i64 = STEPS_PER_MS / 500;
 
-/// `TIME` and log lines count as 0.1 ms, so that a loop around them is cheap to simulate.
+/// `TIME`, `os.clock` and log lines count as 0.1 ms, so that a loop around them is cheap to simulate.
 const POLL_STEPS: i64 = STEPS_PER_MS / 10;
 
 /// A script from an append-only file or a master of Redis 6 runs in one piece, for this long at most.
@@ -96,6 +96,10 @@ impl Run {
                     self.job.grant(-POLL_STEPS);
                     node.data.log(level, line);
                     None
+                }
+                Progress::Asks(Request::Clock) => {
+                    self.job.grant(-POLL_STEPS);
+                    Some(Reply::Double(node.data.now.mono.0 as f64 / 1e6))
                 }
                 Progress::Asks(Request::Steps) => return None,
                 Progress::Ended(result) => {

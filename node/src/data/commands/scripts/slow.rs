@@ -166,6 +166,8 @@ fn continue_script(node: &mut Node) -> bool {
 
 fn end(node: &mut Node, slow: SlowScript, reply: Reply) {
     node.data.note(Fact::ScriptEnded);
+    let now = node.data.now.mono;
+    clients::measure(&mut node.data, now);
     let answer = match slow.rest {
         Some(rest) => {
             clients::reply(&mut node.data, slow.client, reply);

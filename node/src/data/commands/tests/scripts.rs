@@ -1,6 +1,6 @@
 //! What the comparison with a real server cannot show: effects, time, determinism and limits.
 
-use redrill_cluster::command_digest;
+use redrill_cluster::{Engine, command_digest};
 
 use super::*;
 
@@ -127,6 +127,7 @@ fn a_slow_script_delays_other_clients_and_no_key_expires_in_it() {
     lone.run_ms(1);
     assert_eq!(lone.said_to(ALICE), ["\"v\"", "PONG"]);
     assert_eq!(lone.said_to(BOB), ["(nil)"]);
+    assert!(lone.ask("SLOWLOG GET").contains(r#"50000, ["EVAL""#));
 }
 
 #[test]
@@ -226,6 +227,22 @@ fn a_script_in_an_old_append_only_file_is_replayed() {
     let command = ["EVAL", "redis.call('incr', 'k')", "0"].map(Word::from);
     lone.node.replay(lone.now, &command.into()).unwrap();
     assert_eq!(lone.ask("GET k"), "\"1\"");
+}
+
+#[test]
+fn valkey_has_its_own_names_and_the_clock_of_the_node() {
+    let mut lone = serving_with(Config {
+        engine: Engine::Valkey91,
+        ..Config::default()
+    });
+    lone.pass_ms(1500);
+    lone.check(&[
+        (
+            &eval("return {server.SERVER_NAME, server == redis, os.clock() * 1000}"),
+            r#"["valkey", 1, 1500]"#,
+        ),
+        ("EVALSHA none 0", "-NOSCRIPT No matching script."),
+    ]);
 }
 
 #[test]
