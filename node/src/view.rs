@@ -110,6 +110,12 @@ impl<'a> NodeView<'a> {
         self.master_link_up
     }
 
+    /// Whether clients get `BUSY` because of a script.
+    #[must_use]
+    pub fn is_busy(&self) -> bool {
+        (self.node.data.scripts.slow.as_ref()).is_some_and(|slow| slow.is_busy)
+    }
+
     /// How many full copies of its master's data a replica has begun since it was last in sync.
     #[must_use]
     pub const fn unfinished_copies(&self) -> u16 {

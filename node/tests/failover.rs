@@ -56,6 +56,27 @@ fn a_killed_master_is_replaced_by_its_replica() {
 }
 
 #[test]
+fn a_new_master_has_the_effects_and_the_functions_but_not_the_scripts() {
+    let mut cluster = Cluster::formed(3, 1, |_| {});
+    cluster.settle();
+    cluster.run_ms(5000);
+    // Blanks would split the words.
+    let library = "#!lua\tname=lib\nredis.register_function('get',function()return(redis.call('get','b'))end)";
+    cluster.command(0, &format!("FUNCTION LOAD {library}"));
+    cluster.command(0, "SCRIPT LOAD return(redis.call('incr','b'))");
+    let by_digest = "EVALSHA 2fcd3ce2af67dfe8b9d99ed6fd316dddf18b2dab 1 b";
+    assert_eq!(cluster.command(0, by_digest), Reply::Integer(1));
+    cluster.run_ms(100);
+    cluster.kill(0);
+    cluster.run_ms(8000);
+    assert_eq!(cluster.command(3, "FCALL get 1 b"), Reply::bulk("1"));
+    assert_eq!(
+        cluster.command(3, by_digest),
+        Reply::error("NOSCRIPT No matching script. Please use EVAL.")
+    );
+}
+
+#[test]
 fn a_returning_master_becomes_a_replica_of_its_successor() {
     let mut cluster = Cluster::formed(3, 1, |_| {});
     cluster.settle();

@@ -55,6 +55,10 @@ fn shortage(master: &str, lacks: Shortage) -> DeadEnd {
             "it uses more than maxmemory".to_owned(),
             "Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts them",
         ),
+        Shortage::EndOfScript => (
+            "it is busy with a script".to_owned(),
+            "Send SCRIPT KILL or FUNCTION KILL, or SHUTDOWN NOSAVE if the script has written",
+        ),
         Shortage::Replicas(needed) => (
             format!("min-replicas-to-write is {needed} and it has fewer replicas"),
             "Start or add replicas, or lower min-replicas-to-write",

@@ -70,6 +70,8 @@ pub enum Shortage {
     Memory,
     /// It needs this many (`min-replicas-to-write`).
     Replicas(u16),
+    /// It answers `BUSY`.
+    EndOfScript,
 }
 
 /// A master that does not answer some node.

@@ -210,7 +210,7 @@ pub(super) static DIRECTIVES: &[Directive] = &[
     integer("shutdown-timeout", RUN, 0, INT_MAX, "10").unit("s").acts(),
     integer("slowlog-max-len", RUN, 0, LONG_MAX, "128").acts().alias_since("commandlog-slow-execution-max-len", &[Valkey81]),
     integer("acllog-max-len", RUN, 0, LONG_MAX, "128"),
-    integer("busy-reply-threshold", RUN, 0, LONG_MAX, "5000").alias("lua-time-limit").unit("ms"),
+    integer("busy-reply-threshold", RUN, 0, LONG_MAX, "5000").alias("lua-time-limit").unit("ms").acts(),
     integer("slowlog-log-slower-than", RUN, -1, LONG_MAX, "10000").unit("µs").acts().alias_since("commandlog-execution-slower-than", &[Valkey81]),
     integer("latency-monitor-threshold", RUN, 0, LONG_MAX, "0").unit("ms"),
     integer("stream-node-max-entries", RUN, 0, LONG_MAX, "100"),

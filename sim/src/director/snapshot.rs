@@ -94,6 +94,9 @@ fn state_of(
 }
 
 fn shortage(view: NodeView<'_>) -> Option<Shortage> {
+    if view.is_busy() {
+        return Some(Shortage::EndOfScript);
+    }
     let (refusals, needed) = (view.refusals(), view.config().min_replicas_to_write);
     let memory = refusals.out_of_memory.then_some(Shortage::Memory);
     memory.or(refusals
