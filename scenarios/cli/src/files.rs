@@ -233,7 +233,7 @@ pub(crate) fn append_text(path: &Path, text: &str) -> Result<(), String> {
     written.map_err(|error| cannot_write(path, &error))
 }
 
-fn create_folder(folder: &Path) -> Result<(), String> {
+pub(crate) fn create_folder(folder: &Path) -> Result<(), String> {
     std::fs::create_dir_all(folder)
         .map_err(|error| format!("cannot create the folder {}: {error}", folder.display()))
 }

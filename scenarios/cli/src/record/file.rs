@@ -27,7 +27,6 @@ impl<'a> RecordFile<'a> {
 }
 
 fn open(path: &Path) -> io::Result<File> {
-    std::fs::create_dir_all(path.parent().unwrap_or(Path::new("")))?;
     let mut file = File::options()
         .read(true)
         .write(true)

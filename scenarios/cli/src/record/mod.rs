@@ -37,13 +37,14 @@ async fn run(arguments: &RecordArguments) -> Result<String, String> {
     let name = arguments.name.clone().map_or_else(this_host, Ok)?;
     let peers = resolve(&arguments.peer)?;
     let path = arguments.out.join(redrill::file_name(&name) + ".csv");
-    let mut file = RecordFile::open(&path)?;
+    crate::files::create_folder(&arguments.out)?;
     let disk = arguments.disk.as_ref().unwrap_or(&arguments.out);
     let mut interrupted = tokio::spawn(crate::interrupt::requested());
     // Lets that task install its handlers.
     tokio::task::yield_now().await;
     let (sender, samples) = mpsc::channel();
     let probes = Probes::start(disk, &peers, sender)?;
+    let mut file = RecordFile::open(&path)?;
     let clock = probes.clock;
     let mut first = vec![Entry::new(clock.start_us, Event::Start, 0, &name)];
     let addresses = probes::own_addresses(&peers).into_iter();
