@@ -70,8 +70,15 @@ class Cluster:
         with ExitStack() as resources:
             # A pipe that nobody reads could block the command.
             self._messages = resources.enter_context(tempfile.TemporaryFile("a+", encoding="utf-8"))
+            # Ctrl-C must reach only this process, which then stops the drill.
             self._process = resources.enter_context(
-                subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._messages)
+                subprocess.Popen(
+                    command,
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=self._messages,
+                    start_new_session=True,
+                )
             )
             resources.callback(self._process.kill)
             line = self._process.stdout and self._process.stdout.readline()

@@ -91,7 +91,14 @@ fn last_events(status: &Status) -> String {
         .filter(|it| it.event != Kind::Log)
         .take(8);
     let lines: Vec<String> = newest
-        .map(|it| format!("\n{:7.2} s  {}", it.time_ms as f64 / 1e3, it.text))
+        .map(|it| {
+            format!(
+                "\n{:7.2} s  {:4} {}",
+                it.time_ms as f64 / 1e3,
+                it.nodes.first().map_or("", String::as_str),
+                it.text
+            )
+        })
         .collect();
     lines.into_iter().rev().collect()
 }
