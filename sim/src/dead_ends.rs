@@ -49,7 +49,9 @@ fn refusing(state: &ClusterState) -> impl Iterator<Item = (u16, &NodeState, Shor
     })
 }
 
-fn shortage(master: &str, lacks: Shortage) -> DeadEnd {
+/// A master that refuses writes.
+#[must_use]
+pub fn shortage(master: &str, lacks: Shortage) -> DeadEnd {
     let (why, remedy) = match lacks {
         Shortage::Memory => (
             "it uses more than maxmemory".to_owned(),

@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_reports::table::{Side, Table};
 use redrill_reports::text::TERMINAL_WIDTH;
+use redrill_sim::dead_ends::shortage;
 use redrill_sim::scenario::{Measure, Scenario};
+use redrill_sim::state::Shortage;
 
 use super::simulated::takeovers;
 use crate::drill::feasibility::expected_range;
@@ -41,16 +43,7 @@ pub(crate) fn survival(scenario: &Scenario, given: &[Host]) -> String {
     let masters = (0..nodes.len()).filter(|node| !nodes[*node].slots.is_empty());
     let mut rows: Vec<Row> = masters.map(of_node).collect();
     summarize(&mut rows);
-    let replicas: BTreeSet<usize> = (0..nodes.len())
-        .filter(|node| nodes[*node].replica_of.is_some())
-        .collect();
-    if !replicas.is_empty() {
-        rows.push(Row {
-            lost: "any replica".to_owned(),
-            is_survived: true,
-            then: "no slots are affected".to_owned(),
-        });
-    }
+    rows.extend(replica_rows(scenario));
     for (host, on_it) in hosts.iter().filter(|(_, nodes)| nodes.len() > 1) {
         rows.push(row(
             scenario,
@@ -75,6 +68,48 @@ pub(crate) fn survival(scenario: &Scenario, given: &[Host]) -> String {
         table(&rows, &takeover_time(scenario)),
         weak_points(scenario, &hosts)
     )
+}
+
+/// Replicas share two rows: those that their master needs for writes, and the others.
+fn replica_rows(scenario: &Scenario) -> Vec<Row> {
+    let nodes = &scenario.cluster.nodes;
+    let replicas = (0..nodes.len()).filter(|node| nodes[*node].replica_of.is_some());
+    let lacks = |replica: usize| {
+        lacks_replicas(
+            scenario,
+            nodes[replica].replica_of?,
+            &BTreeSet::from([replica]),
+        )
+    };
+    let (needed, others): (BTreeSet<usize>, BTreeSet<usize>) =
+        replicas.partition(|it| lacks(*it).is_some());
+    let of_needed = needed.first().and_then(|it| lacks(*it)).map(|lacks| Row {
+        lost: format!("any of {}", names(scenario, &needed)),
+        is_survived: false,
+        then: shortage("its master", lacks).problem,
+    });
+    let of_others = (!others.is_empty()).then(|| Row {
+        lost: if needed.is_empty() {
+            "any replica"
+        } else {
+            "any other replica"
+        }
+        .to_owned(),
+        is_survived: true,
+        then: "no slots are affected".to_owned(),
+    });
+    of_needed.into_iter().chain(of_others).collect()
+}
+
+/// Whether the node that leads its shard has fewer replicas than `min-replicas-to-write` without the lost nodes.
+fn lacks_replicas(scenario: &Scenario, leader: usize, lost: &BTreeSet<usize>) -> Option<Shortage> {
+    let (nodes, config) = (&scenario.cluster.nodes, scenario.config_of(leader));
+    let needed = config.min_replicas_to_write;
+    let shard = Some(nodes[leader].replica_of.unwrap_or(leader));
+    let left = (0..nodes.len())
+        .filter(|it| nodes[*it].replica_of == shard && *it != leader && !lost.contains(it));
+    let lacks = needed > 0 && config.min_replicas_max_lag_s > 0 && left.count() < needed.into();
+    lacks.then_some(Shortage::Replicas(needed))
 }
 
 /// Nodes with the same address share a host.
@@ -119,9 +154,16 @@ fn row(scenario: &Scenario, lost: String, nodes: &BTreeSet<usize>) -> Row {
     let name = |node: usize| scenario.cluster.nodes[node].name.as_str();
     let mut successors = Vec::new();
     let mut missing: Vec<String> = Vec::new();
+    let masters = nodes
+        .iter()
+        .filter_map(|it| scenario.cluster.nodes[*it].replica_of);
+    let mut leaders: BTreeSet<usize> = masters.filter(|it| !nodes.contains(it)).collect();
     for (_, fate) in takeovers(scenario, nodes) {
         match fate {
-            Ok(successor) => successors.push(name(successor)),
+            Ok(successor) => {
+                successors.push(name(successor));
+                leaders.insert(successor);
+            }
             Err(obstacle) => {
                 let sentence = obstacle.sentence();
                 if !missing.contains(&sentence) {
@@ -135,8 +177,15 @@ fn row(scenario: &Scenario, lost: String, nodes: &BTreeSet<usize>) -> Row {
         1 => Some(format!("{} takes over", successors[0])),
         _ => Some(format!("{} take over", successors.join(", "))),
     };
-    let is_survived = missing.is_empty();
-    let parts: Vec<String> = missing.into_iter().chain(takes_over).collect();
+    let refuses = leaders.into_iter().find_map(|leader| {
+        Some(shortage(name(leader), lacks_replicas(scenario, leader, nodes)?).problem)
+    });
+    let is_survived = missing.is_empty() && refuses.is_none();
+    let parts: Vec<String> = missing
+        .into_iter()
+        .chain(takes_over)
+        .chain(refuses)
+        .collect();
     Row {
         lost,
         is_survived,
@@ -280,4 +329,23 @@ fn names(scenario: &Scenario, nodes: &BTreeSet<usize>) -> String {
         return format!("{} and {more} more", names.join(", "));
     }
     names.join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    fn rows_not_survived(replicas: u8) -> usize {
+        let text = format!(
+            "[cluster]\nreplicas-per-master = {replicas}\n[config]\nmin-replicas-to-write = 1"
+        );
+        let drill = crate::drill::parse("drill.toml", "drill", &text, &[]).unwrap();
+        super::survival(&drill.scenario, &[])
+            .matches("not by itself")
+            .count()
+    }
+
+    #[test]
+    fn a_shard_that_needs_its_only_replica_for_writes_survives_no_failure() {
+        assert_eq!(rows_not_survived(1), 4);
+        assert_eq!(rows_not_survived(2), 0);
+    }
 }
