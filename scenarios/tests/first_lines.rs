@@ -391,7 +391,12 @@ fn two_firewall_rules_together_cut_a_master_off() {
     assert_says(
         &drill(&steps),
         true,
-        &["Shard m1 was down for", "(step 2", "r1 took over"],
+        &[
+            "Shard m1 was down for",
+            "(step 2",
+            "r1 took over",
+            "Clients were without writes for at most",
+        ],
     );
 }
 

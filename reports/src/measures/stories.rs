@@ -58,11 +58,29 @@ pub(super) fn tell(outages: &mut [ShardOutage], stories: &[Story], shards: usize
             .collect();
         // `m10` comes after `m2`.
         told.sort_by_key(|it| (it.0.shard.len(), &it.0.shard));
-        let text = sentences(&told, shards, is_real) + &stopped.meanwhile(&told, shards);
+        let text = sentences(&told, shards, is_real)
+            + &shorter_gap(&told)
+            + &stopped.meanwhile(&told, shards);
         for outage in group {
             outages[outage].explanation.clone_from(&text);
         }
     }
+}
+
+/// A master without contact to the other masters counts as down, but clients can write to it until it notices that.
+fn shorter_gap(group: &[(&ShardOutage, &Story)]) -> String {
+    let longest_ms = group.iter().try_fold(0.0, |longest_ms, (outage, _)| {
+        let gap_ms = outage
+            .write_gap_ms
+            .filter(|_| outage.failed_over && !outage.write_gap_is_open)?;
+        (gap_ms + 1000.0 < outage.lasted_ms).then_some(gap_ms.max(longest_ms))
+    });
+    longest_ms.map_or_else(String::new, |ms| {
+        format!(
+            " Clients were without writes for at most {} in a row.",
+            time(ms)
+        )
+    })
 }
 
 fn end_ms(outage: &ShardOutage) -> f64 {
