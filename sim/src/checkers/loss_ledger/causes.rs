@@ -69,10 +69,10 @@ impl Causes<'_, '_> {
     ) -> Explanation {
         let lineage = self.keyspaces.lineage(found);
         if let Some(kept) = executions.iter().rfind(|it| it.is_in(&lineage)) {
-            return self.of_removed(kept, last, &lineage);
+            return self.of_removed(slot, kept, last, &lineage);
         }
         if slot.is_some_and(|slot| !self.turning_points.owned(last.node, slot, usize::MAX)) {
-            return self.of_importer(last);
+            return self.of_importer(slot, last);
         }
         let branch = self.line_of_service(written);
         let is_on_branch = |data: &Data| branch.iter().any(|it| it.keyspace == data.keyspace);

@@ -9,6 +9,7 @@ impl Causes<'_, '_> {
     /// The node had the write, and something removed it later.
     pub(super) fn of_removed(
         &self,
+        slot: Option<u16>,
         kept: &Execution,
         last: &Execution,
         lineage: &[Data],
@@ -33,21 +34,40 @@ impl Causes<'_, '_> {
             return Explanation::new(cause, why, &[deletion.index]);
         }
         if last.index > kept.index && !holders.contains(&last.node) {
-            return self.of_importer(last);
+            return self.of_importer(slot, last);
         }
         let why = "the node that the audit read had executed it".to_owned();
         Explanation::new(LossCause::Unexplained, why, &[])
     }
 
     /// The key moved to another master, which did not get the slot.
-    pub(super) fn of_importer(&self, last: &Execution) -> Explanation {
+    pub(super) fn of_importer(&self, slot: Option<u16>, last: &Execution) -> Explanation {
         let now = self.keyspaces.before(last.node, usize::MAX);
         match (last.data(), now) {
             (Some(written), Some(now)) if !last.is_in(&self.keyspaces.lineage(now)) => {
                 self.compare(None, std::slice::from_ref(last), last, written, now)
             }
-            _ => self.of_stranded_key(last),
+            _ => self
+                .of_lost_source(slot, last)
+                .unwrap_or_else(|| self.of_stranded_key(last)),
         }
+    }
+
+    /// The owner of an open slot failed or was replaced, and its successor does not send clients to the keys that had moved.
+    fn of_lost_source(&self, slot: Option<u16>, last: &Execution) -> Option<Explanation> {
+        let points = self.turning_points;
+        let source = points
+            .owner_before(slot?, last.index)
+            .filter(|it| *it != last.node)?;
+        let replaced = (points.promotions.iter())
+            .find(|it| it.master == Some(source) && it.index > last.index);
+        let crash = points.crash_after(source, last.index);
+        let index = crash.map(|it| it.index).or(replaced.map(|it| it.index))?;
+        let [source, importer] = [source, last.node].map(|node| self.cluster.name(node));
+        let why = format!(
+            "{source} failed or was replaced while it moved the slot; the keys are still on {importer}"
+        );
+        Some(Explanation::new(LossCause::NotReplicated, why, &[index]))
     }
 
     /// A key moved to another master, which still has it, but did not get its slot.
