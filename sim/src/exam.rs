@@ -152,8 +152,9 @@ impl Limits {
             Task::Detection if self.is_scaled => 5 * timeout_us / 2 + SECOND_US,
             Task::Detection => 2 * timeout_us + SECOND_US,
             Task::Election => self.election_us(self.replicas),
-            // A master may wait 5 s for other replicas before it copies its data.
-            Task::Return | Task::Settling => 10 * SECOND_US + 2 * timeout_us + 2 * self.copy_us,
+            // A master may wait 5 s for other replicas before it copies its data. Then a replica may migrate to a master
+            // without one, and wait for a second copy.
+            Task::Return | Task::Settling => 16 * SECOND_US + 2 * timeout_us + 4 * self.copy_us,
         }
     }
 

@@ -35,6 +35,7 @@ pub(super) struct Exam {
     last_state: Option<(ClusterState, u64)>,
     /// When that state is read again. Reading all tables is slow.
     next_look_us: u64,
+    is_last_task: bool,
 }
 
 /// A node as it sees itself.
@@ -59,6 +60,7 @@ impl Exam {
             positions: Vec::new(),
             last_state: None,
             next_look_us: 0,
+            is_last_task: false,
         }
     }
 }
@@ -85,6 +87,13 @@ impl Director<'_> {
         if exam.task == Task::Recovery {
             self.record_state(now_us, world);
         }
+        if exam.task == Task::Election && problem.is_some() && self.votes_were_split() {
+            // No number of elections is sure to have a winner, so this proves nothing.
+            self.restart_killed(now_us, exam, world);
+            exam.begin(Task::Recovery, now_us);
+            exam.is_last_task = true;
+            return false;
+        }
         let is_over = problem.is_some();
         let killed = exam.killed.map(|(node, _)| node);
         let result = Examined {
@@ -94,7 +103,7 @@ impl Director<'_> {
             problem,
         };
         self.record(now_us, Event::Examined(Box::new(result)));
-        if is_over {
+        if is_over || exam.is_last_task {
             self.restart_killed(now_us, exam, world);
             return true;
         }
@@ -225,8 +234,8 @@ impl Director<'_> {
         let mut chance = self.plan.streams.stream(Purpose::Exam, 1 + task as u64);
         let any = replicas[chance.below(replicas.len() as u64) as usize].node;
         // An earlier election of the same replica can block it.
-        let stood = self
-            .last_candidate()
+        let stood = self.last_elections()[0]
+            .map(|(node, _)| node)
             .filter(|node| replicas.iter().any(|it| it.node == *node));
         let heir = stood
             .filter(|_| task == Task::FailoverAtOnce)
@@ -238,16 +247,24 @@ impl Director<'_> {
         false
     }
 
-    /// The node that asked for votes last.
-    fn last_candidate(&self) -> Option<NodeNumber> {
+    /// The last two requests for votes, the newest first: the candidate and the epoch.
+    fn last_elections(&self) -> [Option<(NodeNumber, u64)>; 2] {
         let recorder = self.recorder.borrow();
-        let mut records = recorder.records_from(0).iter().rev();
-        records.find_map(|record| {
-            let Event::Node { node, fact } = &record.event else {
+        let mut elections = recorder.records_from(0).iter().rev().filter_map(|record| {
+            let Event::Node {
+                node,
+                fact: Fact::ElectionStarted { epoch, .. },
+            } = record.event
+            else {
                 return None;
             };
-            matches!(fact, Fact::ElectionStarted { .. }).then_some(*node)
-        })
+            Some((node, epoch))
+        });
+        [elections.next(), elections.next()]
+    }
+
+    fn votes_were_split(&self) -> bool {
+        matches!(self.last_elections(), [Some(one), Some(other)] if one.0 != other.0 && one.1 == other.1)
     }
 
     /// A replica that has not received what its master had when the cluster had recovered.
