@@ -3,6 +3,8 @@
 //! Reads what the director saw in the nodes themselves ([`crate::exam`]). A cluster that cannot recover alone is no
 //! violation: [`crate::dead_ends`] says why, and what an operator must do.
 
+use redrill_node::{Fact, SlotChange};
+
 use super::{Checker, ClusterModel, Findings, Invariant};
 use crate::dead_ends::needs_operator;
 use crate::exam::{Examined, Task};
@@ -11,6 +13,8 @@ use crate::trace::{Event, Record};
 #[derive(Default)]
 pub(super) struct Exam {
     needs_operator: bool,
+    /// A slot of each range that an operator took from its owner. Other nodes never learn that, so the slots look disputed.
+    removed: Vec<u16>,
 }
 
 impl Checker for Exam {
@@ -22,7 +26,25 @@ impl Checker for Exam {
         findings: &mut Findings,
     ) {
         if let Event::State(state) = &record.event {
-            self.needs_operator = needs_operator(state, &cluster.header().nodes);
+            let owned = state.running().flat_map(|(_, node)| &node.slots);
+            let is_unowned = |slot: &u16| !owned.clone().any(|it| it.contains(*slot));
+            self.needs_operator = self.removed.iter().any(is_unowned)
+                || needs_operator(state, &cluster.header().nodes);
+        } else if let Event::Node {
+            node,
+            fact:
+                Fact::SlotsOwned {
+                    owner: None,
+                    slots,
+                    why: SlotChange::Operator,
+                    ..
+                },
+        } = &record.event
+            && let Some(now) = cluster.node(*node)
+        {
+            let pieces = slots.iter().flat_map(|it| now.view.slots.pieces(*it));
+            self.removed
+                .extend(pieces.filter(|it| it.1 == Some(*node)).map(|it| it.0.first));
         }
         let Event::Examined(examined) = &record.event else {
             return;
