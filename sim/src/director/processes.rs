@@ -138,7 +138,9 @@ impl Director<'_> {
         source: FaultSource,
         world: &mut dyn World,
     ) {
-        if release(&mut self.stopped_by, node, source) {
+        // Another step may have started it. Waiting for the end of that process would undo its next crash.
+        let is_back = world.runs(node) && !self.stopped_by.contains_key(&node);
+        if !is_back && release(&mut self.stopped_by, node, source) {
             self.start_when_ended(now_us, node, world);
         }
     }
