@@ -32,10 +32,6 @@ pub struct Advice {
     pub costs: Vec<YearlyCosts>,
     /// The measures that nothing in the drill could make worse. If there are any, no configuration is recommended.
     pub not_tested: Vec<Measure>,
-    /// Whether recorded weather is too short to decide an objective about false failovers for the preferred configuration.
-    /// None is recommended then, because the shortest node-timeout always looks best in a short record.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub needs_longer_record: bool,
 }
 
 /// The Pareto front of two measures. Lower is better for both.
@@ -64,7 +60,7 @@ impl Advice {
     /// The configuration to take: the chosen one, or the preferred one if nothing is proven yet.
     #[must_use]
     pub fn recommended(&self) -> Option<usize> {
-        let is_tested = self.not_tested.is_empty() && !self.needs_longer_record;
+        let is_tested = self.not_tested.is_empty();
         self.chosen.or(self.preferred).filter(|_| is_tested)
     }
 
@@ -109,19 +105,12 @@ impl Advice {
                 })
                 .collect(),
             not_tested,
-            needs_longer_record: false,
         };
         if advice.chosen.is_none() {
             let undecided: Vec<usize> = (0..advice.judged.len())
                 .filter(|index| advice.judgement(*index) < Some(Judgement::Missed))
                 .collect();
             advice.preferred = advice.cheapest(&undecided, statistics, data.current);
-        }
-        if let (Some(preferred), Some(_)) = (advice.preferred, data.recorded_ms) {
-            let mut goals = data.goals.iter().zip(&advice.judged[preferred]);
-            advice.needs_longer_record = goals.any(|(goal, judged)| {
-                goal.measure == Measure::FalseFailovers && judged.judgement != Judgement::Met
-            });
         }
         advice
     }

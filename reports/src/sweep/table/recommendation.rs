@@ -52,17 +52,6 @@ impl Page<'_> {
                 1 => format!("  Its upper 95 % bound is {used} of the limit."),
                 _ => format!("  Its upper 95 % bounds are at most {used} of their limits."),
             });
-        } else if advice.needs_longer_record {
-            let title = paint(
-                self.color,
-                RED,
-                "Record for longer before you change anything.",
-            );
-            let recorded = long_time(self.sweep.data.recorded_ms.unwrap_or_default());
-            self.line(&format!(
-                "  {title} A record of {recorded} cannot show that false failovers are rare enough. That takes about four \
-                 times the period in which the objective allows one."
-            ));
         } else if let Some(preferred) = advice.preferred {
             let words = paint(self.color, GREEN, &self.words(preferred));
             let reason = match self.judged(Judgement::Inconclusive).len() {

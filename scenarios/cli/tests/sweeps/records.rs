@@ -93,27 +93,3 @@ fn a_host_that_loses_all_links_at_once_is_replaced_once() {
         .map(|peer| format!("4999,rtt,300,{peer}\n5000,lost,6000,{peer}"));
     assert_eq!(false_failovers(&lines.join("\n")), [1.0, 0.0]);
 }
-
-#[test]
-fn an_hour_of_records_is_too_short_for_advice_about_a_day() {
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
-    write(
-        "drill.toml",
-        "workload.clients = { count = 1, rate = \"5/s\" }\nsweep.slo = \"false-failovers < 1/day\"",
-    );
-    write("m1.csv", "0,start,0,m1\n100,pause,100,\n3600,alive,0,\n");
-    let options = Options {
-        records: Some(folder.path().to_owned()),
-        ..crate::options(&["config.cluster-node-timeout=1000,2000"], 1)
-    };
-    let sweep = Sweep::from_file(folder.path().join("drill.toml"), &options).unwrap();
-    let advice = sweep
-        .run(&Finished::default(), |_, _| Ok(()))
-        .unwrap()
-        .advice;
-    assert_eq!(
-        (advice.needs_longer_record, advice.recommended()),
-        (true, None)
-    );
-}
