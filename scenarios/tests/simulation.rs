@@ -40,32 +40,32 @@ length = "uniform(20ms, 300ms)"
 
 /// The number of the simulation, and a few event logs that it writes.
 const RECORDED: (u32, [(&str, WorldKind, &str); 5]) = (
-    4,
+    5,
     [
         (
             "redis-7.0",
             WorldKind::Event,
-            "2b25547f620fd760439804450280b282",
+            "3adfaa98f94f757737987961567eb24a",
         ),
         (
             "redis-8",
             WorldKind::Event,
-            "a44712d0ad628d4e2ba1ee5ef96f9328",
+            "d5c21def1a4ecbd97c2a3261bd2f1155",
         ),
         (
             "valkey-8.0",
             WorldKind::Event,
-            "b1ab37e051764ed62f08649db526bd61",
+            "107d3220b65a0e8796903d174c871d6a",
         ),
         (
             "valkey-9.1",
             WorldKind::Event,
-            "c77898bdaad89470cd44179633113640",
+            "3b144ead47dd06978b96d2f37d56dc9f",
         ),
         (
             "valkey-9.1",
             WorldKind::Turmoil,
-            "ddb56f41325854977a2bf9aeaac5a70a",
+            "9b25d11e940ab522cdab7a81efa0715a",
         ),
     ],
 );
