@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """Uses a library with its default settings, and prints what the service saw as JSON.
 
 usage: service.py limits|lock HOST:PORT SECONDS
