@@ -1,4 +1,4 @@
-//! Who can reach whom, by port.
+//! Which hosts reach each other, by port.
 //!
 //! The network knows this, and a single fault does not: two firewall rules together can separate nodes, and a link that loses
 //! every segment is as dead as one that is cut. So the worlds record the network's own answer after each change.

@@ -71,7 +71,7 @@ pub(super) struct ReplicaTroubles {
     found: Vec<SideEffect>,
 }
 
-/// A replica that answers nobody because of its own work.
+/// A replica that does not answer because of its own work.
 #[derive(Debug)]
 struct Blocked {
     since_us: u64,

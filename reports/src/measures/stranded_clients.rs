@@ -1,6 +1,6 @@
 //! Clients whose operations keep failing although a master serves their slots.
 //!
-//! The cluster sees no problem then, so nobody takes over. We find these times from the operations and not from the faults,
+//! The cluster sees no problem then, so no replica takes over. We find these times from the operations and not from the faults,
 //! because there are many causes: a firewall, a bad link, an old slot map, a `WAIT` for a missing replica.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -63,7 +63,7 @@ impl Fault for Stall {
             stage.send(node, command.clone());
         }
         Ending::replies(|stage, reply| {
-            // In the weather, the command stands for a fork or a slow command. No operator sent it.
+            // In the weather, the command simulates a fork or a slow command. No operator sent it.
             if !stage.is_weather() {
                 stage.expect_success(reply);
             }

@@ -164,7 +164,7 @@ impl Values {
 #[derive(Debug)]
 pub struct Mistake {
     pub message: &'static str,
-    /// Keys, each with a label. A key that the drill lacks stands for the whole fault.
+    /// Keys, each with a label. A key that the drill lacks means the whole fault.
     pub at: &'static [(&'static str, &'static str)],
 }
 

@@ -76,7 +76,7 @@ impl Wanted {
                     .is_none_or(|text| event.text.to_lowercase().contains(&text.to_lowercase()))
         });
         match self.event == Some(Kind::Healthy) {
-            // Nobody wants to know that the cluster was healthy before the fault.
+            // It does not count that the cluster was healthy before the fault.
             true => matching.next_back().filter(|_| status.is_healthy),
             false => matching.next(),
         }
