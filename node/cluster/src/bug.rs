@@ -104,6 +104,13 @@ const WITH_LOWERED_EPOCHS: &[Engine] = &[
     Engine::Redis88,
 ];
 
+const WITH_REPLICATED_SETSLOT: &[Engine] = &[
+    Engine::Valkey80,
+    Engine::Valkey81,
+    Engine::Valkey90,
+    Engine::Valkey91,
+];
+
 bugs! {
     /// A candidate keeps its votes when it gets another master, so it can win an election without a vote.
     KeepsOldVotes = "redis-8752", breaks "V2, D", without NewMasterResetsElection,
@@ -206,8 +213,7 @@ bugs! {
     /// A replica executes `CLUSTER SETSLOT NODE` before its master. Until the master claims the slot, the replica can
     /// assign it to the old owner again. If the replica is promoted then, clients cannot reach the keys of the slot.
     /// Valkey 9 deletes these keys.
-    GivesBackMovedSlot = "stranded-slot", breaks "D",
-        in &[Engine::Valkey80, Engine::Valkey81, Engine::Valkey90, Engine::Valkey91];
+    GivesBackMovedSlot = "stranded-slot", breaks "D", in WITH_REPLICATED_SETSLOT;
     /// A node believes a FAIL message of a sender that has not heard of the latest failover. So masters that were
     /// replaced during a partition can have a healthy master replaced when it ends.
     BelievesStaleFail = "stale-fail", breaks "D, F", in Engine::ALL;
@@ -239,6 +245,10 @@ bugs! {
     /// A node tries to reconnect to a peer only now and then, and sends no ping meanwhile. So it notices a killed process
     /// up to half a node-timeout later than one that hangs.
     SuspectsKilledLate = "valkey-2154", breaks "L", is ReconnectsRarely;
+    /// A master replicates `CLUSTER SETSLOT` only if a replica is online. A replica that reconnects, or that is still copying
+    /// the data, does not know that the slot moves. If it is promoted, clients cannot reach the keys that have moved. Valkey 9
+    /// deletes these keys.
+    MissesSetSlot = "missed-setslot", breaks "D", in WITH_REPLICATED_SETSLOT;
     /// If a former master names its successor in an old message, the successor gets its old config epoch back.
     LowersSuccessorEpoch = "valkey-2811", breaks "V4",
         in WITH_LOWERED_EPOCHS;

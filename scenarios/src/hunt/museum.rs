@@ -36,6 +36,7 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "history-after-reset", 1;
     "late-data", 0;
     "meet-by-address", 2;
+    "missed-setslot", 0;
     "no-restart-delay", 9;
     "no-slot-epoch-check", 31;
     "pause-after-promotion", 11;

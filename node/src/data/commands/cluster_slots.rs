@@ -139,6 +139,10 @@ pub(super) fn set_slot(call: &mut Call<'_>) -> Result<Option<Reply>, CommandErro
         if !is_replica && runs_on_replicas_first(call, deadline) {
             return Ok(None);
         }
+        if !call.node.data.has_bug(Bug::MissesSetSlot) {
+            // For replicas that were not online, or whose snapshot was taken while this master waited.
+            replication::feed_replicas(&mut call.node.data, CommandLine::from(call.words));
+        }
     }
     let node = &mut *call.node;
     match order {
