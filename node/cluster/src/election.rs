@@ -528,7 +528,6 @@ impl Cluster {
             why: RoleChange::Promoted,
         });
         self.take_over_slots(data, master);
-        self.announced_soon.clear();
         if self.has_quirk(Quirk::PromotedDeletesForeignKeys) {
             self.delete_foreign_keys(data);
         }

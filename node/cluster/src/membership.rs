@@ -316,7 +316,6 @@ impl Cluster {
         master: PeerIndex,
         why: RoleChange,
     ) {
-        self.announced_soon.clear();
         // `CLUSTER ADDSLOTS` gives slots to a replica too, which then crashes here (redis#12268).
         if !self.nodes.myself().slots.is_empty() {
             data.assertion_failed("myself->numslots == 0");
@@ -559,7 +558,6 @@ impl Cluster {
         }
         self.nodes.migrating.clear();
         self.nodes.importing.clear();
-        self.announced_soon.clear();
         self.reset_manual_failover(data);
         let all: SlotSet = (0..crate::slot::SLOT_COUNT as u16).collect();
         self.release_slots(data, &all, SlotChange::Operator);

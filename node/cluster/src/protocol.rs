@@ -22,7 +22,7 @@
 //!
 //! What they remember is in `state.rs`; every known node is in the [`NodeTable`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::bug::Bug;
 use crate::data_plane::DataPlane;
@@ -62,9 +62,6 @@ pub struct Cluster {
     pub(crate) connection_attempts: BTreeMap<PeerIndex, WallMillis>,
     /// The nodes whose MEET led to a handshake, by its placeholder id.
     pub(crate) invited_by: BTreeMap<NodeId, NodeId>,
-    /// Slots that `CLUSTER SETSLOT` gave to the master of this replica, and that it has not claimed yet. Upstream has no
-    /// such list, see [`Bug::GivesBackMovedSlot`](crate::bug::Bug::GivesBackMovedSlot).
-    pub(crate) announced_soon: BTreeSet<Slot>,
     pub(crate) election: Election,
     pub(crate) manual_failover: ManualFailover,
     pub(crate) health: Health,

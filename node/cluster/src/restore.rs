@@ -1,6 +1,6 @@
 //! `nodes.conf` to a running node and back (`clusterLoadConfig`, `clusterSaveConfig`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::bug::Bug;
@@ -75,7 +75,6 @@ impl Cluster {
             blacklist: BTreeMap::new(),
             connection_attempts: BTreeMap::new(),
             invited_by: BTreeMap::new(),
-            announced_soon: BTreeSet::new(),
             election: Election::default(),
             manual_failover: ManualFailover::default(),
             health: Health::default(),

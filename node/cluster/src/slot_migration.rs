@@ -48,6 +48,11 @@ impl Cluster {
         // the same master as its own will.
         let my_shard = self.nodes.my_shard();
         let was_mine = self.nodes.owner(slot) == Some(my_shard);
+        let is_early = owner == my_shard && owner != MYSELF && !was_mine;
+        if is_early && !self.has_bug(Bug::GivesBackMovedSlot) {
+            // The master may never execute the command. The import goes on until it claims the slot.
+            return;
+        }
         let set: SlotSet = [slot].into_iter().collect();
         let owner_epoch = self.nodes[owner].config_epoch;
         self.set_slot_owner(data, &set, Some(owner), owner_epoch, SlotChange::SetSlot);
@@ -62,9 +67,6 @@ impl Cluster {
             self.broadcast_pong(data, Audience::Everyone);
         } else if owner == my_shard {
             self.nodes.importing.remove(&slot);
-            if owner != MYSELF && !self.has_bug(Bug::GivesBackMovedSlot) {
-                self.announced_soon.insert(slot);
-            }
         }
         self.update_state_later();
         self.save_config(!self.has_bug(Bug::ForgetsUnsyncedSlots));

@@ -58,7 +58,6 @@ impl Cluster {
             return;
         }
         if known == &header.slots && !is_promoted {
-            self.announced_soon.retain(|&slot| !known.contains(slot));
             // Share the bitmap, so that the next message is compared by its address.
             self.nodes[master].slots = Arc::clone(&header.slots);
             return;
@@ -155,11 +154,9 @@ impl Cluster {
             let owner = self.nodes.owner(slot);
             if owner == Some(claim.claimant) {
                 self.nodes.unclaimed_by_owner.remove(slot);
-                self.announced_soon.remove(&slot);
                 continue;
             }
-            let is_settled = self.keeps_importing(slot) || self.announced_soon.contains(&slot);
-            if is_settled || !self.claim_wins(slot, claim.epoch) {
+            if self.keeps_importing(slot) || !self.claim_wins(slot, claim.epoch) {
                 continue;
             }
             if !self.outranks_owner(slot, claim.epoch) && self.nodes.is_unclaimed(slot) {
@@ -202,7 +199,7 @@ impl Cluster {
         }
         let known = &self.nodes[owner].slots;
         let unclaimed: Vec<Slot> = (known.iter())
-            .filter(|&slot| !claimed.contains(slot) && !self.announced_soon.contains(&slot))
+            .filter(|&slot| !claimed.contains(slot))
             .collect();
         for slot in unclaimed {
             self.nodes.unclaimed_by_owner.insert(slot);
