@@ -80,6 +80,24 @@ proptest! {
         prop_assert_eq!(answered.last(), Some(2 - lost), "{}", cluster.log());
     }
 
+    /// It may have been replaced, and has to hear of that first.
+    #[test]
+    fn a_master_serves_a_node_timeout_after_its_minority_has_ended(cut_ms in 4000..12_000_u64) {
+        let mut cluster = Cluster::formed(MASTERS, 1, |config| {
+            config.cluster_node_timeout_ms = 2000;
+            config.cluster_require_full_coverage = false;
+        });
+        cluster.settle();
+        cluster.cut(&[0, 3], &[1, 2, 4, 5]);
+        cluster.run_ms(cut_ms);
+        cluster.heal();
+        // The last cron in the minority ran up to 100 ms before.
+        cluster.run_ms(1890);
+        prop_assert!(!cluster.node(0).view().state_ok(), "{}", cluster.log());
+        cluster.run_ms(10_000);
+        prop_assert!(cluster.node(0).view().state_ok(), "{}", cluster.log());
+    }
+
     /// One of two replicas is cut off from its master while that one writes, and then the master fails.
     #[test]
     fn the_replica_with_the_newest_data_takes_over(behind in 1..=2_usize, writes in 1..20_usize) {

@@ -13,7 +13,8 @@
 //!   runs.
 //! - restart: a master stays in state fail for 2000 ms (`CLUSTER_WRITABLE_DELAY`).
 //! - rejoin: after a minority, a master stays in state fail for NT, but at least 500 ms and at most
-//!   5000 ms.
+//!   5000 ms. It counts from the last run of its cron in the minority, which the log does not show. So we count from
+//!   the first one, and `node/tests/decisions.rs` tests the rest.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,6 @@ use redrill_node::{Fact, StateReason};
 
 use super::operation_groups::OperationGroups;
 use super::{Checker, ClusterModel, Findings, Invariant};
-use crate::succession::quorum;
 use crate::trace::{Event, FaultKind, NodeNumber, Operation, Outcome, ProcessChange, Record};
 
 pub(super) struct Acknowledgements {
@@ -39,28 +39,9 @@ pub(super) struct Acknowledgements {
 struct NodeDeadlines {
     /// After a minority, the node must not report `cluster_state:ok` before this time.
     rejoin_until_us: u64,
-    /// When the node last found itself in a minority, at the latest.
-    last_minority_us: u64,
-    /// Since when its event loop was blocked for the last time, and until when.
-    stall_us: (u64, u64),
-    /// When the node last considered a peer down. It looks at all of them only at the end of a turn.
-    suspected_us: u64,
     /// Since when the node has been in a minority, if it is, cached for a version of the
     /// connectivity.
     minority: Option<(u64, Option<u64>)>,
-}
-
-impl NodeDeadlines {
-    /// When the node looked at the masters before it heard from them now, at the earliest: its cron runs every 100 ms,
-    /// but not while the event loop is blocked.
-    const fn last_look_us(&self, now_us: u64) -> u64 {
-        let look_us = now_us.saturating_sub(CRON_US);
-        let (from_us, until_us) = self.stall_us;
-        if from_us <= look_us && look_us <= until_us {
-            return from_us.saturating_sub(CRON_US);
-        }
-        look_us
-    }
 }
 
 struct SuspectWrite {
@@ -87,7 +68,6 @@ const WRITABLE_DELAY_US: u64 = 2_000_000;
 const REJOIN_DELAY_US: (u64, u64) = (500_000, 5_000_000);
 /// Two runs of the cron, a long event loop turn, and packets in flight.
 const MINORITY_SLACK_US: u64 = 500_000;
-const CRON_US: u64 = 110_000;
 /// Redis compares whole milliseconds.
 const ROUNDING_US: u64 = 2_000;
 
@@ -131,35 +111,18 @@ impl Checker for Acknowledgements {
                 }
             } else if let Fact::ClusterState { ok: true, .. } = fact {
                 self.rejoined(cluster, *node);
-            } else if let Fact::NoLongerPossiblyFailing { .. } | Fact::FailCleared { .. } = fact {
-                let limits = self.nodes.get_mut(usize::from(*node));
-                if let Some(limits) = limits
-                    && limits.suspected_us < at_us
-                    && thinks_it_is_in_minority(cluster, *node)
-                {
-                    limits.last_minority_us = limits.last_look_us(at_us);
-                }
-            } else if let Fact::PossiblyFailing { .. }
-            | Fact::MarkedFailing { .. }
-            | Fact::FailReceived { .. } = fact
-            {
-                if let Some(limits) = self.nodes.get_mut(usize::from(*node)) {
-                    limits.suspected_us = at_us;
-                }
             } else if matches!(fact, Fact::SlotsOwned { .. })
                 && let Some(limits) = self.nodes.get_mut(usize::from(*node))
             {
                 limits.minority = None;
             }
-        } else if let Event::Process { node, change } = &record.event
+        } else if let Event::Process {
+            node,
+            change: ProcessChange::Started,
+        } = &record.event
             && let Some(limits) = self.nodes.get_mut(usize::from(*node))
         {
-            match change {
-                ProcessChange::Started => *limits = NodeDeadlines::default(),
-                ProcessChange::Stalled(_) => limits.stall_us = (at_us, u64::MAX),
-                ProcessChange::Resumed => limits.stall_us.1 = at_us,
-                ProcessChange::Crashed(_) => {}
-            }
+            *limits = NodeDeadlines::default();
         } else if let Event::Operation(operation) = &record.event
             && operation.outcome == Outcome::Ok
             && let Some(write) = operation.write
@@ -276,7 +239,7 @@ impl Acknowledgements {
             let delay_us = cluster
                 .node_timeout_us()
                 .clamp(REJOIN_DELAY_US.0, REJOIN_DELAY_US.1);
-            now.state_since_us.max(limits.last_minority_us) + delay_us
+            now.state_since_us + delay_us
         } else {
             0
         };
@@ -319,19 +282,6 @@ impl Acknowledgements {
             self.groups.add(node, breach, at_us, &[index]);
         }
     }
-}
-
-/// Whether a node suspects so many masters that the others are no quorum.
-fn thinks_it_is_in_minority(cluster: &ClusterModel<'_>, node: NodeNumber) -> bool {
-    let Some(now) = cluster.node(node).filter(|now| !now.state_ok) else {
-        return false;
-    };
-    let voters = now.view.voting_masters();
-    let is_reachable = |voter: &&NodeNumber| {
-        let peer = now.view.peer(**voter);
-        !peer.suspected && !peer.failed
-    };
-    voters.iter().filter(is_reachable).count() < quorum(voters.len())
 }
 
 /// Whether a node may notice late that it is in a minority: slow fsyncs block its event loop, so that its cron runs
