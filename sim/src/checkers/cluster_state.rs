@@ -177,8 +177,8 @@ fn obstacle(cluster: &ClusterModel<'_>, now: &NodeModel) -> Option<Obstacle> {
     if now.view.slots.unowned().next().is_some() {
         return Some(Obstacle::SlotUnowned);
     }
-    let mut failed = masters.into_iter().filter(is_down);
-    let failed = failed.find(|master| now.view.peer(*master).failed);
+    let owners = now.view.slots.ranges().iter().map(|range| range.owner);
+    let failed = owners.filter(is_down).find(|it| now.view.peer(*it).failed);
     failed.map(Obstacle::OwnerFailed)
 }
 

@@ -80,13 +80,14 @@ impl ClusterView {
             .map(|(node, _)| node)
     }
 
-    /// Number of masters with slots: those that vote.
+    /// Number of nodes with slots.
     #[must_use]
     pub const fn voters(&self) -> u16 {
         self.voters
     }
 
-    /// The masters with slots, ascending.
+    /// The masters with slots, ascending. A former master can keep its slots until its successor claims them, but it does
+    /// not vote.
     #[must_use]
     pub fn voting_masters(&self) -> Vec<NodeNumber> {
         let mut owners: Vec<NodeNumber> = self
@@ -97,6 +98,7 @@ impl ClusterView {
             .collect();
         owners.sort_unstable();
         owners.dedup();
+        owners.retain(|owner| self.peer(*owner).replica_of.is_none());
         owners
     }
 
@@ -112,7 +114,8 @@ impl ClusterView {
         } else {
             self.voters
         };
-        quorum(voters.into()) as u16
+        let demoted = usize::from(self.voters).saturating_sub(self.voting_masters().len());
+        quorum(usize::from(voters).saturating_sub(demoted)) as u16
     }
 
     pub(super) fn assign(&mut self, slots: SlotRange, owner: Option<NodeNumber>, at_us: u64) {
