@@ -6,6 +6,8 @@
 //!
 //! Reads `StateSaved` and `StateLoaded`. Only the two epochs are compared, not the node table.
 
+use redrill_node::{EpochChange, Fact};
+
 use super::{Checker, ClusterModel, Findings, Invariant};
 use crate::scenario::CrashKind;
 use crate::trace::{Event, NodeNumber, ProcessChange, Record, StateLoad};
@@ -80,6 +82,20 @@ impl Checker for StateFile {
                 CrashKind::PowerOff => file.synced,
                 CrashKind::Kill | CrashKind::Shutdown => file.written,
             };
+        } else if let Event::Node {
+            node,
+            fact:
+                Fact::ConfigEpoch {
+                    why: EpochChange::Reset,
+                    ..
+                },
+        } = &record.event
+            && let Some(file) = self.nodes.get_mut(usize::from(*node))
+        {
+            // The new file has epoch 0, and it can be on the disk before its fsync is recorded.
+            for content in [&mut file.written, &mut file.synced].into_iter().flatten() {
+                (content.current_epoch, content.last_vote_epoch) = (0, 0);
+            }
         } else if let Event::DiskErased { node } = &record.event {
             if let Some(file) = self.nodes.get_mut(usize::from(*node)) {
                 *file = File::default();
