@@ -81,14 +81,17 @@ impl Causes<'_, '_> {
         {
             return moved;
         }
-        let later = lineage.iter().rev().filter(|data| !is_on_branch(data));
-        let later: Vec<&Keyspace> = later.filter_map(|data| self.served(data, slot)).collect();
-        // A node that never had the write did not lose it in a restart.
-        let ever_had_it = |loaded: &Keyspace| {
-            let before = self.before(loaded).map(|data| self.line_of_service(data));
-            before.is_some_and(|before| executions.iter().any(|it| it.is_in(&before)))
+        let served_without = |data: &Data| self.served(data, slot).filter(|_| !is_on_branch(data));
+        let later: Vec<&Keyspace> = lineage.iter().rev().filter_map(served_without).collect();
+        // A restart only matters if the node once had the write, or had already replaced the data that contain it.
+        let matters = |loaded: &Keyspace| {
+            self.before(loaded).is_some_and(|before| {
+                let line = self.line_of_service(before);
+                executions.iter().any(|it| it.is_in(&line))
+                    || slot.is_some() && line.iter().any(|it| served_without(it).is_some())
+            })
         };
-        let loses = |it: &&&Keyspace| it.why != KeyspaceChange::Loaded || ever_had_it(it);
+        let loses = |it: &&&Keyspace| it.why != KeyspaceChange::Loaded || matters(it);
         match later.iter().find(loses).or(later.last()) {
             Some(first) => self.of_keyspace(slot, first, executions, last),
             None => self.of_lost_branch(&branch, &lineage),

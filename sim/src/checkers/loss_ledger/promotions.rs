@@ -252,8 +252,13 @@ impl Causes<'_, '_> {
     /// An import must not do that after the master was replaced. Before that, no server can prevent it.
     fn outvoted(&self, promotion: &Promotion) -> Option<(String, &'static str, usize)> {
         let claim = self.turning_points.claims.iter().find(|claim| {
-            let is_in_time = claim.why != EpochChange::Import || claim.at_us <= promotion.at_us;
-            Some(claim.node) == promotion.master && claim.epoch > promotion.epoch && is_in_time
+            let is_late = claim.at_us > promotion.at_us;
+            let wins = match claim.why == EpochChange::Import {
+                true => claim.epoch > promotion.epoch && !is_late,
+                // A replaced master that gets the epoch of its successor can win the collision.
+                false => claim.epoch + u64::from(is_late) > promotion.epoch,
+            };
+            Some(claim.node) == promotion.master && wins
         })?;
         let how = match claim.why == EpochChange::Import {
             true => "an import",
