@@ -154,13 +154,17 @@ fn unavoidable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
     found
 }
 
-/// Whether the cluster cannot become healthy without an operator: it has a dead end, or a replica cannot copy the data of
-/// its master.
+/// Whether the cluster cannot become healthy without an operator: it has a dead end, a replica cannot copy the data of
+/// its master, or its master is gone and has no slots to take over.
 #[must_use]
 pub fn needs_operator(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
     let cannot_copy = |node: &NodeState| node.unfinished_copies >= MANY_COPIES;
+    let is_orphan = |node: &NodeState| {
+        let master = node.silent.iter().find(|it| Some(it.id) == node.replica_of);
+        master.is_some_and(|it| it.slots.is_empty() && state.find(it.id).is_none())
+    };
     let mut running = state.running();
-    running.any(|(_, node)| cannot_copy(node) || node.was_forgotten)
+    running.any(|(_, node)| cannot_copy(node) || is_orphan(node) || node.was_forgotten)
         || !unavoidable(state, nodes).is_empty()
 }
 
@@ -271,7 +275,9 @@ impl Situation<'_> {
             node.voters.saturating_sub(silent.count() as u16)
         };
         let in_cluster = self.state.running().filter(|(_, node)| node.knows > 1);
-        let (_, best) = in_cluster.max_by_key(|(_, node)| reached(node))?;
+        // The table of a replica that must win counts. That of a node that was reset can lack the lost masters.
+        let is_heir = |node: &NodeState| node.replica_of.is_some_and(|it| lost.contains_key(&it));
+        let (_, best) = in_cluster.max_by_key(|(_, node)| (is_heir(node), reached(node)))?;
         let needed = quorum(best.voters.into()) as u16;
         (!lost.is_empty() && reached(best) < needed).then_some((needed, best.voters))
     }

@@ -13,7 +13,8 @@ use crate::trace::{Event, Record};
 #[derive(Default)]
 pub(super) struct Exam {
     needs_operator: bool,
-    /// A slot of each range that an operator took from its owner. Other nodes never learn that, so the slots look disputed.
+    /// A slot of each range that an operator took from its owner, and did not give to a node that accepts it. Other nodes
+    /// never learn that, so the slots look disputed.
     removed: Vec<u16>,
 }
 
@@ -34,17 +35,21 @@ impl Checker for Exam {
             node,
             fact:
                 Fact::SlotsOwned {
-                    owner: None,
+                    owner,
                     slots,
-                    why: SlotChange::Operator,
+                    why: SlotChange::Operator | SlotChange::SetSlot,
                     ..
                 },
         } = &record.event
             && let Some(now) = cluster.node(*node)
         {
             let pieces = slots.iter().flat_map(|it| now.view.slots.pieces(*it));
-            self.removed
-                .extend(pieces.filter(|it| it.1 == Some(*node)).map(|it| it.0.first));
+            let given = pieces.filter(|it| it.1 == Some(*node)).map(|it| it.0.first);
+            let target = owner.and_then(|id| cluster.number(id));
+            let view = target.and_then(|target| cluster.node(target));
+            let is_accepted =
+                |slot: &u16| view.is_some_and(|it| it.view.slots.owner(*slot) == target);
+            self.removed.extend(given.filter(|slot| !is_accepted(slot)));
         }
         let Event::Examined(examined) = &record.event else {
             return;
