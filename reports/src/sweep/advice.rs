@@ -4,6 +4,7 @@ use redrill_sim::scenario::Measure;
 use serde::Serialize;
 
 use super::goal::{Judged, Judgement};
+use super::record::{RecordEvidence, is_too_short};
 use super::statistics::Statistics;
 use super::tested::{can_miss, not_tested};
 use super::{Configuration, Goal, GoalStatistic, Independence, SweepData, YearlyCosts};
@@ -32,6 +33,9 @@ pub struct Advice {
     pub costs: Vec<YearlyCosts>,
     /// The measures that nothing in the drill could make worse. If there are any, no configuration is recommended.
     pub not_tested: Vec<Measure>,
+    /// What the record shows, if the sweep compares node-timeouts on recorded weather.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub record: Option<RecordEvidence>,
 }
 
 /// The Pareto front of two measures. Lower is better for both.
@@ -83,12 +87,23 @@ impl Advice {
                         true => judge(goal),
                         false => Judged::NOT_TESTED,
                     };
+                    let judge = |goal: &Goal| {
+                        let mut judged = judge(goal);
+                        if (data.recorded_ms).is_some_and(|ms| is_too_short(ms, goal, &judged)) {
+                            judged.more_runs = None;
+                        }
+                        judged
+                    };
                     data.goals.iter().map(judge).collect()
                 })
                 .collect(),
         };
         let not_tested = not_tested(data);
-        let best = (0..judged.len())
+        let record = RecordEvidence::of(data, &judged);
+        let justified: Vec<usize> = (0..judged.len())
+            .filter(|index| record.as_ref().is_none_or(|it| it.justifies[*index]))
+            .collect();
+        let best = (justified.iter().copied())
             .filter(|_| not_tested.is_empty())
             .filter_map(|index| Some((index, highest_share_of_limit(&data.goals, &judged[index])?)))
             .min_by(|one, other| one.1.total_cmp(&other.1));
@@ -105,9 +120,10 @@ impl Advice {
                 })
                 .collect(),
             not_tested,
+            record,
         };
         if advice.chosen.is_none() {
-            let undecided: Vec<usize> = (0..advice.judged.len())
+            let undecided: Vec<usize> = (justified.into_iter())
                 .filter(|index| advice.judgement(*index) < Some(Judgement::Missed))
                 .collect();
             advice.preferred = advice.cheapest(&undecided, statistics, data.current);

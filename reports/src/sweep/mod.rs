@@ -12,6 +12,7 @@ mod failures;
 mod goal;
 mod independence;
 mod merge;
+mod record;
 mod statistics;
 pub mod table;
 mod tested;
@@ -34,6 +35,7 @@ pub use csv::csv;
 pub use goal::{Goal, GoalStatistic, Judged, Judgement, PERIODS};
 pub use independence::Independence;
 pub use merge::MergeError;
+pub use record::RecordEvidence;
 pub use statistics::{MeasureStatistics, PerDay, QuantileEstimate, Share, Statistics, values};
 pub use tested::Faults;
 pub(crate) use weather_runs::DAYS_PER_YEAR;
@@ -43,6 +45,10 @@ use statistics::independence_of;
 
 /// Version of the format of `sweep.json`. A change of meaning requires a new version.
 pub const SCHEMA_VERSION: u32 = 1;
+
+/// The setting that trades fast failovers for false ones.
+#[doc(hidden)]
+pub const NODE_TIMEOUT: &str = "config.cluster-node-timeout";
 
 /// A finished sweep with its evaluation.
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -120,7 +126,7 @@ pub struct Axis {
     /// Its path in the drill file: `config.cluster-node-timeout`.
     pub path: String,
     pub values: Vec<AxisValue>,
-    /// The value in the drill file, if the parameter is part of the configuration.
+    /// The value in the drill file, if the parameter is part of the configuration. For the node-timeout also its default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub own: Option<AxisValue>,
 }

@@ -15,7 +15,7 @@ use crate::statistics::{
 };
 use crate::summary::RunSummary;
 
-const DAY_MS: f64 = 86_400_000.0;
+pub(super) const DAY_MS: f64 = 86_400_000.0;
 
 /// The statistics of a configuration.
 #[derive(Clone, PartialEq, Debug, Serialize)]

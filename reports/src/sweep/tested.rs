@@ -3,10 +3,7 @@
 use redrill_sim::scenario::{Measure, Per, Scenario};
 use serde::{Deserialize, Serialize};
 
-use super::{Goal, GoalStatistic, SweepData};
-
-/// The setting that trades fast failovers for false ones.
-const NODE_TIMEOUT: &str = "config.cluster-node-timeout";
+use super::{Goal, GoalStatistic, NODE_TIMEOUT, SweepData};
 
 /// What happens to the cluster of a drill.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

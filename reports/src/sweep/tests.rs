@@ -326,7 +326,7 @@ fn a_recording_does_not_become_more_data_by_more_seeds() {
     let mut data = trade(50, vec![FALSE(0.6)]).data;
     data.recorded_ms = ten_days;
     let text = table::render(&Sweep::new(data), false);
-    assert!(text.contains("The recording has 10 days"), "{text}");
+    assert!(text.contains("The record of 10 days"), "{text}");
 }
 
 #[test]

@@ -267,14 +267,14 @@ impl WeightedSum {
     }
 
     /// A recording of one year contains one sample of the faults of a year, so the interval cannot be
-    /// narrower than that of its events.
+    /// narrower than that of its events. Nor does it exclude a longer fault than those that it contains.
     fn per_day(mut self, is_count: bool, recorded_years: Option<f64>) -> PerDay {
         // How much one more event would add.
         let usual = match self.hits {
             0 => is_count.then_some(1.0),
             hits => Some(self.amount / hits as f64),
         };
-        if let Some(years) = recorded_years.filter(|_| self.greatest_weight > 0.0) {
+        if let Some(years) = recorded_years {
             self.squares += self.sum * usual.unwrap_or(0.0) / years;
             self.greatest_weight = self.greatest_weight.max(1.0 / years);
         }
@@ -336,8 +336,15 @@ mod tests {
 
     #[test]
     fn what_no_fault_can_cause_is_exactly_zero() {
-        let nothing = WeightedSum::default().per_day(true, Some(1.0));
+        let nothing = WeightedSum::default().per_day(true, None);
         assert_eq!((nothing.estimate, nothing.high), (0.0, Some(0.0)));
+    }
+
+    #[test]
+    fn what_a_recorded_day_does_not_contain_can_happen_three_times_a_day() {
+        let nothing = WeightedSum::default().per_day(true, Some(1.0 / DAYS_PER_YEAR));
+        assert_eq!(nothing.estimate, 0.0);
+        assert!((nothing.high.expect("a bound") - 3.689).abs() < 1e-3);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Shard;
 use redrill::reports::charts::ReferencePoint;
 use redrill::reports::summary::{DrillOutcome, command_line};
-use redrill::reports::sweep::{Sweep as SweepResult, SweepData, table};
+use redrill::reports::sweep::{NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
 use redrill::reports::text::grouped;
 use redrill::sweep::{Journal, Options, Sweep, SweepError};
 
@@ -89,10 +89,10 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
             default_folder(&sweep).join(part)
         }
     };
-    if !arguments.measured.is_empty() && !sweep.varies(MEASURED_AXIS) {
+    if !arguments.measured.is_empty() && !sweep.varies(NODE_TIMEOUT) {
         output::error(&format!(
             "--measured needs a sweep over the node-timeout; \
-             add --set {MEASURED_AXIS}=1000..15000:log8"
+             add --set {NODE_TIMEOUT}=1000..15000:log8"
         ));
         return Exit::Usage;
     }
@@ -137,9 +137,6 @@ pub(super) fn shard(option: Option<Shard>) -> Shard {
     };
     option.or_else(assigned).unwrap_or_default()
 }
-
-/// The path whose axis the measured points are drawn on.
-const MEASURED_AXIS: &str = "config.cluster-node-timeout";
 
 /// The folder depends on the drill and on what is varied. So the same command continues an
 /// interrupted sweep, and different sweeps do not collide.

@@ -39,7 +39,7 @@ use source::Spanned;
 pub(crate) use sweep::{Arguments, Axis, SweepTable};
 use tree::Value;
 pub(crate) use tree::non_empty_range;
-pub(crate) use validate::even_slots;
+pub(crate) use validate::{ENDLESS_RECORDING_US, even_slots};
 
 /// A valid drill.
 #[derive(Clone, Debug)]

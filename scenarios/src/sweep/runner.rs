@@ -5,13 +5,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_reports::sweep::{
-    Axis, AxisValue, Configuration, Faults, Kind, SCHEMA_VERSION, Sweep as SweepResult, SweepData,
+    Axis, AxisValue, Configuration, Faults, Kind, NODE_TIMEOUT, SCHEMA_VERSION,
+    Sweep as SweepResult, SweepData,
 };
 use redrill_sim::trace::SIMULATION;
 use redrill_sim::{RunError, in_parallel, run};
 
 use super::journal::{Finished, JournalError};
 use super::plan::{PlannedConfiguration, Sweep};
+use crate::drill::ENDLESS_RECORDING_US;
 use crate::judge::judge;
 use crate::old_names::Unused;
 
@@ -208,7 +210,9 @@ impl Sweep {
         };
         let own = |path: &str| {
             let name = path.strip_prefix("config.")?;
-            self.base.config_text.get(name).map(value)
+            let written = self.base.config_text.get(name).map(value);
+            let node_timeout = || value(&self.base.config.cluster_node_timeout_ms.to_string());
+            written.or_else(|| (path == NODE_TIMEOUT).then(node_timeout))
         };
         let axes = self.axes.iter().map(|axis| Axis {
             path: axis.path.clone(),
@@ -245,6 +249,7 @@ impl Sweep {
             faults: Some(Faults::of(&self.base, longest_timeout_ms * 1000)),
             has_yearly_rates,
             recorded_ms: (self.base.weather.recorded_us(self.base.duration_us))
+                .filter(|recorded_us| *recorded_us < ENDLESS_RECORDING_US)
                 .map(|recorded_us| recorded_us as f64 / 1000.0),
             // Without steps, only the weather decides how often a master fails.
             failures_per_year: match self.base.steps.is_empty() {

@@ -6,7 +6,8 @@ use redrill_sim::scenario::{Measure, Per};
 
 use super::{GREEN, NONE, Page, RED, paint, percent_of};
 use crate::sweep::goal::Judgement;
-use crate::sweep::{DAYS_PER_YEAR, Faults, YearlyCosts};
+use crate::sweep::record::{is_too_short, limits_false_failovers, needed_ms, node_timeouts};
+use crate::sweep::{DAYS_PER_YEAR, Faults, Sweep, YearlyCosts};
 use crate::text::{grouped, time};
 
 /// Weather as an example.
@@ -25,9 +26,11 @@ impl Page<'_> {
                 "  To get a recommendation, add objectives: --slo \"write-gap p99 < 10s, \
                  false-failovers < 1/month\"",
             );
+            self.record();
             self.yearly_costs();
         } else {
             self.choice();
+            self.record();
             self.yearly_costs();
             self.decided();
             self.undecided();
@@ -56,17 +59,76 @@ impl Page<'_> {
             let words = paint(self.color, GREEN, &self.words(preferred));
             let reason = match self.judged(Judgement::Inconclusive).len() {
                 1 => "it is the only configuration that may meet every objective",
+                _ if advice.record.is_some() => {
+                    "of the configurations that the record justifies, it has the shortest outages \
+                     after failures"
+                }
                 _ => {
                     "of the configurations that may meet every objective, it has the shortest \
                      outages after failures without clearly more false failovers"
                 }
             };
             self.line(&format!("  Take {words}: {reason}."));
+        } else if advice.record.is_some() && advice.best() != Some(Judgement::Missed) {
+            let title = paint(self.color, RED, "Do not lower cluster-node-timeout yet.");
+            let why = match self.sweep.data.goals.iter().any(limits_false_failovers) {
+                true => "This sweep cannot show that false failovers would be rare enough.",
+                false => {
+                    "No objective limits the rate of false failovers, so the shortest one always \
+                     looks best. Add one to --slo, such as \"false-failovers < 1/month\"."
+                }
+            };
+            self.line(&format!("  {title} {why}"));
         } else {
             let none = "None of these configurations meets every objective.";
             let none = paint(self.color, RED, none);
             self.line(&format!("  {none} Compare what each one costs."));
         }
+    }
+
+    /// Says what the record shows about false failovers, and how long it must be to show more.
+    fn record(&mut self) {
+        let Sweep { data, advice, .. } = self.sweep;
+        let (Some(record), Some(recorded_ms), Some((timeouts, _))) =
+            (&advice.record, data.recorded_ms, node_timeouts(data))
+        else {
+            return;
+        };
+        let has_any = |index: &usize| advice.costs[*index].false_failovers > Some(0.0);
+        let harmed = (0..timeouts.len()).filter(has_any);
+        let seen = match harmed.map(|index| timeouts[index]).max_by(f64::total_cmp) {
+            Some(longest) => format!("false failovers with node-timeouts up to {longest}"),
+            None => "no false failover".to_owned(),
+        };
+        let mut words = format!(
+            "  The record of {} caused {seen}. A pause that it does not contain can still come up \
+             to {} times per year.",
+            long_time(recorded_ms),
+            number(record.unobserved_per_day_below * DAYS_PER_YEAR)
+        );
+        let examples = [("day", 1.0), ("month", 30.0)].into_iter();
+        let examples = examples.map(|(period, days)| {
+            let what = format!("show less than one false failover per {period}");
+            (what, needed_ms(1.0 / days))
+        });
+        let aims: Vec<_> = match data.goals.iter().any(limits_false_failovers) {
+            true => vec![("meet the objective".to_owned(), record.needed_ms)],
+            false => examples.collect(),
+        };
+        for (aim, needed_ms) in aims {
+            if let Some(needed_ms) = needed_ms.filter(|needed_ms| *needed_ms > recorded_ms) {
+                let time = rounded_up(needed_ms);
+                words += &format!(" To {aim}, record for at least {time}.");
+            }
+        }
+        self.line(&words);
+    }
+
+    /// Whether the record is too short to decide an objective for this configuration.
+    fn needs_longer_record(&self, configuration: usize) -> bool {
+        let Sweep { data, advice, .. } = self.sweep;
+        let mut goals = data.goals.iter().zip(&advice.judged[configuration]);
+        (data.recorded_ms).is_some_and(|ms| goals.any(|(goal, it)| is_too_short(ms, goal, it)))
     }
 
     /// Says what the drill cannot show, and how to change that.
@@ -133,7 +195,16 @@ impl Page<'_> {
         if !self.sweep.advice.not_tested.is_empty() {
             return;
         }
-        for index in self.judged(Judgement::Inconclusive) {
+        let (by_record, by_seeds): (Vec<usize>, Vec<usize>) =
+            (self.judged(Judgement::Inconclusive).into_iter())
+                .partition(|index| self.needs_longer_record(*index));
+        if !by_record.is_empty() {
+            self.line(&format!(
+                "  Undecided: {}. That takes a longer record: more seeds only repeat this one.",
+                self.names(&by_record)
+            ));
+        }
+        for index in by_seeds {
             let more = self.sweep.advice.more_runs(index);
             undecided.entry(more).or_default().push(index);
         }
@@ -183,6 +254,7 @@ impl Page<'_> {
         let observed_ms = observed_ms.fold(0.0, f64::max);
         if let Some(recorded_ms) = sweep.data.recorded_ms
             && is_limited
+            && sweep.advice.record.is_none()
             && recorded_ms < observed_ms
         {
             self.line(&format!(
@@ -209,6 +281,8 @@ impl Page<'_> {
         let names = self.names(&front);
         let words = match (front.len(), none_seen) {
             (0, _) => format!("  No configuration has a finite {delay} p95 to compare."),
+            // The shortest node-timeout would look best, whatever the record justifies.
+            (_, true) if self.sweep.advice.record.is_some() => return,
             (_, true) => format!(
                 "  No {rate} were observed: less than {} per year. By {delay} p95 alone, the best \
                  value is {}.",
@@ -284,6 +358,7 @@ fn cells(costs: &YearlyCosts, has_yearly_rates: bool) -> Vec<String> {
         cells.push(or_none(mistaken.map(|it| {
             match (it > 0.0, costs.false_failover_minutes_below) {
                 (false, Some(below)) => format!("< {}", minutes(below)),
+                (false, None) if costs.false_failovers_at_most > Some(0.0) => NONE.to_owned(),
                 _ => minutes(it),
             }
         })));
@@ -311,6 +386,14 @@ fn long_time(ms: f64) -> String {
         minutes if minutes < 120.0 => format!("{minutes:.0} min"),
         minutes if minutes < 48.0 * 60.0 => format!("{:.1} h", minutes / 60.0),
         minutes => format!("{} days", grouped((minutes / 1440.0).round() as u64)),
+    }
+}
+
+/// Formats a time in ms that a record needs at least: `89 h`, `111 days`.
+fn rounded_up(ms: f64) -> String {
+    match (ms / 3_600_000.0).ceil() as u64 {
+        hours @ ..=168 => format!("{hours} h"),
+        hours => format!("{} days", grouped(hours.div_ceil(24))),
     }
 }
 

@@ -4,6 +4,8 @@ use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
+use redrill::reports::html::sweep_report;
+use redrill::reports::sweep::{Sweep as SweepResult, table};
 use redrill::sweep::{Finished, Options, Sweep};
 use serde_json::json;
 
@@ -52,27 +54,35 @@ fn an_interrupted_record_keeps_its_pause_and_can_be_continued() {
     assert!(pauses.any(|it| it.node == Some(0) && it.lasts_us > 500_000));
 }
 
-/// False failovers per day with node-timeouts of 1 s and 20 s, if the host of `m2` has these lines in a calm day.
-fn false_failovers(lines: &str) -> [f64; 2] {
+/// Compares node-timeouts of 1 s and 20 s with the `own` one, if the host of `m2` has these lines in a calm record.
+fn swept(own: u32, hours: u32, lines: &str, slo: &str) -> SweepResult {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write(
         "drill.toml",
-        "workload.clients = { count = 1, rate = \"5/s\" }",
+        &format!(
+            "config.cluster-node-timeout = {own}\nworkload.clients = {{ count = 1, rate = \"5/s\" }}"
+        ),
     );
     for name in ["m1", "m2", "m3", "r1", "r2", "r3"] {
         let lines = if name == "m2" { lines } else { "" };
         write(
             &format!("{name}.csv"),
-            &format!("0,start,0,{name}\n{lines}\n86400,alive,0,\n"),
+            &format!("0,start,0,{name}\n{lines}\n{},alive,0,\n", hours * 3600),
         );
     }
     let options = Options {
         records: Some(folder.path().to_owned()),
+        slo: slo.lines().map(str::to_owned).collect(),
         ..crate::options(&["config.cluster-node-timeout=1000,20000"], 1)
     };
     let sweep = Sweep::from_file(folder.path().join("drill.toml"), &options).unwrap();
-    let swept = json!(sweep.run(&Finished::default(), |_, _| Ok(())).unwrap());
+    sweep.run(&Finished::default(), |_, _| Ok(())).unwrap()
+}
+
+/// False failovers per day with both node-timeouts, if the host of `m2` has these lines in a calm day.
+fn false_failovers(lines: &str) -> [f64; 2] {
+    let swept = json!(swept(5000, 24, lines, ""));
     [0, 1].map(|index| {
         let measure = &swept["statistics"][index]["measures"]["false-failovers"];
         measure["per_day"]["estimate"].as_f64().unwrap().round()
@@ -92,4 +102,62 @@ fn a_host_that_loses_all_links_at_once_is_replaced_once() {
     let lines = ["m1", "m3", "r1", "r2", "r3"]
         .map(|peer| format!("4999,rtt,300,{peer}\n5000,lost,6000,{peer}"));
     assert_eq!(false_failovers(&lines.join("\n")), [1.0, 0.0]);
+}
+
+const CALM: &str = "100,pause,102,";
+const LONG_PAUSE: &str = "100,pause,6000,";
+const DAILY: &str = "false-failovers < 1/day";
+
+/// Checks that the terminal and JSON recommend this node-timeout or none, and that the advice has these sentences.
+#[track_caller]
+fn assert_advice(swept: &SweepResult, timeout: Option<&str>, sentences: &[&str]) {
+    let text = table::render(swept, false);
+    let said = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let index = swept.advice.chosen.or(swept.advice.preferred);
+    let label = index.map(|it| swept.data.configurations[it].label.as_str());
+    let taken = said.split_once("Take cluster-node-timeout ");
+    let taken = taken.and_then(|(_, rest)| rest.split(':').next());
+    assert_eq!((label, taken), (timeout, timeout), "{text}");
+    for sentence in sentences {
+        assert!(said.contains(sentence), "{sentence}\n{text}");
+    }
+    assert!(!said.contains("the best value"), "{text}");
+    assert!(!said.contains("more seeds would probably"), "{text}");
+}
+
+#[test]
+fn a_calm_hour_is_too_short_for_an_objective_about_a_day() {
+    let swept = swept(5000, 1, CALM, DAILY);
+    let sentences = [
+        "Do not lower cluster-node-timeout yet.",
+        "The record of 60 min caused no false failover.",
+        "record for at least 89 h.",
+        "open (<= 88.5/day)",
+    ];
+    assert_advice(&swept, None, &sentences);
+    let record = &json!(swept)["advice"]["record"];
+    assert_eq!(record["justifies"], json!([false, false]));
+    assert_eq!((record["needed_ms"].as_f64().unwrap() / 3.6e6).ceil(), 89.0);
+    let page = sweep_report(&swept, &[], "");
+    assert!(page.contains(sentences[0]) && !page.contains("recommended"));
+}
+
+#[test]
+fn a_calm_week_justifies_a_lower_node_timeout() {
+    assert_advice(&swept(5000, 168, CALM, DAILY), Some("1000"), &[]);
+}
+
+#[test]
+fn without_an_objective_for_false_failovers_no_record_justifies_a_lower_node_timeout() {
+    let needed = "one false failover per month, record for at least 111 days.";
+    for slo in ["", "coverage-gap max < 60s"] {
+        assert_advice(&swept(5000, 168, CALM, slo), None, &[needed]);
+    }
+}
+
+#[test]
+fn one_long_pause_justifies_a_higher_node_timeout_but_no_lower_one() {
+    let seen = "caused false failovers with node-timeouts up to 1000.";
+    assert_advice(&swept(1000, 1, LONG_PAUSE, DAILY), Some("20000"), &[seen]);
+    assert_advice(&swept(30_000, 1, LONG_PAUSE, DAILY), None, &[seen]);
 }

@@ -10,6 +10,9 @@ use crate::drill::source::Span;
 use crate::drill::units::duration_text;
 use crate::drill::weather_traces::WeatherTraces;
 
+/// The length of a trace that only describes a constant state. It is no sample, so it limits no evidence.
+pub(crate) const ENDLESS_RECORDING_US: u64 = u64::MAX / 4;
+
 /// Adds the records of hosts, or the traces, to the weather.
 pub(super) fn add(
     section: &schema::Weather,
@@ -110,7 +113,7 @@ fn estimated_length_us(weather: &Weather, last_us: u64) -> u64 {
     times.dedup();
     match times.len() as u64 {
         // All lines are at the beginning, for example a constant latency.
-        0 => u64::MAX / 4,
+        0 => ENDLESS_RECORDING_US,
         count => last_us + last_us / count,
     }
 }
