@@ -116,12 +116,7 @@ impl CheckedWeather {
         checker: &mut Checker<'_, '_>,
     ) {
         let pause = &written.value;
-        let reader = Reader {
-            what: "pause",
-            span: written.span,
-            unreadable: &pause.unreadable,
-            names,
-        };
+        let reader = Reader::new("pause", written.span, &pause.unreadable, names);
         let target = reader.target(pause.on.as_ref(), checker);
         let cause = match &pause.cause {
             Some(word) => {
@@ -154,12 +149,7 @@ impl CheckedWeather {
         checker: &mut Checker<'_, '_>,
     ) {
         let spell = &written.value;
-        let reader = Reader {
-            what: "spell",
-            span: written.span,
-            unreadable: &spell.unreadable,
-            names,
-        };
+        let reader = Reader::new("spell", written.span, &spell.unreadable, names);
         let links = reader.links(spell, checker);
         let every = reader.every(spell.every.as_ref(), spell.rate.as_ref(), checker);
         let lasts = reader.lasts("for", spell.lasts.as_ref(), checker);
@@ -198,12 +188,7 @@ impl CheckedWeather {
         checker: &mut Checker<'_, '_>,
     ) {
         let outage = &written.value;
-        let reader = Reader {
-            what: "zone outage",
-            span: written.span,
-            unreadable: &outage.unreadable,
-            names,
-        };
+        let reader = Reader::new("zone outage", written.span, &outage.unreadable, names);
         let zones = match &outage.zone {
             Some(zones) => {
                 let found: Vec<Option<usize>> = zones
@@ -257,12 +242,7 @@ impl CheckedWeather {
         checker: &mut Checker<'_, '_>,
     ) {
         let crash = &written.value;
-        let reader = Reader {
-            what: "crash",
-            span: written.span,
-            unreadable: &crash.unreadable,
-            names,
-        };
+        let reader = Reader::new("crash", written.span, &crash.unreadable, names);
         let target = reader.target(crash.on.as_ref(), checker);
         let how = crash.how.as_ref().map(|how| {
             let words = [
@@ -292,12 +272,7 @@ impl CheckedWeather {
         checker: &mut Checker<'_, '_>,
     ) {
         let fault = &written.value;
-        let reader = Reader {
-            what: "fault",
-            span: written.span,
-            unreadable: &fault.unreadable,
-            names,
-        };
+        let reader = Reader::new("fault", written.span, &fault.unreadable, names);
         let every = reader.every(fault.every.as_ref(), fault.rate.as_ref(), checker);
         let Some(action) = action(&fault.action, reader.what, written.span, names, checker) else {
             return;
@@ -336,7 +311,21 @@ struct Reader<'a> {
     names: &'a Names<'a>,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    const fn new(
+        what: &'static str,
+        span: Span,
+        unreadable: &'a [&'static str],
+        names: &'a Names<'a>,
+    ) -> Self {
+        Self {
+            what,
+            span,
+            unreadable,
+            names,
+        }
+    }
+
     fn missing(&self, key: &str, usage: &str, checker: &mut Checker<'_, '_>) {
         checker.add_missing(key, self.unreadable, |key| {
             Draft::error(
