@@ -5,7 +5,7 @@ use std::fmt::Write;
 use redrill::Drill;
 use redrill::reports::summary::{Summary, measure_key};
 use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{TERMINAL_WIDTH, time, wrapped};
+use redrill::reports::text::{TERMINAL_WIDTH, grouped, time, wrapped};
 use redrill::sim::scenario::{Measure, Unit};
 use redrill::upgrade::{Differences, Order, Rollout, roll_out};
 use redrill_node::{Bug, Engine};
@@ -14,16 +14,20 @@ use serde::Serialize;
 use super::{Exit, Format, UpgradeArguments, files, output};
 
 /// What the two versions are compared by.
-const MEASURES: [(Measure, &str); 5] = [
-    (Measure::FailoverTime, "failover"),
+const MEASURES: [(Measure, &str); 6] = [
+    (Measure::Failovers, "failovers"),
+    (Measure::FailoverTime, "failover time"),
     (Measure::WriteGap, "write gap"),
     (Measure::CoverageGap, "longest outage of a slot"),
     (Measure::LostAckedWrites, "acknowledged writes lost"),
-    (Measure::FalseFailovers, "needless failovers"),
+    (Measure::FalseFailovers, "false failovers"),
 ];
 
 /// A median differs if it changes by more than this share.
 const NOTABLE: f64 = 0.05;
+
+/// Times must also differ by more than this, ms. Shorter ones depend on when a node's next cron runs.
+const NOTABLE_MS: f64 = 100.0;
 
 #[derive(Serialize)]
 struct Report<'a> {
@@ -158,22 +162,19 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
         }
         let shown = |value: Option<f64>| value.map_or("-".to_owned(), |it| amount(measure, it));
         table.row(vec![name.to_owned(), shown(before), shown(after)]);
-        if let (Some(before), Some(after)) = (before, after)
-            && (after - before).abs() > NOTABLE * before.max(after)
-        {
-            let direction = if after < before { "less" } else { "more" };
-            changes.push(format!(
-                "{name}: {} {direction}",
-                amount(measure, (after - before).abs())
-            ));
-        }
+        changes.extend(change(measure, name, [before, after]));
     }
     let summary = match &changes[..] {
         [] => format!(
             "This drill gives almost the same results with {}.",
             engines[1].name()
         ),
-        _ => format!("With {}, {}.", engines[1].name(), changes.join("; ")),
+        [only] => format!("With {}, {only}.", engines[1].name()),
+        [first @ .., last] => format!(
+            "With {}, {}, and {last}.",
+            engines[1].name(),
+            first.join(", ")
+        ),
     };
     format!(
         "{}\n\n{}\n{}\n\n",
@@ -186,10 +187,28 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
     )
 }
 
+/// A part of a sentence, if two medians differ.
+fn change(measure: Measure, name: &str, medians: [Option<f64>; 2]) -> Option<String> {
+    let [Some(before), Some(after)] = medians else {
+        return None;
+    };
+    let difference = (after - before).abs();
+    let is_time = measure.unit() == Unit::Time;
+    if difference <= NOTABLE * before.max(after) || is_time && difference <= NOTABLE_MS {
+        return None;
+    }
+    let direction = if after < before { "shorter" } else { "longer" };
+    let [by, before, after] = [difference, before, after].map(|it| amount(measure, it));
+    Some(match is_time {
+        true => format!("the {name} is {by} {direction}"),
+        false => format!("the number of {name} is {after} instead of {before}"),
+    })
+}
+
 fn amount(measure: Measure, value: f64) -> String {
     match measure.unit() {
         Unit::Time => time(value),
-        Unit::Number | Unit::Share | Unit::ByteRate => format!("{value:.0}"),
+        Unit::Number | Unit::Share | Unit::ByteRate => grouped(value.round() as u64),
     }
 }
 
@@ -218,7 +237,7 @@ fn sentence(rollout: &Rollout) -> String {
         let why = rollout.why_lost.as_deref().unwrap_or_default();
         problems.push(format!(
             "{} acknowledged writes were lost ({why})",
-            rollout.lost_acked_writes
+            grouped(rollout.lost_acked_writes)
         ));
     }
     let gap = time(rollout.coverage_gap_ms);
@@ -248,5 +267,27 @@ fn known_bugs(title: &str, names: &[&str]) -> String {
     match sentences.is_empty() {
         true => String::new(),
         false => paragraph(title, &sentences),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_few_milliseconds_are_no_change_but_a_second_failover_is() {
+        let said =
+            |(measure, name), before, after| change(measure, name, [Some(before), Some(after)]);
+        let [failovers, time, ..] = MEASURES;
+        assert_eq!(said(time, 3.7, 8.5), None);
+        assert_eq!(said(time, 20_000.0, 20_500.0), None);
+        assert_eq!(
+            said(time, 19_780.0, 22_400.0).as_deref(),
+            Some("the failover time is 2.62 s longer")
+        );
+        assert_eq!(
+            said(failovers, 1.0, 2.0).as_deref(),
+            Some("the number of failovers is 2 instead of 1")
+        );
     }
 }
