@@ -227,8 +227,8 @@ bugs! {
     /// or closes the connection.
     ExitsWithoutMaster = "dual-channel-exit", breaks "C",
         in &[Engine::Valkey80, Engine::Valkey81, Engine::Valkey90, Engine::Valkey91];
-    /// If a replica took over during a partition, and its old master has the same config epoch, the smaller node id
-    /// decides who keeps the slots, not the newer data.
+    /// If a replica took over during a partition, and its old master has the same config epoch as it or as another master,
+    /// the smaller node id decides who keeps the slots, not the newer data.
     SmallerIdKeepsSlots = "valkey-969", breaks "D", in Engine::ALL;
     /// A master that imported a slot, or that got a `CLUSTER BUMPEPOCH`, can have the same config epoch as another one
     /// that was just elected or did the same. Both own the slot until the smaller node id decides.

@@ -82,6 +82,11 @@ impl Cluster {
         if !collides || self.has_bug(Bug::NoCollisionHandling) {
             return;
         }
+        // A new epoch would give a master that was replaced all its slots back.
+        let may_be_replaced = !myself.slots.is_empty() && !self.is_in_office();
+        if may_be_replaced && !self.has_bug(Bug::SmallerIdKeepsSlots) {
+            return;
+        }
         // Two masters of one shard: the one with more data should keep the slots (valkey#974, not merged).
         let is_one_shard = !myself.slots.is_empty() && myself.slots == header.slots;
         let takes_new = if is_one_shard && !self.has_bug(Bug::SmallerIdKeepsSlots) {
