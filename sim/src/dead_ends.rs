@@ -130,7 +130,7 @@ fn unavoidable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
             remedy: "Send CLUSTER MEET to one node, with the new address of each node that it does not find".into(),
         }];
     }
-    if nodes.len() > 1 && state.running().all(|(_, node)| node.knows == 1) {
+    if all_are_alone(state) {
         return vec![DeadEnd {
             problem: "No node knows another one: all lost their files".into(),
             remedy: "Start them with the old nodes.conf and data, from a backup, or create the cluster again".into(),
@@ -165,7 +165,12 @@ pub fn needs_operator(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
     };
     let mut running = state.running();
     running.any(|(_, node)| cannot_copy(node) || is_orphan(node) || node.was_forgotten)
+        || all_are_alone(state)
         || !unavoidable(state, nodes).is_empty()
+}
+
+fn all_are_alone(state: &ClusterState) -> bool {
+    state.nodes.len() > 1 && state.running().all(|(_, node)| node.knows == 1)
 }
 
 /// Slots that belong to no node.
