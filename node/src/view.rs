@@ -116,6 +116,12 @@ impl<'a> NodeView<'a> {
         (self.node.data.scripts.slow.as_ref()).is_some_and(|slow| slow.is_busy)
     }
 
+    /// Whether it takes part in an atomic slot migration, or will try one again.
+    #[must_use]
+    pub fn migrates_slots(&self) -> bool {
+        self.node.data.slot_migrations.has_work()
+    }
+
     /// How many full copies of its master's data a replica has begun since it was last in sync.
     #[must_use]
     pub const fn unfinished_copies(&self) -> u16 {

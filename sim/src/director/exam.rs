@@ -44,6 +44,8 @@ struct Member {
     id: NodeId,
     master: Option<NodeId>,
     has_slots: bool,
+    in_sync: bool,
+    migrates_slots: bool,
     /// The replication history and the offset in it.
     position: (ReplicationId, u64),
 }
@@ -117,10 +119,11 @@ impl Director<'_> {
                 let masters = members.iter().filter(|it| it.master.is_none());
                 exam.positions = masters.map(|it| (it.id, it.position)).collect();
                 exam.begin(Task::Replication, now_us);
-                // An old server cannot copy the data of a new one.
-                return self.scenario.engines().len() > 1;
+                // An old server cannot copy the data of a new one, and the end of a migration changes epochs.
+                return self.scenario.engines().len() > 1
+                    || members.iter().any(|it| it.migrates_slots);
             }
-            Task::Replication if self.all_engines_have(Quirk::ManualFailoverResetsElection) => {
+            Task::Replication if self.nothing_blocks_manual_failovers() => {
                 return self.fail_over(now_us, Task::FailoverAtOnce, exam, world);
             }
             Task::Replication | Task::FailoverAtOnce => {
@@ -184,9 +187,9 @@ impl Director<'_> {
             heirs.map(|it| it.node).collect()
         };
         let is_replaced = voters.len() >= 3 && exam.limits.leave_time();
-        let masters = voters
-            .iter()
-            .filter(|it| is_replaced && !heirs(it).is_empty());
+        // A replica that has just migrated to this master may still wait for its data.
+        let has_heir = |master: &Member| members.iter().any(|it| it.follows(master));
+        let masters = voters.iter().filter(|it| is_replaced && has_heir(it));
         let mut victims: Vec<&Member> = masters.copied().collect();
         if victims.is_empty() {
             victims = members.iter().filter(|it| it.master.is_some()).collect();
@@ -225,7 +228,7 @@ impl Director<'_> {
         let has_voter = |it: &&Member| {
             members
                 .iter()
-                .any(|master| Some(master.id) == it.master && master.votes())
+                .any(|master| it.follows(master) && master.votes())
         };
         let replicas: Vec<&Member> = members.iter().filter(has_voter).collect();
         if replicas.is_empty() {
@@ -330,11 +333,19 @@ impl Director<'_> {
                     id: view.id(),
                     master: view.master_id(),
                     has_slots: !view.cluster().myself().slots.is_empty(),
+                    in_sync: view.master_link_up(),
+                    migrates_slots: view.migrates_slots(),
                     position: (view.replication_id(), view.replication_offset()),
                 });
             });
         }
         found
+    }
+
+    /// In older engines, an earlier election or an earlier vote does.
+    fn nothing_blocks_manual_failovers(&self) -> bool {
+        self.all_engines_have(Quirk::ManualFailoverResetsElection)
+            && self.all_engines_have(Quirk::NoVoteGuard)
     }
 
     fn all_engines_have(&self, quirk: Quirk) -> bool {
@@ -352,6 +363,10 @@ impl Exam {
 }
 
 impl Member {
+    fn follows(&self, master: &Self) -> bool {
+        self.master == Some(master.id) && self.in_sync
+    }
+
     const fn votes(&self) -> bool {
         self.master.is_none() && self.has_slots
     }

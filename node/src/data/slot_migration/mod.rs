@@ -117,6 +117,12 @@ impl SlotMigrations {
         self.has_unended() && jobs.any(|job| job.exports && job.state.is_running())
     }
 
+    /// Whether a job has not ended, or will be tried again.
+    pub(crate) fn has_work(&self) -> bool {
+        let waits = |job: &Job| job.is_wanted && job.state == JobState::Failed;
+        self.has_unended() || self.jobs.iter().any(waits)
+    }
+
     const fn has_unended(&self) -> bool {
         self.unended > 0
     }
