@@ -3,25 +3,30 @@ from pathlib import Path
 
 import pytest
 
-LOSES_A_WRITE = """
+# A script that writes counts once, and one that only reads does not count.
+LOSES_TWO_WRITES = """
 import pytest, redis
 
 @pytest.mark.drill("empty.toml", speed=10, overrides={"config.cluster-node-timeout": 1000})
 def test_order(drill):
     drill.step(block={"from": "m3", "to": "r3"}, port="client")
     drill.step(block={"from": "r3", "to": "m3"}, port="client")
-    redis.RedisCluster.from_url(drill.url).set("foo", "paid")
+    client = redis.RedisCluster.from_url(drill.url)
+    client.set("foo", "paid")
+    writes_thrice = client.register_script("for _, key in ipairs(KEYS) do redis.call('incr', key) end")
+    writes_thrice(keys=["{foo}a", "{foo}b", "{foo}c"])
+    client.eval("return redis.call('get', KEYS[1])", 1, "foo")
     drill.step(crash="m3")
     drill.wait_for_failover()
 """
 
 
-def test_a_lost_write_fails_the_test_with_the_path_of_the_report(pytester: pytest.Pytester) -> None:
+def test_lost_writes_fail_the_test_with_the_path_of_the_report(pytester: pytest.Pytester) -> None:
     pytester.makefile(".toml", empty='name = "empty"')
-    pytester.makepyfile(LOSES_A_WRITE)
+    pytester.makepyfile(LOSES_TWO_WRITES)
     result = pytester.runpytest()
     result.assert_outcomes(failed=1)
-    assert Path(re.findall(r"acknowledged writes lost: 1; see (.*)", result.stdout.str())[0]).is_file()
+    assert Path(re.findall(r"acknowledged writes lost: 2; see (.*)", result.stdout.str())[0]).is_file()
 
 
 def test_the_example_of_the_readme_passes(pytester: pytest.Pytester) -> None:
