@@ -76,6 +76,25 @@ fn a_new_master_has_the_effects_and_the_functions_but_not_the_scripts() {
     );
 }
 
+/// A bug of real servers: `docs/findings/slow-script.md`.
+#[test]
+fn a_master_that_is_replaced_during_a_script_keeps_its_write_as_a_replica() {
+    let mut cluster = Cluster::formed(3, 1, |_| {});
+    cluster.settle();
+    cluster.command(0, "CONFIG SET busy-reply-threshold 10");
+    let script = "redis.call('set','b','new') local last = redis.call('time')[1] + 2 \
+                  repeat until redis.call('time')[1] + 0 >= last";
+    cluster.command(0, &format!("EVAL {} 1 b", script.replace(' ', "\t")));
+    cluster.run_ms(200);
+    cluster.command(3, "CLUSTER FAILOVER");
+    cluster.run_ms(3000);
+    cluster.settle();
+    assert_eq!(cluster.node(0).view().master_id(), Some(id(3)));
+    assert_eq!(cluster.command(3, "GET b"), Reply::Nil);
+    let replies = cluster.commands(0, &["READONLY", "GET b"]);
+    assert_eq!(replies, [Reply::OK, Reply::bulk("new")]);
+}
+
 #[test]
 fn a_returning_master_becomes_a_replica_of_its_successor() {
     let mut cluster = Cluster::formed(3, 1, |_| {});
