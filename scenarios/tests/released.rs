@@ -171,3 +171,16 @@ fn a_sweep_keeps_its_runs_in_a_journal() {
     let (_, finished) = Journal::open(folder.path(), &sweep).unwrap();
     assert_eq!(finished.len(), 4);
 }
+
+/// A node is not `Send`, so none of these may contain one.
+#[test]
+fn drills_and_results_can_move_to_another_thread() {
+    fn is_send<T: Send>() {}
+    is_send::<redrill::Drill>();
+    is_send::<redrill::Outcome>();
+    is_send::<redrill::RunDrillError>();
+    is_send::<redrill::Cluster>();
+    is_send::<redrill::sweep::Sweep>();
+    is_send::<redrill::sim::Run>();
+    is_send::<redrill::sim::trace::Trace>();
+}
