@@ -161,7 +161,8 @@ impl Cluster {
         let nodes = &self.nodes;
         let is_due = |(index, since): (&PeerIndex, &WallMillis)| {
             let link = nodes.get(*index).filter(|peer| is_normal(peer))?.link()?;
-            let has_answered = nodes.pong_received(*index) >= nodes.link(link)?.created;
+            // Each new connection begins with a ping.
+            let has_answered = nodes.link(link)?.up && !nodes[*index].awaits_pong();
             let may_send = has_answered || is_hasty;
             (now.since_ms(*since) > timeout_ms && may_send).then_some((*index, link))
         };
