@@ -329,7 +329,8 @@ impl Cluster {
             self.nodes.importing.clear();
         }
         let myself = self.nodes.myself();
-        if myself.is_master() {
+        let was_master = myself.is_master();
+        if was_master {
             let was = NodeFlags::MASTER | NodeFlags::MIGRATE_TO;
             self.nodes.replace_flags(MYSELF, was, NodeFlags::REPLICA);
             self.nodes.topology += 1;
@@ -356,7 +357,10 @@ impl Cluster {
         if is_new_shard && self.has_quirk(Quirk::ForgetsOldOffset) {
             data.forget_offset();
         }
-        self.freshness = Freshness::default();
+        // The data of a replica get no newer because its shard has another master.
+        if was_master || is_new_shard {
+            self.freshness = Freshness::default();
+        }
         self.replicate_from(data, master);
         self.reset_manual_failover(data);
         if self.has_quirk(Quirk::NewMasterResetsElection) {
@@ -591,6 +595,7 @@ impl Cluster {
 
     /// This replica has copied all data of its master. How old the data before were does not matter any more.
     pub fn copied_data(&mut self) {
+        self.election.moved_s = None;
         self.freshness = Freshness::default();
     }
 
