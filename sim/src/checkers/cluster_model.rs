@@ -432,7 +432,7 @@ impl<'t> ClusterModel<'t> {
                 }
             }
             Fact::KnownNodes { nodes } => self.apply_table(node, nodes, at_us),
-            Fact::Role { replica_of, why } => self.apply_role(node, *replica_of, *why),
+            Fact::Role { replica_of, why } => self.apply_role(node, *replica_of, *why, at_us),
             Fact::ClusterState { ok, why } => {
                 let model = &mut self.nodes[index];
                 model.state_ok = *ok;
@@ -511,9 +511,9 @@ impl<'t> ClusterModel<'t> {
             } => {
                 let peer = self.intern(*peer);
                 let replica_of = replica_of.map(|id| self.intern(id));
+                self.nodes[index].view.set_role(peer, replica_of, at_us);
                 let seen = self.nodes[index].view.peer_mut(peer);
                 seen.known = true;
-                seen.replica_of = replica_of;
                 seen.master_is_unknown = false;
             }
             Fact::PossiblyFailing { node: peer, .. }
@@ -561,7 +561,13 @@ impl<'t> ClusterModel<'t> {
         }
     }
 
-    fn apply_role(&mut self, node: NodeNumber, replica_of: Option<NodeId>, why: RoleChange) {
+    fn apply_role(
+        &mut self,
+        node: NodeNumber,
+        replica_of: Option<NodeId>,
+        why: RoleChange,
+        at_us: u64,
+    ) {
         let replica_of = replica_of.map(|id| self.intern(id));
         let model = &mut self.nodes[usize::from(node)];
         if why != RoleChange::Start {
@@ -570,7 +576,7 @@ impl<'t> ClusterModel<'t> {
         model.replica_of = replica_of;
         model.master_link_up = false;
         model.master_link_lost_us = None;
-        model.view.peer_mut(node).replica_of = replica_of;
+        model.view.set_role(node, replica_of, at_us);
     }
 
     fn apply_slots(

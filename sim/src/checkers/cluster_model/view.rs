@@ -80,7 +80,7 @@ impl ClusterView {
             .map(|(node, _)| node)
     }
 
-    /// Number of nodes with slots.
+    /// Number of masters with slots: those that vote.
     #[must_use]
     pub const fn voters(&self) -> u16 {
         self.voters
@@ -114,29 +114,47 @@ impl ClusterView {
         } else {
             self.voters
         };
-        let demoted = usize::from(self.voters).saturating_sub(self.voting_masters().len());
-        quorum(usize::from(voters).saturating_sub(demoted)) as u16
+        quorum(voters.into()) as u16
     }
 
     pub(super) fn assign(&mut self, slots: SlotRange, owner: Option<NodeNumber>, at_us: u64) {
         let mut voters = self.voters;
         for (piece, before) in self.slots.pieces(slots) {
             let Some(before) = before else { continue };
+            voters = voters.saturating_sub(self.votes_of(before));
             if let Some(count) = self.counts.get_mut(usize::from(before)) {
                 *count -= slot_count(piece) as u16;
-                voters -= u16::from(*count == 0);
             }
+            voters += self.votes_of(before);
         }
         if let Some(owner) = owner {
             let index = usize::from(owner);
             if self.counts.len() <= index {
                 self.counts.resize(index + 1, 0);
             }
-            voters += u16::from(self.counts[index] == 0);
+            voters = voters.saturating_sub(self.votes_of(owner));
             self.counts[index] += slot_count(slots) as u16;
+            voters += self.votes_of(owner);
         }
         self.slots.assign(slots, owner);
         self.set_voters(voters, at_us);
+    }
+
+    pub(super) fn set_role(
+        &mut self,
+        node: NodeNumber,
+        replica_of: Option<NodeNumber>,
+        at_us: u64,
+    ) {
+        let others = self.voters.saturating_sub(self.votes_of(node));
+        self.peer_mut(node).replica_of = replica_of;
+        self.set_voters(others + self.votes_of(node), at_us);
+    }
+
+    /// 1 for a master with slots, and 0 for other nodes.
+    fn votes_of(&self, node: NodeNumber) -> u16 {
+        let has_slots = self.counts.get(usize::from(node)).is_some_and(|it| *it > 0);
+        u16::from(has_slots && self.peer(node).replica_of.is_none())
     }
 
     pub(super) fn forget_slots(&mut self, at_us: u64) {
