@@ -92,9 +92,15 @@ impl Causes<'_, '_> {
             })
         };
         let loses = |it: &&&Keyspace| it.why != KeyspaceChange::Loaded || matters(it);
+        let of_branch = self.of_lost_branch(&branch, &lineage);
+        // An operator may have ended the branch before the later data began.
+        let is_earlier = |first: &Keyspace| {
+            let mut evidence = of_branch.evidence.iter();
+            of_branch.cause == LossCause::Forced && evidence.all(|index| *index < first.index)
+        };
         match later.iter().find(loses).or(later.last()) {
-            Some(first) => self.of_keyspace(slot, first, executions, last),
-            None => self.of_lost_branch(&branch, &lineage),
+            Some(first) if !is_earlier(first) => self.of_keyspace(slot, first, executions, last),
+            Some(_) | None => of_branch,
         }
     }
 
