@@ -9,9 +9,9 @@
 //! Reads `ElectionStarted`, `PeerConfigEpoch` and `VoteRefused`. A message can be late while links are slow or
 //! recover, and then nothing is reported.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{Fact, Quirk, SlotRange, VoteRefusal};
+use redrill_node::{Fact, Quirk, SlotChange, SlotRange, VoteRefusal};
 
 use super::{Checker, ClusterModel, Findings, Invariant};
 use crate::trace::{Event, Header, NodeNumber, Record};
@@ -31,6 +31,9 @@ pub(super) struct LostElections {
     running: BTreeMap<NodeNumber, Election>,
     /// By voter and candidate, the last refusal because of an old config epoch: the slot, that epoch, and when, µs.
     refusals: BTreeMap<(NodeNumber, NodeNumber), (u16, u64, u64)>,
+    /// Slots that `CLUSTER SETSLOT` gave to another master. A voter may know this owner only by its old config epoch, and a
+    /// candidate ignores an UPDATE with an epoch that it knows.
+    assigned: BTreeSet<u16>,
 }
 
 struct Election {
@@ -55,6 +58,7 @@ impl LostElections {
             explains: all_have(Quirk::RefusalSendsUpdate),
             running: BTreeMap::new(),
             refusals: BTreeMap::new(),
+            assigned: BTreeSet::new(),
         }
     }
 }
@@ -105,7 +109,13 @@ impl LostElections {
         | Fact::Role { .. } = fact
         {
             self.running.remove(&node);
-        } else if let Fact::SlotsOwned { slots, owner, .. } = fact {
+        } else if let Fact::SlotsOwned {
+            slots, owner, why, ..
+        } = fact
+        {
+            if *why == SlotChange::SetSlot {
+                self.assigned.extend(slots.iter().map(|range| range.first));
+            }
             // An UPDATE from a third node also announces epochs, but it ends no election.
             if self.running.contains_key(&node) && is_about_own_shard(cluster, node, slots) {
                 self.running.remove(&node);
@@ -157,6 +167,7 @@ impl LostElections {
             let before = self.refusals.insert((node, candidate), refusal);
             let is_deaf = before.is_some_and(|(same_slot, same_epoch, told_us)| {
                 (same_slot, same_epoch) == (slot, request_epoch)
+                    && !self.assigned.contains(&slot)
                     && at_us > told_us + UPDATE_US
                     && are_undisturbed(cluster, [node, candidate], told_us)
             });
