@@ -84,13 +84,16 @@ impl Director<'_> {
         world.start(node);
     }
 
-    /// Starts a process, as soon as the previous one has ended.
+    /// Starts a process, as soon as the previous one has ended. If another fault stops it meanwhile, that one starts it.
     pub(super) fn start_when_ended(
         &mut self,
         now_us: u64,
         node: NodeNumber,
         world: &mut dyn World,
     ) {
+        if self.stopped_by.contains_key(&node) {
+            return;
+        }
         if world.runs(node) {
             self.due.insert((now_us + CHECK_EVERY_US, Due::Start(node)));
         } else {
