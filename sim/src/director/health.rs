@@ -35,7 +35,7 @@ pub(super) trait NodeNames {
     fn id(&self, id: NodeId) -> String;
 }
 
-/// The nodes that belong to the cluster: all except spare ones that no operator has joined yet.
+/// The nodes that belong to the cluster: all except spare ones that no operator has joined to a master with slots yet.
 pub(super) fn members(
     world: &dyn World,
     nodes: NodeNumber,
@@ -45,7 +45,7 @@ pub(super) fn members(
         let mut knows_others = !may_be_outside(*node);
         if !knows_others {
             world.look(*node, &mut |view| {
-                knows_others = view.cluster().node_count() > 1;
+                knows_others = view.cluster().node_count() > 1 && view.peers().any(Peer::votes);
             });
         }
         knows_others
