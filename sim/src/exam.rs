@@ -19,7 +19,7 @@ pub enum Task {
     Recovery,
     /// A replica takes over in a manual failover. Nothing that happened before may block it.
     FailoverAtOnce,
-    /// Each replica receives what its master has written.
+    /// Each replica receives what its master has written, and each ping gets its answer.
     Replication,
     /// All masters mark a killed node FAIL.
     Detection,
@@ -172,12 +172,16 @@ impl Limits {
     /// How long the election of one of several replicas may take. Two of them can split the votes, then there is
     /// another one.
     fn election_us(&self, replicas: u64) -> u64 {
-        let fixed_us = match self.is_scaled {
-            true => (self.settings.node_timeout_us / 30).min(SECOND_US / 2),
-            false => SECOND_US / 2,
+        // In Valkey 9, a replica of a master that has written nothing waits for half a second more.
+        let (fixed_us, idle_us) = match self.is_scaled {
+            true => (
+                (self.settings.node_timeout_us / 30).min(SECOND_US / 2),
+                SECOND_US / 2,
+            ),
+            false => (SECOND_US / 2, 0),
         };
         // A fixed delay, a random one, and two more for each sibling with newer data.
-        let delay_us = 2 * fixed_us * replicas + SLACK_US;
+        let delay_us = 2 * fixed_us * replicas + idle_us + SLACK_US;
         match replicas {
             0 | 1 => delay_us,
             _ => 2 * delay_us + self.settings.retry_us(),
