@@ -1,6 +1,6 @@
 //! Leads the cluster through its exam. `crate::exam` has the tasks and their limits.
 
-use redrill_node::{Engine, Fact, NodeId, NodeView, Quirk, ReplicationId};
+use redrill_node::{Engine, Fact, NodeId, NodeView, Quirk, ReplicationId, WallMillis};
 
 use super::formation::Command;
 use super::health::NodeNames;
@@ -31,12 +31,17 @@ pub(super) struct Exam {
     heirs: Vec<NodeNumber>,
     /// The masters and their positions when the cluster had recovered.
     positions: Vec<(NodeId, (ReplicationId, u64))>,
+    /// The pings without an answer when the cluster had recovered.
+    pings: Vec<Ping>,
     /// The state of a cluster that has not recovered, and since when it has not changed.
     last_state: Option<(ClusterState, u64)>,
     /// When that state is read again. Reading all tables is slow.
     next_look_us: u64,
     is_last_task: bool,
 }
+
+/// Sender, receiver, and the sender's time.
+type Ping = (NodeNumber, NodeId, WallMillis);
 
 /// A node as it sees itself.
 struct Member {
@@ -60,6 +65,7 @@ impl Exam {
             killed: None,
             heirs: Vec::new(),
             positions: Vec::new(),
+            pings: Vec::new(),
             last_state: None,
             next_look_us: 0,
             is_last_task: false,
@@ -118,6 +124,7 @@ impl Director<'_> {
                 let members = self.examined_members(world);
                 let masters = members.iter().filter(|it| it.master.is_none());
                 exam.positions = masters.map(|it| (it.id, it.position)).collect();
+                exam.pings = self.open_pings(world);
                 exam.begin(Task::Replication, now_us);
                 // An old server cannot copy the data of a new one, and the end of a migration changes epochs.
                 return self.scenario.engines().len() > 1
@@ -150,7 +157,9 @@ impl Director<'_> {
                 (!is_healthy)
                     .then(|| problem.unwrap_or_else(|| "it was healthy only at last".to_owned()))
             }
-            Task::Replication => self.find_stalled(exam, world),
+            Task::Replication => self
+                .find_stalled(exam, world)
+                .or_else(|| self.find_unanswered(exam, world)),
             Task::Detection => self.find_blind(exam, world),
             Task::FailoverAtOnce | Task::Election | Task::Failover => {
                 self.find_idle_heirs(exam, world)
@@ -289,6 +298,27 @@ impl Director<'_> {
             "{} receives nothing from its master",
             self.node(stalled.node)
         ))
+    }
+
+    /// A ping from before the exam that still has no answer. If only one direction was blocked, no node is suspected, but
+    /// TCP can wait for a long time before it retransmits.
+    fn find_unanswered(&self, exam: &Exam, world: &dyn World) -> Option<String> {
+        let mut open = self.open_pings(world).into_iter();
+        let (node, peer, _) = open.find(|ping| exam.pings.contains(ping))?;
+        let (node, peer) = (self.node(node), self.id(peer));
+        Some(format!("{node} gets no answer from {peer}"))
+    }
+
+    /// The pings without an answer, except those to old ids.
+    fn open_pings(&self, world: &dyn World) -> Vec<Ping> {
+        let mut pings = Vec::new();
+        for node in self.members(world) {
+            world.look(node, &mut |view| {
+                let peers = view.peers().filter(|peer| !peer.is_failed());
+                pings.extend(peers.filter_map(|peer| Some((node, peer.id, peer.ping_sent()?))));
+            });
+        }
+        pings
     }
 
     /// Masters that have not marked the killed node FAIL.
