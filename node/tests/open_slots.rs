@@ -547,6 +547,9 @@ fn a_failover_before_the_end_of_a_migration_can_cost_its_keys() {
 
         let mut fixed = promoted_too_early(engine, &[Bug::GivesBackMovedSlot]);
         assert_eq!(fixed.command(4, "DBSIZE"), Reply::Integer(1), "{engine:?}");
+        assert_eq!(open_at(&mut fixed, 0), goes_to(4), "{engine:?}");
+        assert_eq!(open_at(&mut fixed, 4), comes_from(0), "{engine:?}");
+        close(&mut fixed, 0, 4);
         assert_eq!(fixed.node(0).view().owner(0), Some(id(4)), "{engine:?}");
     }
 }
