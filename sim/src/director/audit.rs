@@ -116,6 +116,8 @@ impl KeyReader {
                 continue;
             };
             let text = match answer {
+                // Neither end of a moving slot has the key. Unless it had moved, the owner has lost it.
+                Ok(None) if asking => return Outcome::Found(None, sent_on_by.unwrap_or(node)),
                 Ok(found) => return Outcome::Found(found, node),
                 Err(text) => text,
             };
