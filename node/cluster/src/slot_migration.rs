@@ -149,6 +149,28 @@ impl Cluster {
         missed
     }
 
+    /// Slots that move to or from a former master now move to or from its successor (valkey#2370). The claim of the
+    /// successor comes too late for that if the former master has named it first.
+    pub(crate) fn redirect_open_slots(
+        &mut self,
+        data: &mut impl DataPlane,
+        former: PeerIndex,
+        successor: PeerIndex,
+    ) {
+        if !self.has_quirk(Quirk::MendsOpenSlots) {
+            return;
+        }
+        let of_former = |(slot, end): (&Slot, &PeerIndex)| (*end == former).then_some(*slot);
+        let migrating: Vec<Slot> = self.nodes.migrating.iter().filter_map(of_former).collect();
+        let importing: Vec<Slot> = self.nodes.importing.iter().filter_map(of_former).collect();
+        for slot in migrating {
+            self.set_migrating(data, slot, successor);
+        }
+        for slot in importing {
+            self.set_importing(data, slot, successor);
+        }
+    }
+
     /// Slots that this shard was giving away, and that another shard has now.
     fn migrations_ended_by(&self, claim: Claim<'_>, gained: &SlotSet) -> Vec<Slot> {
         if self.share_shard(claim.claimant, MYSELF) {

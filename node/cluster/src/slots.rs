@@ -285,6 +285,7 @@ impl Cluster {
         if self.has_quirk(Quirk::OldMasterNamesNew) {
             let slots = SlotSet::clone(&self.nodes[from].slots);
             self.set_slot_owner(data, &slots, Some(to), epoch, SlotChange::ClaimedFree);
+            self.redirect_open_slots(data, from, to);
         }
     }
 
