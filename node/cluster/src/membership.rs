@@ -272,6 +272,11 @@ impl Cluster {
                 node: id,
                 replica_of: None,
             });
+            // It kept its slots as a replica, so no claim will record its config epoch.
+            if !self.nodes[index].slots.is_empty() {
+                let epoch = self.nodes[index].config_epoch;
+                data.note(Fact::PeerConfigEpoch { node: id, epoch });
+            }
         }
         self.save_config(false);
         self.update_state_later();
