@@ -1,6 +1,6 @@
 //! Leads the cluster through its exam. `crate::exam` has the tasks and their limits.
 
-use redrill_node::{Engine, Fact, NodeId, NodeView, Quirk, ReplicationId, WallMillis};
+use redrill_node::{Engine, Fact, NodeId, NodeView, Quirk, ReplicationId, VoteRefusal, WallMillis};
 
 use super::formation::Command;
 use super::health::NodeNames;
@@ -11,7 +11,7 @@ use crate::rng::Purpose;
 use crate::run::node_infos;
 use crate::scenario::CrashKind;
 use crate::state::ClusterState;
-use crate::trace::{Event, FaultSource, NodeNumber};
+use crate::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::words::list;
 use crate::world::World;
 
@@ -27,6 +27,7 @@ pub(super) struct Exam {
     rests_until_us: u64,
     /// The node that was killed.
     killed: Option<(NodeNumber, NodeId)>,
+    killed_us: u64,
     /// The replicas of which one has to take over.
     heirs: Vec<NodeNumber>,
     /// The masters and their positions when the cluster had recovered.
@@ -63,6 +64,7 @@ impl Exam {
             began_us: now_us,
             rests_until_us: 0,
             killed: None,
+            killed_us: 0,
             heirs: Vec::new(),
             positions: Vec::new(),
             pings: Vec::new(),
@@ -95,7 +97,7 @@ impl Director<'_> {
         if exam.task == Task::Recovery {
             self.record_state(now_us, world);
         }
-        if exam.task == Task::Election && problem.is_some() && self.votes_were_split() {
+        if exam.task == Task::Election && problem.is_some() && self.was_unlucky(exam) {
             // No number of elections is sure to have a winner, so this proves nothing.
             self.restart_killed(now_us, exam, world);
             exam.begin(Task::Recovery, now_us);
@@ -211,6 +213,7 @@ impl Director<'_> {
         let mut chance = self.plan.streams.stream(Purpose::Exam, 0);
         let victim = victims[chance.below(victims.len() as u64) as usize];
         exam.killed = Some((victim.node, victim.id));
+        exam.killed_us = now_us;
         exam.heirs = heirs(victim);
         self.stop_process(now_us, victim.node, CrashKind::Kill, SOURCE, world);
         exam.begin(Task::Detection, now_us);
@@ -246,8 +249,8 @@ impl Director<'_> {
         let mut chance = self.plan.streams.stream(Purpose::Exam, 1 + task as u64);
         let any = replicas[chance.below(replicas.len() as u64) as usize].node;
         // An earlier election of the same replica can block it.
-        let stood = self.last_elections()[0]
-            .map(|(node, _)| node)
+        let stood = self
+            .last_candidate()
             .filter(|node| replicas.iter().any(|it| it.node == *node));
         let heir = stood
             .filter(|_| task == Task::FailoverAtOnce)
@@ -259,24 +262,24 @@ impl Director<'_> {
         false
     }
 
-    /// The last two requests for votes, the newest first: the candidate and the epoch.
-    fn last_elections(&self) -> [Option<(NodeNumber, u64)>; 2] {
+    /// The node that asked for votes last.
+    fn last_candidate(&self) -> Option<NodeNumber> {
         let recorder = self.recorder.borrow();
-        let mut elections = recorder.records_from(0).iter().rev().filter_map(|record| {
-            let Event::Node {
-                node,
-                fact: Fact::ElectionStarted { epoch, .. },
-            } = record.event
-            else {
-                return None;
-            };
-            Some((node, epoch))
-        });
-        [elections.next(), elections.next()]
+        let mut facts = latest_facts(recorder.records_from(0), 0);
+        let last = facts.find(|(_, fact)| matches!(fact, Fact::ElectionStarted { .. }));
+        last.map(|(node, _)| node)
     }
 
-    fn votes_were_split(&self) -> bool {
-        matches!(self.last_elections(), [Some(one), Some(other)] if one.0 != other.0 && one.1 == other.1)
+    /// Whether replicas have split the votes since the kill, or a request has overtaken the FAIL message.
+    fn was_unlucky(&self, exam: &Exam) -> bool {
+        let recorder = self.recorder.borrow();
+        let mut candidate = None;
+        latest_facts(recorder.records_from(0), exam.killed_us).any(|(node, fact)| {
+            if let Fact::VoteRefused { why, .. } = fact {
+                return matches!(**why, VoteRefusal::MasterIsUp);
+            }
+            matches!(fact, Fact::VoteReceived { .. }) && *candidate.get_or_insert(node) != node
+        })
     }
 
     /// A replica that has not received what its master had when the cluster had recovered.
@@ -384,6 +387,20 @@ impl Director<'_> {
             .iter()
             .all(|engine: &Engine| engine.has(quirk))
     }
+}
+
+/// What nodes have recorded since a time, the newest first.
+fn latest_facts(records: &[Record], since_us: u64) -> impl Iterator<Item = (NodeNumber, &Fact)> {
+    let latest = records
+        .iter()
+        .rev()
+        .take_while(move |it| it.at_us >= since_us);
+    latest.filter_map(|record| {
+        let Event::Node { node, fact } = &record.event else {
+            return None;
+        };
+        Some((*node, fact))
+    })
 }
 
 impl Exam {
