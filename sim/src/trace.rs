@@ -25,7 +25,7 @@ pub const SCHEMA_VERSION: u32 = 2;
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
 /// different numbers must not be mixed. Raise it in each change that alters event logs: a test
 /// (`scenarios/tests/simulation.rs`) says when. 1 and 2 are the simulations of versions 0.1 and 0.2.
-pub const SIMULATION: u32 = 5;
+pub const SIMULATION: u32 = 6;
 
 /// [`Header::world`] of a log that was concluded from the logs of real servers. Its faults are what happened to the nodes,
 /// not steps of a drill, and it lacks what only a simulator knows.
