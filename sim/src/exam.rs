@@ -163,10 +163,15 @@ impl Limits {
         self.settings.node_timeout_us
     }
 
-    /// After this time, votes, elections and failure reports from before have expired, µs.
+    /// Whether an operator made nodes forget one. For a minute, they can remove it again and again.
+    pub(crate) const fn has_blacklist(&self) -> bool {
+        self.forget_us > 0
+    }
+
+    /// After this time, votes, elections, failure reports and blacklists from before have expired, µs.
     #[must_use]
     pub fn rest_us(&self) -> u64 {
-        self.settings.retry_us() + self.clock_jump_us
+        self.settings.retry_us() + self.clock_jump_us + self.forget_us
     }
 
     /// How long the election of one of several replicas may take. Two of them can split the votes, then there is

@@ -132,7 +132,7 @@ impl Director<'_> {
                 return self.scenario.engines().len() > 1
                     || members.iter().any(|it| it.migrates_slots);
             }
-            Task::Replication if self.nothing_blocks_manual_failovers() => {
+            Task::Replication if self.can_fail_over_at_once(exam) => {
                 return self.fail_over(now_us, Task::FailoverAtOnce, exam, world);
             }
             Task::Replication | Task::FailoverAtOnce => {
@@ -375,9 +375,10 @@ impl Director<'_> {
         found
     }
 
-    /// In older engines, an earlier election or an earlier vote does.
-    fn nothing_blocks_manual_failovers(&self) -> bool {
-        self.all_engines_have(Quirk::ManualFailoverResetsElection)
+    /// In older engines, an earlier election or an earlier vote can block a manual failover.
+    fn can_fail_over_at_once(&self, exam: &Exam) -> bool {
+        !exam.limits.has_blacklist()
+            && self.all_engines_have(Quirk::ManualFailoverResetsElection)
             && self.all_engines_have(Quirk::NoVoteGuard)
     }
 
