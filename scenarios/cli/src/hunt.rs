@@ -225,7 +225,7 @@ fn summary(report: &HuntReport) -> String {
         "{} in {}, {} of runs inconclusive",
         counted(alarmed as u64, "alarm"),
         counted(hunted.groups.len() as u64, "group"),
-        percent(hunted.inconclusive as f64 / runs.max(1) as f64)
+        percent(hunted.inconclusive as f64 / hunted.runs.max(1) as f64)
     );
     let _ = writeln!(text, "digest of all event logs: {:016x}", hunted.digest);
     for reason in main_reasons(hunted) {
