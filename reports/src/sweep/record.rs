@@ -37,7 +37,7 @@ impl RecordEvidence {
         let is_proven = |index| rates(index).all(|(_, it)| it.judgement == Judgement::Met);
         let has_too_many =
             |index| rates(index).any(|(goal, it)| it.estimate.is_some_and(|it| it > goal.bound));
-        // If the current value was not swept, the next lower one stands in for it.
+        // If the current value was not swept, we use the results of the next lower one.
         let lower = timeouts.iter().copied().filter(|timeout| *timeout <= own);
         let current = lower.fold(0.0, f64::max);
         let must_rise = (0..timeouts.len()).any(|it| timeouts[it] >= current && has_too_many(it));

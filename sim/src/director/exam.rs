@@ -375,7 +375,7 @@ impl Director<'_> {
         found
     }
 
-    /// In older engines, an earlier election or an earlier vote can block a manual failover.
+    /// In older engines, an earlier election or vote can block a manual failover. So can a `CLUSTER FORGET` in any engine.
     fn can_fail_over_at_once(&self, exam: &Exam) -> bool {
         !exam.limits.has_blacklist()
             && self.all_engines_have(Quirk::ManualFailoverResetsElection)
