@@ -85,7 +85,7 @@ fn the_simulation_has_another_number_if_it_writes_other_event_logs() {
     assert!(
         is_same && number == SIMULATION,
         "The simulation writes other event logs than before. Raise SIMULATION in \
-         sim/src/trace.rs to {}, and record that number here with these hashes:\n{now:#?}",
+         sim/src/log/trace.rs to {}, and record that number here with these hashes:\n{now:#?}",
         number + 1
     );
 }

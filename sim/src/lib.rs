@@ -1,59 +1,43 @@
 //! Deterministic simulation of a Redis Cluster: worlds, faults, clients, checkers, event log.
 
-pub mod checkers;
 #[doc(hidden)]
 pub mod client;
 #[doc(hidden)]
-pub mod clock;
-pub mod contact;
-pub mod dead_ends;
-#[doc(hidden)]
 pub mod director;
 #[doc(hidden)]
-pub mod disk;
-pub mod exam;
-pub mod fault;
-pub mod limits;
+pub mod judge;
 #[doc(hidden)]
-pub mod live;
+pub mod log;
 #[doc(hidden)]
-pub mod network;
+pub mod machine;
 mod old_names;
-#[doc(hidden)]
-pub mod operator;
-#[doc(hidden)]
-pub mod panics;
-#[doc(hidden)]
-pub mod plan;
-mod processor;
-#[doc(hidden)]
-pub mod program;
-#[doc(hidden)]
-pub mod recorder;
-#[doc(hidden)]
-pub mod rng;
-#[doc(hidden)]
-pub mod run;
-#[cfg(test)]
-pub(crate) mod samples;
 pub mod scenario;
-#[doc(hidden)]
-pub mod select;
-mod size;
-pub mod state;
-pub mod succession;
-#[doc(hidden)]
-pub mod tcp;
-pub mod trace;
-pub mod trace_io;
-pub mod weather;
-#[doc(hidden)]
-pub mod words;
-#[doc(hidden)]
-pub mod world;
-
 mod worlds;
 
-pub use run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
-pub use trace_io::TraceHash;
-pub use world::{Capabilities, UnknownWorld, WorldKind};
+#[doc(hidden)]
+pub use client::{operator, program};
+#[doc(inline)]
+pub use director::fault;
+pub use director::world::{Capabilities, UnknownWorld, WorldKind};
+#[doc(hidden)]
+pub use director::{plan, select, world};
+#[doc(inline)]
+pub use judge::{checkers, dead_ends, exam, succession};
+#[doc(hidden)]
+pub use log::recorder;
+pub use log::trace_io::TraceHash;
+#[doc(inline)]
+pub use log::{contact, state, trace, trace_io};
+#[allow(unused_imports, reason = "an old path")]
+use machine::processor;
+#[doc(hidden)]
+pub use machine::{clock, disk, network, rng, tcp};
+#[cfg(test)]
+#[allow(unused_imports, reason = "an old path")]
+use scenario::samples;
+#[doc(hidden)]
+pub use scenario::words;
+pub use scenario::{limits, weather};
+pub use worlds::run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
+#[doc(hidden)]
+pub use worlds::{live, panics, run};

@@ -2,9 +2,9 @@
 
 #![allow(deprecated, reason = "this file keeps the old names")]
 
-use crate::checkers::{Findings, Invariant, LossLedger, SlotCoverage};
-use crate::trace::{Event, FaultKind, FaultTargets};
-use crate::weather::WeatherKind;
+use crate::judge::checkers::{Findings, Invariant, LossLedger, SlotCoverage};
+use crate::log::trace::{Event, FaultKind, FaultTargets};
+use crate::scenario::weather::WeatherKind;
 
 #[deprecated(since = "0.2.0", note = "is now called `Invariant`")]
 pub type Code = Invariant;

@@ -3,7 +3,7 @@
 use redrill_node::CommandLine;
 
 use super::{ClientAction, ConnectionId};
-use crate::trace::NodeNumber;
+use crate::log::trace::NodeNumber;
 
 /// Connections by node. Commands wait here until their connection is established.
 #[derive(Debug, Default)]

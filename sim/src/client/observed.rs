@@ -13,7 +13,7 @@ use redrill_node::{
     Reply, Slot, Word, command_digest, key_digest, key_of_command, key_slot, write_digest,
 };
 
-use crate::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
 
 /// The longest part of a command that messages show, characters.
 const SHOWN_CHARACTERS: usize = 60;

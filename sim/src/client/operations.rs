@@ -6,9 +6,9 @@ use redrill_node::{CommandLine, Slot, SlotSet, Word, key_digest, key_slot, write
 use rustc_hash::FxBuildHasher;
 
 use super::{Setup, WrittenKey};
-use crate::rng::{Purpose, Stream};
+use crate::log::trace::ClientNumber;
+use crate::machine::rng::{Purpose, Stream};
 use crate::scenario::Keys;
-use crate::trace::ClientNumber;
 
 /// Number of hash tags for a client that only uses the slots of one node.
 const TAGS: usize = 4;

@@ -11,8 +11,8 @@ use super::in_flight::TasksInFlight;
 use super::operations::{OperationGenerator, PlannedOperation};
 use super::slots::{Addresses, ErrorReply, Slots};
 use super::{ClientAction, ClientInput, Pace, Setup};
-use crate::rng::Purpose;
-use crate::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use crate::machine::rng::Purpose;
 
 /// The most redirects that an operation follows.
 const REDIRECTS: u16 = 5;

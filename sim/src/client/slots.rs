@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 
 use redrill_node::{Reply, SLOT_COUNT, Slot};
 
+use crate::log::trace::NodeNumber;
 use crate::scenario::NodeSpec;
-use crate::trace::NodeNumber;
 
 /// The value for "no node". An `Option` would double the two bytes per slot.
 const NO_NODE: NodeNumber = NodeNumber::MAX;
@@ -80,7 +80,7 @@ impl Slots {
     pub(crate) fn any_of_shard(&self, slot: Slot, choice: u64) -> Option<NodeNumber> {
         let master = self.master(slot)?;
         let replicas = self.replicas.get(&master).map_or(&[][..], Vec::as_slice);
-        match crate::rng::scale(choice, replicas.len() as u64 + 1) as usize {
+        match crate::machine::rng::scale(choice, replicas.len() as u64 + 1) as usize {
             0 => Some(master),
             replica => Some(replicas[replica - 1]),
         }

@@ -3,8 +3,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::{SlotRange, key_slot};
 
 use super::*;
+use crate::log::trace::Outcome;
 use crate::scenario::Keys;
-use crate::trace::Outcome;
 
 const MS: u64 = 1_000;
 const LATENCY_US: u64 = 500;

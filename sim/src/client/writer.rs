@@ -8,7 +8,7 @@ use super::connections::Connections;
 use super::operations::{OperationGenerator, PlannedOperation};
 use super::slots::{Addresses, ErrorReply, Slots};
 use super::{ClientAction, ClientInput, Pace, Setup};
-use crate::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
 
 /// The most owners that an operation is sent to, one after the other.
 const ROUNDS: u8 = 6;

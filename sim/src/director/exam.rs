@@ -5,15 +5,15 @@ use redrill_node::{Engine, Fact, NodeId, NodeView, Quirk, ReplicationId, VoteRef
 use super::formation::Command;
 use super::health::NodeNames;
 use super::{Director, Sender};
-use crate::dead_ends::needs_operator;
-use crate::exam::{Examined, Limits, Task};
-use crate::rng::Purpose;
-use crate::run::node_infos;
+use crate::director::world::World;
+use crate::judge::dead_ends::needs_operator;
+use crate::judge::exam::{Examined, Limits, Task};
+use crate::log::state::ClusterState;
+use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
+use crate::machine::rng::Purpose;
 use crate::scenario::CrashKind;
-use crate::state::ClusterState;
-use crate::trace::{Event, FaultSource, NodeNumber, Record};
-use crate::words::list;
-use crate::world::World;
+use crate::scenario::words::list;
+use crate::worlds::run::node_infos;
 
 /// The source of the one crash in an exam.
 const SOURCE: FaultSource = FaultSource::Weather(u32::MAX);

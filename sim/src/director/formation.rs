@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use redrill_node::CommandLine;
 use redrill_node::Word;
 
-use crate::plan::Plan;
+use crate::director::plan::Plan;
+use crate::director::world::World;
+use crate::log::trace::NodeNumber;
 use crate::scenario::Scenario;
-use crate::trace::NodeNumber;
-use crate::world::World;
 
 /// How long an operator waits for a reply.
 pub(crate) const TIMEOUT_US: u64 = 5_000_000;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use redrill_node::{NodeId, NodeView, Peer, ReplicationId, SLOT_BYTES, SlotSet};
 
-use crate::trace::NodeNumber;
-use crate::world::World;
+use crate::director::world::World;
+use crate::log::trace::NodeNumber;
 
 /// What all nodes must know about a peer.
 #[derive(Clone, Debug)]

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::{Fact, KeyspaceChange};
 
 use super::{CHECK_EVERY_US, Director, Due, Stage};
+use crate::director::world::World;
+use crate::log::trace::{Event, FaultSource, NodeNumber, PauseKind, ProcessChange};
 use crate::scenario::{CrashKind, NodeChange};
-use crate::trace::{Event, FaultSource, NodeNumber, PauseKind, ProcessChange};
-use crate::world::World;
 
 impl Stage<'_, '_> {
     pub(crate) fn runs(&self, node: NodeNumber) -> bool {

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use redrill_node::{NodeId, NodeView, Peer, SlotRange, SlotSet};
 
 use super::Director;
-use crate::dead_ends::MANY_COPIES;
-use crate::state::{ClusterState, NodeState, Shortage, SilentMaster};
-use crate::succession::{Link, Settings};
-use crate::trace::{Event, NodeNumber};
-use crate::world::World;
+use crate::director::world::World;
+use crate::judge::dead_ends::MANY_COPIES;
+use crate::judge::succession::{Link, Settings};
+use crate::log::state::{ClusterState, NodeState, Shortage, SilentMaster};
+use crate::log::trace::{Event, NodeNumber};
 
 impl Director<'_> {
     pub(super) fn record_state(&self, now_us: u64, world: &dyn World) {

@@ -5,17 +5,17 @@ use std::net::SocketAddr;
 
 use super::health::NodeNames;
 use super::{Command, Director, Due, Sender};
-use crate::disk::HostDisk;
-use crate::fault::{Fault, FaultKind};
-use crate::network::{FaultNumber, HostNumber};
-use crate::recorder::Answer;
-use crate::rng::{Purpose, Stream};
+use crate::director::fault::{Fault, FaultKind};
+use crate::director::select::{self, Roles, Selection};
+use crate::director::world::World;
+use crate::log::recorder::Answer;
+use crate::log::trace::{Event, FaultSource, NodeNumber};
+use crate::machine::disk::HostDisk;
+use crate::machine::network::{FaultNumber, HostNumber};
+use crate::machine::rng::{Purpose, Stream};
 use crate::scenario::Selector;
-use crate::select::{self, Roles, Selection};
-use crate::trace::{Event, FaultSource, NodeNumber};
-use crate::weather::WeatherKind;
-use crate::words::{Wording, selector_text};
-use crate::world::World;
+use crate::scenario::weather::WeatherKind;
+use crate::scenario::words::{Wording, selector_text};
 
 /// Longer lists of names are shortened to this length.
 const LISTED: usize = 8;

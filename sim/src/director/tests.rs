@@ -3,14 +3,14 @@
 
 use redrill_node::{Engine, Fact, SlotRange};
 
-use crate::network::Port;
-use crate::samples::{SECOND, after, at, cluster, kill_master, named};
+use crate::log::trace::{
+    Event, FaultTargets, Outcome, PauseKind, Phase, ProcessChange, StateLoad, Trace,
+};
+use crate::machine::network::Port;
+use crate::scenario::samples::{SECOND, after, at, cluster, kill_master, named};
 use crate::scenario::{
     ClientSpec, CrashKind, Formation, Latency, NodeChange, Scenario, Selector, StallKind, Step,
     StepAction,
-};
-use crate::trace::{
-    Event, FaultTargets, Outcome, PauseKind, Phase, ProcessChange, StateLoad, Trace,
 };
 use crate::{RunError, WorldKind, run};
 

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use super::{Begun, Director, Due, Ending, Stage};
-use crate::fault::links::Links;
-use crate::fault::{Fault, FaultKind};
-use crate::network::MeasuredLink;
-use crate::rng::Purpose;
+use crate::director::fault::links::Links;
+use crate::director::fault::{Fault, FaultKind};
+use crate::director::world::World;
+use crate::log::trace::FaultSource;
+use crate::machine::network::MeasuredLink;
+use crate::machine::rng::Purpose;
 use crate::scenario::Selector;
-use crate::trace::FaultSource;
-use crate::weather::{LinkEnd, RecordedLink, WeatherAction, WeatherFault, WeatherKind};
-use crate::words::{Wording, degradation_text};
-use crate::world::World;
+use crate::scenario::weather::{LinkEnd, RecordedLink, WeatherAction, WeatherFault, WeatherKind};
+use crate::scenario::words::{Wording, degradation_text};
 
 #[derive(Debug, Default)]
 pub(super) struct WeatherState {

@@ -3,14 +3,14 @@
 
 use redrill_node::{AppendFsync, Fact};
 
-use crate::checkers::{Findings, check};
-use crate::samples::{SECOND, at, cluster, named};
-use crate::scenario::{CrashKind, Latency, NodeChange, Scenario, Selector, StallKind, StepAction};
-use crate::trace::{Event, FaultKind, PauseKind, ProcessChange, Trace};
-use crate::weather::{
+use crate::judge::checkers::{Findings, check};
+use crate::log::trace::{Event, FaultKind, PauseKind, ProcessChange, Trace};
+use crate::scenario::samples::{SECOND, at, cluster, named};
+use crate::scenario::weather::{
     HostCrash, LinkEnd, Pause, PauseCause, RecordedLink, RecordedPause, Spell, SpellLinks, Weather,
     WeatherKind, ZoneOutage, ZoneOutageKind,
 };
+use crate::scenario::{CrashKind, Latency, NodeChange, Scenario, Selector, StallKind, StepAction};
 use crate::{WorldKind, run};
 
 fn traces(scenario: &Scenario) -> impl Iterator<Item = (WorldKind, Trace)> {

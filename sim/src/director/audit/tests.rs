@@ -1,9 +1,9 @@
 //! Tests what the audit can read after different faults.
 
 use crate::director::tests::{times, traces};
-use crate::samples::{SECOND, at, cluster, kill_master, named};
+use crate::log::trace::{Event, Trace};
+use crate::scenario::samples::{SECOND, at, cluster, kill_master, named};
 use crate::scenario::{Scenario, StepAction};
-use crate::trace::{Event, Trace};
 
 /// The number of keys that the audit could read, and that it could not read.
 fn audited(trace: &Trace) -> (usize, usize) {

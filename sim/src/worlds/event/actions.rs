@@ -13,9 +13,9 @@ use super::event_loop::TurnStatus;
 use super::host::{FileEvent, LoopState};
 use super::message::Message;
 use super::simulation::{ScheduledEvent, Simulation};
-use crate::network::Port;
-use crate::tcp::Side;
-use crate::trace::NodeNumber;
+use crate::log::trace::NodeNumber;
+use crate::machine::network::Port;
+use crate::machine::tcp::Side;
 
 impl Simulation {
     /// Carries out the actions that waited for the end of the turn, up to one that blocks. Polls

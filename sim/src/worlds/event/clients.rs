@@ -6,13 +6,13 @@ use super::connection_table::{ConnectionHandle, Owner};
 use super::message::Message;
 use super::message_connection::ReadResult;
 use super::simulation::{ScheduledEvent, Simulation};
+use crate::client::operator;
 use crate::client::{Client, ClientAction, ClientInput, ConnectionId};
-use crate::network::{HostNumber, Port};
-use crate::operator;
-use crate::recorder::Answer;
-use crate::tcp::{NEVER, Side};
-use crate::trace::NodeNumber;
-use crate::world::CommandId;
+use crate::director::world::CommandId;
+use crate::log::recorder::Answer;
+use crate::log::trace::NodeNumber;
+use crate::machine::network::{HostNumber, Port};
+use crate::machine::tcp::{NEVER, Side};
 
 /// A client of the workload and its connections.
 #[derive(Debug)]

@@ -14,10 +14,10 @@ use super::message::Message;
 use super::message_connection::MessageConnection;
 use super::message_pool::MessagePool;
 use crate::client::ConnectionId;
-use crate::network::{HostNumber, Port};
-use crate::tcp::{Handshake, Side};
-use crate::trace::NodeNumber;
-use crate::world::CommandId;
+use crate::director::world::CommandId;
+use crate::log::trace::NodeNumber;
+use crate::machine::network::{HostNumber, Port};
+use crate::machine::tcp::{Handshake, Side};
 
 /// Identifies a connection. The index of a removed connection is used again with the next
 /// generation, so that an old handle finds nothing instead of somebody else's connection.

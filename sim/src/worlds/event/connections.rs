@@ -11,9 +11,9 @@ use super::message::Message;
 use super::message_connection::{Context, MessageConnection, ReadResult};
 use super::simulation::{ScheduledEvent, Simulation};
 use crate::client::ClientInput;
-use crate::network::{HostNumber, Port, Route, Transit};
-use crate::tcp::{Handshake, NEVER, Side, SynAnswer};
-use crate::trace::NodeNumber;
+use crate::log::trace::NodeNumber;
+use crate::machine::network::{HostNumber, Port, Route, Transit};
+use crate::machine::tcp::{Handshake, NEVER, Side, SynAnswer};
 
 /// What can be scheduled for a connection.
 #[derive(Clone, Copy, Debug)]

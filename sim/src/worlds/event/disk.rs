@@ -19,10 +19,10 @@ use super::cpu;
 use super::event_loop::TurnStatus;
 use super::host::{FileEvent, LoopState};
 use super::simulation::{ScheduledEvent, Simulation};
-use crate::disk::HostDisk;
+use crate::log::trace::{NodeNumber, ProcessChange};
+use crate::machine::disk::HostDisk;
+use crate::machine::tcp::NEVER;
 use crate::scenario::CrashKind;
-use crate::tcp::NEVER;
-use crate::trace::{NodeNumber, ProcessChange};
 
 #[derive(Debug)]
 pub(super) struct Disk {

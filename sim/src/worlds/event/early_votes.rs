@@ -15,8 +15,8 @@ use redrill_node::{Action, Body, Bug, Node};
 
 use super::connection_table::ConnectionHandle;
 use super::simulation::Simulation;
-use crate::tcp::Side;
-use crate::trace::NodeNumber;
+use crate::log::trace::NodeNumber;
+use crate::machine::tcp::Side;
 
 /// What a turn did that waited for the disk, if the next one follows at once.
 #[derive(Debug, Default)]
@@ -91,8 +91,8 @@ mod tests {
 
     use super::super::tests::{id, run_until, world};
     use super::*;
+    use crate::log::trace::Event;
     use crate::scenario::Latency;
-    use crate::trace::Event;
 
     const VOTER: NodeNumber = 1;
     const FSYNC_US: u64 = 50_000;

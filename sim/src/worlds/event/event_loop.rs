@@ -17,9 +17,9 @@ use super::host::{FileEvent, LoopState};
 use super::message::Message;
 use super::message_connection::ReadResult;
 use super::simulation::{ScheduledEvent, Simulation};
-use crate::network::Port;
-use crate::tcp::{ConnectionError, Side};
-use crate::trace::NodeNumber;
+use crate::log::trace::NodeNumber;
+use crate::machine::network::Port;
+use crate::machine::tcp::{ConnectionError, Side};
 
 /// The most that Redis reads from a client before it handles other file events (`PROTO_IOBUF_LEN`).
 const CLIENT_READ_BYTES: u64 = 16 << 10;

@@ -13,9 +13,9 @@ use super::host::LoopState;
 use super::message::Message;
 use super::message_connection::ReadResult;
 use super::simulation::{ScheduledEvent, Simulation};
-use crate::recorder::MIN_PAUSE_US;
-use crate::tcp::{ConnectionError, Side};
-use crate::trace::{NodeNumber, PauseKind, ProcessChange};
+use crate::log::recorder::MIN_PAUSE_US;
+use crate::log::trace::{NodeNumber, PauseKind, ProcessChange};
+use crate::machine::tcp::{ConnectionError, Side};
 
 /// Longer timeouts are cut to one day, ms.
 const MAX_TIMEOUT_MS: u64 = 86_400_000;

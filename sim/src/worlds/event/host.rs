@@ -9,8 +9,8 @@ use redrill_node::{Action, FromDisk, Node, TargetId};
 use super::connection_table::{ConnectionHandle, Owner};
 use super::early_votes::LastTurn;
 use super::exchange::{CachedConnection, PendingExchange};
-use crate::processor::Processor;
-use crate::tcp::Side;
+use crate::machine::processor::Processor;
+use crate::machine::tcp::Side;
 
 #[derive(Debug)]
 pub(super) struct Host {

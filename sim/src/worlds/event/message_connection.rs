@@ -8,8 +8,8 @@ use redrill_node::memory::prefetch;
 
 use super::message::Message;
 use super::message_pool::{MessagePool, MessageQueue};
-use crate::network::{HostNumber, Network, Route};
-use crate::tcp::{Connection, ConnectionError, NEVER, Side};
+use crate::machine::network::{HostNumber, Network, Route};
+use crate::machine::tcp::{Connection, ConnectionError, NEVER, Side};
 
 /// An established connection and the messages on it.
 #[derive(Debug)]

@@ -9,8 +9,8 @@ use redrill_node::{Action, LinkId};
 use super::connection_table::{ConnectionHandle, Owner};
 use super::connections::ConnectionEvent;
 use super::simulation::{ScheduledEvent, Simulation};
-use crate::network::HostNumber;
-use crate::trace::NodeNumber;
+use crate::log::trace::NodeNumber;
+use crate::machine::network::HostNumber;
 
 /// With fewer connections everything stays in the cache, and prefetching only costs time.
 const MIN_CONNECTIONS: u32 = 6000;

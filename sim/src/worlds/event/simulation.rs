@@ -22,12 +22,12 @@ use super::disk::{Disk, StateOnDisk};
 use super::event_queue::{Due, EventQueue};
 use super::host::{FileEvent, Host, LoopState};
 use crate::client::ClientAction;
-use crate::network::{HostNumber, Network, Port};
-use crate::operator;
-use crate::recorder::Recorder;
-use crate::tcp::Side;
-use crate::trace::{NodeNumber, StateLoad};
-use crate::world::CommandId;
+use crate::client::operator;
+use crate::director::world::CommandId;
+use crate::log::recorder::Recorder;
+use crate::log::trace::{NodeNumber, StateLoad};
+use crate::machine::network::{HostNumber, Network, Port};
+use crate::machine::tcp::Side;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum ScheduledEvent {

@@ -14,13 +14,13 @@ use redrill_node::{
 use super::disk::Disk;
 use super::simulation::Simulation;
 use crate::client::{Client, Setup};
-use crate::disk::HostDisk;
-use crate::network::Network;
-use crate::network::Port;
-use crate::rng::{Purpose, Streams};
+use crate::director::world::CommandId;
+use crate::log::trace::{Event, Outcome, Record};
+use crate::machine::disk::HostDisk;
+use crate::machine::network::Network;
+use crate::machine::network::Port;
+use crate::machine::rng::{Purpose, Streams};
 use crate::scenario::{ClientSpec, Keys, Latency, Network as Links, NodeSpec, Workload};
-use crate::trace::{Event, Outcome, Record};
-use crate::world::CommandId;
 
 const NODES: u16 = 6;
 

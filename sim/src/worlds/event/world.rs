@@ -11,14 +11,14 @@ use super::disk::Disk;
 use super::simulation::Simulation;
 use crate::client::{Client, Setup, WrittenKey};
 use crate::director::Director;
-use crate::disk::HostDisk;
-use crate::network::{FaultNumber, HostNumber, Network, Port};
-use crate::plan::Plan;
-use crate::recorder::Recorder;
-use crate::run::Ended;
+use crate::director::plan::Plan;
+use crate::director::world::{CommandId, Hosts, World};
+use crate::log::recorder::Recorder;
+use crate::log::trace::{NodeNumber, StateLoad};
+use crate::machine::disk::HostDisk;
+use crate::machine::network::{FaultNumber, HostNumber, Network, Port};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
-use crate::trace::{NodeNumber, StateLoad};
-use crate::world::{CommandId, Hosts, World};
+use crate::worlds::run::Ended;
 
 /// Runs a scenario to its end.
 pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Ended {

@@ -22,11 +22,11 @@ use super::host::{RunContext, run_kernel};
 use super::socket::{HostNetwork, Socket};
 use super::tcp_layer::KernelIndex;
 use super::time::HostTime;
+use crate::client::operator;
 use crate::client::{Client, ClientAction, ClientInput, ConnectionId};
-use crate::network::HostNumber;
-use crate::operator;
-use crate::recorder::Answer;
-use crate::world::CommandId;
+use crate::director::world::CommandId;
+use crate::log::recorder::Answer;
+use crate::machine::network::HostNumber;
 
 /// What the world wants to start on this host.
 #[derive(Debug, Default)]

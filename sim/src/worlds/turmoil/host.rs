@@ -18,14 +18,14 @@ use tokio::task::{LocalSet, spawn_local};
 use super::socket::{AddressBook, HostNetwork};
 use super::tcp_layer::{KernelIndex, SharedTcpLayer};
 use super::time::{HostTime, TICK_US};
-use crate::clock::HostClock;
-use crate::disk::HostDisk;
-use crate::plan::Plan;
-use crate::processor::Processor;
-use crate::recorder::{MIN_PAUSE_US, Recorder};
+use crate::director::plan::Plan;
+use crate::log::recorder::{MIN_PAUSE_US, Recorder};
+use crate::log::trace::{NodeNumber, ProcessChange};
+use crate::machine::clock::HostClock;
+use crate::machine::disk::HostDisk;
+use crate::machine::processor::Processor;
+use crate::machine::tcp::NEVER;
 use crate::scenario::CrashKind;
-use crate::tcp::NEVER;
-use crate::trace::{NodeNumber, ProcessChange};
 
 const STATE_FILE: &str = "nodes.conf";
 

@@ -23,10 +23,10 @@ use super::socket::{HostNetwork, Socket};
 use super::tcp_layer::KernelIndex;
 use super::time::HostTime;
 use crate::client::observed::{ObservedClient, ObservedConnection};
-use crate::network::HostNumber;
-use crate::panics;
-use crate::program::{ClusterAccess, Program};
-use crate::trace::{ClientNumber, Event, NodeNumber};
+use crate::client::program::{ClusterAccess, Program};
+use crate::log::trace::{ClientNumber, Event, NodeNumber};
+use crate::machine::network::HostNumber;
+use crate::worlds::panics;
 
 thread_local! {
     /// The programs of the run on this thread, by the runtime of their host.
@@ -280,7 +280,7 @@ impl ObservedSocket {
         observe: impl FnOnce(
             &mut ObservedConnection,
             &mut ObservedClient,
-            &mut dyn FnMut(crate::trace::Operation),
+            &mut dyn FnMut(crate::log::trace::Operation),
         ),
     ) {
         let Some(Running { network, run }) = self.host.running.get() else {

@@ -19,9 +19,9 @@ use super::tcp_layer::{
     AcceptQueue, ConnectionHandle, KernelIndex, PendingSocket, SharedAcceptQueue, SharedTcpLayer,
 };
 use super::time::HostTime;
-use crate::network::{HostNumber, Port, Route, Transit};
-use crate::tcp::{Handshake, Side, SynAnswer};
-use crate::trace::NodeNumber;
+use crate::log::trace::NodeNumber;
+use crate::machine::network::{HostNumber, Port, Route, Transit};
+use crate::machine::tcp::{Handshake, Side, SynAnswer};
 
 /// The network as one host sees it.
 #[derive(Clone, Debug)]

@@ -20,8 +20,8 @@ use turmoil::net::TcpStream;
 use turmoil::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 
 use super::time::end_of_tick;
-use crate::network::{Network, Route};
-use crate::tcp::{Connection, ConnectionError, NEVER, Progress, Side};
+use crate::machine::network::{Network, Route};
+use crate::machine::tcp::{Connection, ConnectionError, NEVER, Progress, Side};
 
 /// Shared by all hosts and sockets of a run, which has only one thread.
 pub(super) type SharedTcpLayer = Rc<RefCell<TcpLayer>>;

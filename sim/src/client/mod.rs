@@ -1,0 +1,224 @@
+//! The clients that send requests to the cluster.
+//!
+//! A client is a state machine without I/O, so it behaves the same in every world. There are two
+//! kinds:
+//! - A **pipelined** client sends each operation when it is due, whether earlier ones have finished
+//!   or not. So the number of operations in flight is limited only by rate x timeout. It has one
+//!   connection per node, learns the slots from `CLUSTER SLOTS`, follows `MOVED` and `ASK`, and
+//!   retries after `TRYAGAIN`, `CLUSTERDOWN` and similar errors. It never repeats a write that may
+//!   have been executed.
+//! - A **writer** (a client with `hedge` or `sticky`) has one operation in flight, like the clients
+//!   with which we measured real clusters. While it waits, it asks another node after each `hedge`,
+//!   and takes the first acknowledgement. After an outage it does not send the missed operations in
+//!   a burst. A sticky writer without `hedge` just waits, and leaves its node only for `MOVED`.
+
+mod connections;
+mod in_flight;
+pub(crate) mod observed;
+mod operations;
+pub mod operator;
+mod pipeline;
+pub mod program;
+pub(crate) mod slots;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+use std::net::SocketAddr;
+
+use redrill_node::Word;
+use redrill_node::{CommandLine, Reply, Slot};
+
+use operations::OperationGenerator;
+use pipeline::Pipeline;
+pub use redrill_node::key_digest;
+use writer::Writer;
+
+use crate::log::trace::{ClientNumber, NodeNumber, Operation};
+use crate::machine::rng::{Purpose, Streams};
+use crate::scenario::{ClientSpec, NodeSpec, Workload};
+
+#[derive(Debug)]
+pub struct Client(Kind);
+
+#[derive(Debug)]
+enum Kind {
+    Writer(Box<Writer>),
+    Pipeline(Box<Pipeline>),
+}
+
+/// What a client needs to start.
+#[derive(Clone, Copy, Debug)]
+pub struct Setup<'a> {
+    pub number: ClientNumber,
+    pub spec: &'a ClientSpec,
+    pub workload: &'a Workload,
+    pub nodes: &'a [NodeSpec],
+    /// The client addresses of the nodes, in the same order, and then those that they can get later
+    /// ([`crate::plan::Plan::addresses`]). A client does not know nodes but addresses: where the client
+    /// has a [`NodeNumber`], it is an index of this list.
+    pub addresses: &'a [SocketAddr],
+    /// The host names of the nodes, in the same order. Their indexes follow those of the addresses: a
+    /// host name leads to the present address of its node.
+    pub hostnames: &'a [Option<Box<str>>],
+    pub streams: &'a Streams,
+    /// When it starts, in microseconds since the run began.
+    pub start_us: u64,
+}
+
+/// A connection of a client. A client never uses an id twice.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct ConnectionId(pub u32);
+
+#[derive(Clone, PartialEq, Debug)]
+pub enum ClientInput {
+    /// The time that [`Client::next_wake_us`] returned has come.
+    Wake,
+    Connected(ConnectionId),
+    /// A connection could not be established, or it broke.
+    Broken(ConnectionId),
+    Reply(ConnectionId, Reply),
+}
+
+/// What a client wants its world to do. Actions must be carried out in order.
+#[derive(Clone, PartialEq, Debug)]
+pub enum ClientAction {
+    /// Open a connection with `TCP_NODELAY`. The answer is `Connected` or `Broken`.
+    Connect {
+        connection: ConnectionId,
+        /// Index of [`Setup::addresses`], and then of [`Setup::hostnames`].
+        address: NodeNumber,
+    },
+    /// Send a command on an established connection.
+    Send {
+        connection: ConnectionId,
+        command: CommandLine,
+    },
+    /// Close a connection, whether it is established or not. There is no answer.
+    Close { connection: ConnectionId },
+    /// An operation has ended.
+    Done(Operation),
+}
+
+/// A key that a client wrote or tried to write.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct WrittenKey {
+    pub digest: u64,
+    pub slot: Slot,
+    pub key: Word,
+}
+
+impl Client {
+    #[must_use]
+    pub fn new(setup: Setup<'_>) -> Self {
+        let operations = OperationGenerator::new(&setup);
+        let one_at_a_time = setup.spec.hedge_us.is_some() || setup.spec.sticky;
+        Self(if one_at_a_time {
+            Kind::Writer(Box::new(Writer::new(&setup, operations)))
+        } else {
+            Kind::Pipeline(Box::new(Pipeline::new(&setup, operations)))
+        })
+    }
+
+    /// Handles one input, and appends what the world has to do.
+    pub fn handle(&mut self, now_us: u64, input: ClientInput, actions: &mut Vec<ClientAction>) {
+        match &mut self.0 {
+            Kind::Writer(writer) => writer.handle(now_us, input, actions),
+            Kind::Pipeline(pipeline) => pipeline.handle(now_us, input, actions),
+        }
+    }
+
+    /// When to send the next [`ClientInput::Wake`]; `u64::MAX`: never, unless something else
+    /// happens.
+    #[must_use]
+    pub fn next_wake_us(&self) -> u64 {
+        match &self.0 {
+            Kind::Writer(writer) => writer.next_wake_us(),
+            Kind::Pipeline(pipeline) => pipeline.next_wake_us(),
+        }
+    }
+
+    /// Sets the request rate to `factor` times the usual one; 0 stops the client.
+    pub fn set_rate_factor(&mut self, now_us: u64, factor: f64) {
+        match &mut self.0 {
+            Kind::Writer(writer) => writer.pace.set_factor(now_us, factor),
+            Kind::Pipeline(pipeline) => pipeline.pace.set_factor(now_us, factor),
+        }
+    }
+
+    /// Whether no operation is in flight.
+    #[must_use]
+    pub fn is_idle(&self) -> bool {
+        match &self.0 {
+            Kind::Writer(writer) => writer.is_idle(),
+            Kind::Pipeline(pipeline) => pipeline.is_idle(),
+        }
+    }
+
+    /// Returns the keys that the client tried to write, ordered by their first write, and forgets
+    /// them.
+    pub fn take_written(&mut self) -> Vec<WrittenKey> {
+        match &mut self.0 {
+            Kind::Writer(writer) => writer.operations.take_written(),
+            Kind::Pipeline(pipeline) => pipeline.operations.take_written(),
+        }
+    }
+}
+
+/// Decides when the next operation is due.
+#[derive(Clone, Debug)]
+struct Pace {
+    usual_rate_per_s: f64,
+    interval_us: Option<f64>,
+    next_us: f64,
+    /// `next_us`, rounded.
+    next_whole_us: u64,
+}
+
+impl Pace {
+    fn new(setup: &Setup<'_>) -> Self {
+        let mut pace = Self {
+            usual_rate_per_s: setup.spec.rate_per_s,
+            interval_us: None,
+            next_us: 0.0,
+            next_whole_us: 0,
+        };
+        pace.set_factor(setup.start_us, 1.0);
+        let mut phase = setup
+            .streams
+            .stream(Purpose::ClientPhase, setup.number.into());
+        pace.move_to(pace.next_us + phase.unit() * pace.interval_us.unwrap_or(0.0));
+        pace
+    }
+
+    fn set_factor(&mut self, now_us: u64, factor: f64) {
+        let rate = self.usual_rate_per_s * factor;
+        self.interval_us = (rate > 0.0).then(|| 1e6 / rate);
+        self.move_to(now_us as f64);
+    }
+
+    /// When the next operation is due; `u64::MAX`: never.
+    const fn next_us(&self) -> u64 {
+        match self.interval_us {
+            Some(_) => self.next_whole_us,
+            None => u64::MAX,
+        }
+    }
+
+    /// Returns when the current operation is due, and moves on to the next one.
+    fn take(&mut self) -> u64 {
+        let due_us = self.next_us();
+        self.move_to(self.next_us + self.interval_us.unwrap_or(0.0));
+        due_us
+    }
+
+    /// Skips the operations that should have been sent until now.
+    fn skip_to(&mut self, now_us: u64) {
+        self.move_to(now_us as f64);
+    }
+
+    fn move_to(&mut self, next_us: f64) {
+        self.next_us = next_us;
+        self.next_whole_us = next_us.round() as u64;
+    }
+}

@@ -1,0 +1,218 @@
+//! The faults. Each is one type in one file, and `faults!` below lists them.
+//!
+//! The file says how a drill writes the fault (`Declared`), and what it does (`Fault`). The drill
+//! language, `redrill check`, random drills, steps and the weather all get that from the list.
+
+mod block;
+mod clock;
+mod crash;
+mod degrade;
+mod full_disk;
+mod hang_disk;
+mod isolate;
+mod kind;
+#[doc(hidden)]
+pub mod links;
+mod load;
+mod move_slots;
+mod mtu;
+mod overload;
+mod partition;
+mod restart;
+mod resync;
+mod run;
+mod slow_disk;
+mod stall;
+#[doc(hidden)]
+pub mod syntax;
+
+pub use crash::CrashKind;
+pub use kind::FaultKind;
+use redrill_node::SlotRange;
+pub use restart::{NodeChange, RESTART_TAKES_US};
+pub use stall::StallKind;
+use syntax::{Syntax, Values};
+
+use crate::director::{Begun, Stage};
+use crate::machine::network::Port;
+use crate::scenario::words::Wording;
+use crate::scenario::{Latency, Selector};
+
+/// What the file of a fault needs.
+mod prelude {
+    pub(super) use super::syntax::{Draw, Key, Lasts, Mistake, Random, Syntax, Type, Values};
+    pub(super) use super::{Declared, Effect, Fault, FaultKind};
+    pub(super) use crate::director::{Begun, Ending, Stage};
+    pub(super) use crate::scenario::Selector;
+    pub(super) use crate::scenario::words::Wording;
+}
+
+/// Defines [`StepAction`] and [`FAULTS`]. The list repeats the fields of each type, because programs
+/// of users build and match the cases of `StepAction` by their fields.
+macro_rules! faults {
+    ($($file:ident::$name:ident { $($field:ident: $type:ty),* })*) => {
+        /// What a step of a drill does. The fields are the keys of the action in `docs/drills.md`.
+        #[derive(Clone, PartialEq, Debug)]
+        pub enum StepAction {
+            $($name { $($field: $type),* },)*
+        }
+
+        /// All faults, in the order of `docs/drills.md`.
+        #[doc(hidden)]
+        pub const FAULTS: &[Listed] = &[$(Listed {
+            syntax: $file::$name::SYNTAX,
+            read: |values| {
+                let $file::$name { $($field),* } = Declared::read(values)?;
+                Some(StepAction::$name { $($field),* })
+            },
+        }),*];
+
+        impl StepAction {
+            pub(crate) fn fault(&self) -> Box<dyn Fault> {
+                match self.clone() {
+                    $(Self::$name { $($field),* } => Box::new($file::$name { $($field),* }),)*
+                }
+            }
+        }
+    };
+}
+
+faults! {
+    partition::Partition { groups: Vec<Vec<Selector>>, port: Option<Port> }
+    isolate::Isolate { targets: Vec<Selector>, port: Option<Port> }
+    block::Block { from: Selector, to: Selector, port: Option<Port> }
+    degrade::Degrade { from: Selector, to: Selector, both_ways: bool, loss: f64, delay_us: u64, port: Option<Port> }
+    mtu::Mtu { ends: [Selector; 2], both_ways: bool, bytes: u32 }
+    stall::Stall { target: Selector, how: StallKind }
+    overload::Overload { target: Selector, steal: f64 }
+    crash::Crash { target: Selector, how: CrashKind, restart_after_us: Option<u64>, change: NodeChange }
+    restart::Restart { target: Selector, change: NodeChange }
+    clock::Clock { target: Selector, jump_ms: i64 }
+    slow_disk::SlowDisk { target: Selector, fsync: Latency }
+    full_disk::FullDisk { target: Selector }
+    hang_disk::HangDisk { target: Selector }
+    resync::Resync { target: Selector }
+    run::Run { command: String, on: Selector }
+    move_slots::MoveSlots { slots: Vec<SlotRange>, from: Selector, to: Selector }
+    load::Load { factor: f64 }
+}
+
+/// An entry of [`FAULTS`].
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Listed {
+    pub syntax: Syntax,
+    pub read: fn(&mut Values) -> Option<StepAction>,
+}
+
+/// How a drill writes a fault.
+trait Declared: Sized {
+    const SYNTAX: Syntax;
+
+    /// Builds the fault, and rejects values that do not fit together. Keys that are missing or
+    /// invalid have been reported, and have no value.
+    fn read(values: &mut Values) -> Option<Self>;
+}
+
+/// What a fault does, whether a step or the weather begins it.
+pub(crate) trait Fault {
+    fn kind(&self) -> FaultKind;
+
+    /// Finds the targets, records the fault, and then changes the world.
+    fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun;
+
+    /// A sentence for the event log and for `redrill check`. Changing it changes the trace hashes.
+    fn words(&self, wording: &Wording<'_>) -> String;
+
+    fn effect(&self) -> Effect {
+        Effect::Disturbs
+    }
+}
+
+/// What is known about a fault without a run. `redrill check` predicts failovers from it, and sweeps
+/// choose their runs.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Debug)]
+pub enum Effect {
+    /// Processes end.
+    Ends(Selector),
+    /// Processes start, after a shutdown if they run.
+    Starts(Selector),
+    /// Processes do not answer.
+    Pauses(Selector),
+    /// An fsync takes this long on average; `None`: until the fault ends.
+    DelaysDisk {
+        target: Selector,
+        fsync_us: Option<f64>,
+    },
+    /// No traffic between the groups, or none to one port.
+    Separates {
+        groups: Vec<Vec<Selector>>,
+        port: Option<Port>,
+    },
+    /// Links between two sets of hosts lose up to this share of the segments, and are slower.
+    HarmsLinks {
+        ends: [Selector; 2],
+        loss: f64,
+        delay_us: u64,
+    },
+    /// An operator acts, and may promote a node, move slots or change the configuration.
+    Operates { changes_roles: bool },
+    /// Nothing is certain.
+    Disturbs,
+}
+
+impl Effect {
+    /// Whether nodes really fail or an operator acts, however short the fault is.
+    #[must_use]
+    pub const fn is_failure(&self) -> bool {
+        matches!(
+            self,
+            Self::Ends(_) | Self::Starts(_) | Self::Operates { .. }
+        )
+    }
+
+    /// Whether running nodes are away as long as the fault lasts.
+    #[must_use]
+    pub const fn is_absence(&self) -> bool {
+        matches!(self, Self::Pauses(_) | Self::Separates { .. })
+    }
+}
+
+impl StepAction {
+    /// How nodes differ after this step, if it restarts any.
+    #[must_use]
+    pub const fn change(&self) -> Option<NodeChange> {
+        let (Self::Crash { change, .. } | Self::Restart { change, .. }) = self else {
+            return None;
+        };
+        Some(*change)
+    }
+
+    /// How long the fault lasts, if a key of its own says that instead of `for`.
+    #[must_use]
+    pub const fn lasts_us(&self) -> Option<u64> {
+        let Self::Crash {
+            restart_after_us, ..
+        } = self
+        else {
+            return None;
+        };
+        *restart_after_us
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn effect(&self) -> Effect {
+        self.fault().effect()
+    }
+
+    /// A sentence such as `the master of slot 0 is killed`. `zones` are those of the cluster.
+    #[must_use]
+    pub fn words(&self, zones: &[String]) -> String {
+        self.fault().words(&Wording {
+            zones,
+            ..Wording::default()
+        })
+    }
+}

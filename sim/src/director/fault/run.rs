@@ -1,0 +1,82 @@
+//! `run`: an operator sends a command.
+
+use super::prelude::*;
+use crate::client::operator::{self, Placeholder};
+use crate::director::{Command, TIMEOUT_US};
+
+/// Commands that an operator may send without changing who replaces a master.
+const HARMLESS_COMMANDS: [&str; 10] = [
+    "SAVE",
+    "BGSAVE",
+    "BGREWRITEAOF",
+    "PING",
+    "INFO",
+    "GET",
+    "SET",
+    "WAIT",
+    "KEYS",
+    "DBSIZE",
+];
+
+pub(super) struct Run {
+    /// As typed into `redis-cli`, with placeholders such as `{id:m1}`.
+    pub(super) command: String,
+    pub(super) on: Selector,
+}
+
+impl Declared for Run {
+    const SYNTAX: Syntax = Syntax {
+        keys: &[
+            Key::required("run", Type::Command),
+            Key::required("on", Type::Nodes),
+        ],
+        example: "run = \"CLUSTER FAILOVER\"\non = \"r1\"",
+        lasts: Lasts::Never,
+        random: &[],
+    };
+
+    fn read(values: &mut Values) -> Option<Self> {
+        Some(Self {
+            command: values.text("run")?,
+            on: values.selector("on")?,
+        })
+    }
+}
+
+impl Fault for Run {
+    fn kind(&self) -> FaultKind {
+        FaultKind::Run
+    }
+
+    fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
+        let command = Command {
+            words: operator::parse(&self.command, |what, name| fill_in(what, name, stage))?,
+            text: self.command.clone(),
+            timeout_us: TIMEOUT_US,
+        };
+        for node in stage.hit(self, &self.on)? {
+            stage.send(node, command.clone());
+        }
+        Ending::replies(|stage, reply| stage.record_reply(reply))
+    }
+
+    fn words(&self, wording: &Wording<'_>) -> String {
+        format!("{}: {}", wording.subject(&self.on), self.command)
+    }
+
+    fn effect(&self) -> Effect {
+        let name = self.command.split_whitespace().next().unwrap_or_default();
+        let changes_roles = !HARMLESS_COMMANDS.contains(&name.to_uppercase().as_str());
+        Effect::Operates { changes_roles }
+    }
+}
+
+fn fill_in(what: Placeholder, name: &str, stage: &Stage<'_, '_>) -> Option<String> {
+    let named = stage.select(&Selector::Name(name.to_owned())).ok()?;
+    let node = *named.nodes.first()?;
+    let address = stage.address(node);
+    Some(match what {
+        Placeholder::Id => stage.roles().id(node).to_string(),
+        Placeholder::Address => format!("{} {}", address.ip(), address.port()),
+    })
+}

@@ -1,0 +1,770 @@
+//! Leads a run through its phases: form, disturb, heal, converge, audit.
+//!
+//! The director works in every world. The world calls [`Director::wake`] at the times that
+//! [`Director::next_wake_us`] returns, and after records that the director may be waiting for. The
+//! director looks at the nodes, changes the world through [`World`], and records what it does.
+//!
+//! Note that the sentences which it records, in `health.rs` and in the faults too, are part of
+//! the event log. Changing one changes the trace hashes.
+
+mod audit;
+mod exam;
+pub mod fault;
+mod formation;
+mod health;
+pub mod plan;
+mod processes;
+pub mod select;
+mod snapshot;
+mod stage;
+#[cfg(test)]
+mod tests;
+mod weather;
+#[cfg(test)]
+mod weather_tests;
+pub mod world;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::rc::Rc;
+
+use redrill_node::{NodeId, SlotSet};
+
+use crate::client::slots::Addresses;
+use crate::director::plan::Plan;
+use crate::director::select::Roles;
+use crate::director::world::{CommandId, Hosts, World};
+use crate::judge::exam::{Limits, Task};
+use crate::log::recorder::Recorder;
+use crate::log::trace::{Event, FaultSource, NodeNumber, Phase};
+use crate::scenario::{Formation, NodeChange, Scenario, Step, Trigger};
+use audit::KeyReader;
+use exam::Exam;
+use formation::ClusterCreation;
+pub(crate) use formation::{Command, TIMEOUT_US};
+use health::NodeNames;
+use stage::Reply;
+pub(crate) use stage::{Begun, Ending, Stage};
+use weather::WeatherState;
+
+/// How often we check whether the cluster is healthy.
+const CHECK_EVERY_US: u64 = 100_000;
+
+/// The cluster must be healthy for this long before we consider it formed or converged.
+const HEALTHY_FOR_US: u64 = 1_000_000;
+
+/// Time limit for forming the cluster. The two terms below are added to it.
+const FORM_WITHIN_US: u64 = 60_000_000;
+
+/// Added for each node. Gossip does not carry roles, so each node has to tell every other one in
+/// its own pings, and it only sends some tens of pings per second, however large the cluster is.
+const FORM_WITHIN_PER_NODE_US: u64 = 1_000_000;
+
+/// Added as a multiple of cluster-node-timeout.
+const FORM_WITHIN_TIMEOUTS: u64 = 4;
+
+/// After the load has stopped, replicas have this long to catch up.
+const CATCH_UP_WITHIN_US: u64 = 5_000_000;
+
+/// A run is stopped if it takes this much longer than its phases and faults may take together. No run
+/// should, but a defect must not let a search for other defects hang.
+const OVERTIME_US: u64 = 600_000_000;
+
+pub struct Director<'a> {
+    scenario: &'a Scenario,
+    plan: &'a Plan,
+    hosts: Hosts,
+    recorder: Rc<RefCell<Recorder>>,
+    /// The steps of the scenario, and then those that were added while it ran.
+    steps: Vec<Step>,
+    phase: Phase,
+    /// When the current phase ends at the latest.
+    phase_until_us: u64,
+    next_check_us: u64,
+    healthy_since_us: Option<u64>,
+    not_started: BTreeSet<(u64, NodeNumber)>,
+    creation: Option<ClusterCreation>,
+    roles: Roles,
+    assigned: SlotSet,
+    /// Nodes that do not belong to the cluster at the start.
+    spares: BTreeSet<NodeNumber>,
+    due: BTreeSet<(u64, Due)>,
+    active: BTreeMap<FaultSource, Ending>,
+    triggers: Vec<PendingTrigger>,
+    /// Number of records that were compared with the triggers.
+    records_seen: usize,
+    sent: BTreeMap<CommandId, SentCommand>,
+    next_command_id: u32,
+    load_factors: BTreeMap<FaultSource, f64>,
+    weather: WeatherState,
+    /// For each process that is paused by a signal, the faults that pause it.
+    paused_by: BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
+    /// For each process that was stopped, the faults that keep it down.
+    stopped_by: BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
+    /// What will be different when a process starts again.
+    changes: BTreeMap<NodeNumber, NodeChange>,
+    /// How often each node got a new address.
+    moves: BTreeMap<NodeNumber, usize>,
+    exam: Option<Exam>,
+    audit: Audit,
+    not_formed: Option<String>,
+    /// When the run is stopped, wherever it is.
+    stop_us: u64,
+    is_stopped: bool,
+}
+
+/// What to do at some time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Due {
+    End(FaultSource),
+    /// Index into [`Plan::weather_faults`].
+    Weather(usize),
+    Fire(u16),
+    /// Start a process whose predecessor had not ended yet.
+    Start(NodeNumber),
+}
+
+/// A step that waits for a line in a node's log.
+#[derive(Clone, Debug)]
+struct PendingTrigger {
+    step: u16,
+    text: String,
+    left: u32,
+    delay_us: u64,
+}
+
+/// A command that has not been answered yet.
+#[derive(Clone, Debug)]
+struct SentCommand {
+    node: NodeNumber,
+    command: String,
+    sender: Sender,
+}
+
+/// On whose behalf a command was sent.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Sender {
+    Formation,
+    Fault(FaultSource),
+    /// The reply does not matter.
+    Nobody,
+}
+
+#[derive(Debug)]
+enum Audit {
+    /// Clients still have operations in flight.
+    Stopping,
+    /// Replicas have not caught up yet.
+    CatchingUp,
+    Reading(Box<KeyReader>),
+}
+
+impl<'a> Director<'a> {
+    /// Creates the director of a run that starts now, at time 0.
+    #[must_use]
+    pub fn new(
+        scenario: &'a Scenario,
+        plan: &'a Plan,
+        hosts: Hosts,
+        recorder: Rc<RefCell<Recorder>>,
+    ) -> Self {
+        let ids: Vec<NodeId> = plan.nodes.iter().map(|node| node.id).collect();
+        let slots = scenario.cluster.nodes.iter().flat_map(|node| &node.slots);
+        let timeout_us = scenario
+            .config
+            .cluster_node_timeout_ms
+            .max(0)
+            .unsigned_abs()
+            * 1_000;
+        let form_within_us = FORM_WITHIN_US
+            + FORM_WITHIN_TIMEOUTS * timeout_us
+            + FORM_WITHIN_PER_NODE_US * scenario.cluster.nodes.len() as u64;
+        let faults_us = scenario.steps.iter().filter_map(|step| step.lasts_us);
+        let faults_us = faults_us.fold(0, u64::saturating_add);
+        let mut director = Self {
+            scenario,
+            plan,
+            hosts,
+            recorder,
+            steps: scenario.steps.clone(),
+            phase: Phase::Form,
+            phase_until_us: form_within_us,
+            next_check_us: 0,
+            healthy_since_us: None,
+            not_started: plan
+                .nodes
+                .iter()
+                .map(|node| node.starts_us)
+                .zip(0..)
+                .collect(),
+            creation: match scenario.cluster.formation {
+                Formation::Formed => None,
+                Formation::Meet => Some(ClusterCreation::new(scenario, plan)),
+            },
+            roles: Roles::initial(scenario, &ids),
+            assigned: slots.collect(),
+            spares: (0..)
+                .zip(&scenario.cluster.nodes)
+                .filter(|(_, node)| node.is_spare)
+                .map(|(number, _)| number)
+                .collect(),
+            due: BTreeSet::new(),
+            active: BTreeMap::new(),
+            triggers: Vec::new(),
+            records_seen: 0,
+            sent: BTreeMap::new(),
+            next_command_id: 0,
+            load_factors: BTreeMap::new(),
+            weather: WeatherState::default(),
+            paused_by: BTreeMap::new(),
+            stopped_by: BTreeMap::new(),
+            changes: BTreeMap::new(),
+            moves: BTreeMap::new(),
+            exam: None,
+            audit: Audit::Stopping,
+            not_formed: None,
+            stop_us: [
+                form_within_us,
+                scenario.duration_us,
+                scenario.converge_within_us,
+                Limits::of(scenario).get(Task::Recovery),
+                OVERTIME_US,
+            ]
+            .into_iter()
+            .fold(faults_us, u64::saturating_add),
+            is_stopped: false,
+        };
+        director.record(0, Event::Phase { phase: Phase::Form });
+        director.plan_steps(0, true);
+        director
+    }
+
+    /// When to call [`Self::wake`] next, unless a record makes [`Self::is_due`] true earlier.
+    #[must_use]
+    pub fn next_wake_us(&self) -> u64 {
+        let due_us = self.due.first().map_or(u64::MAX, |due| due.0);
+        let start_us = self.not_started.first().map_or(u64::MAX, |start| start.0);
+        due_us
+            .min(start_us)
+            .min(self.next_check_us)
+            .min(self.phase_until_us)
+    }
+
+    /// Whether it waits for a record, so that the world must call [`Self::is_due`] after each one.
+    #[must_use]
+    pub fn is_listening(&self) -> bool {
+        !self.triggers.is_empty() || !self.sent.is_empty()
+    }
+
+    /// Whether to call [`Self::wake`] now: the time has come, there are new records that may
+    /// trigger a step, or a command was answered.
+    #[must_use]
+    pub fn is_due(&self, now_us: u64) -> bool {
+        if self.next_wake_us() <= now_us {
+            return true;
+        }
+        let recorder = self.recorder.borrow();
+        !self.triggers.is_empty() && recorder.len() > self.records_seen || recorder.has_answers()
+    }
+
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        self.phase == Phase::Done || self.is_stopped
+    }
+
+    /// Ends the run before its time.
+    pub fn stop(&mut self, now_us: u64, why: String) {
+        self.record(now_us, Event::Stopped { why });
+        self.is_stopped = true;
+    }
+
+    /// Why the cluster did not form. The run ends then.
+    #[must_use]
+    pub fn not_formed(&self) -> Option<&str> {
+        self.not_formed.as_deref()
+    }
+
+    /// Does everything that is due.
+    pub fn wake(&mut self, now_us: u64, world: &mut dyn World) {
+        if now_us >= self.stop_us {
+            let why = format!(
+                "the run was stopped after {} simulated seconds, in which its faults and phases should have ended",
+                now_us / 1_000_000
+            );
+            self.stop(now_us, why);
+            return;
+        }
+        while let Some(&(at_us, node)) = self.not_started.first()
+            && at_us <= now_us
+        {
+            self.not_started.pop_first();
+            self.start(now_us, node, world);
+        }
+        self.handle_answers(now_us, world);
+        self.watch_triggers(now_us);
+        while let Some(&(at_us, due)) = self.due.first()
+            && at_us <= now_us
+        {
+            self.due.pop_first();
+            match due {
+                Due::End(source) => self.stage(now_us, source, world).end(),
+                Due::Weather(index) => self.run_weather(now_us, index, world),
+                Due::Fire(step) => self.run_step(now_us, step, world),
+                Due::Start(node) => self.start_when_ended(now_us, node, world),
+            }
+        }
+        if self.next_check_us <= now_us || self.phase_until_us <= now_us {
+            self.next_check_us = now_us + CHECK_EVERY_US;
+            self.check_phase(now_us, world);
+        }
+    }
+}
+
+impl Director<'_> {
+    fn check_phase(&mut self, now_us: u64, world: &mut dyn World) {
+        match self.phase {
+            Phase::Form => self.form(now_us, world),
+            Phase::Disturb => {
+                if now_us >= self.phase_until_us {
+                    self.heal(now_us, world);
+                }
+            }
+            Phase::Heal => self.wait_for_stalled(now_us),
+            Phase::Converge => self.converge(now_us, world),
+            Phase::Audit => self.audit(now_us, world),
+            Phase::Done => (),
+        }
+    }
+
+    fn enter(&mut self, now_us: u64, phase: Phase, until_us: u64) {
+        self.phase = phase;
+        self.phase_until_us = until_us;
+        self.healthy_since_us = None;
+        self.record(now_us, Event::Phase { phase });
+    }
+
+    fn form(&mut self, now_us: u64, world: &mut dyn World) {
+        let mut pending = None;
+        if let Some(mut creation) = self.creation.take() {
+            let commands = creation.next(world, &self.members(world));
+            pending = creation.pending();
+            for (node, command) in commands {
+                self.send_command(node, command, Sender::Formation, world);
+            }
+            if pending.is_some() {
+                self.creation = Some(creation);
+            }
+        }
+        let pending = pending.or_else(|| self.find_problem(world));
+        if self.is_healthy_long_enough(now_us, pending.is_none()) {
+            self.disturb(now_us, world);
+        } else if now_us >= self.phase_until_us {
+            let pending = pending.unwrap_or_else(|| "it is whole only now and then".to_owned());
+            let why = format!("the cluster did not form: {pending}");
+            self.record(now_us, Event::Stopped { why });
+            self.not_formed = Some(pending);
+            self.enter(now_us, Phase::Done, u64::MAX);
+        }
+    }
+
+    fn disturb(&mut self, now_us: u64, world: &mut dyn World) {
+        self.enter(now_us, Phase::Disturb, now_us + self.scenario.duration_us);
+        self.record_bus_traffic(now_us, world);
+        self.records_seen = self.recorder.borrow().len();
+        self.add_cold_data(world);
+        self.start_weather(now_us);
+        self.plan_steps(now_us, false);
+        world.start_clients();
+    }
+
+    /// Puts the steps of a phase on the list. Their times count from now.
+    fn plan_steps(&mut self, now_us: u64, while_forming: bool) {
+        let steps = self.scenario.steps.iter().zip(0..);
+        for (step, index) in steps.filter(|(step, _)| step.while_forming == while_forming) {
+            let due_us = self.plan.steps[usize::from(index)].due_us.unwrap_or(0);
+            self.plan_step(now_us + due_us, step, index);
+        }
+    }
+
+    fn plan_step(&mut self, due_us: u64, step: &Step, index: u16) {
+        match &step.trigger {
+            Trigger::At { .. } => {
+                self.due.insert((due_us, Due::Fire(index)));
+            }
+            Trigger::After {
+                text,
+                nth,
+                delay_us,
+            } => self.triggers.push(PendingTrigger {
+                step: index,
+                text: text.to_lowercase(),
+                left: (*nth).max(1),
+                delay_us: *delay_us,
+            }),
+        }
+    }
+
+    /// Adds a step while the drill runs. Its time counts from now.
+    pub fn add_step(&mut self, now_us: u64, step: Step) {
+        let index = self.steps.len() as u16;
+        // Lines that were logged before must not trigger it.
+        self.watch_triggers(now_us);
+        self.records_seen = self.recorder.borrow().len();
+        let after_us = match step.trigger {
+            Trigger::At { at_us, .. } => at_us,
+            Trigger::After { .. } => 0,
+        };
+        self.plan_step(now_us + after_us, &step, index);
+        self.steps.push(step);
+    }
+
+    /// Ends the drill early: all faults end, and the cluster has to converge.
+    pub fn end_drill(&mut self, now_us: u64) {
+        if self.phase == Phase::Disturb {
+            self.phase_until_us = self.phase_until_us.min(now_us);
+        }
+    }
+
+    #[must_use]
+    pub const fn phase(&self) -> Phase {
+        self.phase
+    }
+
+    fn run_step(&mut self, now_us: u64, index: u16, world: &mut dyn World) {
+        self.observe_roles(world);
+        let step = &self.steps[usize::from(index)];
+        let (fault, lasts_us) = (step.action.fault(), step.lasts_us);
+        let mut stage = self.stage(now_us, FaultSource::Step(index), world);
+        stage.begin(&*fault, lasts_us);
+    }
+
+    /// The nodes get their cold data after the cluster has formed. Its first resyncs would take a long
+    /// time with it.
+    fn add_cold_data(&mut self, world: &mut dyn World) {
+        let size = self.scenario.cold_bytes;
+        if size > 0 {
+            for node in 0..self.hosts.nodes {
+                let command = Command::new(format!("DEBUG COLD-DATA {size}"));
+                self.send_command(node, command, Sender::Nobody, world);
+            }
+        }
+    }
+
+    /// Ends all faults, and starts all nodes that are not running.
+    fn heal(&mut self, now_us: u64, world: &mut dyn World) {
+        self.record_state(now_us, world);
+        self.enter(now_us, Phase::Heal, u64::MAX);
+        for waiting in std::mem::take(&mut self.triggers) {
+            let why = format!("no log line contained {:?} often enough", waiting.text);
+            self.missed(now_us, waiting.step, why);
+        }
+        for (at_us, due) in std::mem::take(&mut self.due) {
+            match due {
+                Due::Fire(step) => {
+                    let why = "it was due after the end of the drill".to_owned();
+                    self.missed(now_us, step, why);
+                }
+                Due::Start(_) => {
+                    self.due.insert((at_us, due));
+                }
+                Due::End(_) | Due::Weather(_) => {}
+            }
+        }
+        if !self.scenario.weather.recorded_links.is_empty() {
+            world.change_network(&mut |network| network.forget_measured());
+        }
+        for source in Vec::from_iter(self.active.keys().copied()) {
+            self.stage(now_us, source, world).end();
+        }
+        self.stopped_by.clear();
+        for node in 0..self.hosts.nodes {
+            if !world.runs(node) {
+                self.start(now_us, node, world);
+            }
+        }
+        self.wait_for_stalled(now_us);
+    }
+
+    /// `DEBUG SLEEP` cannot be interrupted. The phase lasts until all sleeping processes have
+    /// answered.
+    fn wait_for_stalled(&mut self, now_us: u64) {
+        if self.sent.values().all(|it| it.sender == Sender::Formation) {
+            let until_us = match self.scenario.has_exam {
+                true => u64::MAX,
+                false => now_us + self.scenario.converge_within_us,
+            };
+            self.enter(now_us, Phase::Converge, until_us);
+        }
+    }
+
+    fn converge(&mut self, now_us: u64, world: &mut dyn World) {
+        if self.scenario.has_exam {
+            let exam = self.exam.take();
+            let mut exam = exam.unwrap_or_else(|| Exam::new(Limits::of(self.scenario), now_us));
+            match self.examine(now_us, &mut exam, world) {
+                true => self.end_load(now_us, world),
+                false => self.exam = Some(exam),
+            }
+            return;
+        }
+        let pending = self.find_problem(world);
+        let healthy = self.is_healthy_long_enough(now_us, pending.is_none());
+        if !healthy && now_us < self.phase_until_us {
+            return;
+        }
+        if !healthy {
+            let pending = pending.unwrap_or_else(|| "it was whole only at last".to_owned());
+            self.remark(now_us, format!("not converged in time: {pending}"));
+        }
+        self.record_state(now_us, world);
+        self.end_load(now_us, world);
+    }
+
+    fn end_load(&mut self, now_us: u64, world: &mut dyn World) {
+        world.set_load(0.0);
+        world.end_programs();
+        self.audit = Audit::Stopping;
+        let longest_us = self
+            .scenario
+            .workload
+            .clients
+            .iter()
+            .map(|client| client.timeout_us)
+            .max();
+        let until_us = now_us + longest_us.unwrap_or(0) + HEALTHY_FOR_US;
+        self.enter(now_us, Phase::Audit, until_us);
+        self.record_bus_traffic(now_us, world);
+    }
+
+    fn audit(&mut self, now_us: u64, world: &mut dyn World) {
+        let late = now_us >= self.phase_until_us;
+        match &self.audit {
+            Audit::Stopping if late || world.clients_are_idle() => {
+                for (client, why) in world.unfinished_programs() {
+                    let error = Some(why);
+                    self.record(now_us, Event::ProgramEnded { client, error });
+                }
+                self.audit = Audit::CatchingUp;
+                self.phase_until_us = now_us + CATCH_UP_WITHIN_US;
+            }
+            Audit::CatchingUp => {
+                let lagging = health::lagging(&*world, self.hosts.nodes, self);
+                if late && let Some(lagging) = &lagging {
+                    self.remark(now_us, format!("before the audit, {lagging}"));
+                }
+                if lagging.is_none() {
+                    self.compare_replicas(now_us, world);
+                }
+                if late || lagging.is_none() {
+                    let keys = audit::without_duplicates(
+                        world.take_written(),
+                        self.scenario.workload.keys,
+                    );
+                    let nodes = &self.scenario.cluster.nodes;
+                    let addresses = Addresses::new(&self.plan.addresses(), &self.plan.hostnames());
+                    let reading = KeyReader::new(keys, nodes, addresses, now_us);
+                    self.audit = Audit::Reading(Box::new(reading));
+                    self.phase_until_us = u64::MAX;
+                    self.read_back(now_us, world);
+                }
+            }
+            Audit::Reading(_) => self.read_back(now_us, world),
+            Audit::Stopping => (),
+        }
+    }
+
+    fn compare_replicas(&self, now_us: u64, world: &dyn World) {
+        let mut recorder = self.recorder.borrow_mut();
+        for (replica, master, keys) in health::different_replicas(world, self.hosts.nodes) {
+            let event = Event::ReplicaDiffers {
+                replica,
+                master,
+                keys,
+            };
+            recorder.record(now_us, event);
+        }
+    }
+
+    fn read_back(&mut self, now_us: u64, world: &dyn World) {
+        if let Audit::Reading(reading) = &mut self.audit
+            && reading.continue_reading(now_us, world, &mut self.recorder.borrow_mut())
+        {
+            self.enter(now_us, Phase::Done, u64::MAX);
+        }
+    }
+
+    /// Why the cluster is not healthy; `None` if it is.
+    pub(crate) fn find_problem(&self, world: &dyn World) -> Option<String> {
+        health::find_problem(world, &self.members(world), &self.assigned, self)
+    }
+
+    fn members(&self, world: &dyn World) -> Vec<NodeNumber> {
+        // In an exam, a node that was reset or lost its files does not count until somebody joins it.
+        let is_exam = self.scenario.has_exam && self.phase == Phase::Converge;
+        health::members(world, self.hosts.nodes, |node| {
+            is_exam || self.spares.contains(&node)
+        })
+    }
+
+    fn is_healthy_long_enough(&mut self, now_us: u64, healthy: bool) -> bool {
+        if !healthy {
+            self.healthy_since_us = None;
+            return false;
+        }
+        now_us - *self.healthy_since_us.get_or_insert(now_us) >= HEALTHY_FOR_US
+    }
+}
+
+impl Director<'_> {
+    fn watch_triggers(&mut self, now_us: u64) {
+        if self.triggers.is_empty() {
+            return;
+        }
+        let recorder = Rc::clone(&self.recorder);
+        let recorder = recorder.borrow();
+        for record in recorder.records_from(self.records_seen) {
+            let Event::Node { fact, .. } = &record.event else {
+                continue;
+            };
+            let line = fact.log_line(&|id| self.id(id)).to_lowercase();
+            for waiting in &mut self.triggers {
+                if waiting.left > 0 && line.contains(&waiting.text) {
+                    waiting.left -= 1;
+                    if waiting.left == 0 {
+                        let at_us = (record.at_us + waiting.delay_us).max(now_us);
+                        self.due.insert((at_us, Due::Fire(waiting.step)));
+                    }
+                }
+            }
+        }
+        self.records_seen = recorder.len();
+        self.triggers.retain(|waiting| waiting.left > 0);
+    }
+
+    fn handle_answers(&mut self, now_us: u64, world: &mut dyn World) {
+        let command_ids: Vec<CommandId> = self.sent.keys().copied().collect();
+        for command_id in command_ids {
+            let Some(answer) = self.recorder.borrow_mut().take_answer(command_id) else {
+                continue;
+            };
+            let Some(sent) = self.sent.remove(&command_id) else {
+                continue;
+            };
+            let reply = Reply {
+                node: sent.node,
+                command: sent.command,
+                answer,
+            };
+            match sent.sender {
+                Sender::Fault(source) => self.stage(now_us, source, world).answered(&reply),
+                Sender::Formation => {
+                    self.record(now_us, reply.event(false));
+                    if let Some(creation) = &mut self.creation {
+                        let answer = &reply.answer;
+                        creation.answered(reply.node, &reply.command, answer.failed, &answer.text);
+                    }
+                }
+                Sender::Nobody => (),
+            }
+        }
+    }
+
+    /// Lets an operator send a command to a node.
+    fn send_command(
+        &mut self,
+        node: NodeNumber,
+        command: formation::Command,
+        sender: Sender,
+        world: &mut dyn World,
+    ) -> CommandId {
+        let command_id = CommandId(self.next_command_id);
+        self.next_command_id += 1;
+        let formation::Command {
+            words,
+            text,
+            timeout_us,
+        } = command;
+        self.sent.insert(
+            command_id,
+            SentCommand {
+                node,
+                command: text,
+                sender,
+            },
+        );
+        world.operate(command_id, node, words, timeout_us);
+        command_id
+    }
+}
+
+impl Director<'_> {
+    fn record(&self, now_us: u64, event: Event) {
+        self.recorder.borrow_mut().record(now_us, event);
+    }
+
+    /// Records that a step did not run.
+    fn missed(&self, now_us: u64, step: u16, why: String) {
+        let optional = self.is_optional(step);
+        self.record(
+            now_us,
+            Event::FaultMissed {
+                step,
+                why,
+                optional,
+            },
+        );
+    }
+
+    fn is_optional(&self, step: u16) -> bool {
+        let step = self.steps.get(usize::from(step));
+        step.is_some_and(|step| step.optional)
+    }
+
+    fn remark(&mut self, now_us: u64, text: String) {
+        self.record(now_us, Event::Remark { text });
+    }
+
+    fn record_bus_traffic(&self, now_us: u64, world: &dyn World) {
+        let sent_bytes = (0..self.hosts.nodes).map(|node| {
+            let mut sent_bytes = None;
+            world.look(node, &mut |view| sent_bytes = Some(view.bus_bytes_sent()));
+            sent_bytes
+        });
+        let sent_bytes = sent_bytes.collect();
+        self.record(now_us, Event::BusTraffic { sent_bytes });
+    }
+
+    /// Updates the roles of all nodes. Selectors such as `master of slot 7` need them.
+    fn observe_roles(&mut self, world: &dyn World) {
+        for node in 0..self.hosts.nodes {
+            let roles = &mut self.roles;
+            if !world.look(node, &mut |view| roles.observe(node, view)) {
+                roles.observe_down(node);
+            }
+        }
+    }
+
+    /// The present client address of a node.
+    fn address(&self, node: NodeNumber) -> SocketAddr {
+        let moves = self.moves.get(&node).copied().unwrap_or(0);
+        self.plan.address_after(node, moves)
+    }
+}
+
+impl NodeNames for Director<'_> {
+    fn node(&self, node: NodeNumber) -> String {
+        self.scenario.cluster.nodes[usize::from(node)].name.clone()
+    }
+
+    fn id(&self, id: NodeId) -> String {
+        let node = self.plan.nodes.iter().position(|node| node.id == id);
+        match node
+            .map(|index| index as NodeNumber)
+            .or_else(|| self.roles.find(id))
+        {
+            Some(node) => self.node(node),
+            None => id.to_string(),
+        }
+    }
+}

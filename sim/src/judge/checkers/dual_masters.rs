@@ -1,0 +1,226 @@
+//! Measures how long two masters would serve the same slots.
+//!
+//! A node would serve a slot if its process runs, its cluster state is ok, and it is a master that
+//! owns the slot according to its own view. Two such nodes are legal for a while, under different
+//! config epochs. But this is the time in which writes can be lost, so reports show it.
+
+use redrill_node::SlotRange;
+use serde::{Deserialize, Serialize};
+
+use super::cluster_model::{ClusterModel, Process};
+use super::served_slots::ServedSlots;
+use super::slot_coverage::changes_service;
+use super::slot_map::overlap;
+use crate::log::trace::{Event, Header, NodeNumber, Outcome, Phase, Record};
+
+/// A time in which two masters would serve the same slots.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct DualMaster {
+    /// The earlier master first.
+    pub nodes: (NodeNumber, NodeNumber),
+    /// Their config epochs at the start of this time.
+    pub epochs: (u64, u64),
+    pub slots: Vec<SlotRange>,
+    /// Microseconds since the run began.
+    pub from_us: u64,
+    pub to_us: u64,
+    /// How long both masters acknowledged writes to these slots: from the first write of the one
+    /// that began later to the last write of the one that stopped earlier. 0 if these times do not
+    /// overlap.
+    pub both_acknowledged_us: u64,
+}
+
+pub(super) struct DualMasterTracker {
+    served: ServedSlots,
+    measuring: bool,
+    open: Vec<OpenDualMaster>,
+    ended: Vec<DualMaster>,
+}
+
+struct OpenDualMaster {
+    nodes: (NodeNumber, NodeNumber),
+    epochs: (u64, u64),
+    slots: Vec<SlotRange>,
+    from_us: u64,
+    acknowledged: [Option<(u64, u64)>; 2],
+}
+
+impl DualMasterTracker {
+    pub(super) fn new(header: &Header) -> Self {
+        Self {
+            served: ServedSlots::new(header),
+            measuring: false,
+            open: Vec::new(),
+            ended: Vec::new(),
+        }
+    }
+
+    /// Handles a record that `cluster` already includes.
+    pub(super) fn observe(&mut self, cluster: &ClusterModel<'_>, record: &Record) {
+        let at_us = record.at_us;
+        if let Event::Operation(operation) = &record.event {
+            if !self.open.is_empty()
+                && operation.outcome == Outcome::Ok
+                && let (Some(node), Some(_)) = (operation.node, operation.write)
+            {
+                self.acknowledged(node, operation.slot, at_us);
+            }
+        } else if let Event::Node { node, fact } = &record.event {
+            if changes_service(fact) {
+                self.update(cluster, *node, at_us);
+            }
+        } else if let Event::Process { node, .. } = &record.event {
+            self.update(cluster, *node, at_us);
+        } else if record.event.begins(Phase::Disturb) {
+            self.measuring = true;
+        } else if record.event.begins(Phase::Audit) || record.event.begins(Phase::Done) {
+            self.end(at_us);
+        }
+    }
+
+    pub(super) fn finish(mut self, at_us: u64) -> Vec<DualMaster> {
+        self.end(at_us);
+        self.ended.sort_by_key(|dual| (dual.from_us, dual.nodes));
+        self.ended
+    }
+
+    fn end(&mut self, at_us: u64) {
+        for dual in std::mem::take(&mut self.open) {
+            self.close(dual, at_us);
+        }
+        self.measuring = false;
+    }
+
+    fn update(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber, at_us: u64) {
+        let Some(now) = cluster.node(node) else {
+            return;
+        };
+        let serves = now.process == Process::Running && now.state_ok && now.replica_of.is_none();
+        if self.served.update(cluster, node, serves).is_some() {
+            self.update_duals(cluster, node, at_us);
+        }
+    }
+
+    fn update_duals(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber, at_us: u64) {
+        let epoch = |node: NodeNumber| cluster.node(node).map_or(0, |now| now.config_epoch);
+        let mut kept = Vec::with_capacity(self.open.len());
+        let mut ended = Vec::new();
+        for dual in std::mem::take(&mut self.open) {
+            let concerned = dual.nodes.0 == node || dual.nodes.1 == node;
+            if concerned && self.shared(dual.nodes.0, dual.nodes.1) != dual.slots {
+                ended.push(dual);
+            } else {
+                kept.push(dual);
+            }
+        }
+        self.open = kept;
+        for dual in ended {
+            self.close(dual, at_us);
+        }
+        if self.served.of(node).is_empty() || !self.measuring {
+            return;
+        }
+        for (other, _) in cluster.nodes() {
+            let slots = self.shared(other, node);
+            let known = self
+                .open
+                .iter()
+                .any(|dual| dual.nodes == (other, node) || dual.nodes == (node, other));
+            if other == node || slots.is_empty() || known {
+                continue;
+            }
+            self.open.push(OpenDualMaster {
+                nodes: (other, node),
+                epochs: (epoch(other), epoch(node)),
+                slots,
+                from_us: at_us,
+                acknowledged: [None; 2],
+            });
+        }
+    }
+
+    fn shared(&self, one: NodeNumber, other: NodeNumber) -> Vec<SlotRange> {
+        let mut shared = Vec::new();
+        for mine in self.served.of(one) {
+            for theirs in self.served.of(other) {
+                shared.extend(overlap(*mine, *theirs));
+            }
+        }
+        shared
+    }
+
+    fn acknowledged(&mut self, node: NodeNumber, slot: u16, at_us: u64) {
+        for dual in &mut self.open {
+            let side = if dual.nodes.0 == node {
+                0
+            } else if dual.nodes.1 == node {
+                1
+            } else {
+                continue;
+            };
+            if dual
+                .slots
+                .iter()
+                .any(|slots| (slots.first..=slots.last).contains(&slot))
+            {
+                let first_us = dual.acknowledged[side].map_or(at_us, |(first_us, _)| first_us);
+                dual.acknowledged[side] = Some((first_us, at_us));
+            }
+        }
+    }
+
+    fn close(&mut self, dual: OpenDualMaster, at_us: u64) {
+        if dual.from_us == at_us {
+            return;
+        }
+        let both_acknowledged_us = match dual.acknowledged {
+            [Some((first_one, last_one)), Some((first_other, last_other))] => last_one
+                .min(last_other)
+                .saturating_sub(first_one.max(first_other)),
+            [_, None] | [None, Some(_)] => 0,
+        };
+        self.ended.push(DualMaster {
+            nodes: dual.nodes,
+            epochs: dual.epochs,
+            slots: dual.slots,
+            from_us: dual.from_us,
+            to_us: at_us,
+            both_acknowledged_us,
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::test_log::{Log, THIRDS};
+    use super::*;
+    use crate::log::trace::{PauseKind, ProcessChange};
+
+    #[test]
+    fn a_master_that_resumes_after_its_replacement_overlaps_with_it() {
+        let mut log = Log::formed();
+        log.at(20_000)
+            .process("m1", ProcessChange::Stalled(PauseKind::Sigstop));
+        log.later(1600).agree_on_failure("m1").elect_r1(100);
+        log.at(25_000).process("m1", ProcessChange::Resumed);
+        for (at_ms, node, write) in [
+            (25_010, "m1", 1),
+            (25_020, "r1", 2),
+            (25_030, "m1", 3),
+            (25_035, "r1", 4),
+        ] {
+            log.at(at_ms)
+                .operation(write, Some(write), node, 1, Outcome::Ok);
+        }
+        log.at(25_050).m1_follows_r1();
+        let coverage = log.converge_and_check().coverage;
+        let [dual] = &coverage.dual_masters[..] else {
+            panic!("{coverage:#?}")
+        };
+        assert_eq!((dual.nodes, dual.epochs), ((3, 0), (4, 1)));
+        assert_eq!(dual.slots, [THIRDS[0]]);
+        assert_eq!((dual.from_us, dual.to_us), (25_000_000, 25_050_000));
+        assert_eq!(coverage.dual_master_us(), 10_000);
+    }
+}

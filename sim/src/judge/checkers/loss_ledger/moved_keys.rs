@@ -1,0 +1,133 @@
+//! What was lost although the node had it, or because a key and its slot moved.
+
+use super::LossCause;
+use super::causes::{Causes, Explanation};
+use crate::judge::checkers::keyspaces::{Data, Execution};
+use crate::log::trace::NodeNumber;
+
+impl Causes<'_, '_> {
+    /// The node had the write, and something removed it later.
+    pub(super) fn of_removed(
+        &self,
+        slot: Option<u16>,
+        kept: &Execution,
+        last: &Execution,
+        lineage: &[Data],
+    ) -> Explanation {
+        let holders = lineage
+            .iter()
+            .filter_map(|data| self.keyspaces.get(data.keyspace));
+        let holders: Vec<NodeNumber> = holders.map(|keyspace| keyspace.node).collect();
+        let mut deletions = self.turning_points.deletions.iter();
+        let deleted = deletions.find(|it| it.index > kept.index && holders.contains(&it.node));
+        if let Some(deletion) = deleted {
+            let name = self.cluster.name(deletion.node);
+            let (cause, why) = if deletion.by_operator {
+                (
+                    LossCause::Deleted,
+                    format!("an operator deleted all keys of {name}"),
+                )
+            } else {
+                let why = format!("{name} deleted the keys of slots that it no longer owned");
+                (LossCause::Open, why)
+            };
+            return Explanation::new(cause, why, &[deletion.index]);
+        }
+        if last.index > kept.index && !holders.contains(&last.node) {
+            return self.of_importer(slot, last);
+        }
+        let why = "the node that the audit read had executed it".to_owned();
+        Explanation::new(LossCause::Unexplained, why, &[])
+    }
+
+    /// The key moved to another master, which did not get the slot.
+    pub(super) fn of_importer(&self, slot: Option<u16>, last: &Execution) -> Explanation {
+        let now = self.keyspaces.before(last.node, usize::MAX);
+        match (last.data(), now) {
+            (Some(written), Some(now)) if !last.is_in(&self.keyspaces.lineage(now)) => {
+                self.compare(None, std::slice::from_ref(last), last, written, now)
+            }
+            _ => self
+                .of_lost_source(slot, last)
+                .unwrap_or_else(|| self.of_stranded_key(last)),
+        }
+    }
+
+    /// The owner of an open slot failed or was replaced, and its successor does not send clients to the keys that had moved.
+    fn of_lost_source(&self, slot: Option<u16>, last: &Execution) -> Option<Explanation> {
+        let points = self.turning_points;
+        let source = points
+            .owner_before(slot?, last.index)
+            .filter(|it| *it != last.node)?;
+        let replaced = (points.promotions.iter())
+            .find(|it| it.master == Some(source) && it.index > last.index);
+        let crash = points.crash_after(source, last.index);
+        let index = crash.map(|it| it.index).or(replaced.map(|it| it.index))?;
+        let [source, importer] = [source, last.node].map(|node| self.cluster.name(node));
+        let why = format!(
+            "{source} failed or was replaced while it moved the slot; the keys are still on {importer}"
+        );
+        Some(Explanation::new(LossCause::NotReplicated, why, &[index]))
+    }
+
+    /// A key moved to another master, which still has it, but did not get its slot.
+    fn of_stranded_key(&self, last: &Execution) -> Explanation {
+        let importer = self.cluster.name(last.node);
+        let mut promotions = self
+            .turning_points
+            .promotions
+            .iter()
+            .filter(|it| it.is_forced());
+        let forced = promotions.find(|it| it.master == Some(last.node) && it.index > last.index);
+        let crash = self.turning_points.crash_after(last.node, last.index);
+        let (cause, how, index) = match (forced, crash) {
+            (Some(promotion), _) => (LossCause::Forced, "was replaced by force", promotion.index),
+            (None, Some(crash)) => (LossCause::NotReplicated, "crashed", crash.index),
+            (None, None) => {
+                let why = format!("the key moved to {importer}, which did not get the slot");
+                return Explanation::new(LossCause::Unexplained, why, &[last.index]);
+            }
+        };
+        let why = format!("{importer} {how} before it got the slot of the keys that moved to it");
+        Explanation::new(cause, why, &[index])
+    }
+
+    /// The slot belongs to another shard now.
+    pub(super) fn of_move(
+        &self,
+        slot: Option<u16>,
+        executions: &[Execution],
+        last: &Execution,
+        lineage: &[Data],
+    ) -> Option<Explanation> {
+        let now = lineage.first()?;
+        let moved = self.turning_points.last_move(slot?);
+        let moved = moved.filter(|moved| moved.index < now.until)?;
+        let owner = self.cluster.name(moved.to);
+        let holders = lineage
+            .iter()
+            .filter_map(|data| self.keyspaces.get(data.keyspace));
+        if last.node == moved.to || !holders.into_iter().any(|it| it.node == moved.to) {
+            return None;
+        }
+        if last.index > moved.index {
+            let master = self.cluster.name(last.node);
+            let why = format!("{master} had not noticed that {owner} owned the slot");
+            return Some(Explanation::new(LossCause::Superseded, why, &[moved.index]));
+        }
+        // The old owner may have lost the write before.
+        let old = self.turning_points.owner_before(slot?, moved.index)?;
+        let left = self.keyspaces.before(old, moved.index)?;
+        if !last.is_in(&self.keyspaces.lineage(left)) {
+            return Some(self.of(slot, executions, Some(left)));
+        }
+        let by_hand_us = self.cluster.operator_commands.slots_us;
+        Some(if by_hand_us >= Some(last.at_us) {
+            let why = "an operator moved slots without their keys".into();
+            Explanation::new(LossCause::Open, why, &[moved.index])
+        } else {
+            let why = format!("the slot moved to {owner} without this key");
+            Explanation::new(LossCause::Unexplained, why, &[moved.index])
+        })
+    }
+}

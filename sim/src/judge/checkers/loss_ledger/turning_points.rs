@@ -1,0 +1,276 @@
+//! What can make a cluster continue with other data: promotions, restarts, deletions and moved slots.
+
+use redrill_node::{EpochChange, Fact, FailoverKind, KeyspaceChange, SlotChange, SlotRange};
+
+use crate::judge::checkers::ClusterModel;
+use crate::judge::checkers::keyspaces::Keyspaces;
+use crate::log::trace::{Event, NodeNumber, ProcessChange, Record};
+
+#[derive(Default)]
+pub(in crate::judge::checkers) struct TurningPoints {
+    pub(super) promotions: Vec<Promotion>,
+    pub(super) crashes: Vec<Crash>,
+    pub(super) deletions: Vec<Deletion>,
+    /// Slots that operators moved.
+    pub(super) moves: Vec<SlotMove>,
+    /// Slots that nodes got, for any reason.
+    owned: Vec<SlotMove>,
+    /// Config epochs that masters got without votes.
+    pub(super) claims: Vec<EpochClaim>,
+    pub(super) waits: Vec<Wait>,
+    /// Nodes whose manual failover timed out, and when, µs.
+    pub(super) timed_out: Vec<(NodeNumber, u64)>,
+    /// Replicas that could not read the snapshot of their master, and when, µs.
+    refused: Vec<(NodeNumber, u64)>,
+    /// Replicas that have caught up with their paused master in a manual failover.
+    caught_up: Vec<NodeNumber>,
+    /// Whether a fault delays messages or moves clocks, so that the age of a replica's data is unknown.
+    pub(super) ages_are_unknown: bool,
+}
+
+/// A replica became the master in place of its own one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Promotion {
+    pub(super) node: NodeNumber,
+    pub(super) master: Option<NodeNumber>,
+    pub(super) at_us: u64,
+    /// Index of the record.
+    pub(super) index: usize,
+    pub(super) how: FailoverKind,
+    /// The config epoch that it got.
+    pub(super) epoch: u64,
+    /// When it lost the connection to its master; `None` if it had one, or never had one.
+    pub(super) lost_master_us: Option<u64>,
+}
+
+impl Promotion {
+    /// Whether an operator promoted the replica without waiting for its data.
+    pub(super) const fn is_forced(&self) -> bool {
+        matches!(self.how, FailoverKind::Force | FailoverKind::Takeover)
+    }
+}
+
+/// The end of a process.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Crash {
+    pub(super) node: NodeNumber,
+    pub(super) at_us: u64,
+    /// Index of the record.
+    pub(super) index: usize,
+    /// Whether it had an append-only file, which it still has.
+    pub(super) is_persistent: bool,
+}
+
+/// A node deleted many keys at once.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Deletion {
+    pub(super) node: NodeNumber,
+    /// Index of the record.
+    pub(super) index: usize,
+    /// Whether an operator deleted them, with `FLUSHALL` or `CLUSTER RESET`. Otherwise the node had lost the slots.
+    pub(super) by_operator: bool,
+}
+
+/// A node got slots.
+#[derive(Clone, Debug)]
+pub(super) struct SlotMove {
+    pub(super) to: NodeNumber,
+    pub(super) slots: Box<[SlotRange]>,
+    /// Index of the record.
+    pub(super) index: usize,
+}
+
+impl SlotMove {
+    fn contains(&self, slot: u16) -> bool {
+        self.slots.iter().any(|range| range.contains(slot))
+    }
+}
+
+/// A master got a new config epoch.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct EpochClaim {
+    pub(super) node: NodeNumber,
+    pub(super) epoch: u64,
+    pub(super) why: EpochChange,
+    pub(super) at_us: u64,
+    /// Index of the record.
+    pub(super) index: usize,
+}
+
+/// A `WAIT` that was answered by at least one replica.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Wait {
+    pub(super) node: NodeNumber,
+    pub(super) offset: u64,
+    pub(super) at_us: u64,
+}
+
+impl TurningPoints {
+    /// Handles the next record that is not about clients' data.
+    pub(in crate::judge::checkers) fn observe(
+        &mut self,
+        cluster: &ClusterModel<'_>,
+        keyspaces: &Keyspaces,
+        index: usize,
+        record: &Record,
+    ) {
+        let at_us = record.at_us;
+        if let Event::Node { node, fact } = &record.event {
+            self.observe_fact(cluster, keyspaces, *node, fact, (at_us, index));
+        } else if let Event::Process {
+            node,
+            change: ProcessChange::Crashed(_),
+        } = &record.event
+        {
+            let is_persistent = cluster.header().nodes.get(usize::from(*node));
+            let disk_failed = cluster
+                .node(*node)
+                .is_some_and(|node| node.refusals.disk_failed);
+            self.crashes.push(Crash {
+                node: *node,
+                at_us,
+                index,
+                is_persistent: is_persistent.is_some_and(|it| it.persistent) && !disk_failed,
+            });
+        } else if let Event::DiskErased { node } = &record.event {
+            let mut crashes = self.crashes.iter_mut().rev();
+            if let Some(crash) = crashes.find(|crash| crash.node == *node) {
+                crash.is_persistent = false;
+            }
+        } else if let Some(crate::log::trace::FaultEvent::Began { fault, .. }) =
+            record.event.fault()
+        {
+            self.ages_are_unknown |= fault.delays_failovers() || fault.moves_clocks();
+        }
+    }
+
+    fn observe_fact(
+        &mut self,
+        cluster: &ClusterModel<'_>,
+        keyspaces: &Keyspaces,
+        node: NodeNumber,
+        fact: &Fact,
+        (at_us, index): (u64, usize),
+    ) {
+        if let Fact::ElectionWon {
+            master, how, epoch, ..
+        } = fact
+        {
+            let now = cluster.node(node).filter(|now| !now.master_link_up);
+            self.promotions.push(Promotion {
+                node,
+                master: cluster.number(*master),
+                at_us,
+                index,
+                // The master may fail during a manual failover. Then the replica wins an automatic one.
+                how: match self.caught_up.contains(&node) {
+                    false if *how == FailoverKind::Manual => FailoverKind::Automatic,
+                    _ => *how,
+                },
+                epoch: *epoch,
+                lost_master_us: now.and_then(|now| now.master_link_lost_us),
+            });
+            self.caught_up.retain(|other| *other != node);
+        } else if matches!(fact, Fact::ManualFailoverReady) {
+            self.caught_up.push(node);
+        } else if matches!(fact, Fact::ManualFailoverAccepted { .. }) {
+            self.caught_up.retain(|other| *other != node);
+        } else if matches!(fact, Fact::ManualFailoverTimedOut) {
+            self.caught_up.retain(|other| *other != node);
+            self.timed_out.push((node, at_us));
+        } else if let Fact::Flushed { .. } | Fact::DirtySlotsDeleted { .. } = fact {
+            // A node that starts with an append-only file executes an old `FLUSHALL` again.
+            let now = keyspaces
+                .present(node)
+                .and_then(|number| keyspaces.get(number));
+            if now.is_some_and(|now| now.why != KeyspaceChange::Ended) {
+                let by_operator = matches!(fact, Fact::Flushed { .. });
+                self.deletions.push(Deletion {
+                    node,
+                    index,
+                    by_operator,
+                });
+            }
+        } else if let Fact::SlotsOwned {
+            owner: Some(owner),
+            slots,
+            why,
+            ..
+        } = fact
+            && cluster.number(*owner) == Some(node)
+        {
+            let slots = slots.clone();
+            let gained = SlotMove {
+                to: node,
+                slots,
+                index,
+            };
+            if matches!(
+                why,
+                SlotChange::SetSlot | SlotChange::Migrated | SlotChange::Operator
+            ) {
+                self.moves.push(gained.clone());
+            }
+            self.owned.push(gained);
+        } else if let Fact::ConfigEpoch { epoch, why } = fact
+            && matches!(
+                why,
+                EpochChange::Bump | EpochChange::Operator | EpochChange::Import
+            )
+        {
+            self.claims.push(EpochClaim {
+                node,
+                epoch: *epoch,
+                why: *why,
+                at_us,
+                index,
+            });
+        } else if let Fact::SnapshotRefused { .. } = fact {
+            self.refused.push((node, at_us));
+        } else if let Fact::WaitAnswered { offset, replicas } = fact
+            && *replicas > 0
+        {
+            let offset = *offset;
+            self.waits.push(Wait {
+                node,
+                offset,
+                at_us,
+            });
+        }
+    }
+
+    /// Whether a replica could not read the snapshot of its master at this time.
+    pub(super) fn refused_snapshot(&self, node: NodeNumber, at_us: u64) -> bool {
+        self.refused.contains(&(node, at_us))
+    }
+
+    /// The last end of a node's process before a record.
+    pub(super) fn crash_before(&self, node: NodeNumber, index: usize) -> Option<&Crash> {
+        let mut crashes = self.crashes.iter();
+        crashes.rfind(|crash| crash.node == node && crash.index < index)
+    }
+
+    /// The first end of a node's process after a record.
+    pub(super) fn crash_after(&self, node: NodeNumber, index: usize) -> Option<&Crash> {
+        let mut crashes = self.crashes.iter();
+        crashes.find(|crash| crash.node == node && crash.index > index)
+    }
+
+    /// Whether a node ever had a slot before a record.
+    pub(super) fn owned(&self, node: NodeNumber, slot: u16, index: usize) -> bool {
+        let mut owned = self.owned.iter().take_while(|it| it.index < index);
+        owned.any(|it| it.to == node && it.contains(slot))
+    }
+
+    /// The last node that got a slot before a record.
+    pub(super) fn owner_before(&self, slot: u16, index: usize) -> Option<NodeNumber> {
+        let mut owned = self.owned.iter();
+        let last = owned.rfind(|it| it.index < index && it.contains(slot))?;
+        Some(last.to)
+    }
+
+    /// The last time that an operator moved a slot.
+    pub(super) fn last_move(&self, slot: u16) -> Option<&SlotMove> {
+        self.moves.iter().rfind(|it| it.contains(slot))
+    }
+}

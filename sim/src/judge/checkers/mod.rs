@@ -1,0 +1,495 @@
+//! Checks invariants of Redis Cluster on an event log.
+//!
+//! Each invariant has a letter, a rule ([`Invariant`]) and a file with its [`Checker`]. [`check`]
+//! reads the log once. Every checker sees every record, together with a [`ClusterModel`]: the state
+//! of the cluster as the log described it before that record.
+//!
+//! The checkers judge the servers, so they accept everything that Redis Cluster allows, even if it
+//! surprises users: two masters for a slot under different epochs for a while, or a stalled master
+//! that answers queued clients before its first cron. Such times are measured instead
+//! ([`SlotCoverage`]), and lost writes are explained ([`LossLedger`]).
+//!
+//! No checker says how long something may take while faults happen: that depends on too much. After the last
+//! fault it is easy to say, so random drills end with an exam ([`crate::exam`]). Decisions that a node makes alone,
+//! such as when a replica asks for votes, are tested in `node/tests`.
+//!
+//! To add a checker, write its file, add a line to `list.rs`, and plant a bug that it must find
+//! (`planted_bugs.rs`). `docs/invariants.md` explains the rules to users.
+
+mod acknowledgements;
+#[doc(hidden)]
+pub mod cluster_model;
+mod cluster_state;
+#[doc(hidden)]
+pub mod connectivity;
+mod crashes;
+mod data;
+mod dual_masters;
+mod elections;
+mod epochs;
+mod exam;
+mod failure_marks;
+mod invitations;
+mod keyspaces;
+mod list;
+mod loss_ledger;
+mod lost_elections;
+mod membership;
+mod one_vote;
+mod operation_groups;
+mod operator_commands;
+#[cfg(test)]
+mod planted_bugs;
+mod reads_when_down;
+mod served_slots;
+mod slot_coverage;
+mod slot_epochs;
+pub mod slot_map;
+mod slots;
+mod state_file;
+#[cfg(test)]
+mod test_log;
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use crate::old_names::{Code, Exposure, Ledger};
+#[doc(hidden)]
+pub use cluster_model::ClusterModel;
+pub use dual_masters::DualMaster;
+pub use loss_ledger::{LossCause, LossGroup, LossLedger, LostWrite};
+pub use slot_coverage::{SlotCoverage, UnservedSlots};
+pub(crate) use slot_map::describe_slots;
+
+use crate::log::trace::{Event, NodeNumber, Phase, ProcessChange, Record, Trace};
+use crate::scenario::CrashKind;
+
+/// An invariant of Redis Cluster. [`Invariant::rule`] says what it requires.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum Invariant {
+    V1,
+    V2,
+    V3,
+    V4,
+    F,
+    W,
+    S,
+    C,
+    L,
+    D,
+    P,
+}
+
+impl Invariant {
+    /// In the order in which reports list them.
+    pub const ALL: &'static [Self] = &[
+        Self::V1,
+        Self::V2,
+        Self::V3,
+        Self::V4,
+        Self::F,
+        Self::W,
+        Self::S,
+        Self::C,
+        Self::L,
+        Self::D,
+        Self::P,
+    ];
+
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::V1 => "V1",
+            Self::V2 => "V2",
+            Self::V3 => "V3",
+            Self::V4 => "V4",
+            Self::F => "F",
+            Self::W => "W",
+            Self::S => "S",
+            Self::C => "C",
+            Self::L => "L",
+            Self::D => "D",
+            Self::P => "P",
+        }
+    }
+
+    #[must_use]
+    pub const fn rule(self) -> &'static str {
+        match self {
+            Self::V1 => "a master votes at most once per epoch, even if it restarts",
+            Self::V2 => {
+                "a failover needs a quorum of votes in its epoch, and an epoch has at most one winner"
+            }
+            Self::V3 => {
+                "no master votes for a replica whose slots it knows under a newer config epoch"
+            }
+            Self::V4 => {
+                "epochs never decrease on a node, and after convergence no two masters share a config epoch"
+            }
+            Self::F => "a node is marked FAIL only after recent reports from a quorum of masters",
+            Self::W => {
+                "no write is acknowledged while the cluster state is fail, in a minority beyond the time limit, or during a restart or rejoin delay; and no read is answered in state fail"
+            }
+            Self::S => "slots move only to a higher config epoch",
+            Self::C => {
+                "after the last fault the cluster becomes healthy, unless only an operator can help; no server crashes, and no node joins without a CLUSTER MEET"
+            }
+            Self::L => {
+                "in calm conditions, the cluster replaces a failed master, takes it back and fails over by hand within its time limits"
+            }
+            Self::D => {
+                "every lost acknowledged write has a cause that Redis Cluster allows, and a replica has the same data as its master up to its offset"
+            }
+            Self::P => "the state file is never lost or damaged",
+        }
+    }
+}
+
+impl fmt::Display for Invariant {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.name())
+    }
+}
+
+/// Checks one invariant while the log is read.
+#[doc(hidden)]
+pub trait Checker {
+    /// Handles the next record. `cluster` does not include this record yet, and `index` is its
+    /// index in the log.
+    fn observe(
+        &mut self,
+        cluster: &ClusterModel<'_>,
+        index: usize,
+        record: &Record,
+        findings: &mut Findings,
+    );
+
+    /// Handles the end of the log.
+    fn finish(self, cluster: &ClusterModel<'_>, findings: &mut Findings);
+}
+
+/// A broken invariant.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Violation {
+    pub code: Invariant,
+    /// Microseconds since the run began.
+    pub at_us: u64,
+    /// The nodes involved.
+    pub nodes: Vec<NodeNumber>,
+    /// What happened, as a sentence.
+    pub words: String,
+    /// Indexes of the records that prove it, ascending.
+    pub evidence: Vec<usize>,
+}
+
+/// Something that could not be checked. It makes the run inconclusive.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Unknown {
+    /// The invariant that could not be checked; `None` if the whole run is in question.
+    pub code: Option<Invariant>,
+    /// Microseconds since the run began.
+    pub at_us: u64,
+    /// What is missing and why, as a sentence.
+    pub words: String,
+    /// Indexes of the records that show it.
+    pub evidence: Vec<usize>,
+}
+
+/// The result of a run. Of several verdicts the worst counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Verdict {
+    /// All invariants held.
+    Valid,
+    /// Something could not be checked.
+    Unknown,
+    /// An invariant was broken.
+    Invalid,
+}
+
+/// Everything that the checkers found in a log.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Findings {
+    /// Ordered by time.
+    pub violations: Vec<Violation>,
+    /// Ordered by time.
+    pub unknowns: Vec<Unknown>,
+    /// Acknowledged writes that were lost, and why.
+    pub ledger: LossLedger,
+    /// Times in which slots had two masters or none.
+    #[serde(rename = "exposure")]
+    pub coverage: SlotCoverage,
+    /// The same as `coverage`.
+    #[doc(hidden)]
+    #[deprecated(since = "0.2.0", note = "is now called `coverage`")]
+    #[serde(skip)]
+    pub exposure: SlotCoverage,
+}
+
+impl Findings {
+    #[must_use]
+    pub const fn verdict(&self) -> Verdict {
+        if !self.violations.is_empty() {
+            Verdict::Invalid
+        } else if !self.unknowns.is_empty() {
+            Verdict::Unknown
+        } else {
+            Verdict::Valid
+        }
+    }
+
+    /// The broken invariants, each once.
+    #[must_use]
+    pub fn broken(&self) -> Vec<Invariant> {
+        let mut codes: Vec<Invariant> = self
+            .violations
+            .iter()
+            .map(|violation| violation.code)
+            .collect();
+        codes.sort_unstable();
+        codes.dedup();
+        codes
+    }
+
+    pub(crate) fn violation(
+        &mut self,
+        code: Invariant,
+        at_us: u64,
+        nodes: &[NodeNumber],
+        evidence: &[usize],
+        words: String,
+    ) {
+        let (nodes, evidence) = (nodes.to_vec(), evidence.to_vec());
+        self.violations.push(Violation {
+            code,
+            at_us,
+            nodes,
+            words,
+            evidence,
+        });
+    }
+
+    pub(crate) fn unknown(
+        &mut self,
+        code: Option<Invariant>,
+        at_us: u64,
+        evidence: &[usize],
+        words: String,
+    ) {
+        self.unknowns.push(Unknown {
+            code,
+            at_us,
+            words,
+            evidence: evidence.to_vec(),
+        });
+    }
+}
+
+/// Checks all invariants on a log.
+#[must_use]
+pub fn check(trace: &Trace) -> Findings {
+    let mut findings = Findings::default();
+    let mut cluster = ClusterModel::new(&trace.header);
+    let mut checkers = list::Checkers::new(trace);
+    let mut coverage = slot_coverage::CoverageTracker::new(&trace.header);
+    let mut dual_masters = dual_masters::DualMasterTracker::new(&trace.header);
+    for (index, record) in trace.records.iter().enumerate() {
+        checkers.observe(&cluster, index, record, &mut findings);
+        let is_data = record.event.data().is_some();
+        if !is_data {
+            check_step(&cluster, index, record, &mut findings);
+        }
+        cluster.apply(record);
+        if !is_data {
+            coverage.observe(&cluster, record);
+        }
+        dual_masters.observe(&cluster, record);
+    }
+    checkers.finish(&cluster, &mut findings);
+    findings.set_coverage(SlotCoverage {
+        unserved: coverage.finish(cluster.now_us()),
+        dual_masters: dual_masters.finish(cluster.now_us()),
+    });
+    let last = trace.records.last().map(|record| &record.event);
+    if let Some(Event::Stopped { why }) = last {
+        findings.unknown(None, cluster.now_us(), &[], why.clone());
+    } else if cluster.phase() != Some(Phase::Done) {
+        let words = match cluster.phase() {
+            Some(phase) => format!("the log ends in phase {}", phase_name(phase)),
+            None => "the log is empty".into(),
+        };
+        findings.unknown(None, cluster.now_us(), &[], words);
+    }
+    if misses_tables(trace) {
+        for it in std::mem::take(&mut findings.violations) {
+            let words = format!("{} ({OLD_LOG})", it.words);
+            findings.unknown(Some(it.code), it.at_us, &it.evidence, words);
+        }
+    }
+    findings.violations.sort_by_key(|violation| violation.at_us);
+    findings.unknowns.sort_by_key(|unknown| unknown.at_us);
+    findings
+}
+
+/// Why a finding in an old log is not certain.
+const OLD_LOG: &str = "not certain, because redrill 0.2 or older wrote this log. It does not say what a node knew after \
+                       its host had lost power";
+
+/// Whether a node may know something else after a restart than the log says. Versions 0.1 and 0.2 did not record the
+/// node tables of restarted nodes, and a state file that was not synced can be old.
+fn misses_tables(trace: &Trace) -> bool {
+    let loses_power = |record: &Record| {
+        let Event::Process { change, .. } = &record.event else {
+            return false;
+        };
+        *change == ProcessChange::Crashed(CrashKind::PowerOff)
+    };
+    trace.header.simulation.is_none() && trace.records.iter().any(loses_power)
+}
+
+/// A step that had no effect did not test anything, so the run is inconclusive.
+fn check_step(cluster: &ClusterModel<'_>, index: usize, record: &Record, findings: &mut Findings) {
+    if let Event::FaultBegan { step, targets, .. } = &record.event
+        && targets.is_empty()
+    {
+        let words = format!("step {} had no effect: {}", step + 1, targets.words);
+        findings.unknown(None, record.at_us, &[index], words);
+    } else if let Event::FaultMissed {
+        step,
+        why,
+        optional: false,
+    } = &record.event
+    {
+        let words = format!("step {} did not run: {why}", step + 1);
+        findings.unknown(None, record.at_us, &[index], words);
+    } else if let Event::Operator {
+        node,
+        command,
+        reply,
+        failed: true,
+        optional: false,
+    } = &record.event
+    {
+        let words = format!(
+            "`{command}` on {} was refused: {reply}",
+            cluster.name(*node)
+        );
+        findings.unknown(None, record.at_us, &[index], words);
+    }
+}
+
+#[must_use]
+pub const fn phase_name(phase: Phase) -> &'static str {
+    match phase {
+        Phase::Form => "form",
+        Phase::Disturb => "disturb",
+        Phase::Heal => "heal",
+        Phase::Converge => "converge",
+        Phase::Audit => "audit",
+        Phase::Done => "done",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::test_log::{Log, assert_valid};
+    use super::*;
+    use crate::log::trace::FaultKind;
+
+    #[test]
+    fn a_healthy_run_is_valid() {
+        assert_valid(&Log::formed().converge_and_check());
+    }
+
+    #[test]
+    fn the_worst_verdict_wins() {
+        assert!(Verdict::Valid < Verdict::Unknown);
+        assert!(Verdict::Unknown < Verdict::Invalid);
+    }
+
+    #[test]
+    fn a_fault_without_effect_makes_the_result_unknown() {
+        let mut log = Log::formed();
+        log.fault(
+            FaultKind::Restart,
+            &[],
+            Vec::new(),
+            "restart of nobody".into(),
+        );
+        let findings = log.converge_and_check();
+        assert_eq!(findings.verdict(), Verdict::Unknown);
+        assert_eq!(
+            findings.unknowns[0].words,
+            "step 1 had no effect: restart of nobody"
+        );
+    }
+
+    #[test]
+    fn a_step_that_did_not_run_makes_the_result_unknown() {
+        let mut log = Log::formed();
+        let why = "nobody said \"second vote granted\"".into();
+        log.event(Event::FaultMissed {
+            step: 2,
+            why,
+            optional: false,
+        });
+        let findings = log.converge_and_check();
+        assert_eq!(findings.verdict(), Verdict::Unknown);
+        assert!(findings.unknowns[0].words.starts_with("step 3 did not run"));
+    }
+
+    #[test]
+    fn a_refused_command_makes_the_result_unknown() {
+        let mut log = Log::formed();
+        let (command, reply) = (
+            "CLUSTER FAILOVER".into(),
+            "ERR You should send CLUSTER FAILOVER to a replica".into(),
+        );
+        log.event(Event::Operator {
+            node: 0,
+            command,
+            reply,
+            failed: true,
+            optional: false,
+        });
+        assert_eq!(log.converge_and_check().verdict(), Verdict::Unknown);
+    }
+
+    #[test]
+    fn an_incomplete_log_makes_the_result_unknown() {
+        let log = Log::formed();
+        let findings = check(&log.trace);
+        assert_eq!(findings.verdict(), Verdict::Unknown);
+        assert_eq!(findings.unknowns[0].words, "the log ends in phase disturb");
+    }
+
+    #[test]
+    fn records_about_unknown_nodes_are_harmless() {
+        let mut log = Log::formed();
+        for node in [6, 600, NodeNumber::MAX] {
+            for fact in [
+                redrill_node::Fact::ManualFailoverReady,
+                redrill_node::Fact::MasterLinkLost,
+            ] {
+                log.event(Event::Node { node, fact });
+            }
+            let change = crate::log::trace::ProcessChange::Resumed;
+            log.event(Event::Process { node, change });
+            let targets = crate::log::trace::FaultTargets {
+                nodes: [node].into(),
+                clients: [].into(),
+                words: "cut".into(),
+                cut: [(node, 0), (0, node)].into(),
+            };
+            log.event(Event::fault_began(0, FaultKind::Block, targets));
+            log.event(Event::FaultEnded { step: 0 });
+        }
+        assert_valid(&log.converge_and_check());
+    }
+}

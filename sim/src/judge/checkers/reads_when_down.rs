@@ -1,0 +1,103 @@
+//! W: a node does not answer reads while its cluster state is fail, unless `cluster-allow-reads-when-down` is yes.
+//!
+//! The log does not say when a read was executed, only when it was issued and answered. So the checker looks at reads
+//! that began and ended while the state was fail all the time.
+
+use super::operation_groups::OperationGroups;
+use super::{Checker, ClusterModel, Findings, Invariant};
+use crate::log::trace::{Event, Outcome, Record};
+
+pub(super) struct ReadsWhenDown {
+    /// By the time since which the cluster state was fail.
+    answered: OperationGroups<u64>,
+}
+
+impl ReadsWhenDown {
+    pub(super) const fn new() -> Self {
+        Self {
+            answered: OperationGroups::new(),
+        }
+    }
+}
+
+impl Checker for ReadsWhenDown {
+    fn observe(
+        &mut self,
+        cluster: &ClusterModel<'_>,
+        index: usize,
+        record: &Record,
+        _: &mut Findings,
+    ) {
+        if let Event::Operation(operation) = &record.event
+            && operation.outcome == Outcome::Ok
+            && operation.write.is_none()
+            && let Some(node) = operation.node
+            && let Some(now) = cluster.node(node)
+            && !now.state_ok
+            && now.starts > 0
+            && operation.issued_us > now.state_since_us
+            && !are_allowed(cluster)
+        {
+            self.answered
+                .add(node, now.state_since_us, record.at_us, &[index]);
+        }
+    }
+
+    fn finish(self, cluster: &ClusterModel<'_>, findings: &mut Findings) {
+        for group in self.answered.into_groups() {
+            let reads = if group.count == 1 { "read" } else { "reads" };
+            let words = format!(
+                "{} answered {} {reads} while its cluster state was fail (since {:.3} s)",
+                cluster.name(group.node),
+                group.count,
+                group.reason as f64 / 1e6,
+            );
+            let (at_us, nodes) = (group.first_us, [group.node]);
+            findings.violation(Invariant::W, at_us, &nodes, &group.evidence, words);
+        }
+    }
+}
+
+/// Whether the configuration allows such reads, or may allow them because an operator changed it.
+fn are_allowed(cluster: &ClusterModel<'_>) -> bool {
+    let value = cluster.config("cluster-allow-reads-when-down");
+    value.is_some_and(|value| value.eq_ignore_ascii_case("yes"))
+        || cluster.operator_commands.config_us.is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use redrill_node::StateReason;
+
+    use super::super::test_log::{Log, assert_breaks, assert_valid};
+    use super::*;
+
+    /// `m1` is in state fail from 6000 to 6100 ms, and answers a read at 6050 ms that took this long.
+    fn reads_in_state_fail(took_ms: u64) -> Log {
+        let mut log = Log::formed();
+        log.at(6000)
+            .state("m1", false, StateReason::SlotOwnerFailed);
+        log.at(6050).operation(1, None, "m1", took_ms, Outcome::Ok);
+        log.at(6100).state("m1", true, StateReason::AllGood);
+        log
+    }
+
+    #[test]
+    fn a_read_issued_and_answered_in_state_fail_is_flagged() {
+        let findings = reads_in_state_fail(49).converge_and_check();
+        assert_breaks(&findings, Invariant::W, "m1 answered 1 read while");
+    }
+
+    #[test]
+    fn a_read_may_have_been_executed_before_the_state_changed() {
+        assert_valid(&reads_in_state_fail(50).converge_and_check());
+    }
+
+    #[test]
+    fn reads_in_state_fail_are_fine_if_the_configuration_allows_them() {
+        let mut log = reads_in_state_fail(49);
+        let allows = ("cluster-allow-reads-when-down".into(), "yes".into());
+        log.trace.header.config.extend([allows]);
+        assert_valid(&log.converge_and_check());
+    }
+}

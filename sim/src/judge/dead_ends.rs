@@ -1,0 +1,356 @@
+//! When a cluster cannot recover by itself, and what an operator must do then.
+//!
+//! Each dead end is a condition on the real state of the nodes. A cluster that is down without one of them only needs
+//! time, or its network.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_node::{NodeId, SlotRange, SlotSet};
+
+use crate::judge::checkers::describe_slots;
+use crate::judge::succession::quorum;
+use crate::log::state::{ClusterState, NodeState, Shortage};
+use crate::log::trace::NodeInfo;
+use crate::scenario::words::list;
+
+/// A replica that has begun this many copies without an end cannot copy the data. More are not counted.
+pub const MANY_COPIES: u16 = 3;
+
+/// Why slots stay without a master, and the way out.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct DeadEnd {
+    /// A sentence without its full stop.
+    pub problem: String,
+    /// What an operator must do, as a sentence without its full stop.
+    pub remedy: String,
+}
+
+/// The dead ends of a cluster, which had these nodes and slots at the start. There is none if all slots are served.
+#[must_use]
+pub fn dead_ends(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
+    let mut found = unavoidable(state, nodes);
+    if found.is_empty() && !unserved(state, nodes).is_empty() {
+        found = open_slots(state, nodes);
+    }
+    let situation = Situation { state, nodes };
+    found.extend(refusing(state).map(|(node, _, lacks)| shortage(&situation.name_of(node), lacks)));
+    found
+}
+
+/// The masters that refuse writes, and will not stop by themselves. A replica that runs only needs time.
+fn refusing(state: &ClusterState) -> impl Iterator<Item = (u16, &NodeState, Shortage)> {
+    state.running().filter_map(|(number, node)| {
+        let lacks = node.lacks.filter(|_| !node.slots.is_empty())?;
+        let can_help =
+            |it: &NodeState| it.replica_of == Some(node.id) && it.unfinished_copies < MANY_COPIES;
+        let replicas = state.running().filter(|(_, it)| can_help(it)).count();
+        let ends = matches!(lacks, Shortage::Replicas(needed) if replicas >= needed.into());
+        (!ends).then_some((number, node, lacks))
+    })
+}
+
+/// A master that refuses writes.
+#[must_use]
+pub fn shortage(master: &str, lacks: Shortage) -> DeadEnd {
+    let (why, remedy) = match lacks {
+        Shortage::Memory => (
+            "it uses more than maxmemory".to_owned(),
+            "Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts them",
+        ),
+        Shortage::EndOfScript => (
+            "it is busy with a script".to_owned(),
+            "Send SCRIPT KILL or FUNCTION KILL, or SHUTDOWN NOSAVE if the script has written",
+        ),
+        Shortage::Replicas(needed) => (
+            format!("min-replicas-to-write is {needed} and it has fewer replicas"),
+            "Start or add replicas, or lower min-replicas-to-write",
+        ),
+    };
+    DeadEnd {
+        problem: format!("{master} refuses writes, because {why}"),
+        remedy: remedy.into(),
+    }
+}
+
+/// A node whose process ends with this error whenever it is started.
+#[must_use]
+pub fn cannot_start(node: &str, error: &str) -> DeadEnd {
+    DeadEnd {
+        problem: format!(
+            "{node} ends at every start: {}",
+            error.trim_end_matches('.')
+        ),
+        remedy: "Repair or remove the file, or start the version that wrote it".into(),
+    }
+}
+
+/// The slots that are [`unserved`], or whose master refuses writes until an operator helps.
+#[must_use]
+pub fn unwritable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<SlotRange> {
+    let (unserved, refused) = (
+        unserved(state, nodes),
+        refusing(state).flat_map(|it| &it.1.slots),
+    );
+    unserved.iter().chain(refused).collect::<SlotSet>().ranges()
+}
+
+/// Masters that wait for slots whose source was replaced. Servers could find the new source, so a judge does not accept
+/// this.
+fn open_slots(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
+    let waits = |node: &NodeState| !node.state_ok && !node.importing.is_empty();
+    let waiting = state.running().filter(|(_, node)| waits(node));
+    let ends = waiting.map(|(number, node)| DeadEnd {
+        problem: format!(
+            "{} still imports {} from a master that was replaced",
+            nodes
+                .get(usize::from(number))
+                .map_or("A node", |node| &node.name),
+            describe_slots(&node.importing)
+        ),
+        remedy: "Run redis-cli --cluster fix".into(),
+    });
+    ends.collect()
+}
+
+/// The dead ends that no server can avoid.
+fn unavoidable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
+    let unserved = unserved(state, nodes);
+    if unserved.is_empty() {
+        return Vec::new();
+    }
+    let situation = Situation { state, nodes };
+    let moved = situation.moved();
+    if !moved.is_empty() {
+        return vec![DeadEnd {
+            problem: format!(
+                "The others know only the old {} of {}",
+                if moved.len() == 1 { "address" } else { "addresses" },
+                names(&moved)
+            ),
+            remedy: "Send CLUSTER MEET to one node, with the new address of each node that it does not find".into(),
+        }];
+    }
+    if all_are_alone(state) {
+        return vec![DeadEnd {
+            problem: "No node knows another one: all lost their files".into(),
+            remedy: "Start them with the old nodes.conf and data, from a backup, or create the cluster again".into(),
+        }];
+    }
+    let lost = situation.lost_masters();
+    let mut found = situation.of_lost_masters(&lost);
+    let claimed: SlotSet = (state.running())
+        .flat_map(|(_, node)| &node.slots)
+        .chain(lost.values().flatten())
+        .collect();
+    let mut unowned: SlotSet = unserved.iter().collect();
+    unowned.remove_all(&claimed);
+    // If nodes disagree, a claim can still settle it.
+    let disputed: SlotSet = state
+        .running()
+        .flat_map(|(_, node)| &node.misplaced)
+        .collect();
+    unowned.remove_all(&disputed);
+    found.extend(self::unowned(&unowned.ranges()));
+    found
+}
+
+/// Whether the cluster cannot become healthy without an operator: it has a dead end, a replica cannot copy the data of
+/// its master, or its master is gone and has no slots to take over.
+#[must_use]
+pub fn needs_operator(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
+    let cannot_copy = |node: &NodeState| node.unfinished_copies >= MANY_COPIES;
+    let is_orphan = |node: &NodeState| {
+        let master = node.silent.iter().find(|it| Some(it.id) == node.replica_of);
+        master.is_some_and(|it| it.slots.is_empty() && state.find(it.id).is_none())
+    };
+    let mut running = state.running();
+    running.any(|(_, node)| cannot_copy(node) || is_orphan(node) || node.was_forgotten)
+        || all_are_alone(state)
+        || !unavoidable(state, nodes).is_empty()
+}
+
+fn all_are_alone(state: &ClusterState) -> bool {
+    state.nodes.len() > 1 && state.running().all(|(_, node)| node.knows == 1)
+}
+
+/// Slots that belong to no node.
+#[must_use]
+pub fn unowned(slots: &[SlotRange]) -> Option<DeadEnd> {
+    (!slots.is_empty()).then(|| DeadEnd {
+        problem: format!("No node owns {}", describe_slots(slots)),
+        remedy: "Give them to a master with CLUSTER ADDSLOTSRANGE, or run redis-cli --cluster fix"
+            .into(),
+    })
+}
+
+/// The slots that had an owner at the start, and now have no master that serves them.
+#[must_use]
+pub fn unserved(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<SlotRange> {
+    let mut slots: SlotSet = nodes.iter().flat_map(|node| &node.slots).collect();
+    let serving = |node: &NodeState| node.state_ok && node.replica_of.is_none();
+    let served = state.running().filter(|(_, node)| serving(node));
+    let served: SlotSet = served.flat_map(|(_, node)| &node.slots).collect();
+    slots.remove_all(&served);
+    slots.ranges()
+}
+
+struct Situation<'a> {
+    state: &'a ClusterState,
+    nodes: &'a [NodeInfo],
+}
+
+impl Situation<'_> {
+    /// The masters that run at an address that some other node does not know.
+    fn moved(&self) -> BTreeSet<String> {
+        let silent = self.state.running().flat_map(|(_, node)| &node.silent);
+        let moved = silent.filter(|it| it.has_moved);
+        moved.map(|it| self.name(it.id)).collect()
+    }
+
+    /// The masters of whose ids no process runs, with the slots that others still know as theirs.
+    fn lost_masters(&self) -> BTreeMap<NodeId, Vec<SlotRange>> {
+        let silent = self.state.running().flat_map(|(_, node)| &node.silent);
+        let lost = silent.filter(|it| !it.slots.is_empty() && self.state.find(it.id).is_none());
+        lost.map(|it| (it.id, it.slots.clone())).collect()
+    }
+
+    fn of_lost_masters(&self, lost: &BTreeMap<NodeId, Vec<SlotRange>>) -> Vec<DeadEnd> {
+        let replicas = |master: &NodeId| -> BTreeSet<String> {
+            let replicas = self
+                .state
+                .running()
+                .filter(|(_, node)| node.replica_of == Some(*master));
+            replicas.map(|(number, _)| self.name_of(number)).collect()
+        };
+        let start = self.start(lost.keys());
+        if let Some((needed, voters)) = self.missing_majority(lost) {
+            let heirs: BTreeSet<String> = lost
+                .keys()
+                .filter_map(|it| replicas(it).pop_first())
+                .collect();
+            let takeover = match heirs.is_empty() {
+                true => {
+                    "redis-cli --cluster fix gives their slots to other masters, empty".to_owned()
+                }
+                false => format!(
+                    "send CLUSTER FAILOVER TAKEOVER to {}, then CLUSTER FORGET with the old ids to all nodes",
+                    names(&heirs)
+                ),
+            };
+            return vec![DeadEnd {
+                problem: format!(
+                    "{}, and a replica needs the votes of {needed} of the {voters} masters",
+                    self.fate(lost.keys())
+                ),
+                remedy: format!("{start}. If that is impossible, {takeover}"),
+            }];
+        }
+        let can_replace = |id: &NodeId| {
+            let mut running = self.state.running();
+            running.any(|(_, node)| node.replica_of == Some(*id) && node.may_stand)
+        };
+        let each = lost.iter().filter(|(id, _)| !can_replace(id)).map(|(id, slots)| {
+            let replicas = replicas(id);
+            let start = self.start(std::iter::once(id));
+            match replicas.first() {
+                None => DeadEnd {
+                    problem: format!("{}, and no replica of it is left", self.fate(std::iter::once(id))),
+                    remedy: format!("{start}. If that is impossible, {}", self.last_resort(*id, slots)),
+                },
+                Some(replica) => DeadEnd {
+                    problem: format!(
+                        "{}, and {} does not take over",
+                        self.fate(std::iter::once(id)),
+                        names(&replicas)
+                    ),
+                    remedy: format!(
+                        "{start}. If that is impossible, send CLUSTER FAILOVER TAKEOVER to {replica}; writes that \
+                         it does not have are lost"
+                    ),
+                },
+            }
+        });
+        each.collect()
+    }
+
+    /// The votes that a replica needs, and the number of masters with slots, if no replica can get enough.
+    fn missing_majority(&self, lost: &BTreeMap<NodeId, Vec<SlotRange>>) -> Option<(u16, u16)> {
+        let reached = |node: &NodeState| {
+            let silent = node.silent.iter().filter(|it| !it.slots.is_empty());
+            node.voters.saturating_sub(silent.count() as u16)
+        };
+        let in_cluster = self.state.running().filter(|(_, node)| node.knows > 1);
+        // The table of a replica that must win counts. That of a node that was reset can lack the lost masters.
+        let is_heir = |node: &NodeState| node.replica_of.is_some_and(|it| lost.contains_key(&it));
+        let (_, best) = in_cluster.max_by_key(|(_, node)| (is_heir(node), reached(node)))?;
+        let needed = quorum(best.voters.into()) as u16;
+        (!lost.is_empty() && reached(best) < needed).then_some((needed, best.voters))
+    }
+
+    /// What to do if a master is lost for good and none of its replicas runs.
+    fn last_resort(&self, master: NodeId, slots: &[SlotRange]) -> String {
+        let master = self.nodes.iter().position(|node| node.id == master);
+        let is_heir = |(number, node): &(usize, &NodeInfo)| {
+            let follows = node.replica_of.map(usize::from) == master && master.is_some();
+            follows && self.state.nodes[*number].is_none()
+        };
+        let heir = self.nodes.iter().enumerate().find(is_heir);
+        match heir {
+            Some((_, heir)) => {
+                format!("start {}, and send it CLUSTER FAILOVER TAKEOVER", heir.name)
+            }
+            None => format!(
+                "the data of {} are lost: redis-cli --cluster fix gives these slots to other masters, empty",
+                describe_slots(slots)
+            ),
+        }
+    }
+
+    /// What happened to masters that are lost: `m1 and m2 lost their files`.
+    fn fate<'i>(&self, ids: impl Iterator<Item = &'i NodeId> + Clone) -> String {
+        let all: BTreeSet<String> = ids.clone().map(|id| self.name(*id)).collect();
+        let what = match (self.lost_files(ids), all.len()) {
+            (true, 1) => "lost its files",
+            (true, _) => "lost their files",
+            (false, 1) => "does not run",
+            (false, _) => "do not run",
+        };
+        format!("{} {what}", names(&all))
+    }
+
+    /// How to bring back masters that are lost.
+    fn start<'i>(&self, ids: impl Iterator<Item = &'i NodeId> + Clone) -> String {
+        let all: BTreeSet<String> = ids.clone().map(|id| self.name(*id)).collect();
+        match self.lost_files(ids) {
+            true => format!(
+                "Start {} with the old nodes.conf, from a backup",
+                names(&all)
+            ),
+            false => format!("Start {} again", names(&all)),
+        }
+    }
+
+    /// Whether one of these masters runs again, but as a new node.
+    fn lost_files<'i>(&self, mut ids: impl Iterator<Item = &'i NodeId>) -> bool {
+        ids.any(|id| {
+            let node = self.nodes.iter().position(|node| node.id == *id);
+            node.is_some_and(|node| self.state.nodes[node].is_some())
+        })
+    }
+
+    /// The name of the node that has this id, or had it at the start.
+    fn name(&self, id: NodeId) -> String {
+        let at_start = || self.nodes.iter().position(|node| node.id == id);
+        let node = (self.state.find(id)).or_else(|| at_start().map(|node| node as u16));
+        node.map_or_else(|| id.to_string()[..8].to_owned(), |node| self.name_of(node))
+    }
+
+    fn name_of(&self, node: u16) -> String {
+        let info = self.nodes.get(usize::from(node));
+        info.map_or_else(String::new, |info| info.name.clone())
+    }
+}
+
+fn names(all: &BTreeSet<String>) -> String {
+    list(&Vec::from_iter(all))
+}

@@ -1,0 +1,6 @@
+//! What a cluster must do: invariants, dead ends, the rules of succession, and the limits of the exam.
+
+pub mod checkers;
+pub mod dead_ends;
+pub mod exam;
+pub mod succession;

@@ -1,0 +1,8 @@
+//! What a simulated host has: network, TCP, disk, clocks, processor and random numbers.
+
+pub mod clock;
+pub mod disk;
+pub mod network;
+pub(crate) mod processor;
+pub mod rng;
+pub mod tcp;

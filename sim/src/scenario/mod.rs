@@ -1,0 +1,680 @@
+//! A drill after validation: the cluster, its load, its faults and what is expected of it.
+//!
+//! The drill language (crate `redrill`) builds a [`Scenario`], and worlds run it. Durations are in
+//! microseconds, as the names say (`_us`).
+
+pub mod limits;
+#[cfg(test)]
+pub(crate) mod samples;
+mod size;
+pub mod weather;
+#[doc(hidden)]
+pub mod words;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::IpAddr;
+
+use redrill_node::{Config, Engine, NodeId, SlotRange};
+use serde::{Deserialize, Serialize};
+
+pub use crate::director::fault::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
+use crate::scenario::weather::Weather;
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Scenario {
+    pub name: String,
+    /// The question that the drill answers, for reports.
+    pub question: Option<String>,
+    /// The server whose failover rules the nodes follow, unless a node has its own engine.
+    pub engine: Engine,
+    /// Whether the drill does not name the engine.
+    pub assumes_engine: bool,
+    pub cluster: Cluster,
+    pub network: Network,
+    pub disk: Disk,
+    /// Size of the data of each shard that no client uses, bytes. It only takes time to save and load.
+    pub cold_bytes: u64,
+    /// The configuration of every node. The plan of a run fills in addresses and ports.
+    pub config: Config,
+    /// The directives that the drill sets, by their names in `redis.conf`. For reports.
+    pub config_text: BTreeMap<String, String>,
+    pub workload: Workload,
+    /// Random background faults.
+    pub weather: Weather,
+    /// The faults and commands that the drill scripts.
+    pub steps: Vec<Step>,
+    /// Limits for measures, such as `failover-time max < 11s`.
+    pub expectations: Vec<Expectation>,
+    /// How long clients send requests and faults happen, counted from the moment when the cluster
+    /// has formed.
+    pub duration_us: u64,
+    /// How long the cluster may take to converge after all faults have ended.
+    pub converge_within_us: u64,
+    /// Whether the cluster must prove at the end that it works, see [`crate::exam`].
+    pub has_exam: bool,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Cluster {
+    /// Names of the zones. There is at least one.
+    pub zones: Vec<String>,
+    /// Masters first, then replicas.
+    pub nodes: Vec<NodeSpec>,
+    pub formation: Formation,
+    /// Microseconds between the starts of two nodes. `None`: each starts at a random time within
+    /// one period of the cron (100 ms), so that their crons do not run in step.
+    pub starts_apart_us: Option<u64>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct NodeSpec {
+    /// Name in the drill and in reports, such as `m1` or `r1`.
+    pub name: String,
+    /// Given if the drill was imported from a real cluster; otherwise drawn from the seed.
+    pub id: Option<NodeId>,
+    /// Given if the drill was imported; otherwise assigned by the plan.
+    pub ip: Option<IpAddr>,
+    pub port: u16,
+    /// Index into [`Cluster::zones`].
+    pub zone: usize,
+    /// Index of its master in [`Cluster::nodes`]; `None` for a master.
+    pub replica_of: Option<usize>,
+    pub slots: Vec<SlotRange>,
+    pub config_epoch: u64,
+    /// Replaces [`Scenario::config`] for this node.
+    pub config: Option<Config>,
+    /// Replaces [`Scenario::engine`] for this node.
+    pub engine: Option<Engine>,
+    /// Whether it runs, but does not belong to the cluster until a `CLUSTER MEET`.
+    pub is_spare: bool,
+}
+
+/// How the nodes become a cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Formation {
+    /// Every node starts with a state file that lists all nodes and slots.
+    #[default]
+    Formed,
+    /// Empty nodes are joined by `CLUSTER MEET`, `ADDSLOTSRANGE` and `REPLICATE`, as `redis-cli
+    /// --cluster create` does.
+    Meet,
+}
+
+/// The network of a drill. All latencies are one-way.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Network {
+    /// Between two hosts of the same zone.
+    pub within_zone: Latency,
+    pub between_zones: Latency,
+    /// Latencies that differ from the two above, by a pair of zone indexes, the lower one first.
+    /// Two equal indexes stand for the latency within that zone.
+    pub pairs: BTreeMap<(usize, usize), Latency>,
+    /// Maximum TCP segment size within a zone, in bytes: 65483 on loopback, 1448 on Ethernet.
+    pub mss_bytes: u32,
+    /// Maximum TCP segment size between zones, in bytes.
+    pub mss_between_zones_bytes: u32,
+    /// Of each link, in bytes per second; `None`: unlimited.
+    pub bandwidth_bytes_per_s: Option<u64>,
+}
+
+/// A random distribution of times.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", tag = "distribution")]
+pub enum Latency {
+    Constant {
+        value_us: f64,
+    },
+    /// Uniform between two bounds.
+    Uniform {
+        low_us: f64,
+        high_us: f64,
+    },
+    /// Normal. Values below a tenth of the mean are raised to it.
+    Normal {
+        mean_us: f64,
+        deviation_us: f64,
+    },
+    /// Lognormal, given by its median and 99th percentile.
+    Lognormal {
+        p50_us: f64,
+        p99_us: f64,
+    },
+    Exponential {
+        mean_us: f64,
+    },
+    /// Pareto (power law), given by its median and 99th percentile. It has the heaviest tail of
+    /// all.
+    Pareto {
+        p50_us: f64,
+        p99_us: f64,
+    },
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Disk {
+    /// How long one fsync takes.
+    pub fsync: Latency,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Workload {
+    pub clients: Vec<ClientSpec>,
+    pub keys: Keys,
+    /// Share of operations that are writes, 0 to 1.
+    pub writes: f64,
+    /// Whether reads may go to replicas (`READONLY`).
+    pub read_from_replicas: bool,
+    /// At least 24, because every value is unique.
+    pub value_bytes: usize,
+    /// After each write, the clients wait until this many replicas have it (`WAIT`). 0: they do not wait.
+    pub wait_for_replicas: u16,
+    /// Clients ask for the slot map only at this interval; `None`: after each failure or redirection.
+    pub refresh_interval_us: Option<u64>,
+    /// Each write lets its key expire after this time.
+    pub ttl_ms: Option<u64>,
+}
+
+/// A cluster-aware client. See [`crate::client`] for its two kinds.
+#[derive(Clone, PartialEq, Debug)]
+pub struct ClientSpec {
+    /// Name in the drill and in reports, such as `c1`.
+    pub name: String,
+    /// Index into [`Cluster::zones`].
+    pub zone: usize,
+    pub rate_per_s: f64,
+    /// After this time the client gives up an operation.
+    pub timeout_us: u64,
+    /// If set, the client asks another node whenever it has waited this long for a reply.
+    pub hedge_us: Option<u64>,
+    /// If set, the client only uses keys in the slots that this node owns at the start. Index into
+    /// [`Cluster::nodes`].
+    pub only_slots_of: Option<usize>,
+    /// Whether the client stays with its first node until that node replies `MOVED`.
+    pub sticky: bool,
+    /// Whether its code is the user's own, see [`crate::program`].
+    pub is_program: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Keys {
+    /// Every operation has its own key.
+    Unique,
+    /// Chosen uniformly among `count` keys.
+    Uniform { count: u32 },
+    /// Chosen among `count` keys; the k-th has weight `k^-exponent`.
+    Zipf { count: u32, exponent: f64 },
+}
+
+/// A scripted fault or command.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Step {
+    pub trigger: Trigger,
+    pub action: StepAction,
+    /// After this time the fault ends; `None`: at the end of the drill.
+    pub lasts_us: Option<u64>,
+    pub expectation: Option<StepExpectation>,
+    /// Whether the run is conclusive even if the step hits nothing, or its command is refused.
+    pub optional: bool,
+    /// Whether the step runs while the cluster forms. Its time then counts from the start of the run.
+    pub while_forming: bool,
+    /// Its line in the drill file, for messages.
+    pub line: usize,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub enum Trigger {
+    /// At a time after the cluster has formed.
+    At {
+        at_us: u64,
+        /// A random delay between 0 and this is added. It differs between seeds.
+        jitter_us: u64,
+    },
+    /// After a node has logged a line that contains a text.
+    After {
+        /// Part of a log line. Case is ignored.
+        text: String,
+        /// Which occurrence triggers the step, from 1.
+        nth: u32,
+        /// Time between the log line and the step.
+        delay_us: u64,
+    },
+}
+
+/// Selects nodes, and for network faults also clients, by name or by role.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Selector {
+    /// The node or client with this name.
+    Name(String),
+    /// All nodes and clients in these zones (indexes).
+    Zones(Vec<usize>),
+    /// The master that owns this slot when the step runs.
+    MasterOfSlot(u16),
+    /// The replicas of the selected masters when the step runs.
+    ReplicaOf(Box<Selector>),
+    /// The masters of the selected replicas when the step runs.
+    MasterOf(Box<Selector>),
+    /// All masters with slots.
+    Masters,
+    Replicas,
+    All,
+    Clients,
+    /// One of the selected hosts, at random. It differs between seeds.
+    One(Box<Selector>),
+    /// Everything that any of these selects.
+    Union(Vec<Selector>),
+    /// Random nodes that cannot form a majority: fewer than half of the masters with slots, and the
+    /// same share of the replicas.
+    Minority,
+    /// In a partition: all hosts that are in no other group.
+    Rest,
+}
+
+/// What must happen because of a step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum StepExpectation {
+    Failover,
+    NoFailover,
+}
+
+/// Everything that a drill expects of its runs.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Expected {
+    /// The steps that have an `expect`.
+    pub steps: Vec<ExpectedStep>,
+    /// The limits of `[expect]`.
+    pub limits: Vec<Expectation>,
+    #[serde(default)]
+    pub assumed: Assumed,
+}
+
+/// What a drill does not say about the servers, so that the simulation assumes it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is about another setting"
+)]
+pub struct Assumed {
+    pub persistence: bool,
+    pub engine: bool,
+    pub node_timeout: bool,
+    /// Whether the drill has the nodes of a real cluster. A made-up one is not about somebody's settings.
+    pub is_real: bool,
+}
+
+/// The `expect` of a step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ExpectedStep {
+    /// Index of the step.
+    pub step: u16,
+    /// Its line in the drill file.
+    pub line: usize,
+    pub expect: StepExpectation,
+}
+
+/// A limit for a statistic of a measure, over all seeds.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Expectation {
+    pub measure: Measure,
+    pub statistic: Statistic,
+    pub comparison: Comparison,
+    /// In ms if the measure is a time.
+    pub bound: f64,
+    /// As written in the drill.
+    pub text: String,
+    /// Its line in the drill file.
+    pub line: usize,
+}
+
+/// What a run measures. An engineer can set limits for each of them in `expect`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Measure {
+    /// From the fault to the promotion.
+    FailoverTime,
+    /// From the fault to the first PFAIL.
+    DetectionTime,
+    /// From the first PFAIL to the first FAIL.
+    AgreementTime,
+    /// From the first FAIL to the first request for votes.
+    ElectionDelay,
+    /// From the first request for votes to the promotion.
+    VoteTime,
+    /// From the promotion until the last other node reports `cluster_state:ok`.
+    ConvergenceTime,
+    /// From the promotion to the first acknowledged write to the slots of the failed master.
+    CatchUpTime,
+    /// Longest time without an acknowledged write to the slots of the failed master.
+    WriteGap,
+    /// Longest time without a successful read from these slots.
+    ReadGap,
+    /// Time in which writes failed, averaged over all pairs of client and shard.
+    WriteUnavailability,
+    /// Time in which reads failed, averaged over all pairs of client and shard.
+    ReadUnavailability,
+    /// Longest time in which some slot had no node that would serve it.
+    CoverageGap,
+    /// Acknowledged writes that the audit did not find.
+    LostAckedWrites,
+    /// Promotions although the master had not failed: it was neither crashed, stalled nor cut off
+    /// for the node-timeout.
+    FalseFailovers,
+    Failovers,
+    /// Wrong suspicions (PFAIL or FAIL): the suspected node had not been out for the node-timeout.
+    Mistakes,
+    /// How long a wrong suspicion lasted.
+    MistakeTime,
+    /// Share of operations that failed.
+    FailedOperations,
+    /// 99th percentile of the latency of successful operations, ms.
+    LatencyP99,
+    /// Longest time in which two masters acknowledged writes to the same slot.
+    DualMasterTime,
+    /// Bytes that a node sends on the cluster bus per second, averaged over nodes.
+    BusBandwidth,
+}
+
+/// What a measure yields one value for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Per {
+    Run,
+    Failover,
+    /// A wrong suspicion of the failure detector.
+    Mistake,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Unit {
+    /// In ms where it is a bare number.
+    Time,
+    /// A count.
+    Number,
+    /// A share, 0 to 1.
+    Share,
+    /// In bytes per second.
+    ByteRate,
+}
+
+impl Scenario {
+    /// What the drill expects of its runs.
+    #[must_use]
+    pub fn expected(&self) -> Expected {
+        let steps = (0..).zip(&self.steps).filter_map(|(number, step)| {
+            Some(ExpectedStep {
+                step: number,
+                line: step.line,
+                expect: step.expectation?,
+            })
+        });
+        Expected {
+            steps: steps.collect(),
+            limits: self.expectations.clone(),
+            assumed: self.assumed(),
+        }
+    }
+
+    #[must_use]
+    pub fn assumed(&self) -> Assumed {
+        let is_set = |name: &str| self.config_text.contains_key(name);
+        let nodes = &self.cluster.nodes;
+        let mut own = nodes.iter().filter_map(|node| node.config.as_ref());
+        let says_what_is_saved = is_set("appendonly")
+            || is_set("save")
+            || own.any(|config| config.appendonly || !config.save.is_empty());
+        Assumed {
+            persistence: !says_what_is_saved,
+            engine: self.assumes_engine,
+            node_timeout: !is_set("cluster-node-timeout"),
+            is_real: nodes.iter().any(|node| node.id.is_some()),
+        }
+    }
+
+    /// The directives of a node.
+    #[must_use]
+    pub fn config_of(&self, node: usize) -> &Config {
+        let own = self.cluster.nodes[node].config.as_ref();
+        own.unwrap_or(&self.config)
+    }
+
+    /// The engine of a node when the drill begins.
+    #[must_use]
+    pub fn engine_of(&self, node: usize) -> Engine {
+        self.cluster.nodes[node].engine.unwrap_or(self.engine)
+    }
+
+    /// The actions of the steps, and those that the weather repeats.
+    pub fn actions(&self) -> impl Iterator<Item = &StepAction> {
+        let repeated = self.weather.faults.iter().map(|fault| &fault.action);
+        self.steps.iter().map(|step| &step.action).chain(repeated)
+    }
+
+    /// All engines that nodes of this drill run at some time, each once.
+    #[must_use]
+    pub fn engines(&self) -> Vec<Engine> {
+        let nodes = (0..self.cluster.nodes.len()).map(|node| self.engine_of(node));
+        let steps = self.actions().filter_map(|action| action.change()?.engine);
+        let mut engines: Vec<Engine> = nodes.chain(steps).collect();
+        engines.sort_unstable();
+        engines.dedup();
+        engines
+    }
+}
+
+impl Step {
+    /// How long the fault lasts, by `for` or by a key of its own; `None` if the drill does not say it.
+    #[must_use]
+    pub fn length_us(&self) -> Option<u64> {
+        self.action.lasts_us().or(self.lasts_us)
+    }
+}
+
+impl Cluster {
+    /// The nodes that own slots at the start.
+    pub fn masters(&self) -> impl Iterator<Item = usize> {
+        let nodes = self.nodes.iter().enumerate();
+        nodes
+            .filter(|(_, node)| !node.slots.is_empty())
+            .map(|(index, _)| index)
+    }
+}
+
+impl Measure {
+    /// In the order of the reference in `docs/drills.md`.
+    pub const ALL: [Self; 21] = [
+        Self::FailoverTime,
+        Self::DetectionTime,
+        Self::AgreementTime,
+        Self::ElectionDelay,
+        Self::VoteTime,
+        Self::ConvergenceTime,
+        Self::CatchUpTime,
+        Self::WriteGap,
+        Self::ReadGap,
+        Self::WriteUnavailability,
+        Self::ReadUnavailability,
+        Self::CoverageGap,
+        Self::LostAckedWrites,
+        Self::FalseFailovers,
+        Self::Failovers,
+        Self::Mistakes,
+        Self::MistakeTime,
+        Self::FailedOperations,
+        Self::LatencyP99,
+        Self::DualMasterTime,
+        Self::BusBandwidth,
+    ];
+
+    /// Its keyword in a drill.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::FailoverTime => "failover-time",
+            Self::DetectionTime => "detection-time",
+            Self::AgreementTime => "agreement-time",
+            Self::ElectionDelay => "election-delay",
+            Self::VoteTime => "vote-time",
+            Self::ConvergenceTime => "convergence-time",
+            Self::CatchUpTime => "catch-up-time",
+            Self::WriteGap => "write-gap",
+            Self::ReadGap => "read-gap",
+            Self::WriteUnavailability => "write-unavailability",
+            Self::ReadUnavailability => "read-unavailability",
+            Self::CoverageGap => "coverage-gap",
+            Self::LostAckedWrites => "lost-acked-writes",
+            Self::FalseFailovers => "false-failovers",
+            Self::Failovers => "failovers",
+            Self::Mistakes => "mistakes",
+            Self::MistakeTime => "mistake-time",
+            Self::FailedOperations => "failed-operations",
+            Self::LatencyP99 => "latency-p99",
+            Self::DualMasterTime => "dual-master-time",
+            Self::BusBandwidth => "bus-bandwidth",
+        }
+    }
+
+    #[must_use]
+    pub const fn unit(self) -> Unit {
+        match self {
+            Self::FailoverTime
+            | Self::DetectionTime
+            | Self::AgreementTime
+            | Self::ElectionDelay
+            | Self::VoteTime
+            | Self::ConvergenceTime
+            | Self::CatchUpTime
+            | Self::WriteGap
+            | Self::ReadGap
+            | Self::WriteUnavailability
+            | Self::ReadUnavailability
+            | Self::CoverageGap
+            | Self::MistakeTime
+            | Self::LatencyP99
+            | Self::DualMasterTime => Unit::Time,
+            Self::LostAckedWrites | Self::FalseFailovers | Self::Failovers | Self::Mistakes => {
+                Unit::Number
+            }
+            Self::BusBandwidth => Unit::ByteRate,
+            Self::FailedOperations => Unit::Share,
+        }
+    }
+
+    #[must_use]
+    pub const fn per(self) -> Per {
+        match self {
+            Self::FailoverTime
+            | Self::DetectionTime
+            | Self::AgreementTime
+            | Self::ElectionDelay
+            | Self::VoteTime
+            | Self::ConvergenceTime
+            | Self::CatchUpTime
+            | Self::WriteGap
+            | Self::ReadGap => Per::Failover,
+            Self::WriteUnavailability
+            | Self::ReadUnavailability
+            | Self::CoverageGap
+            | Self::LostAckedWrites
+            | Self::FalseFailovers
+            | Self::Failovers
+            | Self::Mistakes
+            | Self::FailedOperations
+            | Self::LatencyP99
+            | Self::DualMasterTime
+            | Self::BusBandwidth => Per::Run,
+            Self::MistakeTime => Per::Mistake,
+        }
+    }
+
+    /// Whether the values of several runs can be added. Only such a measure has a rate per day.
+    #[must_use]
+    pub const fn adds_up(self) -> bool {
+        match self {
+            Self::WriteUnavailability
+            | Self::ReadUnavailability
+            | Self::LostAckedWrites
+            | Self::FalseFailovers
+            | Self::Failovers
+            | Self::Mistakes => true,
+            Self::FailoverTime
+            | Self::DetectionTime
+            | Self::AgreementTime
+            | Self::ElectionDelay
+            | Self::VoteTime
+            | Self::ConvergenceTime
+            | Self::CatchUpTime
+            | Self::WriteGap
+            | Self::ReadGap
+            | Self::CoverageGap
+            | Self::MistakeTime
+            | Self::FailedOperations
+            | Self::LatencyP99
+            | Self::DualMasterTime
+            | Self::BusBandwidth => false,
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Statistic {
+    Min,
+    Mean,
+    Median,
+    /// 0 to 100.
+    Percentile(f64),
+    Max,
+    /// The number of failovers, or the sum over all runs.
+    Count,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Comparison {
+    /// `<`
+    #[serde(rename = "<")]
+    Less,
+    /// `<=`
+    #[serde(rename = "<=")]
+    LessOrEqual,
+    /// `==`
+    #[serde(rename = "==")]
+    Equal,
+    /// `>=`
+    #[serde(rename = ">=")]
+    GreaterOrEqual,
+    /// `>`
+    #[serde(rename = ">")]
+    Greater,
+}
+
+impl fmt::Display for Statistic {
+    /// For messages: `p99`, `max`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Min => f.write_str("min"),
+            Self::Mean => f.write_str("mean"),
+            Self::Median => f.write_str("median"),
+            Self::Percentile(percent) => write!(f, "p{percent}"),
+            Self::Max => f.write_str("max"),
+            Self::Count => f.write_str("count"),
+        }
+    }
+}
+
+impl Comparison {
+    #[must_use]
+    pub const fn symbol(self) -> &'static str {
+        match self {
+            Self::Less => "<",
+            Self::LessOrEqual => "<=",
+            Self::Equal => "==",
+            Self::GreaterOrEqual => ">=",
+            Self::Greater => ">",
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! Runs a scenario, once or with many seeds.
+
+use std::collections::BTreeMap;
+
+use rayon::prelude::*;
+use redrill_node::Config;
+
+use crate::client::program::Program;
+use crate::director::plan::{Plan, PlanError};
+use crate::director::world::{Hosts, WorldKind};
+use crate::log::trace::{
+    ClientInfo, Header, NodeInfo, NodeNumber, Record, SCHEMA_VERSION, SIMULATION, Trace,
+};
+use crate::log::trace_io::TraceHash;
+use crate::scenario::Scenario;
+use crate::scenario::limits::{CLIENTS, THREADS};
+use crate::worlds;
+use crate::worlds::live::Conductor;
+
+/// The result of a run.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Run {
+    /// The event log.
+    pub trace: Trace,
+    pub trace_hash: TraceHash,
+    /// How many events the simulation handled (segments that arrived, event loop turns, timers);
+    /// `None` in a world that does not count them.
+    pub scheduled_events: Option<u64>,
+}
+
+/// Why a run has no result.
+#[derive(Clone, PartialEq, Debug, thiserror::Error)]
+pub enum RunError {
+    #[error(transparent)]
+    Plan(#[from] PlanError),
+    #[error("the workload has {0} clients, at most {max} can be simulated", max = CLIENTS.most)]
+    TooManyClients(usize),
+    /// The cluster did not form in time, so no step was run.
+    #[error("the cluster did not form: {pending}")]
+    NotFormed {
+        /// What the cluster still waited for.
+        pending: String,
+        /// The event log until then.
+        trace: Box<Trace>,
+    },
+    /// The code of a client needs sockets.
+    #[error("clients with their own code run only in the turmoil world")]
+    NeedsSockets,
+    /// The simulation itself failed.
+    #[error("the {world} world failed: {why}")]
+    World { world: WorldKind, why: String },
+    /// The threads cannot be started, or do not get enough memory.
+    #[error("{0}")]
+    Threads(String),
+}
+
+/// Runs a scenario once. The same scenario, seed and world always give the same event log, byte for
+/// byte, in any build and on any thread.
+///
+/// # Errors
+/// [`RunError`] if the scenario cannot be run or its cluster does not form. Everything that goes
+/// wrong later is in the event log.
+pub fn run(scenario: &Scenario, seed: u64, world: WorldKind) -> Result<Run, RunError> {
+    run_programs(scenario, seed, world, &[])
+}
+
+/// The same with clients whose code is the user's own. `programs` belong to the clients with
+/// [`crate::scenario::ClientSpec::is_program`], in the same order.
+///
+/// # Errors
+/// As [`run`], and [`RunError::NeedsSockets`].
+pub fn run_programs(
+    scenario: &Scenario,
+    seed: u64,
+    world: WorldKind,
+    programs: &[Program],
+) -> Result<Run, RunError> {
+    match world {
+        WorldKind::Turmoil => run_turmoil(scenario, seed, programs, None),
+        WorldKind::Event if !programs.is_empty() => Err(RunError::NeedsSockets),
+        WorldKind::Event => run_in(scenario, seed, world, |plan, hosts| {
+            Ok(worlds::event::run(scenario, plan, hosts))
+        }),
+    }
+}
+
+/// Runs a scenario in the turmoil world.
+pub(crate) fn run_turmoil(
+    scenario: &Scenario,
+    seed: u64,
+    programs: &[Program],
+    conductor: Option<&mut dyn Conductor>,
+) -> Result<Run, RunError> {
+    run_in(scenario, seed, WorldKind::Turmoil, |plan, hosts| {
+        worlds::turmoil::run(scenario, plan, hosts, programs, conductor)
+    })
+}
+
+fn run_in(
+    scenario: &Scenario,
+    seed: u64,
+    world: WorldKind,
+    run: impl FnOnce(&Plan, Hosts) -> Result<Ended, String>,
+) -> Result<Run, RunError> {
+    check_clients(scenario)?;
+    let plan = Plan::new(scenario, seed)?;
+    let hosts = Hosts {
+        nodes: plan.nodes.len() as u16,
+        clients: scenario.workload.clients.len() as u16,
+    };
+    let ended = run(&plan, hosts).map_err(|why| RunError::World { world, why })?;
+    let header = header(scenario, &plan, seed, world);
+    let trace = Trace {
+        header,
+        records: ended.records,
+    };
+    if let Some(pending) = ended.not_formed {
+        return Err(RunError::NotFormed {
+            pending,
+            trace: Box::new(trace),
+        });
+    }
+    let trace_hash = TraceHash::of(&trace);
+    Ok(Run {
+        trace,
+        trace_hash,
+        scheduled_events: ended.scheduled_events,
+    })
+}
+
+/// Checks the limits that a scenario must not exceed, without running it.
+///
+/// # Errors
+/// [`RunError`] if [`run`] fails with every seed because of the nodes or clients.
+pub fn check_limits(scenario: &Scenario) -> Result<(), RunError> {
+    check_clients(scenario)?;
+    Ok(Plan::check(scenario)?)
+}
+
+fn check_clients(scenario: &Scenario) -> Result<(), RunError> {
+    let clients = scenario.workload.clients.len();
+    let fits = CLIENTS.check(clients as u64);
+    fits.map_err(|_| RunError::TooManyClients(clients))
+}
+
+/// Runs a scenario with several seeds on `jobs` threads. Each result is passed to `each` on the
+/// thread that ran it, so that only the return value of `each` has to stay in memory. The return
+/// values have the order of the seeds.
+///
+/// # Errors
+/// [`RunError::Threads`] if the threads cannot be started. The error of a run is passed to `each`.
+pub fn run_seeds<T: Send>(
+    scenario: &Scenario,
+    seeds: &[u64],
+    world: WorldKind,
+    jobs: usize,
+    each: impl Fn(u64, Result<Run, RunError>) -> T + Sync,
+) -> Result<Vec<T>, RunError> {
+    in_parallel(seeds.len(), jobs, |index| {
+        let seed = seeds[index];
+        each(seed, run(scenario, seed, world))
+    })
+}
+
+/// Calls `work` on `jobs` threads, or as many as are useful, with every index below `count`, in ascending order. The
+/// return values have the order of the indexes.
+///
+/// # Errors
+/// [`RunError::Threads`] if the threads cannot be started.
+pub fn in_parallel<T: Send>(
+    count: usize,
+    jobs: usize,
+    work: impl Fn(usize) -> T + Sync,
+) -> Result<Vec<T>, RunError> {
+    let useful = count.min(THREADS.most as usize);
+    let threads = rayon::ThreadPoolBuilder::new()
+        .num_threads(jobs.min(useful).max(1))
+        .build()
+        .map_err(|error| RunError::Threads(format!("cannot start threads: {error}")))?;
+    // Threads take one index at a time, because some runs take much longer than others.
+    let indexes = || (0..count).into_par_iter().with_max_len(1);
+    Ok(threads.install(|| indexes().map(&work).collect()))
+}
+
+/// What a world returns at the end of a run.
+pub(crate) struct Ended {
+    pub(crate) records: Vec<Record>,
+    /// What the cluster still waited for, if it did not form.
+    pub(crate) not_formed: Option<String>,
+    /// See [`Run::scheduled_events`].
+    pub(crate) scheduled_events: Option<u64>,
+}
+
+/// The directives in which a node differs from the others.
+fn own_directives(common: &Config, own: &Config) -> BTreeMap<String, String> {
+    let all = Config::directives().iter().map(|directive| directive.name);
+    let differs = all.filter(|name| common.get(name) != own.get(name));
+    differs
+        .filter_map(|name| Some((name.to_owned(), own.get(name)?)))
+        .collect()
+}
+
+/// The nodes at the start of a run.
+pub(crate) fn node_infos(scenario: &Scenario, plan: &Plan) -> Vec<NodeInfo> {
+    let specs = scenario.cluster.nodes.iter().zip(&plan.nodes);
+    let nodes = specs.map(|(spec, node)| NodeInfo {
+        name: spec.name.clone(),
+        id: node.id,
+        zone: spec.zone,
+        address: node.shown_address(),
+        replica_of: spec.replica_of.map(|master| master as NodeNumber),
+        slots: spec.slots.clone(),
+        persistent: node.config.appendonly,
+        engine: spec.engine,
+        config: (spec.config.as_ref())
+            .map_or_else(BTreeMap::new, |own| own_directives(&scenario.config, own)),
+        is_spare: spec.is_spare,
+    });
+    nodes.collect()
+}
+
+fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind) -> Header {
+    let clients = scenario.workload.clients.iter();
+    let clients = clients.map(|client| ClientInfo {
+        name: client.name.clone(),
+        zone: client.zone,
+        is_program: client.is_program,
+        keys_expire: scenario.workload.ttl_ms.is_some(),
+    });
+    Header {
+        schema_version: SCHEMA_VERSION,
+        drill: scenario.name.clone(),
+        question: scenario.question.clone(),
+        seed,
+        world: world.name().to_owned(),
+        engine: scenario.engine,
+        node_timeout_ms: scenario.config.cluster_node_timeout_ms,
+        config: scenario.config_text.clone(),
+        zones: scenario.cluster.zones.clone(),
+        nodes: node_infos(scenario, plan),
+        clients: clients.collect(),
+        epoch_ms: plan.epoch_ms,
+        converge_within_us: scenario.converge_within_us,
+        simulation: Some(SIMULATION),
+        expected: Some(scenario.expected()),
+    }
+}
