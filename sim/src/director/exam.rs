@@ -1,9 +1,10 @@
 //! Leads the cluster through its exam. `crate::exam` has the tasks and their limits.
 
-use redrill_node::{Engine, Fact, NodeId, NodeView, Quirk, ReplicationId, VoteRefusal, WallMillis};
+use redrill_node::{Engine, Fact, NodeId, Quirk, ReplicationId, VoteRefusal, WallMillis};
 
 use super::formation::Command;
 use super::health::NodeNames;
+use super::status::Peer;
 use super::{Director, Sender};
 use crate::director::world::World;
 use crate::judge::dead_ends::needs_operator;
@@ -316,9 +317,9 @@ impl Director<'_> {
     fn open_pings(&self, world: &dyn World) -> Vec<Ping> {
         let mut pings = Vec::new();
         for node in self.members(world) {
-            world.look(node, &mut |view| {
-                let peers = view.peers().filter(|peer| !peer.is_failed());
-                pings.extend(peers.filter_map(|peer| Some((node, peer.id, peer.ping_sent()?))));
+            world.look(node, &mut |status| {
+                let peers = status.peers().filter(|peer| !peer.is_failed());
+                pings.extend(peers.filter_map(|peer| Some((node, peer.id, peer.ping_sent?))));
             });
         }
         pings
@@ -327,18 +328,22 @@ impl Director<'_> {
     /// Masters that have not marked the killed node FAIL.
     fn find_blind(&self, exam: &Exam, world: &dyn World) -> Option<String> {
         let (killed, id) = exam.killed?;
-        let mut blind = Vec::new();
-        for voter in self.examined_members(world).iter().filter(|it| it.votes()) {
-            world.look(voter.node, &mut |view| {
-                // A master that knows the successor already needs no mark.
-                let is_over =
-                    |slots: &redrill_node::SlotSet| !exam.heirs.is_empty() && slots.is_empty();
-                let peer = view.peers().find(|peer| peer.id == id);
-                if peer.is_none_or(|peer| !peer.is_failed() && !is_over(&peer.slots)) {
-                    blind.push(self.node(voter.node));
-                }
-            });
-        }
+        // A master that knows the successor already needs no mark.
+        let is_over =
+            |peer: Peer<'_>| peer.is_failed() || !exam.heirs.is_empty() && peer.slots.is_empty();
+        let knows = |node| {
+            world.status(node, |status| {
+                status
+                    .peers()
+                    .find(|peer| peer.id == id)
+                    .is_some_and(is_over)
+            })
+        };
+        let members = self.examined_members(world);
+        let blind = members
+            .iter()
+            .filter(|it| it.votes() && knows(it.node) == Some(false));
+        let blind: Vec<String> = blind.map(|it| self.node(it.node)).collect();
         let killed = self.node(killed);
         (!blind.is_empty()).then(|| {
             format!(
@@ -358,21 +363,21 @@ impl Director<'_> {
 
     /// The nodes that belong to the cluster. A node that was reset or lost its files does not, until somebody joins it.
     fn examined_members(&self, world: &dyn World) -> Vec<Member> {
-        let mut found = Vec::new();
-        for node in self.members(world) {
-            world.look(node, &mut |view: NodeView<'_>| {
-                found.push(Member {
+        let member = |node| {
+            world.status(node, |status| {
+                let (myself, info) = (status.myself(), status.info());
+                Member {
                     node,
-                    id: view.id(),
-                    master: view.master_id(),
-                    has_slots: !view.cluster().myself().slots.is_empty(),
-                    in_sync: view.master_link_up(),
-                    migrates_slots: view.migrates_slots(),
-                    position: (view.replication_id(), view.replication_offset()),
-                });
-            });
-        }
-        found
+                    id: myself.id,
+                    master: myself.master,
+                    has_slots: !myself.slots.is_empty(),
+                    in_sync: info.in_sync,
+                    migrates_slots: info.migrates_slots == Some(true),
+                    position: (info.replication_id, info.replication_offset),
+                }
+            })
+        };
+        self.members(world).into_iter().filter_map(member).collect()
     }
 
     /// In older engines, an earlier election or vote can block a manual failover. So can a `CLUSTER FORGET` in any engine.

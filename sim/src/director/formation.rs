@@ -152,11 +152,9 @@ impl ClusterCreation {
 /// Whether all members run, and, if `must_know_all` is set, each of them knows all others.
 fn all_nodes_ready(world: &dyn World, members: &[NodeNumber], must_know_all: bool) -> bool {
     members.iter().all(|&node| {
-        let mut knows_all = false;
-        let runs = world.look(node, &mut |view| {
-            knows_all = view.cluster().node_count() == members.len()
-                && view.peers().all(|peer| !peer.in_handshake());
+        let knows_all = world.status(node, |status| {
+            status.node_count() == members.len() && status.peers().all(|peer| !peer.in_handshake())
         });
-        runs && (knows_all || !must_know_all)
+        knows_all.is_some_and(|knows_all| knows_all || !must_know_all)
     })
 }

@@ -3,30 +3,27 @@
 //! With 1000 nodes there are a million pairs of node and peer, and we check every 100 ms. So all
 //! nodes are compared with the first one, instead of with each other.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use redrill_node::{NodeId, NodeView, Peer, ReplicationId, SLOT_BYTES, SlotSet};
+use indexmap::{IndexMap, IndexSet};
+use redrill_node::{NodeFlags, NodeId, ReplicationId, SLOT_BYTES, SlotSet};
+use rustc_hash::FxBuildHasher;
 
+use super::status::{NodeStatus, Peer};
 use crate::director::world::World;
 use crate::log::trace::NodeNumber;
 
 /// What all nodes must know about a peer.
 #[derive(Clone, Debug)]
 struct Known {
-    id: NodeId,
     master: Option<NodeId>,
     slots: Arc<SlotSet>,
 }
 
 /// The view of the first node, with which all others are compared.
-#[derive(Debug, Default)]
-struct Reference {
-    /// In the order of that node's table.
-    known: Vec<Known>,
-    /// Indexes into `known`, sorted by node id.
-    by_id: Vec<usize>,
-}
+type Reference = IndexMap<NodeId, Known, FxBuildHasher>;
+
+type Ids = IndexSet<NodeId, FxBuildHasher>;
 
 /// Names of nodes, for messages.
 pub(super) trait NodeNames {
@@ -41,14 +38,11 @@ pub(super) fn members(
     nodes: NodeNumber,
     may_be_outside: impl Fn(NodeNumber) -> bool,
 ) -> Vec<NodeNumber> {
-    let is_member = |node: &NodeNumber| {
-        let mut knows_others = !may_be_outside(*node);
-        if !knows_others {
-            world.look(*node, &mut |view| {
-                knows_others = view.cluster().node_count() > 1 && view.peers().any(Peer::votes);
-            });
-        }
-        knows_others
+    let knows_others = |status: &dyn NodeStatus| {
+        status.node_count() > 1 && status.peers().any(|peer| peer.votes())
+    };
+    let is_member = |&node: &NodeNumber| {
+        !may_be_outside(node) || world.status(node, knows_others) == Some(true)
     };
     (0..nodes).filter(is_member).collect()
 }
@@ -63,27 +57,15 @@ pub(super) fn find_problem(
     assigned: &SlotSet,
     names: &dyn NodeNames,
 ) -> Option<String> {
-    let mut ids = BTreeSet::new();
-    for &node in members {
-        world.look(node, &mut |view| {
-            ids.insert(view.id());
-        });
-    }
+    let id = |&node| world.status(node, |status| status.myself().id);
+    let ids: Ids = members.iter().filter_map(id).collect();
     let mut reference = Reference::default();
     for &node in members {
-        let mut found = None;
-        let looked = world.look(node, &mut |view| {
-            found = problem_of_node(node, view, members.len(), &ids, names);
-            if found.is_none() && reference.known.is_empty() {
-                reference = Reference::new(view, &ids);
-            }
-            if found.is_none() {
-                found = disagreement(node, view, &reference, &ids, names);
-            }
+        let found = world.status(node, |status| {
+            problem_of_node(node, status, members.len(), &ids, names)
+                .or_else(|| disagreement(node, status, &mut reference, &ids, names))
         });
-        if !looked {
-            return Some(format!("{} does not run", names.node(node)));
-        }
+        let found = found.unwrap_or_else(|| Some(format!("{} does not run", names.node(node))));
         if found.is_some() {
             return found;
         }
@@ -100,9 +82,12 @@ pub(super) fn lagging(
     let mut offsets: Vec<(NodeId, u64)> = Vec::new();
     let mut replicas: Vec<(NodeNumber, NodeId, u64)> = Vec::new();
     for node in 0..nodes {
-        world.look(node, &mut |view| match view.master_id() {
-            Some(master) => replicas.push((node, master, view.replication_offset())),
-            None => offsets.push((view.id(), view.replication_offset())),
+        world.look(node, &mut |status| {
+            let (myself, offset) = (status.myself(), status.info().replication_offset);
+            match myself.master {
+                Some(master) => replicas.push((node, master, offset)),
+                None => offsets.push((myself.id, offset)),
+            }
         });
     }
     let behind = replicas.into_iter().find_map(|(node, master, offset)| {
@@ -125,46 +110,49 @@ pub(super) fn different_replicas(
         id: NodeId,
         master: Option<NodeId>,
         position: (ReplicationId, u64),
-        data: (u64, u64),
+        data: (u64, Option<u64>),
     }
     let mut all: Vec<Held> = Vec::new();
     for node in 0..nodes {
-        world.look(node, &mut |view| {
-            if view.is_master() || view.master_link_up() {
+        world.look(node, &mut |status| {
+            let (myself, info) = (status.myself(), status.info());
+            if myself.is_master() || info.in_sync {
                 all.push(Held {
                     node,
-                    id: view.id(),
-                    master: view.master_id(),
-                    position: (view.replication_id(), view.replication_offset()),
-                    data: (view.key_count() as u64, view.keyspace_digest()),
+                    id: myself.id,
+                    master: myself.master,
+                    position: (info.replication_id, info.replication_offset),
+                    data: (info.keys, status.keyspace_digest()),
                 });
             }
         });
     }
     let different = all.iter().filter_map(|replica| {
         let master = all.iter().find(|it| Some(it.id) == replica.master)?;
-        let is_same = replica.position != master.position || replica.data == master.data;
+        let digests = replica.data.1.zip(master.data.1);
+        let is_same = replica.position != master.position
+            || replica.data.0 == master.data.0 && digests.is_none_or(|it| it.0 == it.1);
         (!is_same).then_some((replica.node, master.node, [replica.data.0, master.data.0]))
     });
     different.collect()
 }
 
 /// Whether a peer is an id without a process that owns nothing.
-fn is_old(peer: &Peer, ids: &BTreeSet<NodeId>) -> bool {
+fn is_old(peer: &Peer<'_>, ids: &Ids) -> bool {
     peer.is_failed() && peer.slots.is_empty() && !ids.contains(&peer.id)
 }
 
 /// Finds a problem that shows in the view of one node alone.
 fn problem_of_node(
     node: NodeNumber,
-    view: NodeView<'_>,
+    status: &dyn NodeStatus,
     nodes: usize,
-    ids: &BTreeSet<NodeId>,
+    ids: &Ids,
     names: &dyn NodeNames,
 ) -> Option<String> {
     let name = || names.node(node);
-    let mut count = view.cluster().node_count();
-    for peer in view.peers() {
+    let mut count = status.node_count();
+    for peer in status.peers() {
         let peer_name = || names.id(peer.id);
         if peer.in_handshake() {
             return Some(format!(
@@ -173,9 +161,9 @@ fn problem_of_node(
                 peer.address
             ));
         }
-        if is_old(peer, ids) {
+        if is_old(&peer, ids) {
             count -= 1;
-        } else if peer.is_failed() || peer.is_timed_out() {
+        } else if peer.is_failing() {
             return Some(format!("{} holds {} for failing", name(), peer_name()));
         } else if !ids.contains(&peer.id) {
             return Some(format!(
@@ -188,72 +176,45 @@ fn problem_of_node(
     if count != nodes {
         return Some(format!("{} knows {count} nodes of {nodes}", name()));
     }
-    if !view.state_ok() {
+    let info = status.info();
+    if !info.state_ok {
         return Some(format!("the cluster state of {} is fail", name()));
     }
-    if !view.is_master() && !view.master_link_up() {
+    if !status.myself().is_master() && !info.in_sync {
         return Some(format!("{} is not in sync with its master", name()));
     }
     None
 }
 
-impl Reference {
-    fn new(view: NodeView<'_>, ids: &BTreeSet<NodeId>) -> Self {
-        let known: Vec<Known> = view
-            .peers()
-            .filter(|peer| !is_old(peer, ids))
-            .map(|peer| Known {
-                id: peer.id,
-                master: master_of(peer, view),
-                slots: Arc::clone(&peer.slots),
-            })
-            .collect();
-        let mut by_id: Vec<usize> = (0..known.len()).collect();
-        by_id.sort_by_key(|&index| known[index].id);
-        Self { known, by_id }
-    }
-
-    /// The index of a node in `known`. `guess` is tried first.
-    fn find(&self, id: NodeId, guess: usize) -> Option<usize> {
-        if self.known.get(guess).is_some_and(|known| known.id == id) {
-            return Some(guess);
-        }
-        let id_at = |&index: &usize| self.known[index].id;
-        let found = self.by_id.binary_search_by_key(&id, id_at).ok()?;
-        Some(self.by_id[found])
-    }
-}
-
-fn master_of(peer: &Peer, view: NodeView<'_>) -> Option<NodeId> {
-    let master = view.cluster().get(peer.replica_of?)?;
-    peer.is_replica().then_some(master.id)
-}
-
-/// Finds a difference between the view of a node and the reference.
+/// Finds a difference between the view of a node and the reference. The first view becomes the reference.
 fn disagreement(
     node: NodeNumber,
-    view: NodeView<'_>,
-    reference: &Reference,
-    ids: &BTreeSet<NodeId>,
+    status: &dyn NodeStatus,
+    reference: &mut Reference,
+    ids: &Ids,
     names: &dyn NodeNames,
 ) -> Option<String> {
-    let mut guess = 0;
-    for peer in view.peers().filter(|peer| !is_old(peer, ids)) {
+    let is_first = reference.is_empty();
+    for peer in status.peers().filter(|peer| !is_old(peer, ids)) {
+        let master = peer
+            .master
+            .filter(|_| peer.flags.contains(NodeFlags::REPLICA));
+        if is_first {
+            let slots = Arc::clone(peer.slots);
+            reference.insert(peer.id, Known { master, slots });
+        }
         let (name, peer_name) = (|| names.node(node), || names.id(peer.id));
-        let Some(index) = reference.find(peer.id, guess) else {
+        let Some(known) = reference.get(&peer.id) else {
             return Some(format!("{} knows {}, others do not", name(), peer_name()));
         };
-        // Most node tables have the same order, so the next peer is probably the next one here too.
-        guess = index + 1;
-        let known = &reference.known[index];
-        if master_of(peer, view) != known.master {
+        if master != known.master {
             return Some(format!(
                 "{} and others differ on the role of {}",
                 name(),
                 peer_name()
             ));
         }
-        let same = Arc::ptr_eq(&known.slots, &peer.slots) || known.slots == peer.slots;
+        let same = Arc::ptr_eq(&known.slots, peer.slots) || known.slots == *peer.slots;
         if !same {
             return Some(format!(
                 "{} and others differ on the slots of {}",
@@ -271,21 +232,22 @@ fn problem_of_agreement(
     assigned: &SlotSet,
     names: &dyn NodeNames,
 ) -> Option<String> {
-    let find = |id: NodeId| Some(&reference.known[reference.find(id, 0)?]);
-    let mut by_id = reference.by_id.iter().map(|&index| &reference.known[index]);
-    let chained = by_id.find(|known| {
-        known
-            .master
-            .is_some_and(|master| find(master).is_none_or(|known| known.master.is_some()))
-    });
-    if let Some(known) = chained {
+    let is_master = |id| {
+        reference
+            .get(&id)
+            .is_some_and(|known| known.master.is_none())
+    };
+    let chained = reference
+        .iter()
+        .filter(|(_, known)| !known.master.is_none_or(is_master));
+    if let Some(id) = chained.map(|(id, _)| *id).min() {
         return Some(format!(
             "{} replicates a node that is no master",
-            names.id(known.id)
+            names.id(id)
         ));
     }
     let mut owned = [0; SLOT_BYTES];
-    for known in &reference.known {
+    for known in reference.values() {
         for (all, of_node) in owned.iter_mut().zip(known.slots.bitmap()) {
             *all |= of_node;
         }

@@ -17,6 +17,7 @@ mod processes;
 pub mod select;
 mod snapshot;
 mod stage;
+pub mod status;
 #[cfg(test)]
 mod tests;
 mod weather;
@@ -586,9 +587,9 @@ impl Director<'_> {
         }
     }
 
-    fn read_back(&mut self, now_us: u64, world: &dyn World) {
+    fn read_back(&mut self, now_us: u64, world: &mut dyn World) {
         if let Audit::Reading(reading) = &mut self.audit
-            && reading.continue_reading(now_us, world, &mut self.recorder.borrow_mut())
+            && reading.continue_reading(now_us, world, &self.recorder)
         {
             self.enter(now_us, Phase::Done, u64::MAX);
         }
@@ -726,11 +727,8 @@ impl Director<'_> {
     }
 
     fn record_bus_traffic(&self, now_us: u64, world: &dyn World) {
-        let sent_bytes = (0..self.hosts.nodes).map(|node| {
-            let mut sent_bytes = None;
-            world.look(node, &mut |view| sent_bytes = Some(view.bus_bytes_sent()));
-            sent_bytes
-        });
+        let sent_bytes = (0..self.hosts.nodes)
+            .map(|node| world.status(node, |status| status.info().bus_bytes_sent)?);
         let sent_bytes = sent_bytes.collect();
         self.record(now_us, Event::BusTraffic { sent_bytes });
     }
@@ -739,7 +737,7 @@ impl Director<'_> {
     fn observe_roles(&mut self, world: &dyn World) {
         for node in 0..self.hosts.nodes {
             let roles = &mut self.roles;
-            if !world.look(node, &mut |view| roles.observe(node, view)) {
+            if !world.look(node, &mut |status| roles.observe(node, status.myself())) {
                 roles.observe_down(node);
             }
         }

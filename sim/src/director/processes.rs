@@ -126,11 +126,11 @@ impl Director<'_> {
 
     /// A process that is killed cannot record itself which data it had.
     fn record_last_data(&self, now_us: u64, node: NodeNumber, world: &dyn World) {
-        world.look(node, &mut |view| {
-            let (version, why) = (view.data_version(), KeyspaceChange::Ended);
+        if let Some(Some(version)) = world.status(node, |status| status.info().data_version) {
+            let why = KeyspaceChange::Ended;
             let fact = Fact::Keyspace { version, why };
             self.record(now_us, Event::Node { node, fact });
-        });
+        }
     }
 
     /// Ends the outage of a process by one fault. It starts when no other fault keeps it down.

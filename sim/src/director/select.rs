@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use redrill_node::{NodeId, NodeView, Slot, SlotSet};
+use redrill_node::{NodeId, Slot, SlotSet};
 
+use super::status::Peer;
 use crate::log::trace::{ClientNumber, FaultTargets, NodeNumber};
 use crate::machine::rng::{Stream, draw};
 use crate::scenario::{Scenario, Selector};
@@ -62,14 +63,13 @@ impl Roles {
     }
 
     /// Updates the role of a running node.
-    pub fn observe(&mut self, node: NodeNumber, view: NodeView<'_>) {
-        let myself = view.cluster().myself();
+    pub fn observe(&mut self, node: NodeNumber, myself: Peer<'_>) {
         self.nodes[usize::from(node)] = Role {
             id: myself.id,
             runs: true,
-            master: view.master_id(),
+            master: myself.master,
             config_epoch: myself.config_epoch,
-            slots: Arc::clone(&myself.slots),
+            slots: Arc::clone(myself.slots),
         };
     }
 

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use redrill_node::{NodeId, NodeView, Peer, SlotRange, SlotSet};
+use redrill_node::{Config, NodeId, SlotRange, SlotSet};
 
 use super::Director;
+use super::status::{Info, NodeStatus, Peer};
 use crate::director::world::World;
 use crate::judge::dead_ends::MANY_COPIES;
 use crate::judge::succession::{Link, Settings};
 use crate::log::state::{ClusterState, NodeState, Shortage, SilentMaster};
-use crate::log::trace::{Event, NodeNumber};
+use crate::log::trace::Event;
 
 impl Director<'_> {
     pub(super) fn record_state(&self, now_us: u64, world: &dyn World) {
@@ -23,19 +24,21 @@ impl Director<'_> {
     pub(crate) fn state(&self, world: &dyn World) -> ClusterState {
         let mut running = BTreeMap::new();
         for node in 0..self.hosts.nodes {
-            world.look(node, &mut |view| {
-                let slots = Arc::clone(&view.cluster().myself().slots);
-                running.insert(
-                    view.id(),
-                    Running {
-                        address: self.address(node),
-                        slots,
-                        is_alone: view.cluster().node_count() == 1,
-                    },
-                );
+            world.look(node, &mut |status| {
+                let myself = status.myself();
+                let now = Running {
+                    address: self.address(node),
+                    slots: Arc::clone(myself.slots),
+                    is_alone: status.node_count() == 1,
+                };
+                running.insert(myself.id, now);
             });
         }
-        let nodes = (0..self.hosts.nodes).map(|node| state_of(node, &running, world));
+        let nodes = (0..).zip(&self.plan.nodes).map(|(node, planned)| {
+            world.status(node, |status| {
+                state_of(status, status.config().unwrap_or(&planned.config), &running)
+            })
+        });
         ClusterState {
             nodes: nodes.collect(),
         }
@@ -50,96 +53,69 @@ struct Running {
 }
 
 fn state_of(
-    node: NodeNumber,
+    status: &dyn NodeStatus,
+    config: &Config,
     running: &BTreeMap<NodeId, Running>,
-    world: &dyn World,
-) -> Option<NodeState> {
-    let mut state = None;
-    world.look(node, &mut |view| {
-        let own = view.cluster().myself();
-        let voters = view.peers().filter(|peer| peer.votes()).count();
-        let silent = view.peers().filter(|peer| {
-            matters(peer, view) && (!answers(peer) || !running.contains_key(&peer.id))
-        });
-        state = Some(NodeState {
-            id: own.id,
-            replica_of: view.master_id(),
-            in_sync: view.master_link_up(),
-            unfinished_copies: view.unfinished_copies().min(MANY_COPIES),
-            may_stand: !view.is_master() && may_stand(view),
-            slots: own.slots.ranges(),
-            was_forgotten: view.peers().any(|peer| {
-                let now = running.get(&peer.id).filter(|_| peer.id != view.id());
-                now.is_some_and(|now| now.is_alone)
-            }),
-            importing: importing(view),
-            misplaced: misplaced(view, running),
-            state_ok: view.state_ok(),
-            lacks: shortage(view),
-            knows: view.cluster().node_count() as u16,
-            voters: voters as u16,
-            silent: silent
-                .map(|peer| SilentMaster {
-                    id: peer.id,
-                    slots: peer.slots.ranges(),
-                    has_moved: running.get(&peer.id).is_some_and(|now| {
-                        (Some(now.address.ip()), now.address.port())
-                            != (peer.address.ip, peer.address.port)
-                    }),
-                })
-                .collect(),
-        });
+) -> NodeState {
+    let (own, info) = (status.myself(), status.info());
+    let others = || status.peers().filter(|peer| peer.id != own.id);
+    let silent = others().filter(|peer| {
+        let matters = peer.votes() || own.master == Some(peer.id);
+        matters && (peer.is_failing() || peer.in_handshake() || !running.contains_key(&peer.id))
     });
-    state
-}
-
-fn shortage(view: NodeView<'_>) -> Option<Shortage> {
-    if view.is_busy() {
-        return Some(Shortage::EndOfScript);
+    NodeState {
+        id: own.id,
+        replica_of: own.master,
+        in_sync: info.in_sync,
+        unfinished_copies: info.unfinished_copies.unwrap_or(0).min(MANY_COPIES),
+        may_stand: !own.is_master() && may_stand(&info, config),
+        slots: own.slots.ranges(),
+        was_forgotten: others().any(|peer| running.get(&peer.id).is_some_and(|now| now.is_alone)),
+        importing: status.importing().ranges(),
+        misplaced: misplaced(status, running),
+        state_ok: info.state_ok,
+        lacks: shortage(&info, config),
+        knows: status.node_count() as u16,
+        voters: status.peers().filter(Peer::votes).count() as u16,
+        silent: silent
+            .map(|peer| SilentMaster {
+                id: peer.id,
+                slots: peer.slots.ranges(),
+                has_moved: running.get(&peer.id).is_some_and(|now| {
+                    (Some(now.address.ip()), now.address.port())
+                        != (peer.address.ip, peer.address.port)
+                }),
+            })
+            .collect(),
     }
-    let (refusals, needed) = (view.refusals(), view.config().min_replicas_to_write);
-    let memory = refusals.out_of_memory.then_some(Shortage::Memory);
-    memory.or(refusals
-        .too_few_replicas
-        .then_some(Shortage::Replicas(needed)))
 }
 
-fn may_stand(view: NodeView<'_>) -> bool {
-    let link = view.data_age_s().map_or(Link::Never, |_| Link::LostAt(0));
-    let age_us = view.data_age_s().unwrap_or(0) * 1_000_000;
-    Settings::of(view.config()).refusal(link, age_us).is_none()
+fn shortage(info: &Info, config: &Config) -> Option<Shortage> {
+    let all = [
+        (info.is_busy, Shortage::EndOfScript),
+        (info.is_out_of_memory, Shortage::Memory),
+        (
+            info.lacks_replicas,
+            Shortage::Replicas(config.min_replicas_to_write),
+        ),
+    ];
+    all.into_iter().find(|it| it.0 == Some(true)).map(|it| it.1)
 }
 
-fn importing(view: NodeView<'_>) -> Vec<SlotRange> {
-    let table = view.cluster();
-    if !table.is_importing_any() {
-        return Vec::new();
-    }
-    let all = 0..redrill_node::SLOT_COUNT as u16;
-    let importing: SlotSet = all
-        .filter(|slot| table.importing_from(*slot).is_some())
-        .collect();
-    importing.ranges()
+fn may_stand(info: &Info, config: &Config) -> bool {
+    let link = info.data_age_s.map_or(Link::Never, |_| Link::LostAt(0));
+    let age_us = info.data_age_s.unwrap_or(0) * 1_000_000;
+    Settings::of(config).refusal(link, age_us).is_none()
 }
 
-fn misplaced(view: NodeView<'_>, running: &BTreeMap<NodeId, Running>) -> Vec<SlotRange> {
-    let wrong = view.peers().filter_map(|peer| {
+fn misplaced(status: &dyn NodeStatus, running: &BTreeMap<NodeId, Running>) -> Vec<SlotRange> {
+    let wrong = status.peers().filter_map(|peer| {
         let real = running
             .get(&peer.id)
-            .filter(|it| !peer.slots.is_empty() && it.slots != peer.slots)?;
-        let mut slots = SlotSet::clone(&peer.slots);
+            .filter(|it| !peer.slots.is_empty() && it.slots != *peer.slots)?;
+        let mut slots = SlotSet::clone(peer.slots);
         slots.remove_all(&real.slots);
         Some(slots.ranges())
     });
     wrong.flatten().collect()
-}
-
-/// Whether a peer is a master with slots or the master of this node.
-fn matters(peer: &Peer, view: NodeView<'_>) -> bool {
-    (peer.votes() || view.master_id() == Some(peer.id)) && peer.id != view.id()
-}
-
-/// Whether a node thinks that a peer works.
-const fn answers(peer: &Peer) -> bool {
-    !peer.is_failed() && !peer.is_timed_out() && !peer.in_handshake()
 }

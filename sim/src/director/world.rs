@@ -5,8 +5,9 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
-use redrill_node::{CommandLine, NodeView};
+use redrill_node::CommandLine;
 
+use super::status::NodeStatus;
 use crate::client::WrittenKey;
 use crate::log::trace::{ClientNumber, NodeNumber};
 use crate::machine::disk::HostDisk;
@@ -41,14 +42,39 @@ pub struct Capabilities {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct CommandId(pub u32);
 
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum KeyRequest {
+    Get,
+    /// `ASKING`, and then `GET`.
+    Asking,
+    /// What the owner of the slot has stored, although it refuses clients. A world that cannot find out is `Silent`.
+    Stored,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum KeyReply {
+    /// The [`redrill_node::write_digest`] of the value; `None` if the key does not exist.
+    Found(Option<u64>),
+    /// With its code, such as `MOVED`.
+    Error(String),
+    /// The node does not answer.
+    Silent,
+    Pending,
+}
+
 /// What the director can do to the simulated machines. Everything happens at the present time.
 ///
 /// A world reports what happens (facts, operations, answers) to the [`crate::recorder::Recorder`].
 /// The [`crate::director::Director`] decides what to do and when.
 pub trait World {
-    /// Calls `look` with a view of a node. Returns false without a call if the process does not run
-    /// or has not loaded its state file yet.
-    fn look(&self, node: NodeNumber, look: &mut dyn FnMut(NodeView<'_>)) -> bool;
+    /// Calls `look` with the status of a node, also if it is stopped or blocked. Returns false without a call if the
+    /// process does not run or has not loaded its state file yet.
+    fn look(&self, node: NodeNumber, look: &mut dyn FnMut(&dyn NodeStatus)) -> bool;
+
+    /// Reads a key for the audit. A world that needs time sends the request and returns [`KeyReply::Pending`]. The
+    /// director then repeats the call every 100 ms until it gets another reply, which the world must give after a
+    /// timeout of its own. Many keys can be pending, but only one request for each.
+    fn read(&mut self, node: NodeNumber, key: &WrittenKey, request: KeyRequest) -> KeyReply;
 
     /// Whether a node would handle a command now: its process runs, and is neither stopped nor
     /// blocked.
@@ -114,6 +140,21 @@ pub trait World {
     /// The keys that the clients tried to write, client by client, each in the order of its first
     /// write.
     fn take_written(&mut self) -> Vec<WrittenKey>;
+}
+
+impl dyn World + '_ {
+    /// What `read` finds in the status of a node; `None` if [`World::look`] has none.
+    pub fn status<T>(
+        &self,
+        node: NodeNumber,
+        read: impl FnOnce(&dyn NodeStatus) -> T,
+    ) -> Option<T> {
+        let (mut read, mut found) = (Some(read), None);
+        self.look(node, &mut |status| {
+            found = read.take().map(|read| read(status))
+        });
+        found
+    }
 }
 
 /// How the hosts of a network are numbered: nodes, then clients, then the operator.

@@ -1,5 +1,6 @@
 //! The worlds in which a scenario can run. Both implement [`crate::world::World`].
 
+mod built_in;
 pub(crate) mod event;
 pub mod live;
 pub mod panics;

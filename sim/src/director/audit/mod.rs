@@ -1,21 +1,23 @@
 //! Reads all written keys after the cluster has converged, to find out which writes were lost.
 //!
-//! We call the nodes directly and not through the simulated network: it works again at this point,
-//! and thousands of requests would only take time. The nodes check these requests exactly like a
-//! `GET` of a client. So we follow `MOVED` and `ASK`, and retry after other errors, like a cluster
-//! client.
+//! We follow `MOVED` and `ASK`, and retry after other errors, like a cluster client. Built-in nodes answer at once, so
+//! that all keys are read at one instant. If a world needs time, we remember how far each key has come.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use indexmap::IndexMap;
-use redrill_node::{ReadBack, write_digest_of};
 use rustc_hash::FxBuildHasher;
 
 use crate::client::WrittenKey;
 use crate::client::slots::{Addresses, ErrorReply, Slots};
-use crate::director::world::World;
+use crate::director::world::{KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
 use crate::log::trace::NodeNumber;
 use crate::scenario::{Keys, NodeSpec};
 
+#[cfg(test)]
+mod slow_world_tests;
 #[cfg(test)]
 mod tests;
 
@@ -29,10 +31,37 @@ const REDIRECTS: usize = 5;
 #[derive(Debug)]
 pub(super) struct KeyReader {
     keys: Vec<WrittenKey>,
+    /// The keys that wait for a reply, by their digest.
+    pending: BTreeMap<u64, Attempt>,
     slots: Slots,
     addresses: Addresses,
     nodes: NodeNumber,
     until_us: u64,
+}
+
+/// The next request for a key, and what the earlier ones have shown.
+#[derive(Debug)]
+struct Attempt {
+    node: NodeNumber,
+    request: KeyRequest,
+    redirects: usize,
+    silent: Option<NodeNumber>,
+    sent_on_by: Option<NodeNumber>,
+    /// What each owner of the slot has stored.
+    stored: Vec<(Option<u64>, NodeNumber)>,
+}
+
+impl Attempt {
+    const fn new(node: NodeNumber, request: KeyRequest) -> Self {
+        Self {
+            node,
+            request,
+            redirects: 0,
+            silent: None,
+            sent_on_by: None,
+            stored: Vec::new(),
+        }
+    }
 }
 
 /// The result of reading a key.
@@ -46,6 +75,9 @@ enum Outcome {
     Stranded(NodeNumber),
     /// An error that a retry will not solve.
     Refused,
+    /// Not even the owner of the slot has shown what it has stored.
+    Unreadable,
+    Pending,
 }
 
 impl KeyReader {
@@ -57,6 +89,7 @@ impl KeyReader {
     ) -> Self {
         Self {
             keys,
+            pending: BTreeMap::new(),
             slots: Slots::initial(nodes),
             addresses,
             nodes: nodes.len() as NodeNumber,
@@ -69,75 +102,89 @@ impl KeyReader {
     pub(super) fn continue_reading(
         &mut self,
         now_us: u64,
-        world: &dyn World,
-        recorder: &mut Recorder,
+        world: &mut dyn World,
+        recorder: &RefCell<Recorder>,
     ) -> bool {
         let is_last = now_us >= self.until_us;
         let mut keys = std::mem::take(&mut self.keys);
         keys.retain(|key| {
-            match self.read(key, world) {
-                Outcome::Found(found, node) => {
-                    recorder.audited(now_us, key.digest, found, Some(node));
+            let master = self.slots.master(key.slot).unwrap_or(0);
+            let attempt = self.pending.remove(&key.digest);
+            let mut attempt = attempt.unwrap_or(Attempt::new(master, KeyRequest::Get));
+            let (found, node) = loop {
+                let outcome = match attempt.request {
+                    KeyRequest::Stored => self.read_unserved(key, &mut attempt, world),
+                    KeyRequest::Get | KeyRequest::Asking => self.read(key, &mut attempt, world),
+                };
+                match outcome {
+                    Outcome::Found(found, node) => break (found, Some(node)),
+                    Outcome::NotYet | Outcome::Stranded(_) if !is_last => {
+                        // The next try starts at another node, in case this one has left the cluster.
+                        let asked = self.slots.master(key.slot).unwrap_or(0);
+                        self.slots.set_master(key.slot, (asked + 1) % self.nodes);
+                        return true;
+                    }
+                    Outcome::Stranded(owner) => break (None, Some(owner)),
+                    Outcome::NotYet | Outcome::Refused => {
+                        attempt = Attempt::new(0, KeyRequest::Stored)
+                    }
+                    Outcome::Unreadable => break (None, None),
+                    Outcome::Pending => {
+                        self.pending.insert(key.digest, attempt);
+                        return true;
+                    }
                 }
-                Outcome::NotYet | Outcome::Stranded(_) if !is_last => {
-                    // The next try starts at another node, in case this one has left the cluster.
-                    let asked = self.slots.master(key.slot).unwrap_or(0);
-                    self.slots.set_master(key.slot, (asked + 1) % self.nodes);
-                    return true;
-                }
-                Outcome::Stranded(owner) => {
-                    recorder.audited(now_us, key.digest, None, Some(owner));
-                }
-                Outcome::NotYet | Outcome::Refused => {
-                    let (found, owner) = self.read_unserved(key, world).unzip();
-                    recorder.audited(now_us, key.digest, found.flatten(), owner);
-                }
-            }
+            };
+            recorder
+                .borrow_mut()
+                .audited(now_us, key.digest, found, node);
             false
         });
         self.keys = keys;
         self.keys.is_empty()
     }
 
-    fn read(&mut self, key: &WrittenKey, world: &dyn World) -> Outcome {
-        let mut node = self.slots.master(key.slot).unwrap_or(0);
-        let mut asking = false;
-        let mut silent = None;
-        let mut sent_on_by = None;
-        for _ in 0..=REDIRECTS {
-            let Some(answer) = ask(world, node, key, asking) else {
-                // Another node may know the new owner.
-                silent = Some(node);
-                let other = (0..self.nodes).find(|&other| other != node && world.answers(other));
-                let Some(other) = other else {
-                    return Outcome::NotYet;
-                };
-                (node, asking) = (other, false);
-                continue;
-            };
-            let text = match answer {
+    fn read(&mut self, key: &WrittenKey, at: &mut Attempt, world: &mut dyn World) -> Outcome {
+        while at.redirects <= REDIRECTS {
+            let (node, asking) = (at.node, at.request == KeyRequest::Asking);
+            let reply = world.read(node, key, at.request);
+            at.redirects += usize::from(reply != KeyReply::Pending);
+            let text = match reply {
                 // Neither end of a moving slot has the key. Unless it had moved, the owner has lost it.
-                Ok(None) if asking => return Outcome::Found(None, sent_on_by.unwrap_or(node)),
-                Ok(found) => return Outcome::Found(found, node),
-                Err(text) => text,
+                KeyReply::Found(None) if asking => {
+                    return Outcome::Found(None, at.sent_on_by.unwrap_or(node));
+                }
+                KeyReply::Found(found) => return Outcome::Found(found, node),
+                KeyReply::Error(text) => text,
+                KeyReply::Pending => return Outcome::Pending,
+                KeyReply::Silent => {
+                    // Another node may know the new owner.
+                    let other =
+                        (0..self.nodes).find(|&other| other != node && world.answers(other));
+                    let Some(other) = other else {
+                        return Outcome::NotYet;
+                    };
+                    (at.node, at.request, at.silent) = (other, KeyRequest::Get, Some(node));
+                    continue;
+                }
             };
             // A node can have had several addresses.
             let node_at = |address: NodeNumber| address % self.nodes;
             match ErrorReply::of(&text, &self.addresses) {
-                ErrorReply::Moved(_, owner) if Some(node_at(owner)) == silent => {
+                ErrorReply::Moved(_, owner) if Some(node_at(owner)) == at.silent => {
                     return Outcome::NotYet;
                 }
-                ErrorReply::Moved(_, owner) if asking && Some(node_at(owner)) == sent_on_by => {
+                ErrorReply::Moved(_, owner) if asking && Some(node_at(owner)) == at.sent_on_by => {
                     return Outcome::Stranded(node_at(owner));
                 }
                 ErrorReply::Moved(slot, owner) => {
                     let owner = node_at(owner);
                     self.slots.set_master(slot, owner);
-                    (node, asking) = (owner, false);
+                    (at.node, at.request) = (owner, KeyRequest::Get);
                 }
                 ErrorReply::Ask(other) => {
-                    sent_on_by = Some(node);
-                    (node, asking) = (node_at(other), true);
+                    at.sent_on_by = Some(node);
+                    (at.node, at.request) = (node_at(other), KeyRequest::Asking);
                 }
                 ErrorReply::ClusterDown | ErrorReply::Later => return Outcome::NotYet,
                 ErrorReply::Other => return Outcome::Refused,
@@ -148,21 +195,22 @@ impl KeyReader {
 
     /// Reads a key from the only owner of its slot, although it refuses clients. Masters do so while the slots of
     /// another shard have no owner, and their data is not lost.
-    fn read_unserved(
-        &self,
-        key: &WrittenKey,
-        world: &dyn World,
-    ) -> Option<(Option<u64>, NodeNumber)> {
-        let mut owners = (0..self.nodes).filter_map(|node| {
-            let mut stored = None;
-            if world.answers(node) {
-                world.look(node, &mut |view| {
-                    stored = view.stored(&key.key).map(|read| digest(key, &read));
-                });
+    fn read_unserved(&self, key: &WrittenKey, at: &mut Attempt, world: &mut dyn World) -> Outcome {
+        for node in at.node..self.nodes {
+            let is_owner = world.status(node, |it| it.myself().slots.contains(key.slot));
+            if is_owner == Some(true) {
+                at.node = node;
+                match world.read(node, key, KeyRequest::Stored) {
+                    KeyReply::Found(found) => at.stored.push((found, node)),
+                    KeyReply::Pending => return Outcome::Pending,
+                    KeyReply::Error(_) | KeyReply::Silent => {}
+                }
             }
-            Some((stored?.ok()?, node))
-        });
-        owners.next().filter(|_| owners.next().is_none())
+        }
+        match at.stored[..] {
+            [(found, owner)] => Outcome::Found(found, owner),
+            _ => Outcome::Unreadable,
+        }
     }
 }
 
@@ -178,33 +226,5 @@ pub(super) fn without_duplicates(keys: Vec<WrittenKey>, drawn: Keys) -> Vec<Writ
             }
             once.into_values().collect()
         }
-    }
-}
-
-/// What a node replies to `GET`: the digest of the value, or an error. `None` if the node does not
-/// answer.
-fn ask(
-    world: &dyn World,
-    node: NodeNumber,
-    key: &WrittenKey,
-    asking: bool,
-) -> Option<Result<Option<u64>, String>> {
-    let mut answer = None;
-    if world.answers(node) {
-        world.look(node, &mut |view| {
-            answer = view
-                .read_back(&key.key, asking)
-                .map(|read| digest(key, &read));
-        });
-    }
-    answer
-}
-
-/// The digest of a value that was read, or the error.
-fn digest(key: &WrittenKey, read: &ReadBack<'_>) -> Result<Option<u64>, String> {
-    match read {
-        ReadBack::Value(value) => Ok(Some(write_digest_of(key.digest, value))),
-        ReadBack::Nil => Ok(None),
-        ReadBack::Error(text) => Err(text.clone()),
     }
 }

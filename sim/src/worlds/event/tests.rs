@@ -14,6 +14,8 @@ use redrill_node::{
 use super::disk::Disk;
 use super::simulation::Simulation;
 use crate::client::{Client, Setup};
+use crate::director::Command;
+use crate::director::status::{Info, NodeStatus, ServerStatus};
 use crate::director::world::CommandId;
 use crate::log::trace::{Event, Outcome, Record};
 use crate::machine::disk::HostDisk;
@@ -429,4 +431,72 @@ fn a_process_that_ends_before_the_syn_arrives_refuses_it() {
     let later_us = simulation.now_us + 1000;
     run_until(&mut simulation, later_us);
     assert_eq!(answer(&simulation, 1).as_deref(), Some("cannot connect"));
+}
+
+/// The status that a node tells in its answers.
+fn asked_status(simulation: &mut Simulation, node: u16) -> ServerStatus {
+    let commands = ["CLUSTER NODES", "CLUSTER INFO", "INFO"];
+    let texts = commands.map(|command| operate(simulation, node, command));
+    ServerStatus::parse(&texts[0], &texts[1], &texts[2]).unwrap()
+}
+
+fn operate(simulation: &mut Simulation, node: u16, command: &str) -> String {
+    let words = Command::new(command.to_owned()).words;
+    let id = CommandId(simulation.now_us as u32);
+    simulation.send_operator_command(id, NODES + 1, node, words, 1_000_000);
+    loop {
+        simulation.run_next(u64::MAX);
+        if let Some(answer) = simulation.recorder.borrow_mut().take_answer(id) {
+            return answer.text;
+        }
+    }
+}
+
+fn assert_statuses_are_equal(simulation: &mut Simulation) {
+    for node in Vec::from_iter((0..NODES).filter(|node| simulation.has_process(*node))) {
+        let asked = asked_status(simulation, node);
+        let view = simulation.node(node).unwrap().view();
+        let asked = asked.with_config(view.config().clone().into());
+        let [told, own] = [&asked as &dyn NodeStatus, &view].map(|status| {
+            let peers = BTreeMap::from_iter(status.peers().map(|peer| (peer.id, peer)));
+            let info = Info {
+                migrates_slots: None,
+                unfinished_copies: None,
+                bus_bytes_sent: None,
+                data_version: None,
+                ..status.info()
+            };
+            (
+                status.myself(),
+                peers,
+                status.node_count(),
+                status.importing(),
+                info,
+            )
+        });
+        assert_eq!(told, own, "n{node} at {} µs", simulation.now_us);
+    }
+}
+
+#[test]
+fn the_shortcut_equals_the_answers_of_a_node_through_a_failover() {
+    let mut simulation = world(2, 100.0);
+    run_until(&mut simulation, 6_000_000);
+    let import = format!("CLUSTER SETSLOT 9000 IMPORTING {}", id(1));
+    for (node, command) in [
+        (0, &*import),
+        (0, "CLUSTER MEET 10.0.9.9 7000"),
+        (0, "CONFIG SET min-replicas-to-write 2"),
+        (2, "CONFIG SET maxmemory 1"),
+    ] {
+        assert_eq!(operate(&mut simulation, node, command), "OK");
+    }
+    run_until(&mut simulation, 7_000_000);
+    simulation.set_rate_factor(0, 0.0);
+    simulation.kill(1);
+    for half_second in 15..28 {
+        run_until(&mut simulation, half_second * 500_000);
+        assert_statuses_are_equal(&mut simulation);
+    }
+    assert!(asked_status(&mut simulation, 4).myself().votes());
 }

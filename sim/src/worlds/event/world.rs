@@ -5,19 +5,21 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
-use redrill_node::{CommandLine, Config, NodeView};
+use redrill_node::{CommandLine, Config};
 
 use super::disk::Disk;
 use super::simulation::Simulation;
 use crate::client::{Client, Setup, WrittenKey};
 use crate::director::Director;
 use crate::director::plan::Plan;
-use crate::director::world::{CommandId, Hosts, World};
+use crate::director::status::NodeStatus;
+use crate::director::world::{CommandId, Hosts, KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
 use crate::log::trace::{NodeNumber, StateLoad};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, HostNumber, Network, Port};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
+use crate::worlds::built_in;
 use crate::worlds::run::Ended;
 
 /// Runs a scenario to its end.
@@ -120,14 +122,16 @@ impl<'a> EventWorld<'a> {
 }
 
 impl World for EventWorld<'_> {
-    fn look(&self, node: NodeNumber, look: &mut dyn FnMut(NodeView<'_>)) -> bool {
-        match self.simulation.node(node) {
-            Some(process) => {
-                look(process.view());
-                true
-            }
-            None => false,
-        }
+    fn look(&self, node: NodeNumber, look: &mut dyn FnMut(&dyn NodeStatus)) -> bool {
+        let process = self.simulation.node(node);
+        process.map(|process| look(&process.view())).is_some()
+    }
+
+    fn read(&mut self, node: NodeNumber, key: &WrittenKey, request: KeyRequest) -> KeyReply {
+        let process = self.simulation.node(node).filter(|_| self.answers(node));
+        process.map_or(KeyReply::Silent, |it| {
+            built_in::read(it.view(), key, request)
+        })
     }
 
     fn answers(&self, node: NodeNumber) -> bool {

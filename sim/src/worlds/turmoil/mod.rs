@@ -16,19 +16,21 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::Duration;
 
-use redrill_node::{CommandLine, NodeView};
+use redrill_node::CommandLine;
 
 use crate::client::program::{ClusterAccess, Program};
 use crate::client::{Client, Setup, WrittenKey};
 use crate::director::Director;
 use crate::director::plan::Plan;
-use crate::director::world::{CommandId, Hosts, World};
+use crate::director::status::NodeStatus;
+use crate::director::world::{CommandId, Hosts, KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, NodeNumber, PauseKind, ProcessChange};
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, Network};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
+use crate::worlds::built_in;
 use crate::worlds::live::{Conductor, Moment, Order};
 use crate::worlds::run::Ended;
 use clients::{Request, RequestQueue, SharedClient};
@@ -239,14 +241,18 @@ impl<'a> TurmoilWorld<'a> {
 }
 
 impl World for TurmoilWorld<'_> {
-    fn look(&self, node: NodeNumber, look: &mut dyn FnMut(NodeView<'_>)) -> bool {
+    fn look(&self, node: NodeNumber, look: &mut dyn FnMut(&dyn NodeStatus)) -> bool {
         let host = self.node(node);
-        host.runs.get()
-            && host
-                .control
-                .borrow()
-                .with_node(|node| look(node.view()))
-                .is_some()
+        let control = host.control.borrow();
+        host.runs.get() && control.with_node(|node| look(&node.view())).is_some()
+    }
+
+    fn read(&mut self, node: NodeNumber, key: &WrittenKey, request: KeyRequest) -> KeyReply {
+        let control = self.node(node).control.borrow();
+        let reply = control.with_node(|it| built_in::read(it.view(), key, request));
+        reply
+            .filter(|_| self.answers(node))
+            .unwrap_or(KeyReply::Silent)
     }
 
     fn answers(&self, node: NodeNumber) -> bool {
