@@ -15,7 +15,7 @@ pub mod scenario;
 mod worlds;
 
 #[doc(hidden)]
-pub use client::{operator, program};
+pub use client::operator;
 #[doc(inline)]
 pub use director::fault;
 pub use director::world::{Capabilities, UnknownWorld, WorldKind};
@@ -40,4 +40,4 @@ pub use scenario::words;
 pub use scenario::{limits, weather};
 pub use worlds::run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
 #[doc(hidden)]
-pub use worlds::{live, panics, run};
+pub use worlds::{live, panics, program, run};

@@ -18,7 +18,6 @@ pub(crate) mod observed;
 mod operations;
 pub mod operator;
 mod pipeline;
-pub mod program;
 pub(crate) mod slots;
 #[cfg(test)]
 mod tests;

@@ -8,14 +8,14 @@
 use redrill_node::{Engine, Fact, NodeId, ReplicationId, SlotRange};
 use serde::{Deserialize, Serialize};
 
-use crate::director::fault::CrashKind;
-pub use crate::director::fault::FaultKind;
 use crate::judge::exam::Examined;
 use crate::log::contact::ContactChange;
+pub use crate::log::fault_kind::FaultKind;
 use crate::log::state::ClusterState;
 #[allow(deprecated)]
 #[doc(hidden)]
 pub use crate::old_names::Touched;
+use crate::scenario::CrashKind;
 use crate::scenario::Expected;
 use crate::scenario::weather::WeatherKind;
 

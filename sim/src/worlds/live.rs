@@ -5,10 +5,10 @@
 
 use std::net::SocketAddr;
 
-use crate::client::program::Program;
 use crate::log::state::ClusterState;
 use crate::log::trace::{NodeNumber, Phase, Record};
 use crate::scenario::{Scenario, Step};
+use crate::worlds::program::Program;
 use crate::worlds::run::{Run, RunError, run_turmoil};
 
 /// Controls a run while it goes on.

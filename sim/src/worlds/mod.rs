@@ -4,5 +4,6 @@ mod built_in;
 pub(crate) mod event;
 pub mod live;
 pub mod panics;
+pub mod program;
 pub mod run;
 pub(crate) mod turmoil;

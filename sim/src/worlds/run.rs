@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use rayon::prelude::*;
 use redrill_node::Config;
 
-use crate::client::program::Program;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
 use crate::log::trace::{
@@ -16,6 +15,7 @@ use crate::scenario::Scenario;
 use crate::scenario::limits::{CLIENTS, THREADS};
 use crate::worlds;
 use crate::worlds::live::Conductor;
+use crate::worlds::program::Program;
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Debug)]

@@ -10,7 +10,6 @@ mod degrade;
 mod full_disk;
 mod hang_disk;
 mod isolate;
-mod kind;
 #[doc(hidden)]
 pub mod links;
 mod load;
@@ -27,13 +26,13 @@ mod stall;
 pub mod syntax;
 
 pub use crash::CrashKind;
-pub use kind::FaultKind;
 use redrill_node::SlotRange;
 pub use restart::{NodeChange, RESTART_TAKES_US};
 pub use stall::StallKind;
 use syntax::{Syntax, Values};
 
 use crate::director::{Begun, Stage};
+pub use crate::log::fault_kind::FaultKind;
 use crate::machine::network::Port;
 use crate::scenario::words::Wording;
 use crate::scenario::{Latency, Selector};

@@ -18,7 +18,6 @@ use std::time::Duration;
 
 use redrill_node::CommandLine;
 
-use crate::client::program::{ClusterAccess, Program};
 use crate::client::{Client, Setup, WrittenKey};
 use crate::director::Director;
 use crate::director::plan::Plan;
@@ -32,6 +31,7 @@ use crate::machine::network::{FaultNumber, Network};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::worlds::built_in;
 use crate::worlds::live::{Conductor, Moment, Order};
+use crate::worlds::program::{ClusterAccess, Program};
 use crate::worlds::run::Ended;
 use clients::{Request, RequestQueue, SharedClient};
 use host::{NodeHost, RunContext};

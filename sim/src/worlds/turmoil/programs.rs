@@ -23,10 +23,10 @@ use super::socket::{HostNetwork, Socket};
 use super::tcp_layer::KernelIndex;
 use super::time::HostTime;
 use crate::client::observed::{ObservedClient, ObservedConnection};
-use crate::client::program::{ClusterAccess, Program};
 use crate::log::trace::{ClientNumber, Event, NodeNumber};
 use crate::machine::network::HostNumber;
 use crate::worlds::panics;
+use crate::worlds::program::{ClusterAccess, Program};
 
 thread_local! {
     /// The programs of the run on this thread, by the runtime of their host.

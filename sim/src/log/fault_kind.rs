@@ -5,8 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{CrashKind, StallKind};
 use crate::scenario::words::list;
+use crate::scenario::{CrashKind, StallKind};
 
 /// What the event log calls a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
