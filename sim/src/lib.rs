@@ -16,9 +16,9 @@ mod worlds;
 
 #[doc(hidden)]
 pub use client::operator;
-#[doc(inline)]
-pub use director::fault;
 pub use director::world::{Capabilities, UnknownWorld, WorldKind};
+#[doc(inline)]
+pub use director::{fault, weather};
 #[doc(hidden)]
 pub use director::{plan, select, world};
 #[doc(inline)]
@@ -32,12 +32,12 @@ pub use log::{contact, state, trace, trace_io};
 use machine::processor;
 #[doc(hidden)]
 pub use machine::{clock, disk, network, rng, tcp};
+pub use scenario::limits;
 #[cfg(test)]
 #[allow(unused_imports, reason = "an old path")]
 use scenario::samples;
 #[doc(hidden)]
 pub use scenario::words;
-pub use scenario::{limits, weather};
 pub use worlds::run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
 #[doc(hidden)]
 pub use worlds::{live, panics, program, run};

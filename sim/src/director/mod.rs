@@ -20,9 +20,7 @@ mod stage;
 pub mod status;
 #[cfg(test)]
 mod tests;
-mod weather;
-#[cfg(test)]
-mod weather_tests;
+pub mod weather;
 pub mod world;
 
 use std::cell::RefCell;

@@ -9,10 +9,10 @@ use redrill_node::{
     Address, Config, NodeFlags, NodeId, Quirk, SavedNode, SavedState, Seed, SlotSet,
 };
 
+use crate::director::weather::{self, TooManyWeatherFaults, WeatherFault};
 use crate::log::trace::NodeNumber;
 use crate::machine::rng::{Purpose, Streams};
 use crate::scenario::limits::NODES;
-use crate::scenario::weather::{self, TooManyWeatherFaults, WeatherFault};
 use crate::scenario::{Formation, NodeSpec, Scenario, Trigger};
 
 /// Distance between the client port and the bus port (`CLUSTER_PORT_INCR`).

@@ -1,24 +1,11 @@
-//! Weather: random background faults, such as forks, slow disks and packet loss, as a production
-//! network has them over hours.
-//!
-//! A drill describes them by distributions, or replays recorded ones. All of them are drawn before
-//! the run starts ([`draw`]). The random numbers depend only on the seed, the kind of weather and
-//! the host, not on the configuration of the nodes. So two configurations can be compared under
-//! exactly the same faults. The weather decides only when and where: the faults are those of steps.
+//! What a drill says about its weather: distributions of background faults, and recordings.
 
-mod chance;
-mod draw;
-mod entries;
-mod extra;
-mod replay;
+mod single;
 
 use std::sync::Arc;
 
-pub use chance::{Chosen, Source};
-pub use draw::{MAX_WEATHER_FAULTS, TooManyWeatherFaults, WeatherAction, WeatherFault, draw};
-pub use extra::{Extra, blocked_us, can_isolate, silence_us};
-pub use replay::Replay;
 use serde::{Deserialize, Serialize};
+pub use single::{Extra, WeatherAction, WeatherFault};
 
 use crate::log::trace::NodeNumber;
 use crate::scenario::{CrashKind, Latency, Selector, StepAction};
@@ -163,6 +150,25 @@ pub struct RecordedLink {
     pub round_trip_us: u64,
     /// Share of segments lost, 0 to 1.
     pub loss: f64,
+}
+
+/// How recorded weather is replayed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Replay {
+    /// Every run replays the recording once, from this time on. This repeats a certain incident.
+    From { offset_us: u64 },
+    /// Every seed gets other parts of the recording: blocks that start at random times of it. The
+    /// recording begins again after its end (circular block bootstrap).
+    Blocks {
+        /// How long the recording took.
+        length_us: u64,
+    },
+}
+
+impl Default for Replay {
+    fn default() -> Self {
+        Self::From { offset_us: 0 }
+    }
 }
 
 /// One end of a measured link.

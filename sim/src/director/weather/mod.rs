@@ -1,6 +1,25 @@
-//! Begins the faults that the plan of a run has drawn for the weather, and replays recorded links.
+//! Weather: random background faults, such as forks, slow disks and packet loss, as a production
+//! network has them over hours.
+//!
+//! A drill describes them by distributions, or replays recorded ones. All of them are drawn before
+//! the run starts ([`draw`]). The random numbers depend only on the seed, the kind of weather and
+//! the host, not on the configuration of the nodes. So two configurations can be compared under
+//! exactly the same faults. The weather decides only when and where: the faults are those of steps.
+//! This file begins them, and replays recorded links.
+
+mod chance;
+mod draw;
+mod entries;
+mod extra;
+mod replay;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
+
+pub use chance::{Chosen, Source};
+pub use draw::{MAX_WEATHER_FAULTS, TooManyWeatherFaults, draw};
+pub use extra::{blocked_us, can_isolate, silence_us};
 
 use super::{Begun, Director, Due, Ending, Stage};
 use crate::director::fault::links::Links;
@@ -10,7 +29,7 @@ use crate::log::trace::FaultSource;
 use crate::machine::network::MeasuredLink;
 use crate::machine::rng::Purpose;
 use crate::scenario::Selector;
-use crate::scenario::weather::{LinkEnd, RecordedLink, WeatherAction, WeatherFault, WeatherKind};
+pub use crate::scenario::weather::*;
 use crate::scenario::words::{Wording, degradation_text};
 
 #[derive(Debug, Default)]

@@ -20,18 +20,6 @@ const RETRANSMIT_US: f64 = 200_000.0;
 /// Longer series of lost segments than one in this many are not expected in a spell.
 const RARE_LOSSES: f64 = 1e-4;
 
-/// Faults in addition to the random weather.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Extra {
-    /// Times count from the start of the weather.
-    pub faults: Vec<WeatherFault>,
-    /// When the weather starts, after the cluster has formed. Until then pings settle into their
-    /// usual rhythm.
-    pub starts_us: u64,
-    /// Random faults begin only in this time after the start of the weather; `None`: until the end.
-    pub window_us: Option<u64>,
-}
-
 /// The longest time for which a fault keeps some node from answering others, µs. [`u64::MAX`] if a
 /// process ends. The estimate is high for lossy links, because TCP doubles its waiting time.
 #[must_use]

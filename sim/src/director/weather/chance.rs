@@ -151,10 +151,10 @@ impl Source {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::director::weather::{Pause, PauseCause, RecordedPause, Replay, draw};
     use crate::machine::rng::{Purpose, Streams};
     use crate::scenario::Selector;
     use crate::scenario::samples;
-    use crate::scenario::weather::{Pause, PauseCause, RecordedPause, Replay, draw};
 
     const HOUR_US: u64 = 3_600_000_000;
 

@@ -9,7 +9,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::entries::Entry;
 use super::replay::Segment;
-use super::{PauseCause, Weather};
+use super::{Weather, WeatherAction, WeatherFault};
 use crate::log::trace::NodeNumber;
 use crate::machine::network::quantile_us;
 use crate::machine::rng::{Stream, Streams};
@@ -18,15 +18,6 @@ use crate::scenario::{Cluster, Latency, Selector};
 /// The most weather faults in a run. The plan refuses a drill with more.
 pub const MAX_WEATHER_FAULTS: usize = 200_000;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct WeatherFault {
-    /// Microseconds after the cluster has formed.
-    pub at_us: u64,
-    /// Length in microseconds.
-    pub lasts_us: u64,
-    pub action: WeatherAction,
-}
-
 impl WeatherFault {
     pub(super) const fn lasting_until(self, end_us: u64) -> Self {
         Self {
@@ -34,47 +25,6 @@ impl WeatherFault {
             ..self
         }
     }
-}
-
-/// What a weather fault does. `spell`, `pause`, `outage`, `crash` and `fault` are indexes into the
-/// lists of [`Weather`].
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum WeatherAction {
-    /// Links become slow or lose segments.
-    Spell {
-        spell: u16,
-        /// The host with these links, for [`SpellLinks::OfEach`].
-        node: Option<NodeNumber>,
-        /// Added one-way latency.
-        delay_us: u64,
-    },
-    /// A process or a disk is paused.
-    Pause {
-        cause: PauseCause,
-        /// `None` for a recorded pause. Those happen whatever role the node has.
-        pause: Option<u16>,
-        node: NodeNumber,
-    },
-    /// A zone becomes unavailable.
-    ZoneOutage {
-        outage: u16,
-        /// Index of the zone.
-        zone: u16,
-    },
-    /// A process or a host crashes.
-    Crash { crash: u16, node: NodeNumber },
-    /// Links change as recorded. One action covers all measurements of the same time.
-    Links {
-        /// Index of the first one in [`Weather::recorded_links`].
-        first: u32,
-        count: u32,
-    },
-    /// The action of a step.
-    Fault {
-        fault: u16,
-        /// Decides which hosts selectors such as `one` choose.
-        choice: u32,
-    },
 }
 
 impl WeatherAction {

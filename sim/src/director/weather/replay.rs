@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{LinkEnd, RecordedLink, Weather, WeatherAction, WeatherFault};
+use super::{LinkEnd, RecordedLink, Replay, Weather, WeatherAction, WeatherFault};
 use crate::machine::rng::{Purpose, Streams};
 
 /// How long a run follows the recording before it continues at another random time of it. An hour
@@ -16,25 +16,6 @@ const ONE_PAUSE_US: u64 = 100_000;
 
 /// Links are measured one after the other, so they seem to fail up to this far apart.
 const ONE_OUTAGE_US: u64 = 2_000_000;
-
-/// How recorded weather is replayed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Replay {
-    /// Every run replays the recording once, from this time on. This repeats a certain incident.
-    From { offset_us: u64 },
-    /// Every seed gets other parts of the recording: blocks that start at random times of it. The
-    /// recording begins again after its end (circular block bootstrap).
-    Blocks {
-        /// How long the recording took.
-        length_us: u64,
-    },
-}
-
-impl Default for Replay {
-    fn default() -> Self {
-        Self::From { offset_us: 0 }
-    }
-}
 
 /// A part of the recording without interruption.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,8 +5,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::scenario::samples::{SECOND, cluster, named};
 use crate::scenario::weather::{
-    HostCrash, LinkEnd, Pause, RecordedLink, RecordedPause, Replay, Spell, SpellLinks, ZoneOutage,
-    ZoneOutageKind,
+    HostCrash, LinkEnd, Pause, PauseCause, RecordedLink, RecordedPause, Replay, Spell, SpellLinks,
+    ZoneOutage, ZoneOutageKind,
 };
 use crate::scenario::{CrashKind, Scenario};
 
