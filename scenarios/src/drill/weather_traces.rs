@@ -6,10 +6,11 @@
 mod combined;
 mod hosts;
 mod records;
+mod rows;
+mod table;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use redrill_sim::limits::RECORDING_MB;
@@ -17,15 +18,13 @@ use redrill_sim::scenario::Cluster;
 use redrill_sim::trace::NodeNumber;
 use redrill_sim::weather::{LinkEnd, PauseCause, RecordedLink, RecordedPause, Weather};
 
+use self::rows::Field;
+use self::table::{Columns, LineError, lines};
 use super::diagnostic::{Diagnostics, Draft};
 use super::schema;
 use super::selector::{Member, Names};
 use super::source::{Sources, Span, Spanned};
 use super::suggest::did_you_mean;
-use super::units::MAX_DURATION_US;
-
-/// Errors that are reported one by one per file; of the others only the number is reported.
-const MAX_REPORTED: usize = 10;
 
 /// The texts of the trace files of a drill.
 #[derive(Clone, Debug, Default)]
@@ -117,7 +116,7 @@ impl WeatherTraces {
         let mut pauses = lines(self.pauses, &columns, sources, diagnostics, |line| {
             Ok(RecordedPause {
                 at_us: line.time_us(0)?,
-                node: node(&line.field(1), names)?,
+                node: node(line.field(1), names)?,
                 lasts_us: line.positive_us(2)?,
                 cause: line.optional(3).map_or(Ok(PauseCause::VmSteal), cause)?,
             })
@@ -140,7 +139,7 @@ impl WeatherTraces {
         let mut links = lines(self.links, &columns, sources, diagnostics, |line| {
             Ok(RecordedLink {
                 at_us: line.time_us(0)?,
-                ends: (end(&line.field(1), names)?, end(&line.field(2), names)?),
+                ends: (end(line.field(1), names)?, end(line.field(2), names)?),
                 round_trip_us: line.time_us(3)?,
                 loss: line.optional(4).map_or(Ok(0.0), fraction)?,
             })
@@ -150,233 +149,27 @@ impl WeatherTraces {
     }
 }
 
-/// The columns of a file, in the order that applies if the file has no header.
-struct Columns {
-    needed: &'static [&'static str],
-    optional: &'static [&'static str],
+/// A node or a client, in upper or lower case.
+fn member(name: &str, names: &Names<'_>) -> Option<Member> {
+    let in_other_case = || names.find(spelled(name, names.node_names()));
+    (names.find(name).or_else(in_other_case)).or_else(|| names.find(&name.to_lowercase()))
 }
 
-impl Columns {
-    fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
-        self.needed.iter().chain(self.optional).copied()
-    }
-
-    fn usage(&self) -> String {
-        let needed = self.needed.join(",");
-        format!(
-            "the columns are {needed}, and optionally {}",
-            self.optional.join(",")
-        )
-    }
-}
-
-/// One field of a line, and its position.
-#[derive(Clone, Copy, Debug)]
-struct Field<'a> {
-    text: &'a str,
-    span: Span,
-}
-
-struct Line<'a> {
-    span: Span,
-    fields: Vec<Field<'a>>,
-    /// For each column, its index in the line.
-    positions: &'a [Option<usize>],
-}
-
-struct LineError {
-    message: String,
-    label: String,
-    span: Span,
-    help: Option<String>,
-}
-
-impl<'a> Line<'a> {
-    /// The field of a column. If it is missing, an empty field.
-    fn field(&self, column: usize) -> Field<'a> {
-        let index = self.positions.get(column).copied().flatten();
-        let field = index.and_then(|index| self.fields.get(index)).copied();
-        field.unwrap_or(Field {
-            text: "",
-            span: self.span,
-        })
-    }
-
-    /// The field of an optional column.
-    fn optional(&self, column: usize) -> Option<Field<'a>> {
-        Some(self.field(column)).filter(|field| !field.text.is_empty())
-    }
-
-    /// Parses a time in milliseconds.
-    fn time_us(&self, column: usize) -> Result<u64, LineError> {
-        let field = self.field(column);
-        let time_ms = field.text.parse::<f64>().ok();
-        let Some(time_ms) = time_ms.filter(|time_ms| time_ms.is_finite() && *time_ms >= 0.0) else {
-            return Err(field.error(
-                format!("`{}` is not a time", field.text),
-                "expected milliseconds, for example 1500 or 0.25",
-            ));
-        };
-        if time_ms * 1e3 > MAX_DURATION_US as f64 {
-            return Err(field.error("the time is too long", "at most 30 days"));
-        }
-        Ok((time_ms * 1e3).round() as u64)
-    }
-
-    fn positive_us(&self, column: usize) -> Result<u64, LineError> {
-        match self.time_us(column)? {
-            0 => Err(self.field(column).error(
-                "a pause must be longer than zero",
-                "expected more than zero",
-            )),
-            time_us => Ok(time_us),
-        }
-    }
-}
-
-impl Field<'_> {
-    fn error(&self, message: impl Into<String>, label: impl Into<String>) -> LineError {
-        LineError {
-            message: message.into(),
-            label: label.into(),
-            span: self.span,
-            help: None,
-        }
-    }
-}
-
-/// Reads a file line by line. Empty lines and lines that begin with `#` are skipped. The first line
-/// may be a header with the columns in any order.
-fn lines<T>(
-    whole: Option<Span>,
-    columns: &Columns,
-    sources: &Sources,
-    diagnostics: &mut Diagnostics,
-    read: impl Fn(&Line<'_>) -> Result<T, LineError>,
-) -> Vec<T> {
-    let Some(whole) = whole else {
-        return Vec::new();
-    };
-    let text = sources.text(whole);
-    let mut positions: Vec<Option<usize>> = (0..columns.names().count()).map(Some).collect();
-    let (mut values, mut errors, mut first, mut start) = (Vec::new(), Vec::new(), true, 0);
-    for line in text.split_inclusive('\n') {
-        let (from, bare) = (start, line.trim());
-        start += line.len();
-        if bare.is_empty() || bare.starts_with('#') {
-            continue;
-        }
-        let lead = line.len() - line.trim_start().len();
-        let span = whole.part(&(from + lead..from + lead + bare.len()));
-        let fields = fields(bare, span);
-        if std::mem::take(&mut first) && fields[0].text.parse::<f64>().is_err() {
-            match header(&fields, columns) {
-                Ok(named) => positions = named,
-                Err(error) => {
-                    report(vec![error], diagnostics);
-                    return values;
-                }
-            }
-            continue;
-        }
-        let count = fields.len();
-        let line = Line {
-            span,
-            fields,
-            positions: &positions,
-        };
-        let short = positions
-            .iter()
-            .take(columns.needed.len())
-            .any(|index| index.is_none_or(|index| index >= count));
-        let value = if short {
-            Err(LineError {
-                message: format!("this line has only {count} fields"),
-                label: "fields are missing".to_owned(),
-                span,
-                help: Some(columns.usage()),
-            })
-        } else {
-            read(&line)
-        };
-        match value {
-            Ok(value) => values.push(value),
-            Err(error) => errors.push(error),
-        }
-    }
-    if values.is_empty() && errors.is_empty() {
-        diagnostics
-            .add(Draft::error("this trace is empty", whole, "no lines").help(columns.usage()));
-    }
-    report(errors, diagnostics);
-    values
-}
-
-fn fields(line: &str, span: Span) -> Vec<Field<'_>> {
-    let mut start = 0;
-    let pieces = line.split(',').map(|piece| {
-        let lead = piece.len() - piece.trim_start().len();
-        let from = start + lead;
-        start += piece.len() + 1;
-        let text = piece.trim();
-        Field {
-            text,
-            span: span.part(&(from..from + text.len())),
-        }
-    });
-    pieces.collect()
-}
-
-/// For each column, its index according to the header.
-fn header(fields: &[Field<'_>], columns: &Columns) -> Result<Vec<Option<usize>>, LineError> {
-    let mut positions: BTreeMap<&str, usize> = BTreeMap::new();
-    for (index, field) in fields.iter().enumerate() {
-        let Some(name) = columns.names().find(|name| *name == field.text) else {
-            return Err(LineError {
-                help: did_you_mean(field.text, columns.names()),
-                ..field.error(
-                    format!("unknown column `{}`", field.text),
-                    "not a column of this trace",
-                )
-            });
-        };
-        if positions.insert(name, index).is_some() {
-            return Err(field.error(format!("the column `{name}` is given twice"), "duplicate"));
-        }
-    }
-    if let Some(missing) = columns
-        .needed
-        .iter()
-        .find(|name| !positions.contains_key(*name))
-    {
-        return Err(fields[0].error(
-            format!("the column `{missing}` is missing"),
-            format!("required columns: {}", columns.needed.join(",")),
-        ));
-    }
-    Ok(columns
-        .names()
-        .map(|name| positions.get(name).copied())
-        .collect())
-}
-
-fn report(errors: Vec<LineError>, diagnostics: &mut Diagnostics) {
-    let more = errors.len().saturating_sub(MAX_REPORTED);
-    for (index, error) in errors.into_iter().take(MAX_REPORTED).enumerate() {
-        let help = match (index + 1, more) {
-            (MAX_REPORTED, 1..) => Some(format!("{more} more lines of this file are invalid")),
-            _ => error.help,
-        };
-        diagnostics.add(Draft::error(error.message, error.span, error.label).help_if(help));
+/// A name as the drill spells it, if only one of its names has these letters.
+fn spelled<'a>(name: &'a str, known: impl IntoIterator<Item = &'a str>) -> &'a str {
+    let mut same = known.into_iter().filter(|it| it.eq_ignore_ascii_case(name));
+    match (same.next(), same.next()) {
+        (Some(only), None) => only,
+        _ => name,
     }
 }
 
 /// A node by name; `None` means `*`, all nodes.
-fn node(field: &Field<'_>, names: &Names<'_>) -> Result<Option<NodeNumber>, LineError> {
+fn node(field: Field<'_>, names: &Names<'_>) -> Result<Option<NodeNumber>, LineError> {
     if field.text == "*" {
         return Ok(None);
     }
-    match names.find(field.text) {
+    match member(field.text, names) {
         Some(Member::Node(index)) => Ok(Some(index as NodeNumber)),
         // The cluster is invalid, which has been reported. Any name may be correct.
         None if !names.complete => Ok(Some(0)),
@@ -390,16 +183,19 @@ fn node(field: &Field<'_>, names: &Names<'_>) -> Result<Option<NodeNumber>, Line
     }
 }
 
-fn end(field: &Field<'_>, names: &Names<'_>) -> Result<LinkEnd, LineError> {
+fn end(field: Field<'_>, names: &Names<'_>) -> Result<LinkEnd, LineError> {
     let cluster: &Cluster = names.cluster;
-    match names.find(field.text) {
+    match member(field.text, names) {
         Some(Member::Node(index)) => return Ok(LinkEnd::Host(index as u16)),
         Some(Member::Client(index)) => {
             return Ok(LinkEnd::Host((cluster.nodes.len() + index) as u16));
         }
         None => (),
     }
-    let zone = field.text.strip_prefix("zone:").unwrap_or(field.text);
+    let prefixed = field.text.split_once(':');
+    let prefixed = prefixed.filter(|(prefix, _)| prefix.eq_ignore_ascii_case("zone"));
+    let zone = prefixed.map_or(field.text, |(_, zone)| zone);
+    let zone = spelled(zone, cluster.zones.iter().map(String::as_str));
     match cluster.zones.iter().position(|name| name == zone) {
         Some(index) => Ok(LinkEnd::Zone(index as u16)),
         None if !names.complete => Ok(LinkEnd::Zone(0)),
@@ -423,7 +219,7 @@ fn end(field: &Field<'_>, names: &Names<'_>) -> Result<LinkEnd, LineError> {
 fn cause(field: Field<'_>) -> Result<PauseCause, LineError> {
     let found = PauseCause::ALL
         .into_iter()
-        .find(|cause| cause.name() == field.text);
+        .find(|cause| cause.name().eq_ignore_ascii_case(field.text));
     found.ok_or_else(|| LineError {
         help: did_you_mean(field.text, PauseCause::ALL.map(PauseCause::name)),
         ..field.error(
@@ -435,11 +231,15 @@ fn cause(field: Field<'_>) -> Result<PauseCause, LineError> {
 
 fn fraction(field: Field<'_>) -> Result<f64, LineError> {
     let fraction = match field.text.strip_suffix('%') {
-        Some(percent) => percent.trim().parse::<f64>().map(|percent| percent / 100.0),
-        None => field.text.parse::<f64>(),
+        Some(percent) => Field {
+            text: percent.trim(),
+            ..field
+        }
+        .number()?
+        .map(|percent| percent / 100.0),
+        None => field.number()?,
     };
     fraction
-        .ok()
         .filter(|fraction| (0.0..=1.0).contains(fraction))
         .ok_or_else(|| {
             field.error(

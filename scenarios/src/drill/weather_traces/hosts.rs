@@ -34,7 +34,7 @@ pub(super) fn assign(cluster: &Cluster, records: &[Record]) -> Vec<Host> {
     let mut hosts = hosts(cluster, records);
     let mut is_used = vec![false; records.len()];
     for host in &mut hosts {
-        let has = |name: &str| host.names.iter().any(|it| it == name);
+        let has = |name: &str| host.names.iter().any(|it| it.eq_ignore_ascii_case(name));
         // Names come first, because containers on different hosts can have the same address.
         let by_name = records.iter().position(|it| has(&it.name));
         if let Some(own) = by_name.or_else(|| records.iter().position(|it| it.names().any(has))) {
@@ -54,7 +54,7 @@ pub(super) fn assign(cluster: &Cluster, records: &[Record]) -> Vec<Host> {
 
 /// The hosts of a cluster. If two nodes have records with their names, they are two hosts even with the same address.
 fn hosts(cluster: &Cluster, records: &[Record]) -> Vec<Host> {
-    let is_recorded = |name: &String| records.iter().any(|it| it.name == *name);
+    let is_recorded = |name: &String| records.iter().any(|it| it.name.eq_ignore_ascii_case(name));
     let (mut hosts, mut by_ip) = (Vec::<Host>::new(), BTreeMap::new());
     for (number, node) in (0..).zip(&cluster.nodes) {
         let index = node.ip.map(|ip| *by_ip.entry(ip).or_insert(hosts.len()));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use redrill_sim::limits::{NODES, RECORDING_MB};
 
-use super::{Columns, Line, LineError, lines};
+use super::table::{Columns, Line, LineError, lines};
 use crate::drill::diagnostic::{Diagnostics, Draft};
 use crate::drill::source::{Sources, Span};
 use crate::drill::suggest::did_you_mean;
@@ -99,26 +99,30 @@ fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// A file that was copied while it grew can end in the middle of a number or an address.
 fn complete_lines(text: &str) -> &str {
+    // A recorder ends with `alive`, and a part of that line is harmless as soon as it has its length.
+    let is_end = |line: &str| {
+        let line = line.to_ascii_lowercase();
+        line.split_once("alive")
+            .is_some_and(|(_, rest)| rest.contains('0'))
+    };
     match text.rsplit_once('\n') {
-        Some((complete, last)) if !last.ends_with(",alive,0,") => complete,
+        Some((complete, last)) if !is_end(last) => complete,
         Some(_) | None => text,
     }
 }
 
 fn entry(line: &Line<'_>) -> Result<Entry, LineError> {
     let (time, event) = (line.field(0), line.field(1));
-    let unix_s = time
-        .text
-        .parse::<f64>()
-        .ok()
-        .filter(|it| (0.0..1e11).contains(it));
+    let unix_s = time.number()?.filter(|it| (0.0..1e11).contains(it));
     let unix_s = unix_s.ok_or_else(|| {
         time.error(
             format!("`{}` is not a time", time.text),
             "expected seconds since 1970",
         )
     })?;
-    let known = Event::ALL.into_iter().find(|it| it.name() == event.text);
+    let known = Event::ALL
+        .into_iter()
+        .find(|it| it.name().eq_ignore_ascii_case(event.text));
     let known = known.ok_or_else(|| LineError {
         help: did_you_mean(event.text, Event::ALL.map(Event::name)),
         ..event.error(

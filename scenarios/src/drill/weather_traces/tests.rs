@@ -174,3 +174,66 @@ fn unusable_records_are_refused_with_the_reason() {
         assert_says(&read(&records).unwrap_err().errors, reason);
     }
 }
+
+#[test]
+fn a_record_may_be_saved_by_a_spreadsheet() {
+    let text = record("m2", "1010.5,pause,900.125,");
+    let weather = |text: &str| read(&[text.to_owned()]).unwrap().scenario.weather;
+    let quoted = format!(
+        "\"{}\"",
+        text.trim_end()
+            .replace(',', "\",\"")
+            .replace('\n', "\"\n\"")
+    );
+    let german = text.replace(',', ";").replace('.', ",");
+    for other in [quoted, german, text.replace(',', "\t"), text.to_uppercase()] {
+        assert_eq!(weather(&other), weather(&text), "{other}");
+    }
+}
+
+fn trace(text: &str) -> Result<ParsedDrill, InvalidDrill> {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("pauses.csv"), text).unwrap();
+    let path = folder.path().join("drill.toml");
+    parse(
+        path.to_str().unwrap(),
+        "drill",
+        "weather.trace = 'pauses.csv'",
+        &[],
+    )
+}
+
+#[test]
+fn a_trace_may_be_saved_by_a_spreadsheet() {
+    for text in [
+        "\"at_ms\",\"node\",\"pause_ms\"\n\"5000\", \"m2\",\"850.5\"",
+        "sep=;\nAT_MS;Node;Pause (ms);Cause\n5000;M2;850,5;FORK\n;;;\n",
+        "Pauses of May, by host\n\nnode\tat_ms\tpause_ms\nm2\t5000\t850.5\n",
+        "# a \"comment,\"\n,at_ms,node,pause_ms,\n0,5000,m2,850.5,\n",
+        "5000,0;m2;850,5",
+        "at_ms,node,pause_ms,cause,ticket\n5000,m2,850.5,fork,17",
+    ] {
+        let drill = trace(text).unwrap_or_else(|error| panic!("{text}\n{error}"));
+        assert_eq!(pauses(&drill), [(5, 1, 850)], "{text}");
+        assert_eq!(drill.scenario.weather.recorded_pauses[0].lasts_us, 850_500);
+    }
+}
+
+#[test]
+fn a_trace_that_could_be_misread_is_refused() {
+    for (text, reason) in [
+        ("5000;m1;6.200", "`6.200` is ambiguous"),
+        ("5000,m1,\"6,200\"", "`6,200` is ambiguous"),
+        (
+            "at_ms,node,pause_ms\n5000,m1,6,200",
+            "more numbers than columns",
+        ),
+        (
+            "5000,m1,6,fork,\"note\n6000,m2,7\n",
+            "quotation mark is not closed",
+        ),
+        ("soon,m1,6\n6000,m2,7", "`soon` is not a time"),
+    ] {
+        assert_says(&trace(text).unwrap_err().errors, reason);
+    }
+}
