@@ -5,6 +5,8 @@ pub mod calibration;
 #[doc(hidden)]
 pub mod charts;
 mod drawing;
+#[doc(hidden)]
+pub mod escape;
 pub mod expectations;
 #[doc(hidden)]
 pub mod html;

@@ -3,6 +3,7 @@
 use comfy_table::{CellAlignment, Table, presets};
 
 use super::{Comparison, Kind, Outside, Row, Side};
+use crate::escape::markdown;
 
 /// The table of one cell, with a heading.
 #[must_use]
@@ -43,7 +44,9 @@ pub fn cell(comparison: &Comparison) -> String {
     }
     format!(
         "{}: {} measured, {} simulated trials\n\n{table}\n",
-        comparison.cell, comparison.measured_trials, comparison.simulated_trials
+        markdown(&comparison.cell),
+        comparison.measured_trials,
+        comparison.simulated_trials
     )
 }
 
@@ -81,7 +84,7 @@ pub fn overview(comparisons: &[Comparison]) -> String {
         };
         let outside = comparison.outside();
         table.add_row([
-            comparison.cell.clone(),
+            markdown(&comparison.cell),
             comparison.measured_trials.to_string(),
             side(Quantity::Won, |row| &row.measured),
             side(Quantity::Won, |row| &row.simulated),

@@ -6,6 +6,7 @@ use std::fmt::Write;
 use redrill_sim::scenario::{Measure, Unit};
 
 use super::{DrillOutcome, Failure, Summary, measure_key};
+use crate::escape::{markdown, markdown_code};
 use crate::junit::{self, Case, JunitError, Outcome};
 use crate::text::{counted, in_unit};
 
@@ -58,16 +59,17 @@ impl Summary {
             DrillOutcome::InvariantBroken => "**broke an invariant**",
         };
         let runs = counted(self.runs.len() as u64, "run");
-        let mut text = format!("### {}: {result}\n\n{runs}, {}\n", self.drill, self.engine);
+        let (drill, engine) = (markdown(&self.drill), markdown(&self.engine));
+        let mut text = format!("### {drill}: {result}\n\n{runs}, {engine}\n");
         let mut paragraph = |words: String| {
             // Writing to a string does not fail.
             let _ = write!(text, "\n{words}\n");
         };
         if let Some(question) = &self.question {
-            paragraph(format!("> {question}"));
+            paragraph(format!("> {}", markdown(question)));
         }
         for explanation in &self.explanations {
-            paragraph(explanation.clone());
+            paragraph(markdown(explanation));
         }
         let rows: Vec<String> = SHOWN
             .iter()
@@ -83,7 +85,8 @@ impl Summary {
             let repeat = failures
                 .first()
                 .map_or("", |failure| failure.repeat.as_str());
-            paragraph(format!("- {about}: {}\n  `{repeat}`", words.join("; ")));
+            let (words, repeat) = (markdown(&words.join("; ")), markdown_code(repeat));
+            paragraph(format!("- {about}: {words}\n  {repeat}"));
         }
         text
     }

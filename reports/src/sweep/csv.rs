@@ -1,11 +1,10 @@
 //! All runs of a sweep as comma-separated values, for notebooks.
 
-use std::fmt::Write;
-
 use redrill_sim::scenario::{Measure, Per};
 
 use super::weather_runs::per_year;
 use super::{Sweep, values, worst_of_run};
+use crate::escape::spreadsheet;
 use crate::measures::Measures;
 use crate::summary::{RunSummary, measure_key};
 
@@ -26,7 +25,7 @@ const YEARLY: [Measure; 3] = [
 pub fn csv(sweep: &Sweep) -> String {
     let axes = &sweep.data.axes;
     let mut head: Vec<String> = vec!["configuration".to_owned()];
-    head.extend(axes.iter().map(|axis| quoted(&axis.path)));
+    head.extend(axes.iter().map(|axis| spreadsheet(&axis.path)));
     for name in [
         "seed",
         "verdict",
@@ -47,23 +46,21 @@ pub fn csv(sweep: &Sweep) -> String {
             .map(|it| format!("{}_per_year", measure_key(*it))),
     );
     head.extend(CAUSES.iter().map(|cause| format!("lost_{cause}")));
-    let mut text = head.join(",") + "\n";
+    let mut rows = vec![head];
     for (index, configuration) in sweep.data.configurations.iter().enumerate() {
-        let values = configuration.value_indexes.iter().zip(axes);
-        let values = values.map(|(value, axis)| {
-            let value = axis.values.get(*value);
-            value.map_or_else(String::new, |value| quoted(value.text.trim_matches('"')))
-        });
-        let begin: Vec<String> = [index.to_string()].into_iter().chain(values).collect();
-        for run in &configuration.runs {
-            text.push_str(&begin.join(","));
-            for cell in cells(run) {
-                let _ = write!(text, ",{cell}");
-            }
-            text.push('\n');
-        }
+        let mut begin = vec![index.to_string()];
+        begin.extend(sweep.data.values_of(index).into_iter().map(spreadsheet));
+        let runs = configuration.runs.iter();
+        rows.extend(runs.map(|run| [begin.clone(), cells(run)].concat()));
     }
-    text
+    let mut writer = csv::WriterBuilder::new()
+        .flexible(true)
+        .from_writer(Vec::new());
+    for row in rows {
+        // Writing to memory does not fail.
+        let _ = writer.write_record(row);
+    }
+    String::from_utf8_lossy(&writer.into_inner().unwrap_or_default()).into_owned()
 }
 
 fn cells(run: &RunSummary) -> Vec<String> {
@@ -100,12 +97,4 @@ fn cells(run: &RunSummary) -> Vec<String> {
 fn unanswered_outages(run: &Measures) -> usize {
     let unanswered = run.unresolved_outages();
     unanswered.filter(|it| it.deserved_failover).count()
-}
-
-/// Quotes a cell according to RFC 4180, if necessary.
-fn quoted(text: &str) -> String {
-    match text.contains([',', '"', '\n', '\r']) {
-        true => format!("\"{}\"", text.replace('"', "\"\"")),
-        false => text.to_owned(),
-    }
 }

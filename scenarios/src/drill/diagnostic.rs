@@ -9,6 +9,7 @@ use miette::{
     SourceCode, SourceSpan, SpanContents,
 };
 
+use redrill_reports::escape::printable;
 use redrill_sim::limits::TooMany;
 
 use super::source::{Sources, Span};
@@ -80,7 +81,7 @@ impl SourceCode for WholeLines {
         let to = cut(after, MAX_LINE);
         let whole_start = before.rfind('\n').map_or(0, |at| at + 1);
         let line_start = whole_start.max(from);
-        let line_end = last + after[..to].find('\n').unwrap_or(to);
+        let line_end = last + after[..to].find(['\r', '\n']).unwrap_or(to);
         // A call without context lines asks for the position of the span itself.
         let column = match lines_before {
             0 => before[whole_start..].chars().count(),
@@ -385,7 +386,7 @@ impl fmt::Display for InvalidDrill {
         write!(
             formatter,
             "invalid drill\n{}",
-            self.render(TextStyle::default())
+            printable(&self.render(TextStyle::default()))
         )
     }
 }
