@@ -18,8 +18,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: cargo install --git "$REDRILL_REPOSITORY" redrill-cli --locked
-      # Exit codes from 100 on mean that something was found.
-      - run: redrill hunt mine.toml --for 10m --out part-${{ matrix.part }} || [ $? -ge 100 ]
+      # 102 means that something was found. The merge reports it; any other code is a failure of this part.
+      - run: redrill hunt mine.toml --for 10m --out part-${{ matrix.part }} || [ $? -eq 102 ]
       - uses: actions/upload-artifact@v5
         with:
           name: part-${{ matrix.part }}
@@ -30,7 +30,7 @@ jobs:
     steps:
       - run: cargo install --git "$REDRILL_REPOSITORY" redrill-cli --locked
       - uses: actions/download-artifact@v5
-      # The job fails if the hunt found something new.
+      # The job fails if the hunt found something new, or if a part is missing.
       - run: redrill merge part-* --out all
       - uses: actions/upload-artifact@v5
         if: always()

@@ -6,8 +6,10 @@ sweep:
   image: redrill:latest
   parallel: 4
   script:
-    # Exit codes from 100 on mean that something was found.
-    - redrill sweep mine.toml --out "part-$CI_NODE_INDEX" || [ $? -ge 100 ]
+    # 100, 102 and 103 are verdicts, which the merge repeats. Any other code is a failure of this part.
+    - redrill sweep mine.toml --out "part-$CI_NODE_INDEX" || case $? in 100|102|103) ;; *) exit 1 ;; esac
+    # An interrupted sweep does not write this file.
+    - test -f "part-$CI_NODE_INDEX/sweep.json"
   artifacts:
     paths: ["part-*"]
 

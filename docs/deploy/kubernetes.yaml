@@ -22,11 +22,11 @@ spec:
               value: "8"
           command: ["sh", "-c"]
           args:
-            # Exit codes from 100 on mean that something was found.
+            # 102 means that something was found. The merge reports it; any other code is a failure of this part.
             - |
               redrill hunt --for 1h --out /results/part-$JOB_COMPLETION_INDEX \
                 --regressions /results/part-$JOB_COMPLETION_INDEX/regressions.toml
-              code=$?; [ $code -eq 0 ] || [ $code -ge 100 ]
+              code=$?; [ $code -eq 0 ] || [ $code -eq 102 ]
           resources:
             requests: { cpu: "2", memory: 2Gi }
           volumeMounts:

@@ -11,12 +11,18 @@ set -euo pipefail
 folder=${FOLDER:-$PWD/redrill-out/job-$SLURM_ARRAY_JOB_ID}
 part="$folder/part-$SLURM_ARRAY_TASK_ID"
 
-# redrill reads its part from Slurm. Exit codes from 100 on mean that something was found; the part is still complete.
-redrill sweep "$@" --jobs "${SLURM_CPUS_ON_NODE:-1}" --out "$part" || (($? >= 100))
+# 100, 102 and 103 are verdicts. Any other code is a failure of redrill, or of its machine.
+is_verdict() { (($1 == 100 || $1 == 102 || $1 == 103)); }
+
+# redrill reads its part from Slurm. An interrupted sweep writes no sweep.json.
+rm -f "$part/finished" "$part/sweep.json"
+redrill sweep "$@" --jobs "${SLURM_CPUS_ON_NODE:-1}" --out "$part" || is_verdict $?
+test -f "$part/sweep.json"
 touch "$part/finished"
 
 # The task that finishes last merges the parts.
 finished=("$folder"/part-*/finished)
 if ((${#finished[@]} == SLURM_ARRAY_TASK_COUNT)); then
-  redrill merge "${finished[@]%/finished}" --out "$folder/all" || (($? >= 100))
+  redrill merge "${finished[@]%/finished}" --out "$folder/all" || is_verdict $?
+  test -f "$folder/all/sweep.json"
 fi

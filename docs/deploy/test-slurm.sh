@@ -40,7 +40,7 @@ crash = "m1"
 set = { "config.cluster-node-timeout" = "500,1000" }
 seeds = 9
 DRILL
-FOLDER="$work/out" sbatch --wait --array=1-3 "$here/slurm.sh" mine.toml
-redrill sweep mine.toml --shard 1/1 --out one >/dev/null || (($? >= 100))
+FOLDER="$work/out" sbatch --wait --array=1-5:2 "$here/slurm.sh" mine.toml
+redrill sweep mine.toml --shard 1/1 --out one >/dev/null || [[ $? =~ ^10[023]$ ]]
 cmp one/sweep.json out/all/sweep.json
 echo "The merged result of three tasks is the same as that of one process."
