@@ -15,6 +15,7 @@ pub mod junit;
 pub mod measures;
 #[doc(hidden)]
 pub mod model;
+pub mod parts;
 #[doc(hidden)]
 pub mod perfetto;
 #[cfg(test)]

@@ -72,7 +72,7 @@ pub use redis;
 pub use redrill_reports as reports;
 #[doc(inline)]
 pub use redrill_sim as sim;
-pub use shard::{BadShard, Shard};
+pub use shard::{BadAssignment, BadShard, Shard};
 pub use starter::STARTER_DRILL;
 pub use written::{NewDrill, NewStep};
 

@@ -57,7 +57,7 @@ impl HeatMapStatistic {
             _ => it.p99.estimate,
         };
         if let Self::PerDay(of) = self
-            && let Some(rate) = it(of).and_then(|it| it.per_day)
+            && let Some(rate) = it(of).and_then(|it| it.rate())
             && rate.amount == 0.0
             && let Some(high) = rate.high.filter(|high| *high > 0.0)
         {
@@ -68,7 +68,7 @@ impl HeatMapStatistic {
                 .filter(|it| it.of > 0)
                 .map(|it| Some(it.hits as f64 / it.of as f64)),
             Self::PerDay(of) => {
-                (it(of).and_then(|it| it.per_day)).map(|it| Some(it.estimate * DAYS_PER_YEAR))
+                (it(of).and_then(|it| it.rate())).map(|it| Some(it.estimate * DAYS_PER_YEAR))
             }
             Self::Quantile(of, share) => it(of).map(|it| quantile(it, share)),
         };

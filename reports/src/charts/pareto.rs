@@ -132,7 +132,7 @@ fn candidates(sweep: &Sweep, statistic: Statistic) -> Vec<Candidate> {
             Some(Candidate {
                 configuration,
                 delay: (statistic.of)(it.measure(delay)?).into(),
-                rate: Point::from(it.measure(rate)?.per_day?).times(DAYS_PER_YEAR),
+                rate: Point::from(it.measure(rate)?.rate()?).times(DAYS_PER_YEAR),
                 on_front: false,
             })
         })

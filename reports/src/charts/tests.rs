@@ -102,6 +102,7 @@ fn sweep(
         axes,
         current,
         seeds: (0..seeds).collect(),
+        parts: Vec::new(),
         goals,
         has_weather: true,
         faults: Some(Faults::Disturbances),

@@ -195,7 +195,7 @@ impl<'a> Layout<'a> {
         panels[0].references = references.iter().filter(is_drawn).collect();
         let rate = self.sweep.advice.pareto.rate;
         let rates = self.lines(false, |it| {
-            let per_day = it.measures.get(&rate)?.per_day;
+            let per_day = it.measures.get(&rate)?.rate();
             per_day.map(|it: PerDay| Point::from(it).times(DAYS_PER_YEAR))
         });
         panels.push(Panel {

@@ -67,7 +67,7 @@ fn rate<'a>(layout: &Layout<'a>, measure: Measure, title: &str) -> Panel<'a> {
     Panel {
         title: format!("{title}, 95 % intervals"),
         lines: layout.lines_of(false, |index| {
-            let rate = statistics[index].measure(measure)?.per_day?;
+            let rate = statistics[index].measure(measure)?.rate()?;
             Some(Point::from(rate).times(DAYS_PER_YEAR))
         }),
         goals: layout.goals(measure, |statistic| statistic == GoalStatistic::PerDay),

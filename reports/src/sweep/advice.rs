@@ -45,6 +45,10 @@ pub struct Pareto {
     pub delay: Measure,
     /// The measure of which the rate per day counts.
     pub rate: Measure,
+    /// Whether the drill cannot show this rate. Then the points have the rate that the runs observed, and the front is
+    /// no advice.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub rate_not_tested: bool,
     /// The configurations in their order.
     pub points: Vec<ParetoPoint>,
 }
@@ -78,7 +82,7 @@ impl Advice {
                     let independence = Independence::of(data.recorded_ms, &measures);
                     let judge = |goal: &Goal| match data.has_yearly_rates {
                         true if goal.statistic == GoalStatistic::PerDay => {
-                            let rate = statistics.measure(goal.measure).and_then(|it| it.per_day);
+                            let rate = statistics.measure(goal.measure).and_then(|it| it.rate());
                             goal.judge_rate(rate, measures.len(), independence)
                         }
                         _ => goal.judge(&measures, independence),
@@ -142,9 +146,7 @@ impl Advice {
         current: Option<usize>,
     ) -> Option<usize> {
         let false_failovers = |index: usize| {
-            let rate = statistics[index]
-                .measure(Measure::FalseFailovers)?
-                .per_day?;
+            let rate = statistics[index].measure(Measure::FalseFailovers)?.rate()?;
             Some((rate.low, rate.high.unwrap_or(f64::INFINITY)))
         };
         let safest = (candidates.iter())
@@ -240,6 +242,9 @@ impl Pareto {
         Self {
             delay,
             rate,
+            rate_not_tested: statistics
+                .iter()
+                .all(|it| it.measure(rate).and_then(|it| it.rate()).is_none()),
             points: positions.iter().map(point).collect(),
         }
     }

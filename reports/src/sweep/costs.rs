@@ -57,7 +57,7 @@ impl YearlyCosts {
             is_at_least: gaps.iter().any(|gap| gap.at_least),
             ..Self::default()
         };
-        let rate = |measure| statistics.measure(measure).and_then(|it| it.per_day);
+        let rate = |measure| statistics.measure(measure).and_then(|it| it.rate());
         let per_year = |rate: f64| rate * DAYS_PER_YEAR;
         let mistaken: Option<PerDay> = rate(Measure::FalseFailovers).filter(|_| data.has_weather);
         let costs = Self {
@@ -121,7 +121,7 @@ impl YearlyCosts {
                 + per_year(by_pauses).unwrap_or(0.0),
             lost_writes_at_most: statistics
                 .measure(Measure::LostAckedWrites)
-                .and_then(|it| Some(it.per_day?.high? * DAYS_PER_YEAR)),
+                .and_then(|it| Some(it.rate()?.high? * DAYS_PER_YEAR)),
             ..self
         }
     }

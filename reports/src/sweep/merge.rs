@@ -1,6 +1,7 @@
 //! Puts the parts of a sweep together that several machines have run.
 
 use super::SweepData;
+use crate::parts::Part;
 
 /// Why the parts do not belong to one sweep.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -23,17 +24,18 @@ pub enum MergeError {
 }
 
 impl SweepData {
-    /// The runs of all parts, in any order. The result is the same as that of one machine.
+    /// The runs of all parts, in any order. The result is the same as that of one machine, unless there are
+    /// [`Self::missing_parts`].
     ///
     /// # Errors
     /// [`MergeError`] if the parts are of different sweeps, or overlap.
     pub fn merged(parts: Vec<Self>) -> Result<Self, MergeError> {
-        let mut parts = parts.into_iter();
+        let mut parts = parts.into_iter().map(Self::with_known_part);
         let mut whole = parts.next().ok_or(MergeError::Nothing)?;
         let common = whole.without_runs();
-        let simulation = whole.simulation();
         for (number, part) in (2..).zip(parts) {
-            if part.simulation().is_some_and(|it| Some(it) != simulation) {
+            let simulations = part.simulation().zip(whole.simulation());
+            if simulations.is_some_and(|(new, old)| new != old) {
                 return Err(MergeError::OtherSimulation(number));
             }
             if part.without_runs() != common {
@@ -44,6 +46,7 @@ impl SweepData {
                 return Err(MergeError::Twice { part, seed });
             }
             whole.seeds.extend(part.seeds);
+            whole.parts.extend(part.parts);
             let configurations = whole.configurations.iter_mut().zip(part.configurations);
             for (all, more) in configurations {
                 all.runs.extend(more.runs);
@@ -53,7 +56,18 @@ impl SweepData {
         for configuration in &mut whole.configurations {
             configuration.runs.sort_by_key(|run| run.seed);
         }
+        whole.parts.sort_by_key(|part| (part.of, part.number));
+        if whole.missing_parts().is_none() {
+            whole.parts.clear();
+        }
         Ok(whole)
+    }
+
+    fn with_known_part(mut self) -> Self {
+        if self.parts.is_empty() {
+            self.parts.extend(Part::with_seeds(&self.seeds));
+        }
+        self
     }
 
     /// The simulation of the runs; `None` if nothing is known of it.
@@ -66,6 +80,7 @@ impl SweepData {
     fn without_runs(&self) -> Self {
         let mut data = Self {
             seeds: Vec::new(),
+            parts: Vec::new(),
             configurations: Vec::new(),
             ..self.clone()
         };

@@ -26,6 +26,7 @@ use redrill_sim::scenario::Measure;
 use serde::{Deserialize, Serialize};
 
 use crate::measures::Measures;
+use crate::parts::{self, Part};
 use crate::statistics::{Compared, Difference, compare_paired};
 use crate::summary::{DrillOutcome, RunSummary};
 
@@ -86,6 +87,9 @@ pub struct SweepData {
     pub current: Option<usize>,
     /// The seeds in ascending order. Every configuration ran all of them.
     pub seeds: Vec<u64>,
+    /// The parts that these runs are, if other machines ran the rest. Empty for a whole sweep.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<Part>,
     /// The objectives that were given with `--slo`.
     pub goals: Vec<Goal>,
     /// Whether the drill has background faults (`[weather]`). Without them it cannot show how often
@@ -182,6 +186,12 @@ impl Axis {
 }
 
 impl SweepData {
+    /// A sentence that names the parts that other machines have; `None` for a whole sweep.
+    #[must_use]
+    pub fn missing_parts(&self) -> Option<String> {
+        parts::missing(&self.parts, |seed| self.seeds.binary_search(&seed).is_ok())
+    }
+
     /// The values of a configuration, one per axis, without quotes.
     #[must_use]
     pub fn values_of(&self, configuration: usize) -> Vec<&str> {

@@ -59,6 +59,10 @@ pub struct MeasureStatistics {
     pub max: Option<f64>,
     /// The rate per day, for measures that add up.
     pub per_day: Option<PerDay>,
+    /// Whether the drill lacks the weather that causes such events. Then `per_day` only describes the time that the runs
+    /// observed, and says nothing about a real day.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub per_day_not_tested: bool,
     /// The share of runs in which the value is above 0, for measures that add up.
     pub runs_with_any: Option<Share>,
 }
@@ -151,7 +155,10 @@ impl Statistics {
     pub(super) fn with_rates(mut self, data: &SweepData, runs: &[RunSummary]) -> Self {
         if data.has_yearly_rates {
             for (measure, statistics) in &mut self.measures {
-                statistics.per_day = weather_runs::rate(*measure, data, runs);
+                match weather_runs::rate(*measure, data, runs) {
+                    Some(rate) => statistics.per_day = Some(rate),
+                    None => statistics.per_day_not_tested = statistics.per_day.is_some(),
+                }
             }
         }
         self
@@ -165,6 +172,12 @@ impl Statistics {
 }
 
 impl MeasureStatistics {
+    /// The rate per day, if the drill can show it.
+    #[must_use]
+    pub fn rate(&self) -> Option<PerDay> {
+        self.per_day.filter(|_| !self.per_day_not_tested)
+    }
+
     fn of(measure: Measure, runs: &[&Measures], independence: Independence) -> Option<Self> {
         let independence = independence_of(measure, independence);
         let values = values(measure, runs);
@@ -203,6 +216,7 @@ impl MeasureStatistics {
             p99: quantile(0.99),
             max: values.last().copied().and_then(finite),
             per_day: None,
+            per_day_not_tested: false,
             runs_with_any: None,
         })
     }

@@ -364,7 +364,7 @@ impl Page<'_> {
         }
         self.table(&columns, |it| {
             let rate = |measure| {
-                let rate = it.measure(measure).and_then(|it| it.per_day);
+                let rate = it.measure(measure).and_then(|it| it.rate());
                 rate.map_or_else(|| NONE.to_owned(), |rate| per_year(&rate))
             };
             let length = it.measure(Measure::MistakeTime);
@@ -509,6 +509,12 @@ impl Page<'_> {
             self.line(
                 "never: had not happened when the run ended; counts as longer than all other values",
             );
+        }
+        if let Some(missing) = self.sweep.data.missing_parts() {
+            let word = paint(self.color, YELLOW, "INCOMPLETE");
+            self.line(&format!(
+                "{word}  {missing}; `redrill merge` combines the parts"
+            ));
         }
         if invalid > 0 {
             let word = paint(self.color, RED, "BROKEN");

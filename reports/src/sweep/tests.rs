@@ -73,6 +73,7 @@ fn sweep(configurations: Vec<Vec<RunSummary>>, goals: Vec<Goal>) -> Sweep {
         axes: vec![axis],
         current: Some(1),
         seeds,
+        parts: Vec::new(),
         goals,
         has_weather: true,
         faults: Some(Faults::Disturbances),

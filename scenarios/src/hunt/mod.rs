@@ -22,6 +22,7 @@ mod tests;
 use std::path::Path;
 
 use redrill_node::Engine;
+use redrill_reports::parts::{self, Part};
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_sim::{RunError, WorldKind, in_parallel};
 use serde::{Deserialize, Serialize};
@@ -145,6 +146,15 @@ pub struct HuntReport {
     /// In servers as they were released. Older versions searched only there, and wrote it as `hunted`.
     #[serde(default)]
     pub released: Hunted,
+    /// What the drills in the file of regressions still break.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub still_broken: Vec<String>,
+    /// The parts that these runs are, if other machines ran the rest. Empty for a whole hunt.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<Part>,
+    /// Whether the hunt ended early.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupted: bool,
 }
 
 /// Version of the format of `hunt.json`.
@@ -159,6 +169,34 @@ impl HuntReport {
         check_version(&report, SCHEMA_VERSION)?;
         serde_json::from_value(report).map_err(BadResults::Malformed)
     }
+
+    /// Adds the results of another machine.
+    pub fn merge(&mut self, other: Self) {
+        self.took_s += other.took_s;
+        self.hunted.merge(other.hunted);
+        self.released.merge(other.released);
+        self.still_broken.extend(other.still_broken);
+        self.still_broken.sort();
+        self.still_broken.dedup();
+        self.parts.extend(other.parts);
+        self.parts.sort_by_key(|part| (part.of, part.number));
+        self.interrupted |= other.interrupted;
+    }
+
+    /// A sentence that names the parts that other machines have; `None` for a whole hunt.
+    #[must_use]
+    pub fn missing_parts(&self) -> Option<String> {
+        parts::missing(&self.parts, |seed| self.parts.iter().any(|it| it.has(seed)))
+    }
+
+    /// Whether the hunt searched as long as it should, and could judge a run.
+    #[must_use]
+    pub const fn is_conclusive(&self) -> bool {
+        let Hunted {
+            runs, inconclusive, ..
+        } = self.hunted;
+        !self.interrupted && (runs == 0 || inconclusive < runs)
+    }
 }
 
 impl Default for HuntReport {
@@ -168,6 +206,9 @@ impl Default for HuntReport {
             took_s: 0.0,
             hunted: Hunted::default(),
             released: Hunted::default(),
+            still_broken: Vec::new(),
+            parts: Vec::new(),
+            interrupted: false,
         }
     }
 }
@@ -256,7 +297,7 @@ impl Hunt {
 fn keep_files(drill: &mut Table, folder: &Path) {
     let weather = drill.get_mut("weather").and_then(toml::Value::as_table_mut);
     let Some(weather) = weather else { return };
-    for key in ["trace", "rtt-trace"] {
+    for key in ["trace", "rtt-trace", "records"] {
         if let Some(toml::Value::String(file)) = weather.get_mut(key) {
             let path = folder.join(&*file);
             *file = std::path::absolute(&path)

@@ -19,6 +19,17 @@ pub struct Regression {
     pub case: Case,
 }
 
+impl Regression {
+    /// Runs the drill, and says what it still breaks. A drill that cannot run does not show that the problem is gone.
+    #[must_use]
+    pub fn problem(&self) -> Option<String> {
+        let result = self.case.run(WorldKind::Event);
+        let not_run = result.inconclusive.filter(|_| result.trace.is_none());
+        let not_run = not_run.map(|why| format!("{} (cannot be repeated: {why})", self.found));
+        result.alarms.first().map(ToString::to_string).or(not_run)
+    }
+}
+
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{}: {why}", .file.display())]
 pub struct RegressionsError {
@@ -95,10 +106,10 @@ pub fn append(file: &Path, finding: &Shrunk) -> Result<(), RegressionsError> {
     let found = finding.alarm.to_string();
     let _ = write!(
         text,
-        "\n[[regression]]\nfound = {}\nseed = {}\ndrill = '''\n{}'''\n",
+        "\n[[regression]]\nfound = {}\nseed = {}\ndrill = {}\n",
         toml::Value::from(found),
         finding.case.seed,
-        finding.case.text()
+        toml::Value::from(finding.case.text())
     );
     // We append UTF-8, so a file in another encoding is converted first.
     let converted = match std::fs::read_to_string(file) {
@@ -122,23 +133,64 @@ pub fn append(file: &Path, finding: &Shrunk) -> Result<(), RegressionsError> {
 /// For tests: panics if a drill of the file still breaks an invariant.
 ///
 /// # Panics
-/// With the invariants and the drills, or if the file cannot be read.
+/// With the invariants and the drills, or if the file is missing or cannot be read.
 #[track_caller]
 #[allow(clippy::panic, reason = "a test fails by panicking")]
 pub fn assert_regressions_pass(file: impl AsRef<Path>) {
-    let regressions = match read(file.as_ref()) {
+    let file = file.as_ref();
+    assert!(
+        file.exists(),
+        "{} does not exist. Correct the path, or create an empty file if no hunt has found anything yet",
+        std::path::absolute(file)
+            .as_deref()
+            .unwrap_or(file)
+            .display()
+    );
+    let regressions = match read(file) {
         Ok(regressions) => regressions,
         Err(error) => panic!("{error}"),
     };
     let failed = regressions.iter().filter_map(|regression| {
-        let alarms = regression.case.run(WorldKind::Event).alarms;
-        let alarm = alarms.first()?;
+        let problem = regression.problem()?;
         let Case { seed, .. } = regression.case;
         Some(format!(
-            "{alarm}\nwith seed {seed} and this drill:\n{}",
+            "{problem}\nwith seed {seed} and this drill:\n{}",
             regression.case.text()
         ))
     });
     let failed: Vec<String> = failed.collect();
     assert!(failed.is_empty(), "{}", failed.join("\n"));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn assert_passes(text: Option<&str>) {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("regressions.toml");
+        if let Some(text) = text {
+            std::fs::write(&file, text).unwrap();
+        }
+        assert_regressions_pass(file);
+    }
+
+    #[test]
+    fn an_empty_file_passes() {
+        assert_passes(Some(""));
+    }
+
+    #[test]
+    #[should_panic(expected = "regressions.toml does not exist")]
+    fn a_missing_file_fails() {
+        assert_passes(None);
+    }
+
+    #[test]
+    #[should_panic(expected = "cannot be repeated")]
+    fn a_drill_that_cannot_run_fails() {
+        assert_passes(Some(
+            "[[regression]]\nfound = 'V1'\nseed = 0\ndrill = 'duration = true'",
+        ));
+    }
 }

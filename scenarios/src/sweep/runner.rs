@@ -244,6 +244,7 @@ impl Sweep {
             axes: axes.collect(),
             current: (self.configurations.iter()).position(|it| it.scenario == self.base),
             seeds,
+            parts: self.shard.part(self.seeds.clone()).into_iter().collect(),
             goals: self.goals.clone(),
             has_weather: !self.base.weather.is_calm(),
             faults: Some(Faults::of(&self.base, longest_timeout_ms * 1000)),

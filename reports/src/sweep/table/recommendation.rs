@@ -268,7 +268,7 @@ impl Page<'_> {
 
     fn trade_offs(&mut self) {
         let pareto = &self.sweep.advice.pareto;
-        if pareto.points.iter().all(|it| it.per_day.is_none()) {
+        if pareto.rate_not_tested {
             // Nothing in the drill could cause a false failover, so there is no trade-off to show.
             return;
         }
@@ -299,7 +299,7 @@ impl Page<'_> {
     fn highest_rate(&self) -> f64 {
         let rate = self.sweep.advice.pareto.rate;
         (self.sweep.statistics.iter())
-            .filter_map(|it| it.measure(rate)?.per_day?.high)
+            .filter_map(|it| it.measure(rate)?.rate()?.high)
             .fold(0.0, f64::max)
     }
 
