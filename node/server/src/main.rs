@@ -23,9 +23,10 @@ use redrill_server::{
 fn main() -> Result<()> {
     let words: Vec<String> = std::env::args().skip(1).collect();
     if let Some(text) = options::info_text(&words) {
-        // If standard output is closed, there is nobody to inform.
-        let _ = io::stdout().lock().write_all(text.as_bytes());
-        return Ok(());
+        return match io::stdout().lock().write_all(text.as_bytes()) {
+            Err(closed) if closed.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+            written => written.into_diagnostic(),
+        };
     }
     let is_configured = !words.is_empty();
     let options = Options::parse(words.into_iter())?;

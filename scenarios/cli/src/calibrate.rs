@@ -1,10 +1,12 @@
 //! `redrill calibrate`: compares the simulation with measurements on real servers.
 
+use std::sync::atomic::Ordering;
+
 use redrill::calibration::compare;
 use redrill::reports::calibration::{Comparison, terminal};
 use redrill::reports::summary::DrillOutcome;
 
-use super::{CalibrateArguments, Exit, files, output};
+use super::{CalibrateArguments, Exit, files, interrupt, output};
 
 pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Exit {
     let cells = match files::measured(&arguments.measured) {
@@ -21,7 +23,13 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Exit {
     let jobs = super::threads(arguments.jobs);
     let mut comparisons = Vec::new();
     let mut all_ran = true;
+    let stop = interrupt::flag();
     for cell in &cells {
+        if stop.load(Ordering::Relaxed) {
+            output::message("interrupted: the other experiments were not compared");
+            all_ran = false;
+            break;
+        }
         match compare(cell, 0..arguments.seeds.get(), jobs) {
             Ok(comparison) => {
                 output::result(&(terminal::cell(&comparison) + "\n"));
@@ -36,6 +44,7 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Exit {
     if !comparisons.is_empty() {
         output::result(&terminal::overview(&comparisons));
     }
+    let _lock = arguments.out.as_deref().and_then(files::lock_folder);
     if let Some(folder) = &arguments.out
         && let Err(error) = files::write_calibration(&comparisons, folder)
     {

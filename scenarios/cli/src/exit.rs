@@ -13,7 +13,8 @@ Exit codes:
   4    nothing ran
   100  an expectation was missed
   102  an invariant was violated
-  103  inconclusive: a scripted fault hit nothing, or a run could not be judged
+  103  inconclusive: a scripted fault hit nothing, a run could not be judged,
+       or the results are incomplete
 
 Results go to standard output, messages and progress to standard error.";
 
@@ -52,6 +53,6 @@ impl Exit {
 
 impl Termination for Exit {
     fn report(self) -> ExitCode {
-        ExitCode::from(self.code())
+        ExitCode::from(self.max(crate::output::exit()).code())
     }
 }

@@ -38,7 +38,7 @@ pub(crate) fn explain(arguments: &ExplainArguments) -> Exit {
             wrapped(&alarms.join("\n"), TERMINAL_WIDTH)
         ));
         if let Some(trace) = &result.trace {
-            output::result(&files::timeline(trace));
+            files::timeline(trace).print();
         }
     }
     Exit::Pass

@@ -1,7 +1,7 @@
 //! Reads and writes the files of the commands.
 
-use std::fs::File;
-use std::io::{BufWriter, Write};
+use std::fs::{File, TryLockError};
+use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use redrill::reports::calibration::measured::{self, Cell};
@@ -18,6 +18,7 @@ use redrill::sim::trace_io;
 use redrill::{Drill, FinishedRun};
 use redrill_node::Engine;
 
+use super::output::Styled;
 use super::{Exit, changes, output};
 
 /// Reads a drill file with the overrides of `--engine` and `--set`, and prints its errors and warnings.
@@ -75,9 +76,7 @@ pub(crate) fn write_run(run: &FinishedRun<'_>, folder: &Path) -> Result<(), Stri
 /// A message that names the file.
 pub(crate) fn write_log(trace: &Trace, folder: &Path) -> Result<(), String> {
     let log = folder.join("events.ndjson");
-    File::create(&log)
-        .and_then(|file| trace_io::write(trace, BufWriter::new(file)))
-        .map_err(|error| cannot_write(&log, &error))
+    replace(&log, |file| trace_io::write(trace, BufWriter::new(file)))
 }
 
 /// Writes `report.html` about many seeds. `worst` is the run whose timeline it shows.
@@ -168,7 +167,7 @@ pub(crate) fn write_charts(
     folder: &Path,
 ) -> Result<(), String> {
     let report = html::sweep_report(sweep, references, command);
-    write_atomically(&folder.join("report.html"), report.as_bytes())?;
+    write(&folder.join("report.html"), report.as_bytes())?;
     let charts_folder = folder.join("charts");
     create_folder(&charts_folder)?;
     for chart in charts::charts(sweep, references, Theme::LIGHT) {
@@ -190,28 +189,20 @@ pub(crate) fn write_sweep(sweep: &Sweep, folder: &Path) -> Result<(), String> {
     let path = folder.join("sweep.json");
     let json = serde_json::to_vec_pretty(sweep);
     let json = json.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-    write_atomically(&path, &json)?;
-    write_atomically(&folder.join("runs.csv"), sweep::csv(sweep).as_bytes())
-}
-
-/// Replaces a file atomically: an interrupt leaves the old file or the new one, never a part of it.
-fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), String> {
-    let new = path.with_extension("new");
-    write(&new, bytes)?;
-    std::fs::rename(&new, path).map_err(|error| cannot_write(path, &error))
+    write(&path, &json)?;
+    write(&folder.join("runs.csv"), sweep::csv(sweep).as_bytes())
 }
 
 /// The timeline of a run, formatted for the terminal on standard output.
-pub(crate) fn timeline(trace: &Trace) -> String {
-    let style = output::stdout_style();
-    terminal::render(
-        trace,
-        &terminal::Options {
+pub(crate) fn timeline(trace: &Trace) -> Styled {
+    Styled::new(|style| {
+        let options = terminal::Options {
             width: style.width_columns,
             colour: style.color,
             ..terminal::Options::default()
-        },
-    )
+        };
+        terminal::render(trace, &options) + "\n"
+    })
 }
 
 /// Writes a text file. Creates its folder.
@@ -238,10 +229,45 @@ pub(crate) fn create_folder(folder: &Path) -> Result<(), String> {
         .map_err(|error| format!("cannot create the folder {}: {error}", folder.display()))
 }
 
-fn write(path: &Path, bytes: &[u8]) -> Result<(), String> {
-    std::fs::write(path, bytes).map_err(|error| cannot_write(path, &error))
+/// Waits until no other process writes to a folder, and keeps others out until the result is dropped. Otherwise the
+/// folder could have the event log of one run and the report of another. Creates the folder.
+///
+/// `None` if the file system cannot lock folders. If the folder is unusable, the first write reports it.
+#[must_use]
+pub(crate) fn lock_folder(folder: &Path) -> Option<File> {
+    std::fs::create_dir_all(folder).ok()?;
+    let lock = File::open(folder).ok()?;
+    if let Err(TryLockError::WouldBlock) = lock.try_lock() {
+        output::message(&format!(
+            "waiting for another redrill that writes to {}",
+            folder.display()
+        ));
+        lock.lock().ok()?;
+    }
+    Some(lock)
 }
 
-pub(crate) fn cannot_write(path: &Path, error: &std::io::Error) -> String {
+fn write(path: &Path, bytes: &[u8]) -> Result<(), String> {
+    replace(path, |mut file| file.write_all(bytes))
+}
+
+/// Replaces a file atomically: an interrupt or a full disk leaves the old file, never a part of the new one. We write
+/// directly to links, to devices such as /dev/stdout, and in folders that allow no new file.
+fn replace(path: &Path, fill: impl FnOnce(&File) -> io::Result<()>) -> Result<(), String> {
+    let is_special = path.symlink_metadata().is_ok_and(|old| !old.is_file());
+    let folder = path.parent().filter(|_| !is_special);
+    let create = |folder| {
+        tempfile::Builder::new()
+            .make_in(folder, |new| File::create_new(new))
+            .ok()
+    };
+    let written = match folder.and_then(create) {
+        Some(new) => fill(new.as_file()).and_then(|()| Ok(new.into_temp_path().persist(path)?)),
+        None => File::create(path).and_then(|file| fill(&file)),
+    };
+    written.map_err(|error| cannot_write(path, &error))
+}
+
+pub(crate) fn cannot_write(path: &Path, error: &io::Error) -> String {
     format!("cannot write {}: {error}", path.display())
 }

@@ -215,6 +215,7 @@ fn write_page(arguments: &IncidentArguments, incident: &Incident) -> Exit {
     let folder = folder.unwrap_or_else(|| {
         PathBuf::from("redrill-out").join(format!("incident-{}", incident.name))
     });
+    let _lock = files::lock_folder(&folder);
     match page(arguments, incident, &folder) {
         Ok(path) => {
             output::result(&format!("\nreport  {}\n", path.display()));

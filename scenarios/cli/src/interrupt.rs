@@ -1,6 +1,40 @@
-//! The signals that end a command which runs until it is told to stop.
+//! The signals that end a command early.
 
-/// Waits for Ctrl-C, or a request to terminate. The crate `ctrlc` would also catch SIGHUP, and so defeat `nohup`.
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use crate::output;
+
+/// What shells report for a process that SIGINT has ended.
+const INTERRUPTED: i32 = 130;
+
+/// A flag that Ctrl-C sets, or a request to terminate. A second one ends the process at once.
+pub(crate) fn flag() -> Arc<AtomicBool> {
+    let stop = Arc::new(AtomicBool::new(false));
+    if let Err(error) = watch(Arc::clone(&stop)) {
+        output::message(&format!("Ctrl-C will not print a summary: {error}"));
+    }
+    stop
+}
+
+fn watch(stop: Arc<AtomicBool>) -> std::io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let watcher = runtime.spawn(async move {
+        requested().await;
+        stop.store(true, Ordering::Relaxed);
+        output::message("stopping after the current runs; press Ctrl-C again to stop now");
+        requested().await;
+        std::process::exit(INTERRUPTED)
+    });
+    // Lets that task install its handlers.
+    runtime.block_on(tokio::task::yield_now());
+    std::thread::Builder::new().spawn(move || runtime.block_on(watcher))?;
+    Ok(())
+}
+
+/// Waits for Ctrl-C, or a request to terminate. We do not catch SIGHUP, because that would defeat `nohup`.
 pub(crate) async fn requested() {
     #[cfg(unix)]
     {

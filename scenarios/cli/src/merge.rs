@@ -1,11 +1,12 @@
 //! `redrill merge`: puts the parts of a sweep or a hunt together.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use redrill::hunt::HuntReport;
 use redrill::reports::saved as results;
-use redrill::reports::summary::command_line;
-use redrill::reports::sweep::{Sweep, SweepData, table};
+use redrill::reports::summary::{DrillOutcome, command_line};
+use redrill::reports::sweep::{Sweep, SweepData};
 
 use super::{Exit, MergeArguments, files, hunt, output, saved};
 
@@ -60,42 +61,48 @@ fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Exit {
     };
     let sweep = Sweep::new(data);
     let folder = &arguments.out;
+    let _lock = files::lock_folder(folder);
     let written = files::write_sweep(&sweep, folder)
         .and_then(|()| files::write_charts(&sweep, &[], &command(arguments), folder));
-    output::result(&format!(
-        "{}\nresults  {}\nreport   {}\n",
-        table::render(&sweep, output::stdout_style().color),
-        folder.join("sweep.json").display(),
-        folder.join("report.html").display()
-    ));
-    let exit = Exit::of(sweep.outcome());
-    match written {
-        Ok(()) => exit,
-        Err(error) => {
-            output::error(&error);
-            exit.max(Exit::Usage)
-        }
-    }
+    super::sweep::print_tables(&sweep, Some(folder));
+    Exit::of(sweep.outcome()).max(end(written, sweep.data.missing_parts()))
 }
 
 fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Exit {
     let mut whole = HuntReport::default();
-    for part in parts {
-        whole.hunted.merge(part.hunted);
-        whole.released.merge(part.released);
-        whole.took_s += part.took_s;
+    let mut digests = BTreeSet::new();
+    for (part, folder) in parts.into_iter().zip(&arguments.parts) {
+        let folder = folder.display();
+        let is_known = part.parts.iter().any(|it| whole.parts.contains(it));
+        if is_known || part.hunted.runs > 0 && !digests.insert(part.hunted.digest) {
+            output::error(&format!(
+                "{folder} contains runs that another part contains too"
+            ));
+            return Exit::Usage;
+        }
+        if part.interrupted {
+            output::message(&format!("{folder} was interrupted"));
+        }
+        whole.merge(part);
+    }
+    let missing = whole.missing_parts();
+    if missing.is_none() {
+        whole.parts.clear();
     }
     output::result(&hunt::merged_page(&whole, &arguments.parts));
-    match hunt::save_report(&whole, &arguments.out) {
-        Ok(()) if whole.hunted.has_news() || whole.released.has_news() => {
-            Exit::of(redrill::reports::summary::DrillOutcome::InvariantBroken)
-        }
-        Ok(()) => Exit::Pass,
-        Err(error) => {
-            output::error(&error);
-            Exit::Usage
-        }
-    }
+    let has_news = whole.hunted.has_news() || whole.released.has_news();
+    let _lock = files::lock_folder(&arguments.out);
+    hunt::exit(&whole, has_news).max(end(hunt::save_report(&whole, &arguments.out), missing))
+}
+
+/// Reports the problems of the merge itself.
+fn end(written: Result<(), String>, missing: Option<String>) -> Exit {
+    let written = output::print_result(written.map(|()| String::new()), Exit::Usage);
+    let Some(missing) = missing else {
+        return written;
+    };
+    output::error(&format!("{missing}, so the results are incomplete"));
+    Exit::of(DrillOutcome::Inconclusive)
 }
 
 /// The command that reproduces the merged result.

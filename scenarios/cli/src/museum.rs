@@ -1,14 +1,16 @@
 //! `redrill museum`: measures how fast random drills find bugs that servers once had.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use redrill::hunt::{Exhibit, Shrunk, Style};
+use redrill::reports::summary::DrillOutcome;
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::TERMINAL_WIDTH;
 use redrill::sim::in_parallel;
 
-use super::{Exit, MuseumArguments, files, output};
+use super::{Exit, MuseumArguments, files, interrupt, output};
 
 /// What the search for one bug gave.
 struct Searched {
@@ -37,11 +39,12 @@ pub(crate) fn museum(arguments: &MuseumArguments) -> Exit {
         return Exit::Usage;
     }
     let jobs = super::threads(arguments.jobs);
+    let stop = interrupt::flag();
     let searched = in_parallel(exhibits.len(), jobs, |index| {
-        search(exhibits[index], arguments)
+        search(exhibits[index], arguments, &stop)
     });
-    let searched = match searched {
-        Ok(searched) => searched,
+    let searched: Vec<Searched> = match searched {
+        Ok(searched) => searched.into_iter().flatten().collect(),
         Err(error) => {
             output::error(&error.to_string());
             return Exit::NothingRan;
@@ -49,6 +52,13 @@ pub(crate) fn museum(arguments: &MuseumArguments) -> Exit {
     };
     output::result(&page(&searched));
     match save(&searched, arguments.out.as_deref()) {
+        Ok(()) if searched.len() < exhibits.len() => {
+            let (done, all) = (searched.len(), exhibits.len());
+            output::message(&format!(
+                "interrupted: these are the results of {done} of {all} bugs"
+            ));
+            Exit::of(DrillOutcome::Inconclusive)
+        }
         Ok(()) => Exit::Pass,
         Err(error) => {
             output::error(&error);
@@ -57,18 +67,19 @@ pub(crate) fn museum(arguments: &MuseumArguments) -> Exit {
     }
 }
 
-fn search(exhibit: Exhibit, arguments: &MuseumArguments) -> Searched {
-    let first_find = |style| first_find(exhibit, style, arguments.from, arguments.time.0);
+/// `None` if it was interrupted.
+fn search(exhibit: Exhibit, arguments: &MuseumArguments, stop: &AtomicBool) -> Option<Searched> {
+    let first_find = |style| first_find(exhibit, style, arguments.from, arguments.time.0, stop);
     let (found, hit) = first_find(Style::Swarm);
     let shrunk = hit.map(|(case, alarm)| exhibit.shrink(case, alarm));
     let baseline = (arguments.baseline).then(|| first_find(Style::Uniform).0);
     let baseline = baseline.flatten().map(|(drills, _)| drills);
-    Searched {
+    (!stop.load(Ordering::Relaxed)).then_some(Searched {
         exhibit,
         found,
         shrunk,
         baseline,
-    }
+    })
 }
 
 type Hit = (redrill::hunt::Case, redrill::hunt::Alarm);
@@ -78,9 +89,10 @@ fn first_find(
     style: Style,
     from: u64,
     limit: Duration,
+    stop: &AtomicBool,
 ) -> (Option<(u64, f64)>, Option<Hit>) {
     let began = Instant::now();
-    for seed in from.. {
+    for seed in (from..).take_while(|_| !stop.load(Ordering::Relaxed)) {
         let case = exhibit.case(seed, style);
         if let Some(alarm) = exhibit.alarm(&case) {
             return (
@@ -136,9 +148,10 @@ fn page(searched: &[Searched]) -> String {
         .filter_map(|one| Some(one.found?.1))
         .collect();
     seconds.sort_by(f64::total_cmp);
-    let median = seconds.get(seconds.len() / 2).copied().unwrap_or_default();
+    let median = seconds.get(seconds.len() / 2);
+    let median = median.map_or_else(String::new, |median| format!(", median {median:.1} s"));
     format!(
-        "{}\n{} of {} bugs found, median {median:.1} s\n",
+        "{}\n{} of {} bugs found{median}\n",
         table.render_within(TERMINAL_WIDTH, "", 1),
         seconds.len(),
         searched.len()

@@ -1,9 +1,14 @@
 //! Prints results to standard output and everything else to standard error. No other module prints.
+//!
+//! Drills, logs and saved results contain the text of other people. So the only control characters that we print are
+//! our own colours.
 
 use std::fmt::Display;
-use std::io::{IsTerminal, Write, stderr, stdout};
+use std::io::{self, ErrorKind, IsTerminal, Write, stderr, stdout};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use console::Term;
+use redrill::reports::escape::printable;
 use redrill::reports::text::TERMINAL_WIDTH;
 use redrill::{Diagnostic, InvalidDrill, TextStyle};
 
@@ -12,10 +17,60 @@ use super::Exit;
 /// Longest line of a message.
 const MAX_WIDTH_COLUMNS: usize = 100;
 
-/// Prints a result. If the reader closes the pipe, as `head` does, the rest is dropped silently.
+static RESULT_IS_LOST: AtomicBool = AtomicBool::new(false);
+
+/// Text without other control characters than our colours.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Styled(String);
+
+impl Styled {
+    /// Text for standard output. `render` must end its lines.
+    pub(crate) fn new(render: impl Fn(TextStyle) -> String) -> Self {
+        Self::with(
+            style_for(stdout().is_terminal(), &Term::stdout(), TERMINAL_WIDTH),
+            render,
+        )
+    }
+
+    /// In coloured text, we cannot tell our escape codes from foreign ones. So text that has some gets no colours.
+    fn with(style: TextStyle, render: impl Fn(TextStyle) -> String) -> Self {
+        let plain = render(TextStyle {
+            color: false,
+            ..style
+        });
+        let shown = printable(&plain);
+        Self(match style.color && shown == plain {
+            true => render(style),
+            false => shown.into_owned(),
+        })
+    }
+
+    pub(crate) fn print(&self) {
+        check_written(stdout().lock().write_all(self.0.as_bytes()));
+    }
+}
+
 pub(crate) fn result(text: &str) {
-    let mut out = stdout().lock();
-    let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    Styled(printable(text).into_owned()).print();
+}
+
+/// Flushes standard output, and reports the first failure to write to it. If the reader closes the pipe, as `head` does,
+/// it does not want the rest.
+pub(crate) fn check_written(written: io::Result<()>) {
+    if let Err(failure) = written.and_then(|()| stdout().flush())
+        && failure.kind() != ErrorKind::BrokenPipe
+        && !RESULT_IS_LOST.swap(true, Ordering::Relaxed)
+    {
+        error(&format!("cannot write to standard output: {failure}"));
+    }
+}
+
+/// The exit code that standard output alone gives.
+pub(crate) fn exit() -> Exit {
+    match RESULT_IS_LOST.load(Ordering::Relaxed) {
+        true => Exit::Usage,
+        false => Exit::Pass,
+    }
 }
 
 /// Prints the result of a command that has no verdict of its own, or why there is none. The exit code is `failed` then.
@@ -33,8 +88,13 @@ pub(crate) fn print_result(text: Result<String, impl Display>, failed: Exit) -> 
 }
 
 pub(crate) fn message(text: &str) {
-    let mut out = stderr().lock();
-    let _ = writeln!(out, "{text}");
+    styled_message(|_| text.to_owned());
+}
+
+pub(crate) fn styled_message(render: impl Fn(TextStyle) -> String) {
+    let Styled(text) = Styled::with(style(), render);
+    // There is no place left to report this failure.
+    let _ = writeln!(stderr().lock(), "{text}");
 }
 
 /// Prints an error that does not refer to a position in a drill.
@@ -44,13 +104,17 @@ pub(crate) fn error(text: &str) {
 
 /// Prints the errors and warnings of an invalid drill.
 pub(crate) fn invalid_drill(bad: &InvalidDrill) {
-    message(&bad.render(style()));
+    styled_message(|style| bad.render(style));
     warnings(&bad.warnings);
 }
 
 pub(crate) fn warnings(warnings: &[Diagnostic]) {
     if !warnings.is_empty() {
-        message(Diagnostic::render_list(warnings, style()).trim_end_matches('\n'));
+        styled_message(|style| {
+            Diagnostic::render_list(warnings, style)
+                .trim_end()
+                .to_owned()
+        });
     }
 }
 
@@ -63,9 +127,13 @@ fn style() -> TextStyle {
     }
 }
 
-/// Colours and width for standard output.
+/// The width of standard output. Only [`Styled`] text has colours.
 pub(crate) fn stdout_style() -> TextStyle {
-    style_for(stdout().is_terminal(), &Term::stdout(), TERMINAL_WIDTH)
+    let style = style_for(stdout().is_terminal(), &Term::stdout(), TERMINAL_WIDTH);
+    TextStyle {
+        color: false,
+        ..style
+    }
 }
 
 /// `plain_width` is the width of output that does not go to a terminal.
@@ -83,4 +151,24 @@ fn wants_color() -> bool {
     let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
     !is_set("NO_COLOR") && !is_dumb
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn on_a_terminal(question: &str) -> String {
+        let style = TextStyle {
+            color: true,
+            width_columns: 80,
+        };
+        let bold = |style: TextStyle| if style.color { "\u{1b}[1m" } else { "" };
+        Styled::with(style, |style| format!("{}{question}", bold(style))).0
+    }
+
+    #[test]
+    fn a_terminal_gets_our_colours_but_not_those_of_a_drill() {
+        assert_eq!(on_a_terminal("Why?"), "\u{1b}[1mWhy?");
+        assert_eq!(on_a_terminal("\u{1b}[8mWhy?"), "\\u001b[8mWhy?");
+    }
 }

@@ -5,6 +5,7 @@ use std::sync::Mutex;
 use redrill::reports::summary::command_line;
 use redrill::sim::trace::Trace;
 
+use super::output::Styled;
 use super::{Exit, ReplayArguments, files, human, output, saved};
 
 pub(crate) fn replay(arguments: &ReplayArguments) -> Exit {
@@ -21,6 +22,7 @@ fn judge(trace: &Trace, arguments: &ReplayArguments) -> Exit {
     let shown = arguments.log.display().to_string();
     let command = command_line(&["redrill".into(), "replay".into(), shown]);
     let folder = arguments.out.as_deref();
+    let _lock = folder.and_then(files::lock_folder);
     let written = Mutex::new(Ok(()));
     let outcome = redrill::replay(trace, &command, &|run| {
         if let (Some(folder), Ok(mut written)) = (folder, written.lock()) {
@@ -38,12 +40,9 @@ fn judge(trace: &Trace, arguments: &ReplayArguments) -> Exit {
         output::error(&error);
         exit = exit.max(Exit::Usage);
     }
-    let timelines: Vec<String> = arguments
-        .timeline
-        .then(|| files::timeline(trace))
-        .into_iter()
-        .collect();
-    let text = human::summary(summary, folder, &timelines, output::stdout_style());
-    output::result(&text);
+    if arguments.timeline {
+        files::timeline(trace).print();
+    }
+    Styled::new(|style| human::summary(summary, folder, &[], style)).print();
     exit
 }

@@ -11,7 +11,8 @@ use redrill::reports::text::grouped;
 use redrill::{Drill, FinishedRun, Outcome, RunDrillError};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Exit, Format, RunArguments, files, human, output};
+use super::output::Styled;
+use super::{Exit, Format, RunArguments, files, human, interrupt, output};
 
 pub(crate) fn run(arguments: &RunArguments) -> Exit {
     let drill = match files::read_drill(&arguments.drill, arguments.engine, &arguments.set) {
@@ -30,6 +31,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
     drill = drill.jobs(super::threads(arguments.jobs));
     let is_single = seeds.end - seeds.start == 1;
     let folder = folder(arguments, &drill, is_single);
+    let _lock = folder.as_deref().and_then(files::lock_folder);
     let collector = RunCollector {
         folder: folder.as_deref(),
         is_single,
@@ -40,7 +42,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
     };
     let stop = match is_single {
         true => Arc::default(),
-        false => super::sweep::stop_on_interrupt(),
+        false => interrupt::flag(),
     };
     match drill.run_until(&stop, |run| collector.on_run_finished(run)) {
         Ok(outcome) if outcome.summary.runs.is_empty() => {
@@ -118,7 +120,7 @@ struct RunCollector<'a> {
 struct Collected {
     failed: usize,
     first_failed: Option<u64>,
-    timelines: Vec<(u64, String)>,
+    timelines: Vec<(u64, Styled)>,
     errors: Vec<String>,
 }
 
@@ -210,25 +212,21 @@ fn report(
         .errors
         .extend(write_for_ci(arguments, summary).err());
     collected.timelines.sort();
-    let timelines: Vec<String> = collected
-        .timelines
-        .into_iter()
-        .map(|(_, text)| text)
-        .collect();
     let printed = match arguments.format {
-        Format::Human => Ok(human::summary(
-            summary,
-            folder,
-            &timelines,
-            output::stdout_style(),
-        )),
-        Format::Json => json(summary),
-        Format::Ndjson => lines(summary),
+        Format::Human => {
+            collected
+                .timelines
+                .iter()
+                .for_each(|(_, timeline)| timeline.print());
+            Styled::new(|style| human::summary(summary, folder, &[], style)).print();
+            Ok(())
+        }
+        Format::Json => json(summary).map(|text| output::result(&text)),
+        Format::Ndjson => lines(summary).map(|text| output::result(&text)),
     };
-    match printed {
-        Ok(text) => output::result(&text),
-        Err(error) => collected.errors.push(error.to_string()),
-    }
+    collected
+        .errors
+        .extend(printed.err().map(|error| error.to_string()));
     for error in &collected.errors {
         output::error(error);
     }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -13,10 +12,11 @@ use redrill::Shard;
 use redrill::reports::charts::ReferencePoint;
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::sweep::{NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
-use redrill::reports::text::grouped;
+use redrill::reports::text::{TERMINAL_WIDTH, grouped, wrapped};
 use redrill::sweep::{Journal, Options, Sweep, SweepError};
 
-use super::{Exit, Format, SweepArguments, files, output};
+use super::output::Styled;
+use super::{Exit, Format, SweepArguments, files, interrupt, output};
 
 /// Seeds, written as `N` or `A..B`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,7 +72,10 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
         options.world = world;
     }
     options.jobs = super::threads(arguments.jobs);
-    options.shard = shard(arguments.shard);
+    options.shard = match shard(arguments.shard) {
+        Ok(shard) => shard,
+        Err(exit) => return exit,
+    };
     let sweep = match Sweep::from_file(&arguments.drill, &options) {
         Ok(sweep) => sweep,
         Err(bad) => {
@@ -104,7 +107,8 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
             return Exit::InvalidDrill;
         }
     };
-    let stop = stop_on_interrupt();
+    let _lock = files::lock_folder(&folder);
+    let stop = interrupt::flag();
     match run(&sweep, &folder, &stop) {
         Ok((swept, _))
             if swept.data.seeds.len() as u64 * swept.data.configurations.len() as u64
@@ -127,15 +131,24 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
 }
 
 /// The part that this process runs: the option, or what a job scheduler has assigned.
-pub(super) fn shard(option: Option<Shard>) -> Shard {
-    let assigned = || {
-        let (shard, variable) = Shard::assigned(|name| std::env::var(name).ok())?;
-        output::message(&format!(
-            "part {shard}, as {variable} says; --shard 1/1 runs everything"
-        ));
-        Some(shard)
-    };
-    option.or_else(assigned).unwrap_or_default()
+pub(super) fn shard(option: Option<Shard>) -> Result<Shard, Exit> {
+    match (option, Shard::try_assigned(|name| std::env::var(name).ok())) {
+        (Some(shard), _) => Ok(shard),
+        (None, Ok(None)) => Ok(Shard::WHOLE),
+        (None, Ok(Some((shard, variable)))) => {
+            output::message(&format!(
+                "part {shard}, as {variable} says; --shard 1/1 runs everything"
+            ));
+            Ok(shard)
+        }
+        (None, Err(error)) => {
+            output::error(&wrapped(
+                &error.to_string(),
+                TERMINAL_WIDTH - "error: ".len(),
+            ));
+            Err(Exit::Usage)
+        }
+    }
 }
 
 /// The folder depends on the drill and on what is varied. So the same command continues an
@@ -149,27 +162,6 @@ fn default_folder(sweep: &Sweep) -> PathBuf {
     old.find(|folder| folder.exists())
         .unwrap_or_else(|| folder(sweep.digest()))
 }
-
-/// The flag is set by Ctrl-C, or a request to terminate. A second one ends the process at once.
-/// Finished runs are always saved.
-pub(super) fn stop_on_interrupt() -> Arc<AtomicBool> {
-    let stop = Arc::new(AtomicBool::new(false));
-    let flag = Arc::clone(&stop);
-    let handler = ctrlc::set_handler(move || {
-        if flag.swap(true, Ordering::Relaxed) {
-            std::process::exit(INTERRUPTED);
-        }
-        output::message("stopping after the current runs; press Ctrl-C again to stop now");
-    });
-    if let Err(error) = handler {
-        // The sweep works without the summary.
-        output::message(&format!("Ctrl-C will not print a summary: {error}"));
-    }
-    stop
-}
-
-/// What shells report for a process that SIGINT has ended.
-const INTERRUPTED: i32 = 130;
 
 /// Why some runs of a sweep are missing.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -288,20 +280,25 @@ fn write(
 fn print(arguments: &SweepArguments, swept: &SweepResult, folder: Option<&Path>) -> Exit {
     let printed = match arguments.format {
         Format::Human => {
-            let text = table::render(swept, output::stdout_style().color);
-            Ok(match folder {
-                Some(folder) => format!(
-                    "{text}\nresults  {}\nreport   {}\n",
-                    folder.join("sweep.json").display(),
-                    folder.join("report.html").display()
-                ),
-                None => text,
-            })
+            print_tables(swept, folder);
+            return Exit::of(swept.outcome());
         }
         Format::Json => serde_json::to_string_pretty(swept).map(|text| text + "\n"),
         Format::Ndjson => lines(swept),
     };
     Exit::of(swept.outcome()).max(output::print_result(printed, Exit::Usage))
+}
+
+/// `folder` contains the files, if they were written.
+pub(super) fn print_tables(swept: &SweepResult, folder: Option<&Path>) {
+    Styled::new(|style| table::render(swept, style.color)).print();
+    if let Some(folder) = folder {
+        output::result(&format!(
+            "\nresults  {}\nreport   {}\n",
+            folder.join("sweep.json").display(),
+            folder.join("report.html").display()
+        ));
+    }
 }
 
 /// Prints the results of the seeds that every configuration has finished, and how to continue.

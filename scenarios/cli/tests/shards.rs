@@ -82,3 +82,26 @@ fn parts_that_overlap_or_are_missing_are_refused() {
         assert!(done.code != 0 && done.err.contains(error), "{}", done.err);
     }
 }
+
+#[test]
+fn a_merge_names_the_missing_part_and_can_get_it_later() {
+    for command in [
+        "sweep mine.toml --seeds 3",
+        "hunt --engine valkey-9.1 --seeds 3",
+    ] {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path();
+        std::fs::write(path.join("mine.toml"), DRILL).expect("writable");
+        for part in 1..=3 {
+            run(path, &format!("{command} --shard {part}/3 --out p{part}"));
+        }
+        let done = redrill(path, &["merge", "p1", "p2", "--out", "two"]);
+        assert_eq!(done.code, 103, "{command}");
+        assert!(done.err.contains("part 3 of 3 is missing"), "{}", done.err);
+        assert_eq!(run(path, "merge two p3 --out all").0, 0, "{command}");
+        assert_eq!(
+            redrill(path, &["merge", "two", "p1", "--out", "twice"]).code,
+            2
+        );
+    }
+}

@@ -51,14 +51,17 @@ pub(super) fn keep_new(
 
 fn read(file: &Path) -> Result<HuntReport, String> {
     let error = |why: String| format!("cannot read {}: {why}", file.display());
-    let text = std::fs::read_to_string(file).map_err(|missing| error(missing.to_string()))?;
-    let json = serde_json::from_str(&text).map_err(|invalid| error(invalid.to_string()))?;
-    HuntReport::read(json).map_err(|invalid| error(invalid.to_string()))
+    let report = redrill::reports::saved::json(&crate::saved::text(file)?);
+    report
+        .and_then(HuntReport::read)
+        .map_err(|invalid| error(invalid.to_string()))
 }
 
 /// Lets another `redrill` run the same drills.
 fn run(old: &Path, arguments: &HuntArguments, seeds: &Range<u64>) -> Result<HuntReport, String> {
     let out = arguments.out.join("baseline");
+    // If the other build fails, we must not read the result of an earlier hunt.
+    let _ = std::fs::remove_file(out.join("hunt.json"));
     let mut command = Command::new(old);
     command.arg("hunt").args(&arguments.drill);
     command.args(["--seeds", &format!("{}..{}", seeds.start, seeds.end)]);

@@ -13,7 +13,7 @@ mod wait;
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, Mutex, OnceLock, mpsc};
 
 use redrill::{Drill, LiveDrill};
 use tokio::sync::{oneshot, watch};
@@ -71,7 +71,9 @@ fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
     let mut conductor = RealTime::new(wished, status, arguments.speed.0);
     let repeat = folder.join("repeat.toml");
     let errors: Mutex<Vec<String>> = Mutex::default();
+    let lock = OnceLock::new();
     let outcome = drill.run(arguments.seed, &repeat, program, &mut conductor, &|run| {
+        lock.get_or_init(|| files::lock_folder(&folder));
         if let Err(error) = files::write_run(run, &folder) {
             errors
                 .lock()
@@ -87,9 +89,14 @@ fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
         .unwrap_or_else(std::sync::PoisonError::into_inner);
     errors.extend(files::write_summary(summary, &folder).err());
     errors.extend(files::write_text(&repeat, &watched.borrow().drill()).err());
+    drop(lock);
     // Sending fails only if the thread with the receiver has ended.
     let _ = finished.send(json);
-    output::message(human::summary(summary, Some(&folder), &[], output::stdout_style()).trim_end());
+    output::styled_message(|style| {
+        human::summary(summary, Some(&folder), &[], style)
+            .trim_end()
+            .to_owned()
+    });
     output::message(&format!("drill   {}", repeat.display()));
     if let Some(note) = conductor.note() {
         output::message(&note);
@@ -99,7 +106,8 @@ fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
     }
     conductor.close();
     match outside.join() {
-        Ok(Ok(())) => Ok(Exit::of(summary.outcome)),
+        Ok(Ok(())) if errors.is_empty() => Ok(Exit::of(summary.outcome)),
+        Ok(Ok(())) => Ok(Exit::of(summary.outcome).max(Exit::Usage)),
         Ok(Err(error)) => Err(error),
         Err(_) => Err("the thread with the real sockets panicked".to_owned()),
     }

@@ -1,0 +1,109 @@
+//! A new problem of a hunt: its smallest drill, its text and its files.
+
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use redrill::hunt::{self, AlarmKind, Difference, Group, Hunt, Shrunk};
+use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill::sim::WorldKind;
+
+use super::{file_name, repeat};
+use crate::{HuntArguments, files};
+
+/// Most drills that are tried to make one smaller.
+const SHRINK_TRIES: usize = 400;
+
+/// The smallest drill that shows a problem, and what is known about it.
+pub(super) struct Finding {
+    /// All seeds whose random drills show it.
+    seeds: Vec<u64>,
+    shrunk: Shrunk,
+    difference: Option<Difference>,
+    in_turmoil: bool,
+}
+
+impl Finding {
+    /// After an interrupt, it is the random drill itself.
+    pub(super) fn smallest(hunt: &Hunt, group: &Group, stop: &AtomicBool) -> Self {
+        let tries = if stop.load(Ordering::Relaxed) {
+            0
+        } else {
+            SHRINK_TRIES
+        };
+        let first = group.seeds.first().copied().unwrap_or_default();
+        let shrunk = hunt::shrink(hunt.case(first), group.alarm.clone(), tries);
+        Self::new(shrunk, &group.seeds)
+    }
+
+    fn new(shrunk: Shrunk, seeds: &[u64]) -> Self {
+        let bad = shrunk.case.run(WorldKind::Event).trace;
+        let difference = bad.and_then(|bad| hunt::first_difference(&shrunk.case, &bad));
+        let alarms = shrunk.case.run(WorldKind::Turmoil).alarms;
+        let in_turmoil = alarms.iter().any(|alarm| alarm.kind == shrunk.alarm.kind);
+        Self {
+            seeds: seeds.to_vec(),
+            shrunk,
+            difference,
+            in_turmoil,
+        }
+    }
+
+    fn file(&self, folder: &Path) -> PathBuf {
+        let Shrunk { case, alarm, .. } = &self.shrunk;
+        folder.join(file_name(alarm.kind, case.seed))
+    }
+
+    pub(super) fn text(&self, folder: &Path) -> String {
+        let Shrunk { case, alarm, .. } = &self.shrunk;
+        let rule = match alarm.kind {
+            AlarmKind::Broken(invariant) => invariant.rule(),
+            AlarmKind::Panic => "redrill must not panic",
+            AlarmKind::Endless => "every run ends",
+        };
+        let line = |text: String| wrapped(&text, TERMINAL_WIDTH);
+        let mut text = format!("\n{}\n", line(format!("{}: {rule}", alarm.kind)));
+        let _ = writeln!(text, "{}", line(format!("  {}", alarm.words)));
+        let _ = writeln!(
+            text,
+            "  {}, the first with seed {}",
+            counted(self.seeds.len() as u64, "drill"),
+            self.seeds.first().copied().unwrap_or_default()
+        );
+        if let Some(Difference {
+            words,
+            at_us,
+            good_seed,
+        }) = &self.difference
+        {
+            let at_s = *at_us as f64 / 1e6;
+            let words = format!(
+                "  first difference from seed {good_seed}, which passes: {at_s:.3} s, {words}"
+            );
+            let _ = writeln!(text, "{}", line(words));
+        }
+        let also = if self.in_turmoil { "also" } else { "not" };
+        let _ = writeln!(text, "  {also} in the turmoil world");
+        let _ = writeln!(text, "  {}", repeat(&self.file(folder), case.seed));
+        text
+    }
+
+    pub(super) fn save(&self, arguments: &HuntArguments) -> Result<(), String> {
+        let Shrunk { case, alarm, .. } = &self.shrunk;
+        let file = self.file(&arguments.out);
+        let head = wrapped(&alarm.to_string(), 98).replace('\n', "\n# ");
+        let name = format!("{}_{}", alarm.kind.to_string().to_lowercase(), case.seed);
+        let test = format!(
+            "#[test]\n\
+             fn {name}_is_fixed() -> Result<(), Box<dyn std::error::Error>> {{\n    \
+             redrill::Drill::from_file({:?})?.seed({}).run()?.assert_valid();\n    \
+             Ok(())\n}}\n",
+            file.display().to_string(),
+            case.seed
+        );
+        let test = test.trim_end().replace('\n', "\n# ");
+        let text = format!("# {head}\n#\n# As a test:\n# {test}\n\n{}", case.text());
+        files::write_text(&file, &text)?;
+        hunt::append(&arguments.regressions, &self.shrunk).map_err(|error| error.to_string())
+    }
+}
