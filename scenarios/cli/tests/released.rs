@@ -5,6 +5,7 @@
 mod support;
 
 use std::fs;
+use std::mem::discriminant;
 use std::path::Path;
 
 use serde_json::Value;
@@ -12,7 +13,10 @@ use support::{Done, redrill};
 use tempfile::TempDir;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-const VERSIONS: [&str; 2] = ["f0006c0", "7bddc28"];
+const VERSIONS: [&str; 3] = ["f0006c0", "7bddc28", "43ba541"];
+
+/// Their event logs contain neither what the drill expects, nor the versions of the data.
+const WITH_OLD_LOGS: [&str; 2] = ["f0006c0", "7bddc28"];
 
 const SWEEP: &str = "sweep both.toml --set config.cluster-node-timeout=2000,5000 --seeds";
 
@@ -95,6 +99,52 @@ fn a_finished_sweep_is_shown_completely() {
     }
 }
 
+/// Panics if `old` has a value where `new` has none, or one of another type.
+#[track_caller]
+fn assert_same_types(new: &Value, old: &Value, path: &str) {
+    match old {
+        Value::Object(old) => {
+            for (key, old) in old {
+                assert_same_types(&new[key], old, &format!("{path}.{key}"));
+            }
+        }
+        Value::Array(old) => {
+            for (new, old) in new.as_array().unwrap().iter().zip(old) {
+                assert_same_types(new, old, path);
+            }
+        }
+        Value::Null => {}
+        Value::Bool(_) | Value::Number(_) | Value::String(_) => {
+            assert_eq!(
+                discriminant(new),
+                discriminant(old),
+                "{path}: {new}, was {old}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_new_sweep_has_a_value_wherever_an_old_one_had_one() {
+    let folder = saved_by("7bddc28");
+    run(&folder, &format!("{SWEEP} 4 --out new"));
+    let new = json(&folder, "new/sweep.json");
+    for version in VERSIONS {
+        assert_same_types(&new, &json(&saved_by(version), "sweep/sweep.json"), version);
+    }
+    let rate = &new["statistics"][0]["measures"]["false-failovers"];
+    assert_eq!(rate["per_day_not_tested"], true);
+    assert_eq!(new["advice"]["pareto"]["rate_not_tested"], true);
+}
+
+#[test]
+fn a_record_can_be_replayed() {
+    let folder = saved_by("43ba541");
+    let done = run(&folder, "check both.toml --set weather.records=records");
+    assert_eq!(done.code, 0, "{}", done.err);
+    assert!(done.err.contains("host-1 as m1"), "{}", done.err);
+}
+
 #[test]
 fn what_the_weather_did_in_an_old_sweep_still_counts() {
     let folder = saved_by("f0006c0");
@@ -158,7 +208,11 @@ fn a_sweep_finds_the_default_folder_of_earlier_releases() {
 
 #[test]
 fn results_can_be_compared_with_those_of_another_release() {
-    let files = ["f0006c0", "7bddc28"].map(saved_by);
+    assert_can_be_compared(["f0006c0", "7bddc28"].map(saved_by));
+    assert_can_be_compared(["7bddc28", "43ba541"].map(saved_by));
+}
+
+fn assert_can_be_compared(files: [TempDir; 2]) {
     for file in ["run.json", "sweep/sweep.json", "sweep"] {
         let [old, new] = [&files[0], &files[1]].map(|it| it.path().join(file));
         let paths = [old.to_str().unwrap(), new.to_str().unwrap()];
@@ -182,6 +236,8 @@ fn merged_parts_contain_everything_that_they_contained() {
         ("f0006c0", "sweep", "sweep.json"),
         ("7bddc28", "sweep", "sweep.json"),
         ("7bddc28", "hunt", "hunt.json"),
+        ("43ba541", "sweep", "sweep.json"),
+        ("43ba541", "hunt", "hunt.json"),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("merge {part} --out merged"));
@@ -194,7 +250,7 @@ fn merged_parts_contain_everything_that_they_contained() {
 
 #[test]
 fn an_event_log_gives_the_same_measures_but_no_verdict_on_unknown_expectations() {
-    for version in VERSIONS {
+    for version in WITH_OLD_LOGS {
         let folder = saved_by(version);
         let done = run(&folder, "replay run --out again");
         assert_eq!(done.code, 103, "{}", done.out);
@@ -208,6 +264,15 @@ fn an_event_log_gives_the_same_measures_but_no_verdict_on_unknown_expectations()
         let except = ["steps_expected", "unknowns", "read_gap_ms", "explanation"];
         assert_contains(&new["runs"], &old["runs"], &except);
     }
+}
+
+#[test]
+fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
+    let folder = saved_by("43ba541");
+    let done = run(&folder, "replay run --out again");
+    assert_eq!(done.code, 100, "{}", done.out);
+    let [new, old] = ["again", "run"].map(|it| json(&folder, &format!("{it}/summary.json")));
+    assert_contains(&new["runs"], &old["runs"], &["explanation"]);
 }
 
 #[test]
