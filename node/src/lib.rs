@@ -42,8 +42,9 @@ pub use redrill_cluster::{
     KeyspaceChange, KnownNode, Link, LinkId, LogLevel, MYSELF, Message, MessageFlags, MessageKind,
     MigrationJob, Mono, NodeFlags, NodeId, NodeTable, Now, Peer, PeerIndex, Ping, Quirk, Release,
     ReplicationId, Report, RoleChange, SLOT_BYTES, SLOT_COUNT, SavedNode, SavedState, Section,
-    Seed, Slot, SlotChange, SlotMigration, SlotRange, SlotSet, StateFile, StateReason, VoteRefusal,
-    WallMillis, WriteRefusals, command_digest, key_digest, key_slot, write_digest, write_digest_of,
+    Seed, ServerVersion, Slot, SlotChange, SlotMigration, SlotRange, SlotSet, StateFile,
+    StateReason, UnknownServer, VoteRefusal, WallMillis, WriteRefusals, command_digest, key_digest,
+    key_slot, write_digest, write_digest_of,
 };
 pub use view::{NodeView, ReadBack};
 pub use word::Word;

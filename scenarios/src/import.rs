@@ -3,12 +3,19 @@
 mod answers;
 mod broken;
 mod cluster_check;
+mod config_file;
+mod config_section;
 mod diagnosis;
 mod lists;
 mod names;
+mod notes;
+mod passwords;
 mod pasted;
+mod products;
 mod settings;
 mod shards;
+#[cfg(test)]
+mod tests;
 mod text;
 mod views;
 mod wrapped;
@@ -21,11 +28,12 @@ use crate::drill::{Diagnostic, Diagnostics, Draft, InvalidDrill, Sources, non_em
 use crate::old_names::Unused;
 use names::{address, assign_addresses, names, order};
 use redrill_node::nodes_conf::NodesConfError;
-use redrill_node::{Engine, NodeFlags, NodeId, SavedNode};
+use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion};
 
 pub use answers::NodeAnswers;
-pub(crate) use answers::nearest as nearest_engine;
-pub use settings::{NodeSettings, SETTINGS};
+#[allow(deprecated, reason = "the old name stays")]
+pub use settings::SETTINGS;
+pub use settings::{AVAILABILITY_ZONE, NodeSettings, settings};
 pub use text::Text;
 pub(crate) use zones::NodeNames;
 pub use zones::{BadZoneRule, ZoneRule};
@@ -59,6 +67,9 @@ pub enum ImportError {
         /// Id of its master.
         master: NodeId,
     },
+    /// `redis-cli --cluster check` could not reach the nodes at these addresses, and masters are missing in its output.
+    #[error("the list is not complete, because redis-cli could not reach {}", .0.join(", "))]
+    Incomplete(Vec<String>),
     /// The text of `--config` has no settings.
     #[error("this text has no settings of a server")]
     NoSettings,
@@ -106,7 +117,7 @@ impl ImportError {
         let help = match self {
             Self::Unreadable(error) => {
                 let mut sources = Sources::default();
-                let whole = sources.add(shown, text);
+                let whole = sources.add(shown, &passwords::hidden(text));
                 let span = whole.part(&non_empty_range(text, error.span.clone()));
                 let mut diagnostics = Diagnostics::default();
                 diagnostics.add(Draft::error(&error.problem, span, error.field).help(error.hint));
@@ -127,6 +138,9 @@ impl ImportError {
             }
             Self::MasterMissing { .. } => diagnosis::unreachable_addresses(text)
                 .unwrap_or("use the complete output of CLUSTER NODES"),
+            Self::Incomplete(_) => {
+                "use the output of CLUSTER NODES, which also has the nodes that are down"
+            }
             Self::NoZone(_) => {
                 "add them to a --zone, by network (10.1.0.0/16), host, host:port, port, or name (m1)"
             }
@@ -155,12 +169,17 @@ impl ImportError {
 pub struct RealCluster {
     source: String,
     nodes: Vec<SavedNode>,
-    engine: Option<Known<Engine>>,
+    /// The zones that the list of nodes names.
+    zones: BTreeMap<NodeId, String>,
+    /// The addresses of nodes that are missing in the list.
+    unreached: Vec<String>,
+    /// The address of the node that gave the list.
+    asked: Option<String>,
+    version: Option<ServerVersion>,
     /// The settings of all nodes.
     settings: Known<NodeSettings>,
     /// What running nodes said about themselves.
     answers: BTreeMap<NodeId, NodeAnswers>,
-    notes: Vec<String>,
 }
 
 /// A value, and where it comes from.
@@ -177,6 +196,9 @@ pub struct ImportedDrill {
     pub text: String,
     /// Why the cluster cannot recover by itself now, and what an operator must do.
     pub problems: Vec<String>,
+    /// Where the drill differs from the real cluster: servers and values that redrill does not know. The drill has these
+    /// sentences as comments.
+    pub warnings: Vec<String>,
 }
 
 impl RealCluster {
@@ -186,7 +208,7 @@ impl RealCluster {
     /// # Errors
     /// [`ImportError`] if there are no nodes, or a line is damaged.
     pub fn parse(text: &(impl Text + ?Sized), source: &str) -> Result<Self, ImportError> {
-        Ok(Self::new(lists::nodes(text, false)?, source))
+        Self::new(text, false, source)
     }
 
     pub(crate) fn nodes(&self) -> &[SavedNode] {
@@ -201,40 +223,65 @@ impl RealCluster {
         text: &(impl Text + ?Sized),
         source: &str,
     ) -> Result<Self, ImportError> {
-        Ok(Self::new(lists::nodes(text, true)?, source))
+        Self::new(text, true, source)
     }
 
-    fn new(nodes: Vec<SavedNode>, source: &str) -> Self {
-        Self {
+    fn new(
+        text: &(impl Text + ?Sized),
+        is_state_file: bool,
+        source: &str,
+    ) -> Result<Self, ImportError> {
+        let nodes = lists::nodes(text, is_state_file)?;
+        let unreached = lists::unreached(&text.text());
+        // Otherwise their slots would seem to have no owner.
+        let owned: usize = nodes.iter().map(|node| node.slots.iter().count()).sum();
+        if !unreached.is_empty() && owned < redrill_node::SLOT_COUNT {
+            return Err(ImportError::Incomplete(unreached));
+        }
+        Ok(Self {
             source: source.to_owned(),
             nodes,
-            engine: None,
+            zones: lists::zones(&text.text()),
+            unreached,
+            asked: None,
+            version: None,
             settings: Known::default(),
             answers: BTreeMap::new(),
-            notes: Vec::new(),
-        }
+        })
     }
 
     /// Takes the settings of all nodes from a `redis.conf`, or from a saved output of `CONFIG GET`. Passwords and paths are
-    /// ignored.
+    /// not copied. Several files add up, as included ones do.
     ///
     /// # Errors
     /// [`ImportError`] if the text has no settings, or one with an invalid value.
     pub fn with_config(mut self, text: &str, source: &str) -> Result<Self, ImportError> {
-        let (settings, notes) = NodeSettings::parse(text)?;
-        self.settings.value.add(settings);
-        self.settings.origin = source.to_owned();
-        self.notes.extend(notes);
+        self.settings.value.read(text)?;
+        let origin = &mut self.settings.origin;
+        *origin = match origin.as_str() {
+            "" => source.to_owned(),
+            earlier => format!("{earlier}, {source}"),
+        };
         Ok(self)
     }
 
-    /// Sets the version of the servers.
+    /// Sets the version of the servers to that of an engine.
     #[must_use]
-    pub fn with_engine(mut self, engine: Engine) -> Self {
-        self.engine = Some(Known {
-            value: engine,
-            origin: String::new(),
-        });
+    pub fn with_engine(self, engine: Engine) -> Self {
+        self.with_version(engine.into())
+    }
+
+    /// Sets the version of the servers. If no engine has it, all results of the drill say so.
+    #[must_use]
+    pub fn with_version(mut self, version: ServerVersion) -> Self {
+        self.version = Some(version);
+        self
+    }
+
+    /// Says which node gave the list. Its host name can show a managed service.
+    #[must_use]
+    pub fn asked_at(mut self, address: &str) -> Self {
+        self.asked = Some(address.to_owned());
         self
     }
 
@@ -260,14 +307,22 @@ impl RealCluster {
         nodes.filter_map(|node| Some((node.id, names::reachable(node)?)))
     }
 
+    /// The `availability-zone` of a node.
+    fn zone_of(&self, node: NodeId) -> Option<&str> {
+        let answered = self.answers.get(&node).and_then(NodeAnswers::zone);
+        answered.or_else(|| self.zones.get(&node).map(String::as_str))
+    }
+
     /// Creates the drill. It kills a master that can be replaced, if there is one.
     ///
     /// # Errors
     /// [`ImportError`] if the zones do not match the nodes, or a master is missing.
     pub fn drill(&self, name: &str, zones: &[ZoneRule]) -> Result<ImportedDrill, ImportError> {
         let imported = Imported::new(self, zones)?;
+        let (text, warnings) = written::drill(&imported, name);
         Ok(ImportedDrill {
-            text: written::drill(&imported, name),
+            text,
+            warnings,
             problems: imported.problems,
         })
     }
@@ -286,7 +341,7 @@ pub fn import(
     name: &str,
     source: &str,
 ) -> Result<String, ImportError> {
-    let cluster = RealCluster::new(lists::nodes(text, is_state_file)?, source);
+    let cluster = RealCluster::new(text, is_state_file, source)?;
     Ok(cluster.drill(name, zones)?.text)
 }
 
@@ -298,7 +353,7 @@ pub fn problems(
     text: &(impl Text + ?Sized),
     is_state_file: bool,
 ) -> Result<Vec<String>, ImportError> {
-    let cluster = RealCluster::new(lists::nodes(text, is_state_file)?, "");
+    let cluster = RealCluster::new(text, is_state_file, "")?;
     Ok(cluster.drill("", &[])?.problems)
 }
 
@@ -316,12 +371,14 @@ struct NamedNode {
     node: SavedNode,
     master: Option<String>,
     zone: String,
+    /// Whether we take it for down, see [`diagnosis::mark_lost`].
+    is_lost: bool,
 }
 
 impl<'a> Imported<'a> {
     fn new(known: &'a RealCluster, rules: &[ZoneRule]) -> Result<Self, ImportError> {
         let (kept, left_out): (Vec<_>, Vec<_>) = known.nodes.iter().cloned().partition(is_member);
-        let mut notes: Vec<String> = left_out.iter().map(skipped_note).collect();
+        let mut notes: Vec<String> = left_out.iter().map(notes::skipped).collect();
         if kept.is_empty() {
             return Err(ImportError::NoNodes);
         }
@@ -332,15 +389,18 @@ impl<'a> Imported<'a> {
                 master: node
                     .replica_of
                     .and_then(|master| names.get(&master).cloned()),
-                zone: String::new(),
+                zone: known.zone_of(node.id).unwrap_or_default().to_owned(),
+                is_lost: false,
                 node,
             })
             .collect();
         nodes.sort_by_key(|named| (named.master.is_some(), order(&named.name)));
         let zones = zones::assign(&mut nodes, rules)?;
+        diagnosis::mark_lost(&mut nodes, known);
         let problems = diagnosis::diagnose(&nodes);
         notes.extend(problems.iter().cloned());
-        notes.extend(node_notes(&nodes));
+        notes.extend(notes::of_nodes(&nodes));
+        notes.extend(notes::of_zone_setting(known).filter(|_| zones.len() == 1));
         assign_addresses(&mut nodes);
         Ok(Self {
             known,
@@ -367,6 +427,10 @@ impl<'a> Imported<'a> {
 }
 
 impl NamedNode {
+    fn has(&self, flag: NodeFlags) -> bool {
+        self.node.flags.contains(flag)
+    }
+
     fn owns_slots(&self) -> bool {
         self.master.is_none() && !self.node.slots.is_empty()
     }
@@ -380,55 +444,4 @@ fn is_member(node: &SavedNode) -> bool {
         && (flags.contains(NodeFlags::MYSELF)
             || !node.slots.is_empty()
             || (has_address && !flags.contains(NodeFlags::NOADDR)))
-}
-
-fn skipped_note(node: &SavedNode) -> String {
-    let why = match node.flags.contains(NodeFlags::HANDSHAKE) {
-        true => {
-            "it has not joined the cluster (handshake). If that stays so, the other nodes cannot reach its cluster bus port"
-        }
-        false => {
-            "its address is not known, and it owns no slots. CLUSTER FORGET with this id, sent to all nodes, removes it"
-        }
-    };
-    format!("{} was skipped: {why}.", node.id)
-}
-
-/// What the list says about nodes that the drill cannot have.
-fn node_notes(nodes: &[NamedNode]) -> Vec<String> {
-    let names = |is_so: fn(&SavedNode) -> bool| {
-        let nodes = nodes.iter().filter(|named| is_so(&named.node));
-        let names: Vec<&str> = nodes.map(|named| named.name.as_str()).collect();
-        (!names.is_empty()).then(|| names.join(", "))
-    };
-    let unreachable = names(|node| node.address.ip.is_none());
-    let failing = names(|node| node.flags.intersects(NodeFlags::FAIL | NodeFlags::PFAIL));
-    let other_bus_port = names(|node| {
-        let usual = u32::from(node.address.port) + 10_000;
-        node.address.port > 0 && u32::from(node.address.bus_port) != usual
-    });
-    let migrating = names(|node| !node.migrating.is_empty() || !node.importing.is_empty());
-    let notes = [
-        (
-            unreachable,
-            "no IP address in the list. The drill uses free ones",
-        ),
-        (
-            failing,
-            "marked as failing. Start them again, or remove them with CLUSTER FORGET",
-        ),
-        (
-            other_bus_port,
-            "in the drill, the cluster bus port is the client port + 10000",
-        ),
-        (
-            migrating,
-            "slots are in migration. If no resharding runs, redis-cli --cluster fix closes them. In the drill they stay \
-             with their owner",
-        ),
-    ];
-    let notes = notes.into_iter();
-    notes
-        .filter_map(|(names, what)| Some(format!("{}: {what}.", names?)))
-        .collect()
 }

@@ -3,9 +3,9 @@
 mod access;
 mod connection;
 mod running;
+mod target;
 mod tls;
 
-use std::net::IpAddr;
 use std::path::Path;
 
 use redrill::import::RealCluster;
@@ -15,9 +15,17 @@ use redrill::{InvalidDrill, decode_text, read_file, read_stream};
 
 use super::{Exit, ImportArguments, init, output};
 pub(crate) use access::AccessArguments;
+use target::Target;
 
 pub(crate) fn import(arguments: &ImportArguments) -> Exit {
-    match drill_text(arguments) {
+    let target = match running_node(arguments) {
+        Ok(target) => target,
+        Err(why) => {
+            output::error(&why);
+            return Exit::Usage;
+        }
+    };
+    match drill_text(arguments, target.as_ref()) {
         Ok(text) => write(arguments, &text),
         Err(bad) => {
             output::invalid_drill(&bad);
@@ -43,9 +51,12 @@ fn write(arguments: &ImportArguments, text: &str) -> Exit {
     }
 }
 
-fn drill_text(arguments: &ImportArguments) -> Result<String, InvalidDrill> {
-    let (shown, text, mut cluster) = match running_node(&arguments.source) {
-        Some(address) => ask(&address, arguments)?,
+fn drill_text(
+    arguments: &ImportArguments,
+    target: Option<&Target>,
+) -> Result<String, InvalidDrill> {
+    let (shown, text, mut cluster) = match target {
+        Some(target) => ask(target, arguments)?,
         None => read(&arguments.source)?,
     };
     for path in &arguments.config {
@@ -54,15 +65,16 @@ fn drill_text(arguments: &ImportArguments) -> Result<String, InvalidDrill> {
         cluster = (cluster.with_config(&settings, &shown))
             .map_err(|error| error.explain(&shown, &settings))?;
     }
-    if let Some(engine) = arguments.engine {
-        cluster = cluster.with_engine(engine);
+    if let Some(version) = arguments.engine {
+        cluster = cluster.with_version(version);
     }
     let name = arguments.name.as_deref().unwrap_or("imported");
     let drill = cluster
         .drill(name, &arguments.zone)
         .map_err(|error| error.explain(&shown, &text))?;
-    for problem in &drill.problems {
-        output::message(&wrapped(problem, TERMINAL_WIDTH));
+    let warnings = drill.warnings.iter().map(|it| format!("warning: {it}"));
+    for problem in warnings.chain(drill.problems) {
+        output::message(&wrapped(&problem, TERMINAL_WIDTH));
     }
     // A real cluster can be in a state that no drill can start from, for example with slots that
     // have no owner.
@@ -76,35 +88,32 @@ fn drill_text(arguments: &ImportArguments) -> Result<String, InvalidDrill> {
     Ok(drill.text)
 }
 
-/// The address of a running node, unless there is such a file.
-fn running_node(source: &Path) -> Option<String> {
-    const PORT: u16 = 6379;
-    let text = source.to_str().filter(|_| !source.exists())?;
-    if text.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() {
-        return Some(match text.starts_with('[') || !text.contains(':') {
-            true => format!("{text}:{PORT}"),
-            false => format!("[{text}]:{PORT}"),
-        });
-    }
-    let (host, port) = text.rsplit_once(':')?;
-    port.parse::<u16>().ok()?;
-    let host = if host.is_empty() { "127.0.0.1" } else { host };
-    Some(format!("{host}:{port}"))
+/// The running node that the arguments name, unless there is a file of this name.
+fn running_node(arguments: &ImportArguments) -> Result<Option<Target>, String> {
+    let source = &arguments.source;
+    let target = match source.exists() {
+        true => None,
+        false => Target::parse(&source.to_string_lossy())?,
+    };
+    let url_has_tls = target.as_ref().is_some_and(|it| it.has_tls);
+    arguments.access.check(url_has_tls)?;
+    Ok(target)
 }
 
 /// Asks a running cluster. Returns the name of the source in messages, the list of nodes, and the cluster.
 fn ask(
-    address: &str,
+    target: &Target,
     arguments: &ImportArguments,
 ) -> Result<(String, String, RealCluster), InvalidDrill> {
+    let address = &target.address;
     let failed = |why: String| InvalidDrill::about_server(address, &why);
-    let access = arguments.access.read().map_err(failed)?;
+    let access = arguments.access.read(target).map_err(failed)?;
     let text = running::nodes(address, &access).map_err(failed)?;
     let shown = format!("the cluster of {address}");
     let cluster =
         RealCluster::parse(&text, &shown).map_err(|error| error.explain(&shown, &text))?;
     let answers = running::answers(&cluster, address, &access);
-    Ok((shown, text, cluster.with_answers(answers)))
+    Ok((shown, text, cluster.with_answers(answers).asked_at(address)))
 }
 
 /// Reads a file or standard input.

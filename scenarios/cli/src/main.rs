@@ -36,7 +36,7 @@ use redrill::Shard;
 use redrill::import::ZoneRule;
 use redrill::sim::WorldKind;
 use redrill::sim::limits::THREADS;
-use redrill_node::Engine;
+use redrill_node::{Engine, ServerVersion};
 
 use completions::DrillPath;
 pub(crate) use exit::Exit;
@@ -500,8 +500,9 @@ pub(crate) struct InitArguments {
 /// settings and load, with CLUSTER NODES, INFO and CONFIG GET. It changes nothing.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ImportArguments {
-    /// HOST:PORT, or a file with what redis-cli printed for CLUSTER NODES, CLUSTER SHARDS, --cluster check or --cluster
-    /// call, or a nodes.conf; - reads standard input. Prompts and other text around the nodes are ignored.
+    /// HOST:PORT, a redis:// or rediss:// URL, or a file with what redis-cli printed for CLUSTER NODES, CLUSTER SHARDS,
+    /// --cluster check or --cluster call, or a nodes.conf; - reads standard input. Prompts and other text around the
+    /// nodes are ignored.
     #[arg(value_name = "HOST:PORT|FILE")]
     source: PathBuf,
     /// The settings of the nodes: a redis.conf, or the output of CONFIG GET. Can be given several times, for example for
@@ -509,8 +510,8 @@ pub(crate) struct ImportArguments {
     #[arg(long, value_name = "redis.conf")]
     config: Vec<PathBuf>,
     /// The version of the servers.
-    #[arg(long, value_name = "ENGINE", value_parser = engines::ByName)]
-    engine: Option<Engine>,
+    #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
+    engine: Option<ServerVersion>,
     /// The nodes of a zone: a=10.1.0.0/16 or a=10.1. by address, or a list of hosts, host:port,
     /// ports or names in the drill. In a host, * matches any characters.
     #[arg(long, value_name = "NAME=NODES")]

@@ -296,7 +296,7 @@ fn check_lists_the_differences_of_an_engine() {
     assert!(check("redis-8").contains("imports-slots-at-once"));
     let done = redrill(
         folder.path(),
-        &["run", "mine.toml", "--engine", "redis-5.0"],
+        &["run", "mine.toml", "--engine", "redis-old"],
     );
     assert_eq!(done.code, 2);
     assert!(

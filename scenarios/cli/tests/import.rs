@@ -567,6 +567,21 @@ fn a_running_cluster_is_asked_for_its_settings() {
         [2500, 2500, 2500, 2500, 9000, 2500]
     );
     assert!(scenario.config.appendonly);
+    let url = |password: &str| format!("redis://default:{password}@{}/0", cluster.nodes[0]);
+    let by_url = import_from(&url("s3cre%74"), &[]);
+    assert!(by_url.out.contains("on 6 of 6 nodes"), "{}", by_url.err);
+    assert!(!by_url.out.contains("s3cre"), "{}", by_url.out);
+    let refused = import_from(&url("s3cre/t"), &[]).err;
+    assert!(
+        refused.contains("WRONGPASS") && !refused.contains("s3cre"),
+        "{refused}"
+    );
+    let by_variable = std::process::Command::new(env!("CARGO_BIN_EXE_redrill"))
+        .args(["import", &cluster.nodes[0]])
+        .env_remove("REDISCLI_AUTH")
+        .env("VALKEYCLI_AUTH", "s3cret")
+        .output();
+    assert!(by_variable.unwrap().status.success());
     for password in [&[][..], &["-a", "wrong"]] {
         let done = import_from(&cluster.nodes[0], password);
         assert_eq!(done.code, 3);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Config, DirectiveError, EndpointType, Engine};
+use redrill_node::{Config, Directive, DirectiveError, EndpointType, Engine};
 use redrill_sim::scenario::Cluster;
 
 use super::diagnostic::{Diagnostics, Draft};
@@ -29,13 +29,7 @@ const SET_BY_SIMULATION: &[(&str, &str)] = &[
 ];
 
 /// Directives that have an effect only on a real host.
-const REAL_HOST_ONLY: &[&str] = &[
-    "logfile",
-    "pidfile",
-    "protected-mode",
-    "shutdown-timeout",
-    "tcp-keepalive",
-];
+const REAL_HOST_ONLY: &[&str] = &["logfile", "pidfile", "protected-mode", "tcp-keepalive"];
 
 const HOSTNAME: &str = "cluster-announce-hostname";
 
@@ -60,6 +54,13 @@ impl Directives {
 /// Whether nodes know a `redis.conf` directive of this name.
 pub(crate) fn is_directive(name: &str) -> bool {
     Config::directive(name).is_some()
+}
+
+/// Whether `[config]` may have a directive, and it has an effect there.
+pub(crate) fn is_simulated(directive: &Directive) -> bool {
+    directive.acts
+        && !REAL_HOST_ONLY.contains(&directive.name)
+        && !(SET_BY_SIMULATION.iter()).any(|(name, _)| *name == directive.name)
 }
 
 /// Reads `[config]`, and `[config.NODE]` into the nodes of the cluster.

@@ -31,6 +31,7 @@ use redrill_sim::scenario::Scenario;
 
 pub use diagnostic::{Diagnostic, InvalidDrill, TextStyle};
 pub(crate) use diagnostic::{Diagnostics, Draft};
+pub(crate) use directives::is_simulated;
 pub(crate) use file::DrillFile;
 use read::{Context, FromNode};
 pub(crate) use resolved::resolved;

@@ -66,6 +66,7 @@ section! {
         name: String = "name",
         question: String = "question",
         engine: String = "engine",
+        runs_on: String = "runs-on",
         bugs: OneOrMany<String> = "bugs",
         fixes: OneOrMany<String> = "fixes",
         duration: Duration = "duration",

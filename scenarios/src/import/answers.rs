@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::Engine;
+use redrill_node::ServerVersion;
 
 use super::NodeSettings;
 
@@ -40,19 +40,42 @@ impl NodeAnswers {
         self.info.get("role").is_some_and(|role| role == "master")
     }
 
-    /// The engine that is most like this server, and the version of the server.
-    pub(super) fn engine(&self) -> Option<(Engine, String)> {
-        let field = |name: &str| self.info.get(name).map(String::as_str);
-        let (family, version) = match field("valkey_version") {
-            Some(version) => ("valkey", version),
-            None => ("redis", field("redis_version")?),
-        };
-        Some((nearest(family, version), format!("{family} {version}")))
+    pub(super) fn field(&self, name: &str) -> Option<&str> {
+        self.info.get(name).map(String::as_str)
     }
 
-    /// Whether the append-only file is on; for nodes that refuse `CONFIG GET`.
-    pub(super) fn aof_enabled(&self) -> Option<bool> {
-        self.info.get("aof_enabled").map(|value| value == "1")
+    /// Whether it has replied to `INFO` or `CONFIG GET`.
+    pub(super) fn runs(&self) -> bool {
+        !self.info.is_empty() || !self.settings.is_empty()
+    }
+
+    pub(super) fn version(&self) -> Option<ServerVersion> {
+        match self.field("valkey_version") {
+            Some(version) => ServerVersion::new("valkey", version),
+            None => ServerVersion::new("redis", self.field("redis_version")?),
+        }
+    }
+
+    pub(super) fn zone(&self) -> Option<&str> {
+        let in_info = || self.field("availability_zone").filter(|it| !it.is_empty());
+        self.settings.zone.as_deref().or_else(in_info)
+    }
+
+    /// The few settings that `INFO` shows; for nodes that refuse `CONFIG GET`.
+    pub(super) fn setting_in_info(&self, name: &str) -> Option<&str> {
+        let value = match name {
+            "appendonly" if self.field("aof_enabled")? == "1" => "yes",
+            "appendonly" => "no",
+            "hz" => self.field("configured_hz")?,
+            "maxclients" | "maxmemory" | "maxmemory-policy" | "repl-backlog-size" => {
+                self.field(&name.replace('-', "_"))?
+            }
+            _ => return None,
+        };
+        NodeSettings::default()
+            .set(name, value)
+            .ok()
+            .map(|()| value)
     }
 
     /// Whether the connection to its master is up; `None` for a master.
@@ -84,42 +107,9 @@ impl NodeAnswers {
     }
 }
 
-/// The engine of this version. Of an unknown release line, the newest one before it; otherwise the oldest one.
-pub(crate) fn nearest(family: &str, version: &str) -> Engine {
-    if let Some(engine) = Engine::from_name(&format!("{family}-{version}")) {
-        return engine;
-    }
-    let number = |text: &str| {
-        let mut parts = text.split('.').map(|part| part.parse::<u32>().unwrap_or(0));
-        (parts.next().unwrap_or(0), parts.next().unwrap_or(0))
-    };
-    let lines = Engine::ALL.iter().copied();
-    let mut lines = lines.filter(|engine| engine.server() == family).peekable();
-    let oldest = lines.peek().copied();
-    let mut older = lines.filter(|engine| number(engine.version()) <= number(version));
-    older.next_back().or(oldest).unwrap_or_default()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_unknown_version_runs_as_the_newest_engine_before_it() {
-        for (server, engine) in [
-            ("redis 5.0.14", "redis-6.2"),
-            ("redis 7.0.15", "redis-7.0"),
-            ("redis 7.0.11", "redis-7.0.11"),
-            ("redis 8.3.0", "redis-8.2"),
-            ("redis 99.1.0", "redis-8.8"),
-            ("valkey 7.2.5", "valkey-7.2.5"),
-            ("valkey 9.9.9", "valkey-9.1"),
-            ("redis 255.255.255", "redis-8.8"),
-        ] {
-            let (family, version) = server.split_once(' ').unwrap();
-            assert_eq!(nearest(family, version).name(), engine, "{server}");
-        }
-    }
 
     #[test]
     fn the_lag_is_that_of_the_last_replica() {

@@ -2,9 +2,7 @@
 
 use std::fmt::Write;
 
-use redrill_node::NodeFlags;
-
-use super::diagnosis::{has_new_id, is_lost};
+use super::diagnosis::has_new_id;
 use super::{Imported, NamedNode};
 
 /// When the operator acts, s. The cluster has tried to recover by itself until then.
@@ -17,7 +15,7 @@ impl Imported<'_> {
         let lost = self
             .nodes
             .iter()
-            .filter(|named| named.owns_slots() && is_lost(named));
+            .filter(|named| named.owns_slots() && named.is_lost);
         lost.filter(|_| !self.problems.is_empty()).collect()
     }
 
@@ -44,37 +42,37 @@ impl Imported<'_> {
             "These masters came back without their nodes.conf, so they are new nodes.",
             "disk = \"empty\"\nrestart-after = \"1s\"\n",
         );
-        let heirs = lost
-            .iter()
-            .filter_map(|master| Some((*master, self.heir(master)?)));
-        let mut at_s = REPAIR_S;
-        let mut run = |command: &str, on: &str| {
+        let heirs = (lost.iter()).filter_map(|master| Some((*master, self.heir(master)?)));
+        let mut run = |at_s: u32, command: &str, on: &NamedNode| {
+            let on = &on.name;
             let _ = writeln!(
                 text,
                 "\n[[step]]\nat = \"{at_s}s\"\nrun = \"{command}\"\non = \"{on}\""
             );
-            at_s += 5;
         };
-        for (master, heir) in heirs {
-            run("CLUSTER FAILOVER TAKEOVER", &heir.name);
-            if has_new_id(master) {
-                run(
-                    &format!("CLUSTER MEET {{address:{}}}", heir.name),
-                    &master.name,
-                );
-                run(
-                    &format!("CLUSTER REPLICATE {{id:{}}}", heir.name),
-                    &master.name,
-                );
-            }
+        // All at once: after one takeover, an election could make the next replica a master, which refuses the command.
+        for (_, heir) in heirs.clone() {
+            run(REPAIR_S, "CLUSTER FAILOVER TAKEOVER", heir);
+        }
+        for (master, heir) in heirs.filter(|(master, _)| has_new_id(master)) {
+            let heir = &heir.name;
+            run(
+                REPAIR_S + 5,
+                &format!("CLUSTER MEET {{address:{heir}}}"),
+                master,
+            );
+            run(
+                REPAIR_S + 10,
+                &format!("CLUSTER REPLICATE {{id:{heir}}}"),
+                master,
+            );
         }
     }
 
     /// A replica that runs, and can take over if an operator tells it.
     fn heir(&self, master: &NamedNode) -> Option<&NamedNode> {
-        self.nodes.iter().find(|named| {
-            named.master.as_ref() == Some(&master.name)
-                && !named.node.flags.contains(NodeFlags::FAIL)
-        })
+        self.nodes
+            .iter()
+            .find(|named| named.master.as_ref() == Some(&master.name) && !named.is_lost)
     }
 }

@@ -5,9 +5,25 @@ use std::net::IpAddr;
 use redrill_node::{NodeFlags, NodeId, SLOT_COUNT, SlotRange, SlotSet};
 use redrill_sim::dead_ends::{DeadEnd, dead_ends, unowned};
 use redrill_sim::state::{ClusterState, NodeState, SilentMaster};
+use redrill_sim::succession::quorum;
 use redrill_sim::trace::NodeInfo;
 
-use super::NamedNode;
+use super::{NamedNode, RealCluster};
+
+/// Marks the nodes that do not run. Only a majority of the masters turns `fail?` into `fail`, so without one, the suspected
+/// nodes count too, unless they have answered us.
+pub(super) fn mark_lost(nodes: &mut [NamedNode], known: &RealCluster) {
+    let has_failed = |named: &NamedNode| has_new_id(named) || named.has(NodeFlags::FAIL);
+    let is_silent = |named: &NamedNode| {
+        let answers = known.answers.get(&named.node.id);
+        has_failed(named) || (named.has(NodeFlags::PFAIL) && !answers.is_some_and(|it| it.runs()))
+    };
+    let voters = || nodes.iter().filter(|named| named.owns_slots());
+    let has_majority = voters().filter(|it| !is_silent(it)).count() >= quorum(voters().count());
+    for named in nodes {
+        named.is_lost = has_failed(named) || (is_silent(named) && !has_majority);
+    }
+}
 
 /// What is wrong with the cluster now, and what an operator must do. The list shows what one node thinks.
 pub(super) fn diagnose(nodes: &[NamedNode]) -> Vec<String> {
@@ -22,9 +38,17 @@ pub(super) fn diagnose(nodes: &[NamedNode]) -> Vec<String> {
             new.join(", ")
         ),
     };
+    let is_suspected = |named: &NamedNode| named.is_lost && named.has(NodeFlags::PFAIL);
+    let doubt = match nodes.iter().any(is_suspected) {
+        true => {
+            " This is the view of one node. If these masters do run, repair the network instead: a takeover would give \
+             their slots two masters."
+        }
+        false => "",
+    };
     let words = |it: DeadEnd| {
         let DeadEnd { problem, remedy } = it;
-        format!("This cluster cannot recover by itself. {problem}. {remedy}.{rejoin}")
+        format!("This cluster cannot recover by itself. {problem}. {remedy}.{rejoin}{doubt}")
     };
     dead_ends_of(nodes).into_iter().map(words).collect()
 }
@@ -51,7 +75,7 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
         .collect();
     let lost = nodes
         .iter()
-        .filter(|named| is_lost(named) && named.owns_slots());
+        .filter(|named| named.is_lost && named.owns_slots());
     let silent: Vec<SilentMaster> = lost
         .map(|named| SilentMaster {
             id: named.node.id,
@@ -76,7 +100,7 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
         voters,
         silent: silent.clone(),
     };
-    let nodes = nodes.iter().map(|named| match is_lost(named) {
+    let nodes = nodes.iter().map(|named| match named.is_lost {
         false => Some(state(named)),
         true => has_new_id(named).then(|| stranger(named.node.id)),
     });
@@ -99,10 +123,6 @@ fn slots(named: &NamedNode) -> Vec<SlotRange> {
         true => named.node.slots.ranges(),
         false => Vec::new(),
     }
-}
-
-pub(super) fn is_lost(named: &NamedNode) -> bool {
-    has_new_id(named) || named.node.flags.contains(NodeFlags::FAIL)
 }
 
 /// Another node answers at its address, so it came back without its `nodes.conf`.

@@ -1,14 +1,50 @@
-//! The settings of real nodes, from a `redis.conf` or the replies of `CONFIG GET`.
+//! The settings of real nodes: which ones a drill gets, and their values.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::Config;
-use redrill_node::formats::resp::split_args;
+use redrill_node::{Config, Directive, Engine, Values};
 
-use super::{ImportError, pasted};
+use crate::drill::is_simulated;
 
-/// The settings that decide how a cluster fails over, what it loses and how long a node is away. `redrill import` asks
-/// a running node for these and no others: `CONFIG GET *` would return passwords.
+/// Directives that would have an effect in a drill, but must not get there.
+const NOT_COPIED: &[&str] = &[
+    // Secrets
+    "requirepass",
+    "masterauth",
+    "masteruser",
+    // Addresses and paths of the real hosts. Host names come from the list of nodes.
+    "cluster-announce-hostname",
+    "cluster-announce-port",
+    "cluster-announce-bus-port",
+    "replica-announce-ip",
+    "replica-announce-port",
+    "tcp-backlog",
+    "dir",
+    "dbfilename",
+    "appendfilename",
+    "appenddirname",
+    // Steps send DEBUG and CONFIG SET, and wait for log lines.
+    "enable-debug-command",
+    "enable-protected-configs",
+    "loglevel",
+];
+
+/// Valkey's name for the zone of a node.
+pub const AVAILABILITY_ZONE: &str = "availability-zone";
+
+/// The settings that an imported drill gets: all that redrill simulates, except passwords, addresses and paths. `redrill
+/// import` asks a running node for these by name, because `CONFIG GET *` would return passwords.
+pub fn settings() -> impl Iterator<Item = &'static str> {
+    let copied = Config::directives().iter().filter(|it| is_copied(it));
+    copied.map(|directive| directive.name)
+}
+
+fn is_copied(directive: &Directive) -> bool {
+    is_simulated(directive) && !NOT_COPIED.contains(&directive.name)
+}
+
+/// The settings that version 0.3 imported.
+#[deprecated(since = "0.4.0", note = "`settings()` has all that are imported")]
 pub const SETTINGS: [&str; 20] = [
     "cluster-node-timeout",
     "cluster-replica-validity-factor",
@@ -35,187 +71,109 @@ pub const SETTINGS: [&str; 20] = [
 /// Those that an imported drill always has, because they decide most.
 pub(super) const MAIN: [&str; 4] = ["cluster-node-timeout", "appendonly", "appendfsync", "save"];
 
-/// The settings of a node, by the name in [`SETTINGS`]. What is missing is unknown.
+/// The settings of a node, by the name in [`settings`]. What is missing is unknown.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NodeSettings {
-    values: BTreeMap<&'static str, String>,
+    pub(super) values: BTreeMap<&'static str, String>,
+    /// Values, or words of them, that redrill does not know. They are not in `values`.
+    pub(super) unknown_values: BTreeMap<&'static str, String>,
+    /// Directives that are set, but not copied. We keep only their names, because a value can be a password.
+    pub(super) left_out: BTreeSet<String>,
+    pub(super) zone: Option<String>,
+    /// The files that a `redis.conf` includes.
+    pub(super) included: Vec<String>,
+    /// Whether a whole `redis.conf` was read, so that all other directives have their default.
+    pub(super) is_complete: bool,
 }
 
 impl NodeSettings {
-    /// Takes one value of `CONFIG GET`. Other settings are ignored.
+    /// Takes one value of `CONFIG GET`. Of a setting that is not in [`settings`], only the name is kept.
     ///
     /// # Errors
-    /// Why a server would not accept the value.
+    /// Why redrill does not accept the value. The drill then has a note about it.
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
-        let Some(known) = known(name) else {
+        let Some(directive) = Config::directive(name) else {
             return Ok(());
         };
-        let mut config = Config::default();
-        config
-            .set(known, value)
-            .map_err(|error| error.file_text().to_owned())?;
-        self.values.insert(known, value.to_owned());
-        Ok(())
-    }
-
-    /// Takes the values of other settings, which win.
-    pub(crate) fn add(&mut self, others: Self) {
-        self.values.extend(others.values);
+        let name = directive.name;
+        if name == AVAILABILITY_ZONE {
+            self.zone = Some(value.to_owned()).filter(|zone| !zone.is_empty());
+            return Ok(());
+        }
+        if !is_copied(directive) {
+            if (Engine::ALL.iter()).all(|engine| !is_default(directive, value, *engine)) {
+                self.left_out.insert(name.to_owned());
+            }
+            return Ok(());
+        }
+        self.values.remove(name);
+        self.unknown_values.remove(name);
+        let checked = check(directive, value);
+        // Of several options, those that we know still count.
+        let (known, unknown): (Vec<&str>, Vec<&str>) = match (&checked, directive.values) {
+            (Ok(()), _) => (vec![value], Vec::new()),
+            (Err(_), Values::ManyOf(_)) => {
+                (value.split_whitespace()).partition(|word| check(directive, word).is_ok())
+            }
+            (Err(_), _) => (Vec::new(), vec![value]),
+        };
+        if !unknown.is_empty() {
+            self.unknown_values.insert(name, unknown.join(" "));
+        }
+        if !known.is_empty() && check(directive, &known.join(" ")).is_ok() {
+            self.values.insert(name, known.join(" "));
+        }
+        checked
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
-        self.values.get(name).map(String::as_str)
+        let has_default = self.is_complete && MAIN.contains(&name);
+        let default = || Config::directive(name).filter(|_| has_default);
+        (self.values.get(name).map(String::as_str)).or_else(|| Some(default()?.default))
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.values.is_empty()
+        self.values.is_empty() && !self.is_complete
     }
 
-    /// Whether the value has an effect: it is one of the most important ones, or not the default.
-    pub(super) fn matters(name: &str, value: &str) -> bool {
-        let mut config = Config::default();
-        let default = config.get(name);
-        let _ = config.set(name, value);
-        MAIN.contains(&name) || config.get(name) != default
+    /// The settings that a drill with this engine can have.
+    pub(crate) fn of_engine(&self, engine: Engine) -> impl Iterator<Item = (&'static str, &str)> {
+        let values = settings().filter_map(|name| Some((name, self.get(name)?)));
+        values.filter(move |(name, value)| has(engine, name, value))
     }
 
-    /// Reads a `redis.conf`, or a saved output of `CONFIG GET`.
-    pub(crate) fn parse(text: &str) -> Result<(Self, Vec<String>), ImportError> {
-        let mut reader = Reader::default();
-        let plain = pasted::plain(text);
-        let mut lines = plain.lines().zip(1..).peekable();
-        while let Some((line, number)) = lines.next() {
-            let cleaned = cleaned(line);
-            let Some(words) = words(cleaned) else {
-                return Err(bad(number, line, "unbalanced quotes"));
-            };
-            let Some((name, values)) = words
-                .split_first()
-                .filter(|(name, _)| !name.starts_with('#'))
-            else {
-                continue;
-            };
-            let result = if values.is_empty() && known(name).is_some() {
-                // `CONFIG GET` prints the value in the next line.
-                reader.is_reply = true;
-                let value = lines.next().map_or("", |(value, _)| cleaned_value(value));
-                reader.settings.set(name, value)
-            } else {
-                reader.directive(&name.to_lowercase(), values)
-            };
-            result.map_err(|problem| bad(number, line, &problem))?;
-        }
-        reader.end()
+    /// The first engine that has as many of these directives as any, unless the default engine does.
+    pub(super) fn needed_engine(&self) -> Option<Engine> {
+        let named = self.left_out.iter().map(String::as_str);
+        let named = named.chain(self.zone.as_ref().map(|_| AVAILABILITY_ZONE));
+        let all = (named.map(|name| (name, "")))
+            .chain(self.values.iter().map(|(name, it)| (*name, it.as_str())));
+        let missing = |engine: &Engine| {
+            let lacks = |(name, value): &(&str, &str)| !has(*engine, name, value);
+            all.clone().filter(lacks).count()
+        };
+        let best = Engine::ALL.iter().copied().min_by_key(missing)?;
+        (missing(&best) < missing(&Engine::default())).then_some(best)
     }
 }
 
-/// Whether the text is a `redis.conf` and not a list of nodes.
-pub(super) fn is_configuration(text: &str) -> bool {
-    let mut directives = 0;
-    for line in text.lines() {
-        if pasted::id_start(line).is_some() {
-            return false;
-        }
-        let mut words = line.split_whitespace();
-        let is_directive = words
-            .next()
-            .is_some_and(|name| Config::directive(name).is_some());
-        directives += usize::from(is_directive && words.next().is_some());
-    }
-    directives > 0
+/// Whether an engine has a directive, and the option `failover` of `shutdown-on-sigterm` if the value contains it.
+pub(super) fn has(engine: Engine, name: &str, value: &str) -> bool {
+    let fails_over = name == "shutdown-on-sigterm" && value.to_lowercase().contains("failover");
+    Config::directive(name).is_some_and(|directive| directive.is_known_to(engine))
+        && (!fails_over || engine.has(redrill_node::Quirk::FailsOverOnShutdown))
 }
 
-#[derive(Default)]
-struct Reader {
-    settings: NodeSettings,
-    notes: Vec<String>,
-    saves: Option<Vec<String>>,
-    is_reply: bool,
-    is_configuration: bool,
+/// Whether an engine has this directive, with this value as its default.
+pub(super) fn is_default(directive: &Directive, value: &str, engine: Engine) -> bool {
+    let mut config = Config::of_engine(engine);
+    config.set(directive.name, value).is_ok()
+        && config.setting(directive.name) == Some(directive.default_setting(engine))
 }
 
-impl Reader {
-    fn directive(&mut self, name: &str, values: &[String]) -> Result<(), String> {
-        self.is_configuration |= Config::directive(name).is_some();
-        match name {
-            "include" => {
-                let note = format!("The included file {} was not read.", values.join(" "));
-                self.notes.push(note);
-                Ok(())
-            }
-            // Each line adds save points, and `save ""` removes them.
-            "save" => {
-                let saves = self.saves.get_or_insert_default();
-                match values {
-                    [none] if none.is_empty() => saves.clear(),
-                    _ => saves.extend(values.iter().cloned()),
-                }
-                let saves = saves.join(" ");
-                self.settings.set(name, &saves)
-            }
-            _ => self.settings.set(name, &values.join(" ")),
-        }
-    }
-
-    /// What a `redis.conf` does not mention has its default.
-    fn end(mut self) -> Result<(NodeSettings, Vec<String>), ImportError> {
-        if self.is_configuration && !self.is_reply && self.notes.is_empty() {
-            let defaults = Config::default();
-            for name in MAIN {
-                let default = || defaults.get(name).unwrap_or_default();
-                self.settings.values.entry(name).or_insert_with(default);
-            }
-        }
-        match self.settings.is_empty() {
-            true => Err(ImportError::NoSettings),
-            false => Ok((self.settings, self.notes)),
-        }
-    }
-}
-
-/// The name in [`SETTINGS`] of a directive; older versions have other names.
-fn known(name: &str) -> Option<&'static str> {
-    let directive = Config::directive(name)?;
-    SETTINGS.into_iter().find(|known| *known == directive.name)
-}
-
-/// A line without what `redis-cli` prints before a reply: `1) "save"`, `10.0.0.1:6379: save`.
-fn cleaned(line: &str) -> &str {
-    let line = line.trim();
-    let without_number = line.split_once([')', '#']).filter(|(number, _)| {
-        !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit())
-    });
-    let line = without_number.map_or(line, |(_, rest)| rest.trim());
-    match line.split_once(": ") {
-        Some((node, rest)) if node.contains(':') && !node.contains(' ') => rest.trim(),
-        _ => line,
-    }
-}
-
-fn cleaned_value(line: &str) -> &str {
-    let line = cleaned(line);
-    (line.strip_prefix('"'))
-        .and_then(|it| it.strip_suffix('"'))
-        .unwrap_or(line)
-}
-
-fn words(line: &str) -> Option<Vec<String>> {
-    // Comments may contain a single quote.
-    if line.starts_with('#') {
-        return Some(Vec::new());
-    }
-    let words = split_args(line.as_bytes())?.into_iter();
-    Some(
-        words
-            .map(|word| String::from_utf8_lossy(&word).into_owned())
-            .collect(),
-    )
-}
-
-fn bad(line: usize, text: &str, problem: &str) -> ImportError {
-    ImportError::BadSetting {
-        line,
-        text: text.trim().to_owned(),
-        problem: problem.to_owned(),
-    }
+fn check(directive: &Directive, value: &str) -> Result<(), String> {
+    let mut engines = Engine::ALL.iter().copied();
+    let engine = engines.find(|engine| directive.is_known_to(*engine));
+    let set = Config::of_engine(engine.unwrap_or_default()).set(directive.name, value);
+    set.map_err(|error| error.file_text().to_owned())
 }

@@ -1,6 +1,6 @@
 //! Reads the reply of `CLUSTER SHARDS`, as JSON or in any format of `redis-cli`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, SavedNode, SlotRange, SlotSet};
@@ -28,6 +28,19 @@ const KEYS: [&str; 13] = [
 /// The nodes in a reply of `CLUSTER SHARDS`; `None` if the text is something else. The reply has no config epochs, so the
 /// masters get different ones.
 pub(super) fn parse(text: &str) -> Option<Vec<SavedNode>> {
+    let mut nodes = read(text)?.nodes;
+    // `redis-cli --cluster call` prints the reply of each node.
+    let mut seen = BTreeSet::new();
+    nodes.retain(|node| seen.insert(node.id));
+    Some(nodes).filter(|nodes| !nodes.is_empty())
+}
+
+/// The `availability-zone` of the nodes that have one.
+pub(super) fn zones(text: &str) -> BTreeMap<NodeId, String> {
+    read(text).map(|reader| reader.zones).unwrap_or_default()
+}
+
+fn read(text: &str) -> Option<Reader> {
     let words = json_words(text).unwrap_or_else(|| printed_words(text));
     let has = |key: &str| words.iter().any(|word| word == key);
     if !has("slots") || !has("nodes") || !has("role") {
@@ -41,10 +54,7 @@ pub(super) fn parse(text: &str) -> Option<Vec<SavedNode>> {
         }
     }
     reader.end_shard();
-    // `redis-cli --cluster call` prints the reply of each node.
-    let mut seen = BTreeSet::new();
-    reader.nodes.retain(|node| seen.insert(node.id));
-    Some(reader.nodes).filter(|nodes| !nodes.is_empty())
+    Some(reader)
 }
 
 fn is_key(word: &str) -> bool {
@@ -53,7 +63,7 @@ fn is_key(word: &str) -> bool {
 
 /// The keys and values of `redis-cli --json`.
 fn json_words(text: &str) -> Option<Vec<String>> {
-    let json = &text[text.find('[')?..=text.rfind(']')?];
+    let json = text.get(text.find('[')?..=text.rfind(']')?)?;
     let value: Value = serde_json::from_str(json).ok()?;
     let mut words = Vec::new();
     flatten(&value, &mut words);
@@ -98,6 +108,7 @@ struct Reader {
     shard: usize,
     reads_slots: bool,
     slots: Vec<u16>,
+    zones: BTreeMap<NodeId, String>,
 }
 
 impl Reader {
@@ -128,8 +139,14 @@ impl Reader {
             "endpoint" if node.address.ip.is_none() && value.contains('.') => {
                 node.hostname.get_or_insert_with(|| value.as_str().into());
             }
-            "role" if value != "master" => node.flags = NodeFlags::REPLICA,
-            "health" if value == "fail" => node.flags |= NodeFlags::FAIL,
+            "role" if matches!(value.as_str(), "master" | "primary") => {
+                node.flags |= NodeFlags::MASTER;
+            }
+            "role" => node.flags |= NodeFlags::REPLICA,
+            "health" if value.starts_with("fail") => node.flags |= NodeFlags::FAIL,
+            "availability-zone" if !value.is_empty() => {
+                self.zones.insert(node.id, value.clone());
+            }
             _ => {}
         }
     }
@@ -150,6 +167,10 @@ impl Reader {
             })
             .collect();
         self.slots.clear();
+        // Since Valkey 9.1, a shard has an id too. Only a node has a role.
+        let mut read = self.nodes.split_off(self.shard);
+        read.retain(|node| !node.flags.is_empty());
+        self.nodes.append(&mut read);
         let epoch = self.nodes.len() as u64;
         let shard = &mut self.nodes[self.shard..];
         let is_master = |node: &&mut SavedNode| node.flags.contains(NodeFlags::MASTER);
@@ -180,7 +201,7 @@ fn node(id: NodeId) -> SavedNode {
         },
         hostname: None,
         shard_id: None,
-        flags: NodeFlags::MASTER,
+        flags: NodeFlags::empty(),
         replica_of: None,
         ping_sent_ms: 0,
         pong_received_ms: 0,

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use redrill_node::{Config, Engine, NodeFlags};
+use indexmap::IndexSet;
+use redrill_node::{Engine, ServerVersion, UnknownServer};
 use redrill_reports::text::{grouped, wrapped};
 
-use super::settings::MAIN;
-use super::{Imported, NamedNode, NodeAnswers, NodeSettings, SETTINGS, address};
+use super::config_section::ConfigSection;
+use super::products::product;
+use super::{Imported, NamedNode, NodeAnswers, address};
 use crate::drill::outlook::{no_majority_text, quorum};
 
 /// The width of a comment in the drill.
@@ -18,14 +20,16 @@ const NODE_TIMEOUT_MS: f64 = 15_000.0;
 
 const MEBIBYTE: f64 = 1_048_576.0;
 
-pub(super) fn drill(imported: &Imported<'_>, name: &str) -> String {
+/// The text of the drill, and its warnings.
+pub(super) fn drill(imported: &Imported<'_>, name: &str) -> (String, Vec<String>) {
     let mut text = String::new();
     let facts = Facts::new(imported);
     comment(
         &mut text,
         &format!("Imported from {}.", imported.known.source),
     );
-    let mut notes = imported.known.notes.clone();
+    let warnings = facts.warnings();
+    let mut notes = warnings.clone();
     notes.extend(imported.notes.iter().cloned());
     notes.extend(facts.notes());
     notes.extend(facts.unknown());
@@ -40,71 +44,45 @@ pub(super) fn drill(imported: &Imported<'_>, name: &str) -> String {
         false => "How does this cluster recover?".to_owned(),
     };
     let _ = writeln!(text, "question = {}", quoted(&question));
-    if let Some((engine, origin)) = &facts.engine {
-        let _ = writeln!(
-            text,
-            "engine = {}{}",
-            quoted(engine.name()),
-            origin_text(origin)
-        );
-    }
+    facts.write_server(&mut text);
     let zones: Vec<String> = imported.zones.iter().map(|zone| quoted(zone)).collect();
     let _ = writeln!(text, "\n[cluster]\nzones = [{}]", zones.join(", "));
     for named in &imported.nodes {
-        named.write(&mut text, facts.own_engine(named));
+        named.write(&mut text, facts.own_version(named));
     }
     facts.write_data(&mut text);
-    facts.write_config(&mut text);
+    facts.config.write(&mut text);
     facts.write_workload(&mut text);
     match lost.is_empty() {
         true => facts.write_step(&mut text, victim),
         false => imported.write_broken_state(&mut text, &lost),
     }
-    text
+    (text, warnings)
 }
 
 /// The settings and the load of the cluster, as far as they are known.
 struct Facts<'a> {
     imported: &'a Imported<'a>,
-    /// The engine of most nodes, and where it is from.
-    engine: Option<(Engine, String)>,
-    /// The settings of most nodes.
-    settings: BTreeMap<&'static str, String>,
+    /// The version of most nodes, and where it is from.
+    version: Option<(ServerVersion, &'static str)>,
+    config: ConfigSection<'a>,
 }
+
+/// Where a version is from if nobody has named it.
+const GUESSED: &str = "the first one that has these settings";
 
 impl<'a> Facts<'a> {
     fn new(imported: &'a Imported<'a>) -> Self {
-        let answers = || imported.known.answers.values();
-        let given = (imported.known.engine.as_ref()).map(|it| (it.value, it.origin.clone()));
-        let engine = given.or_else(|| {
-            let versions = answers().filter_map(NodeAnswers::engine);
-            most_common(versions).map(|(engine, version)| (engine, format!("{version} in INFO")))
-        });
-        let mut settings = BTreeMap::new();
-        for name in SETTINGS {
-            let of_nodes = answers().filter_map(|it| it.settings.get(name));
-            let value = most_common(of_nodes).or_else(|| imported.known.settings.value.get(name));
-            settings.extend(value.map(|value| (name, value.to_owned())));
-        }
-        let aof = most_common(answers().filter_map(NodeAnswers::aof_enabled));
-        if let (None, Some(aof)) = (settings.get("appendonly"), aof) {
-            settings.insert("appendonly", if aof { "yes" } else { "no" }.to_owned());
-        }
-        // Only Valkey 9.0 and later know this value.
-        let fails_over =
-            (settings.get("shutdown-on-sigterm")).is_some_and(|it| it.contains("failover"));
-        let engine = engine.or_else(|| {
-            fails_over.then(|| {
-                (
-                    Engine::Valkey90,
-                    "the first one with this shutdown-on-sigterm".to_owned(),
-                )
-            })
-        });
+        let known = imported.known;
+        let answered = || most_common(known.answers.values().filter_map(NodeAnswers::version));
+        let version = (known.version.map(|version| (version, "")))
+            .or_else(|| Some((answered()?, "from INFO")))
+            .or_else(|| Some((known.settings.value.needed_engine()?.into(), GUESSED)));
+        let engine = version.map_or_else(Engine::default, |(it, _)| it.engine());
         Self {
             imported,
-            engine,
-            settings,
+            version,
+            config: ConfigSection::new(imported, engine),
         }
     }
 
@@ -112,35 +90,79 @@ impl<'a> Facts<'a> {
         self.imported.known.answers.get(&named.node.id)
     }
 
-    /// The engine of a node that runs another version than most.
-    fn own_engine(&self, named: &NamedNode) -> Option<Engine> {
-        let (own, _) = self.answers(named)?.engine()?;
-        let common = self.engine.as_ref().map(|(engine, _)| *engine);
-        (self.imported.known.engine.is_none() && Some(own) != common).then_some(own)
+    /// The version of a node that runs another one than most.
+    fn own_version(&self, named: &NamedNode) -> Option<ServerVersion> {
+        let own = self.answers(named)?.version()?;
+        let common = self.version.map(|(version, _)| version);
+        (self.imported.known.version.is_none() && Some(own) != common).then_some(own)
+    }
+
+    /// Where the drill differs from the real cluster.
+    fn warnings(&self) -> Vec<String> {
+        let known = self.imported.known;
+        let common = self.version.map(|(version, _)| version);
+        let engine = common.map_or_else(Engine::default, ServerVersion::engine);
+        let product = product(known).map(|(name, _)| UnknownServer {
+            server: name.to_owned(),
+            engine,
+        });
+        let own = (self.imported.nodes.iter()).filter_map(|named| self.own_version(named));
+        let versions = common
+            .into_iter()
+            .chain(own)
+            .filter_map(ServerVersion::unknown);
+        let servers = product.into_iter().chain(versions);
+        let servers: IndexSet<String> = servers.map(|it| it.to_string()).collect();
+        let mut warnings = Vec::from_iter(servers);
+        if let Some((_, GUESSED)) = self.version {
+            warnings.push(format!(
+                "The version is unknown. The drill uses {}, {GUESSED}; --engine gives the real one.",
+                engine.name()
+            ));
+        }
+        warnings.extend(known.unreached.iter().map(|address| {
+            format!("redis-cli could not reach {address}, so this node may be missing. CLUSTER NODES lists all nodes.")
+        }));
+        warnings.extend(self.config.warnings());
+        warnings
+    }
+
+    fn write_server(&self, text: &mut String) {
+        if let Some((version, origin)) = self.version {
+            let _ = writeln!(
+                text,
+                "engine = {}{}",
+                engine_value(version),
+                origin_text(origin)
+            );
+        }
+        if let Some((name, origin)) = product(self.imported.known) {
+            let _ = writeln!(text, "runs-on = {}{}", quoted(name), origin_text(origin));
+        }
     }
 
     /// What the drill does not say, and what redrill assumes instead.
     fn unknown(&self) -> Option<String> {
         let mut unknown = Vec::new();
-        if self.engine.is_none() {
+        if self.version.is_none() {
             unknown.push(format!(
                 "the engine (assumed: {})",
                 Engine::default().name()
             ));
         }
-        if !self.settings.contains_key("cluster-node-timeout") {
+        if self.config.get("cluster-node-timeout").is_none() {
             unknown.push("cluster-node-timeout (assumed: 15000)".to_owned());
         }
-        let saves = self.settings.contains_key("save");
-        if !saves || !self.settings.contains_key("appendonly") {
-            let assumed = match self.settings.get("appendonly").map(String::as_str) {
+        let saves = self.config.get("save").is_some();
+        if !saves || self.config.get("appendonly").is_none() {
+            let assumed = match self.config.get("appendonly") {
                 Some("yes") => None,
                 Some(_) => Some("save (assumed: none, so a restarted node has lost its data)"),
                 None => Some("persistence (assumed: none, so a restarted node has lost its data)"),
             };
             unknown.extend(assumed.map(str::to_owned));
         }
-        let options = match (self.engine.is_none(), unknown.len()) {
+        let options = match (self.version.is_none(), unknown.len()) {
             (true, 1) => "--engine",
             (true, _) => "--engine and --config redis.conf",
             (false, _) => "--config redis.conf",
@@ -203,74 +225,6 @@ impl<'a> Facts<'a> {
         }
     }
 
-    fn write_config(&self, text: &mut String) {
-        let known = self.imported.known;
-        let answered = known.answers.values().filter(|it| !it.settings.is_empty());
-        text.push_str("\n[config]\n");
-        match answered.count() {
-            0 if self.settings.is_empty() => {
-                comment(
-                    text,
-                    "Unknown. Use the values of your redis.conf. The defaults of Redis are:",
-                );
-                let defaults = Config::default();
-                for name in MAIN {
-                    let value = defaults.get(name).unwrap_or_default();
-                    let _ = writeln!(text, "# {name} = {}", toml_value(&value));
-                }
-            }
-            0 if known.settings.value.is_empty() => {
-                comment(text, "From INFO, because CONFIG GET was refused.")
-            }
-            0 => comment(text, &format!("From {}.", known.settings.origin)),
-            count => {
-                comment(
-                    text,
-                    &format!(
-                        "From CONFIG GET on {count} of {} nodes.",
-                        self.imported.nodes.len()
-                    ),
-                );
-            }
-        }
-        for (name, value) in &self.settings {
-            if is_written(name, value) {
-                let _ = writeln!(text, "{name} = {}", toml_value(value));
-            }
-        }
-        for named in &self.imported.nodes {
-            self.write_own_config(text, named);
-        }
-    }
-
-    /// What a node has set differently.
-    fn write_own_config(&self, text: &mut String, named: &NamedNode) {
-        let mut own: BTreeMap<&str, String> = BTreeMap::new();
-        if let Some(answers) = self.answers(named) {
-            for name in SETTINGS {
-                let value = answers.settings.get(name);
-                let differs =
-                    |value: &&str| self.settings.get(name).map(String::as_str) != Some(value);
-                own.extend(value.filter(differs).map(|value| (name, value.to_owned())));
-            }
-        }
-        if named.node.flags.contains(NodeFlags::NOFAILOVER) {
-            own.insert("cluster-replica-no-failover", "yes".to_owned());
-        }
-        const HOSTNAME: &str = "cluster-announce-hostname";
-        let hostname = named.node.hostname.as_deref().unwrap_or_default();
-        let is_valid = Config::default().set(HOSTNAME, hostname).is_ok();
-        if !hostname.is_empty() && is_valid {
-            own.insert(HOSTNAME, hostname.to_owned());
-        }
-        if !own.is_empty() {
-            let _ = writeln!(text, "\n[config.{}]", named.name);
-        }
-        for (name, value) in own {
-            let _ = writeln!(text, "{name} = {}", toml_value(&value));
-        }
-    }
-
     fn write_workload(&self, text: &mut String) {
         text.push_str("\n[workload]\n");
         let answers = || self.imported.known.answers.values();
@@ -309,7 +263,7 @@ impl<'a> Facts<'a> {
             return;
         }
         let timeout = self
-            .settings
+            .config
             .get("cluster-node-timeout")
             .and_then(|it| it.parse().ok());
         let limit_s = (1.5 * timeout.unwrap_or(NODE_TIMEOUT_MS) / 1000.0 + 5.0).ceil();
@@ -343,14 +297,14 @@ impl<'a> Facts<'a> {
 }
 
 impl NamedNode {
-    fn write(&self, text: &mut String, engine: Option<Engine>) {
+    fn write(&self, text: &mut String, version: Option<ServerVersion>) {
         let node = &self.node;
         let _ = writeln!(text, "\n[[cluster.node]]\nname = {}", quoted(&self.name));
         let _ = writeln!(text, "id = {}", quoted(&node.id.to_string()));
         let _ = writeln!(text, "address = {}", quoted(&address(node)));
         let _ = writeln!(text, "zone = {}", quoted(&self.zone));
-        if let Some(engine) = engine {
-            let _ = writeln!(text, "engine = {}", quoted(engine.name()));
+        if let Some(version) = version {
+            let _ = writeln!(text, "engine = {}", engine_value(version));
         }
         if let Some(master) = &self.master {
             let _ = writeln!(text, "replica-of = {}", quoted(master));
@@ -365,16 +319,19 @@ impl NamedNode {
     }
 }
 
-fn most_common<T: PartialEq + Clone>(values: impl Iterator<Item = T>) -> Option<T> {
+pub(super) fn most_common<T: PartialEq + Clone>(values: impl Iterator<Item = T>) -> Option<T> {
     let values: Vec<T> = values.collect();
     let count = |value: &&T| values.iter().filter(|other| other == value).count();
     // Of equally common values, the first one.
     values.iter().rev().max_by_key(count).cloned()
 }
 
-/// Whether the drill has this setting: it has an effect there, and is important or not the default.
-fn is_written(name: &str, value: &str) -> bool {
-    Config::directive(name).is_some_and(|it| it.acts) && NodeSettings::matters(name, value)
+/// A version that no engine has keeps its own name, so that results can mention it.
+fn engine_value(version: ServerVersion) -> String {
+    match version.is_known() {
+        true => quoted(version.engine().name()),
+        false => quoted(&version.to_string()),
+    }
 }
 
 fn origin_text(origin: &str) -> String {
@@ -384,20 +341,15 @@ fn origin_text(origin: &str) -> String {
     }
 }
 
-fn comment(text: &mut String, note: &str) {
-    for line in wrapped(note, COMMENT_COLUMNS).lines() {
+pub(super) fn comment(text: &mut String, note: &str) {
+    // TOML allows no control characters in a comment.
+    let note = note.replace(char::is_control, " ");
+    for line in wrapped(&note, COMMENT_COLUMNS).lines() {
         let _ = writeln!(text, "# {line}");
     }
 }
 
-fn toml_value(value: &str) -> String {
-    match value.parse::<i64>() {
-        Ok(number) => number.to_string(),
-        Err(_) => quoted(value),
-    }
-}
-
 /// Formats a TOML string.
-fn quoted(text: &str) -> String {
+pub(super) fn quoted(text: &str) -> String {
     toml::Value::String(text.to_owned()).to_string()
 }

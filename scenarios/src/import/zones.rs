@@ -80,10 +80,7 @@ pub(super) fn assign(
     rules: &[ZoneRule],
 ) -> Result<Vec<String>, ImportError> {
     if rules.is_empty() {
-        for named in nodes {
-            named.zone = "a".to_owned();
-        }
-        return Ok(vec!["a".to_owned()]);
+        return Ok(announced(nodes));
     }
     let mut unassigned = Vec::new();
     for named in nodes.iter_mut() {
@@ -129,6 +126,24 @@ pub(super) fn assign(
         }
     }
     Ok(zones)
+}
+
+/// The zone of nodes that name none, if others do.
+pub(super) const UNKNOWN: &str = "unknown";
+
+/// Keeps the zones that the nodes name themselves. If none does, all are in one zone.
+fn announced(nodes: &mut [NamedNode]) -> Vec<String> {
+    let are_named = nodes.iter().any(|named| !named.zone.is_empty());
+    for named in nodes.iter_mut() {
+        named.zone = match named.zone.trim() {
+            "" if are_named => UNKNOWN.to_owned(),
+            "" => "a".to_owned(),
+            // Selectors use these characters.
+            zone => zone.replace([',', ':', ' '], "-"),
+        };
+    }
+    let zones: BTreeSet<&String> = nodes.iter().map(|named| &named.zone).collect();
+    zones.into_iter().cloned().collect()
 }
 
 /// How people refer to a node.

@@ -142,11 +142,11 @@ impl Incidents {
 
     /// The settings that decide the course: those that the user has given, and those that the logs show.
     fn settings(&self, incident: &Incident) -> Vec<(String, String)> {
-        let given = crate::import::SETTINGS
-            .into_iter()
-            .filter(|name| *name != "cluster-node-timeout");
-        let given =
-            given.filter_map(|name| Some((name.to_owned(), self.settings.get(name)?.to_owned())));
+        // The drill has no host names, and its clients must find the nodes.
+        let own = ["cluster-node-timeout", "cluster-preferred-endpoint-type"];
+        let given = (self.settings.of_engine(incident.trace.header.engine))
+            .filter(|(name, _)| !own.contains(name))
+            .map(|(name, value)| (name.to_owned(), value.to_owned()));
         let mut settings: Vec<(String, String)> = given.collect();
         let knows = |name: &str| settings.iter().any(|(known, _)| known == name);
         let mut shown = Vec::new();

@@ -80,9 +80,7 @@ impl Knowledge {
     /// # Errors
     /// [`ImportError`] if the text has no settings, or one with an invalid value.
     pub fn add_settings(&mut self, text: &str) -> Result<(), ImportError> {
-        let (settings, _) = NodeSettings::parse(text)?;
-        self.settings.add(settings);
-        Ok(())
+        self.settings.read(text)
     }
 }
 

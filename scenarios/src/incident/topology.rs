@@ -1,13 +1,12 @@
 //! The nodes of an event log: their names, roles and slots when it begins.
 
-use redrill_node::{Engine, NodeId, SLOT_COUNT, SlotRange};
+use redrill_node::{Engine, NodeId, SLOT_COUNT, ServerVersion, SlotRange};
 use redrill_sim::trace::{NodeInfo, NodeNumber};
 
 use super::cluster::Cluster;
 use super::following::Following;
 use super::members::{Member, Members, Who};
 use super::reader::Logs;
-use crate::import::nearest_engine;
 
 /// The nodes at the start of an event log.
 #[derive(Debug, Default)]
@@ -142,7 +141,7 @@ impl Topology {
 
 fn engine(member: &Member) -> Option<Engine> {
     let (server, version) = member.version.as_ref()?.split_once(' ')?;
-    Some(nearest_engine(server, version))
+    ServerVersion::new(server, version).map(ServerVersion::engine)
 }
 
 fn address(member: &Member) -> String {

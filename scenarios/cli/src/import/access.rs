@@ -4,16 +4,17 @@ use std::path::PathBuf;
 
 use console::Term;
 
+use super::target::Target;
 use super::tls::Tls;
 
-/// The variable from which `redis-cli` takes the password.
-const PASSWORD_VARIABLE: &str = "REDISCLI_AUTH";
+/// The variables from which `redis-cli` and `valkey-cli` take the password.
+const PASSWORD_VARIABLES: [&str; 2] = ["REDISCLI_AUTH", "VALKEYCLI_AUTH"];
 
 /// The options of `redis-cli` for a connection.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Options for HOST:PORT, as in redis-cli")]
 pub(crate) struct AccessArguments {
-    /// The password. Other users of this machine can see it; the variable REDISCLI_AUTH is safer.
+    /// The password. Other users of this machine can see it; the variable REDISCLI_AUTH or VALKEYCLI_AUTH is safer.
     #[arg(short = 'a', long = "pass", value_name = "PASSWORD")]
     pass: Option<String>,
     /// The user name.
@@ -22,24 +23,24 @@ pub(crate) struct AccessArguments {
     /// Ask for the password.
     #[arg(long, conflicts_with = "pass")]
     askpass: bool,
-    /// Use TLS.
+    /// Use TLS, as with rediss://.
     #[arg(long)]
     tls: bool,
     /// The certificate of the authority that signed those of the servers. Without it, the system's authorities are used,
     /// and the server's name is checked too.
-    #[arg(long, value_name = "FILE", requires = "tls")]
+    #[arg(long, value_name = "FILE")]
     cacert: Option<PathBuf>,
     /// The client certificate. By default, servers ask for one.
-    #[arg(long, value_name = "FILE", requires = "tls", requires = "key")]
+    #[arg(long, value_name = "FILE", requires = "key")]
     cert: Option<PathBuf>,
     /// The private key of the client certificate.
-    #[arg(long, value_name = "FILE", requires = "tls", requires = "cert")]
+    #[arg(long, value_name = "FILE", requires = "cert")]
     key: Option<PathBuf>,
     /// The server name for TLS, if it is not HOST.
-    #[arg(long, value_name = "NAME", requires = "tls")]
+    #[arg(long, value_name = "NAME")]
     sni: Option<String>,
     /// Accept any certificate.
-    #[arg(long, requires = "tls", conflicts_with = "cacert")]
+    #[arg(long, conflicts_with = "cacert")]
     insecure: bool,
 }
 
@@ -51,24 +52,32 @@ pub(super) struct Access {
 }
 
 impl AccessArguments {
-    /// Reads the password and the certificates.
+    /// Fails if an option for TLS would have no effect.
+    pub(super) fn check(&self, url_has_tls: bool) -> Result<(), String> {
+        let has_option =
+            self.cacert.is_some() || self.cert.is_some() || self.sni.is_some() || self.insecure;
+        match has_option && !self.tls && !url_has_tls {
+            true => Err("the options for certificates need --tls, or rediss://".to_owned()),
+            false => Ok(()),
+        }
+    }
+
+    /// Reads the password and the certificates. Options win over the URL, and the URL over the environment.
     ///
     /// # Errors
     /// What is missing or cannot be read.
-    pub(super) fn read(&self) -> Result<Access, String> {
+    pub(super) fn read(&self, target: &Target) -> Result<Access, String> {
         let asked = self.askpass.then(ask_password).transpose()?;
-        let set = || {
-            std::env::var(PASSWORD_VARIABLE)
-                .ok()
-                .filter(|it| !it.is_empty())
-        };
-        let password = asked.or_else(|| self.pass.clone()).or_else(set);
-        if self.user.is_some() && password.is_none() {
-            return Err(format!(
-                "--user needs a password: set {PASSWORD_VARIABLE}, or use --askpass"
-            ));
+        let set = PASSWORD_VARIABLES.into_iter().flat_map(std::env::var);
+        let given = [asked, self.pass.clone(), target.password.clone()];
+        let password = (given.into_iter().flatten())
+            .chain(set.filter(|it| !it.is_empty()))
+            .next();
+        let user = self.user.clone().or_else(|| target.user.clone());
+        if user.is_some() && password.is_none() {
+            return Err("a user needs a password: set REDISCLI_AUTH, or use --askpass".to_owned());
         }
-        let tls = self.tls.then(|| {
+        let tls = (self.tls || target.has_tls).then(|| {
             let client = self.cert.as_deref().zip(self.key.as_deref());
             Tls::new(
                 self.cacert.as_deref(),
@@ -78,7 +87,7 @@ impl AccessArguments {
             )
         });
         Ok(Access {
-            user: self.user.clone(),
+            user,
             password,
             tls: tls.transpose()?,
         })

@@ -61,7 +61,8 @@ impl Connection {
         if let Some(password) = &access.password {
             let words = ["AUTH".to_owned()].into_iter();
             let words = words.chain(access.user.clone()).chain([password.clone()]);
-            connection.send(&words.collect::<Vec<_>>())?;
+            let sent = connection.send(&words.collect::<Vec<_>>());
+            sent.map_err(|refused| without_arguments(&refused, password))?;
         }
         Ok(connection)
     }
@@ -106,6 +107,16 @@ impl Connection {
                 length => self.received.extend_from_slice(&part[..length]),
             }
         }
+    }
+}
+
+/// A server that does not know `AUTH` repeats its arguments, and cuts off long ones.
+fn without_arguments(refused: &str, password: &str) -> String {
+    let refused = refused.split(", with args").next().unwrap_or_default();
+    let is_standard = refused.starts_with("WRONGPASS") || password.is_empty();
+    match is_standard {
+        true => refused.to_owned(),
+        false => refused.replace(password, "***"),
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use redrill::import::{NodeAnswers, RealCluster, SETTINGS};
+use redrill::import::{AVAILABILITY_ZONE, NodeAnswers, RealCluster, settings};
 use redrill_node::NodeId;
 
 use super::access::Access;
@@ -87,14 +87,12 @@ fn info(connection: &mut Connection) -> Result<String, String> {
 
 /// Stops at the first refusal: a server that renames `CONFIG` refuses all.
 fn read_settings(connection: &mut Connection, answers: &mut NodeAnswers) {
-    for name in SETTINGS {
+    for name in settings().chain([AVAILABILITY_ZONE]) {
         match connection.ask(Question::ConfigGet(name)) {
             Ok(reply) => {
                 if let [name, value] = &reply[..] {
-                    let refused = answers.settings.set(name, value).err();
-                    let note =
-                        |why| format!("{name} has a value that redrill does not know ({why})");
-                    answers.problems.extend(refused.map(note));
+                    // The settings keep a value that redrill does not know, for a warning.
+                    let _ = answers.settings.set(name, value);
                 }
             }
             Err(refused) => {

@@ -11,7 +11,7 @@ mod values;
 mod weather;
 mod workload;
 
-use redrill_node::{Bug, Config, Engine, Quirk, SlotRange};
+use redrill_node::{Bug, Config, Engine, Quirk, ServerVersion, SlotRange};
 use redrill_sim::fault::Effect;
 use redrill_sim::run::{RunError, check_limits};
 use redrill_sim::scenario::{Cluster, Scenario, Step, Trigger};
@@ -86,7 +86,7 @@ impl Checker<'_, '_> {
     }
 
     fn engine(&mut self, written: &Spanned<String>) -> Engine {
-        let found = Engine::from_name(written.value.trim());
+        let found = ServerVersion::from_name(written.value.trim());
         if found.is_none() {
             let known = Engine::NAMES.iter().copied();
             self.add(
@@ -98,7 +98,7 @@ impl Checker<'_, '_> {
                 .help_if(did_you_mean(&written.value, known)),
             );
         }
-        found.unwrap_or_default()
+        found.map_or_else(Engine::default, ServerVersion::engine)
     }
 }
 

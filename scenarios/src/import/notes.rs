@@ -1,0 +1,71 @@
+//! What the list of nodes shows, but the drill cannot have.
+
+use redrill_node::{NodeFlags, SavedNode};
+
+use super::{NamedNode, RealCluster, zones};
+
+pub(super) fn skipped(node: &SavedNode) -> String {
+    let why = match node.flags.contains(NodeFlags::HANDSHAKE) {
+        true => {
+            "it has not joined the cluster (handshake). If that stays so, the other nodes cannot reach its cluster bus port"
+        }
+        false => {
+            "its address is not known, and it owns no slots. CLUSTER FORGET with this id, sent to all nodes, removes it"
+        }
+    };
+    format!("{} was skipped: {why}.", node.id)
+}
+
+/// A `redis.conf` has the zone of one node, and we do not know of which.
+pub(super) fn of_zone_setting(known: &RealCluster) -> Option<String> {
+    let zone = known.settings.value.zone.as_ref()?;
+    Some(format!(
+        "availability-zone {zone} is the zone of one node only, so all nodes share one zone. Use --zone, or import from a \
+         running node."
+    ))
+}
+
+pub(super) fn of_nodes(nodes: &[NamedNode]) -> Vec<String> {
+    let note = |is_so: fn(&NamedNode) -> bool, what: &str| {
+        let nodes = nodes.iter().filter(|named| is_so(named));
+        let names: Vec<&str> = nodes.map(|named| named.name.as_str()).collect();
+        (!names.is_empty()).then(|| format!("{}: {what}.", names.join(", ")))
+    };
+    let notes = [
+        note(
+            |it| it.node.address.ip.is_none(),
+            "no IP address in the list. The drill uses free ones",
+        ),
+        note(
+            |it| it.is_lost && it.owns_slots(),
+            "marked as failing. Do not use CLUSTER FORGET before their slots have another master",
+        ),
+        note(
+            |it| it.is_lost && !it.owns_slots() && it.has(NodeFlags::FAIL),
+            "marked as failing. Start them again, or remove them with CLUSTER FORGET",
+        ),
+        note(
+            |it| it.has(NodeFlags::PFAIL) && !(it.is_lost && it.owns_slots()),
+            "suspected (fail?), because the node that gave the list gets no answer. Check these nodes and the network",
+        ),
+        note(
+            |it| it.zone == zones::UNKNOWN,
+            "the availability-zone is unknown. Set their zone below",
+        ),
+        note(
+            has_other_bus_port,
+            "in the drill, the cluster bus port is the client port + 10000",
+        ),
+        note(
+            |it| !it.node.migrating.is_empty() || !it.node.importing.is_empty(),
+            "slots are in migration. If no resharding runs, redis-cli --cluster fix closes them. In the drill they stay \
+             with their owner",
+        ),
+    ];
+    notes.into_iter().flatten().collect()
+}
+
+fn has_other_bus_port(named: &NamedNode) -> bool {
+    let address = &named.node.address;
+    address.port > 0 && u32::from(address.bus_port) != u32::from(address.port) + 10_000
+}
