@@ -194,10 +194,10 @@ fn summary(report: &HuntReport) -> String {
     for reason in main_reasons(hunted) {
         let (drills, first) = (counted(reason.runs, "drill"), reason.first_seed);
         let words = format!(
-            "inconclusive: {drills}, the first with seed {first}: {}",
+            "  inconclusive: {drills}, the first with seed {first}: {}",
             reason.words
         );
-        let _ = writeln!(text, "  {}", wrapped(&words, TERMINAL_WIDTH - 2));
+        let _ = writeln!(text, "{}", wrapped(&words, TERMINAL_WIDTH));
     }
     for problem in &report.still_broken {
         let words = format!("still broken: {problem}");

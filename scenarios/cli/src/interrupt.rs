@@ -2,11 +2,15 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use crate::output;
 
 /// What shells report for a process that SIGINT has ended.
 const INTERRUPTED: i32 = 130;
+
+/// `timeout` and `cargo run` can deliver one request as two signals, within this time.
+const SAME_REQUEST: Duration = Duration::from_millis(200);
 
 /// A flag that Ctrl-C sets, or a request to terminate. A second one ends the process at once.
 pub(crate) fn flag() -> Arc<AtomicBool> {
@@ -25,6 +29,7 @@ fn watch(stop: Arc<AtomicBool>) -> std::io::Result<()> {
         requested().await;
         stop.store(true, Ordering::Relaxed);
         output::message("stopping after the current runs; press Ctrl-C again to stop now");
+        tokio::time::sleep(SAME_REQUEST).await;
         requested().await;
         std::process::exit(INTERRUPTED)
     });

@@ -294,7 +294,8 @@ pub(crate) struct HuntArguments {
 
 /// Combine the parts of a sweep or a hunt that several machines have run.
 ///
-/// The order does not matter, and the results are the same as those of one machine.
+/// The order does not matter, and the results are the same as those of one machine. If a part is missing, the
+/// exit code is 103.
 #[derive(Debug, clap::Args)]
 pub(crate) struct MergeArguments {
     /// The folders of the parts.
@@ -620,9 +621,12 @@ fn main() -> Exit {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) => {
-            let is_help = !error.use_stderr();
-            let _ = error.print();
-            return if is_help { Exit::Pass } else { Exit::Usage };
+            let printed = error.print();
+            if error.use_stderr() {
+                return Exit::Usage;
+            }
+            output::check_written(printed);
+            return Exit::Pass;
         }
     };
     match cli.command {

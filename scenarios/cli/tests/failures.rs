@@ -42,6 +42,7 @@ fn a_full_standard_output_is_an_error() {
         "run mine.toml --format json",
         "check mine.toml",
         "drills",
+        "--help",
         "explain V1",
         "completions bash",
     ] {

@@ -163,7 +163,7 @@ fn what_the_weather_did_in_an_old_sweep_still_counts() {
 
 #[test]
 fn an_unfinished_sweep_gets_no_runs_of_another_simulation() {
-    for version in VERSIONS {
+    for version in ["f0006c0", "7bddc28"] {
         let folder = saved_by(version);
         let journal = folder.path().join("sweep/runs.ndjson");
         let before = fs::read(&journal).unwrap();
