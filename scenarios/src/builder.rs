@@ -4,7 +4,6 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::import::ZoneRule;
 use redrill_reports::expectations::EvaluatedExpectation;
 use redrill_reports::html::{self, RunReport};
 use redrill_reports::summary::{DrillOutcome, Invocation, RunSummary, SEED_VARIABLE, explanations};
@@ -17,6 +16,7 @@ use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind, in_parallel};
 
 use crate::client::{self, ClientResult, Cluster};
+use crate::drill::node_patterns::ZoneRule;
 use crate::drill::{self, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
 use crate::judge::judge;
 use crate::memory;

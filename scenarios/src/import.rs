@@ -30,13 +30,12 @@ use names::{address, assign_addresses, names, order};
 use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion};
 
+pub use crate::drill::node_patterns::{BadZoneRule, ZoneRule};
 pub use answers::NodeAnswers;
 #[allow(deprecated, reason = "the old name stays")]
 pub use settings::SETTINGS;
 pub use settings::{AVAILABILITY_ZONE, NodeSettings, settings};
 pub use text::Text;
-pub(crate) use zones::NodeNames;
-pub use zones::{BadZoneRule, ZoneRule};
 
 /// An error that prevents the import.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]

@@ -9,6 +9,7 @@ pub(crate) mod expectations;
 pub(crate) mod feasibility;
 mod file;
 mod log_lines;
+pub(crate) mod node_patterns;
 mod objectives;
 pub(crate) mod outlook;
 mod read;

@@ -12,8 +12,8 @@ use redrill_sim::state::Shortage;
 
 use super::simulated::takeovers;
 use crate::drill::feasibility::expected_range;
+use crate::drill::node_patterns::{NodeNames, ZoneRule};
 use crate::drill::units::duration_text;
-use crate::import::NodeNames;
 
 /// Of more masters, those that a replica can replace share a row.
 const MAX_ROWS: usize = 12;
@@ -128,10 +128,7 @@ fn hosts(scenario: &Scenario, given: &[Host]) -> Vec<Host> {
 ///
 /// # Errors
 /// A pattern that matches no node.
-pub(crate) fn find_hosts(
-    scenario: &Scenario,
-    rules: &[crate::import::ZoneRule],
-) -> Result<Vec<Host>, String> {
+pub(crate) fn find_hosts(scenario: &Scenario, rules: &[ZoneRule]) -> Result<Vec<Host>, String> {
     let nodes = &scenario.cluster.nodes;
     let identities: Vec<NodeNames<'_>> = (0..nodes.len())
         .map(|node| NodeNames {
@@ -141,7 +138,7 @@ pub(crate) fn find_hosts(
             hostname: scenario.config_of(node).announce_hostname.as_deref(),
         })
         .collect();
-    let host = |rule: &crate::import::ZoneRule| {
+    let host = |rule: &ZoneRule| {
         let found = rule
             .find(&identities)
             .map_err(|pattern| format!("--host {}: no node matches `{pattern}`", rule.name()))?;
