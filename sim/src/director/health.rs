@@ -62,8 +62,7 @@ pub(super) fn find_problem(
     let mut reference = Reference::default();
     for &node in members {
         let found = world.status(node, |status| {
-            problem_of_node(node, status, members.len(), &ids, names)
-                .or_else(|| disagreement(node, status, &mut reference, &ids, names))
+            problem_of_node(node, status, members.len(), &ids, &mut reference, names)
         });
         let found = found.unwrap_or_else(|| Some(format!("{} does not run", names.node(node))));
         if found.is_some() {
@@ -142,35 +141,39 @@ fn is_old(peer: &Peer<'_>, ids: &Ids) -> bool {
     peer.is_failed() && peer.slots.is_empty() && !ids.contains(&peer.id)
 }
 
-/// Finds a problem that shows in the view of one node alone.
+/// Finds a problem in the view of one node, or else a difference from the reference. The first view becomes the reference.
 fn problem_of_node(
     node: NodeNumber,
     status: &dyn NodeStatus,
     nodes: usize,
     ids: &Ids,
+    reference: &mut Reference,
     names: &dyn NodeNames,
 ) -> Option<String> {
     let name = || names.node(node);
-    let mut count = status.node_count();
-    for peer in status.peers() {
+    let (mut count, mut differs, is_first) = (0, None, reference.is_empty());
+    for peer in status
+        .peers()
+        .filter(|peer| peer.in_handshake() || !is_old(peer, ids))
+    {
         let peer_name = || names.id(peer.id);
+        // Most node tables have the same order, so the peer is probably at the same index.
+        let guess = reference.get_index(count).filter(|it| *it.0 == peer.id);
+        let known = guess.map(|it| it.1).or_else(|| reference.get(&peer.id));
+        count += 1;
         if peer.in_handshake() {
-            return Some(format!(
-                "{} is in handshake with {:?}",
-                name(),
-                peer.address
-            ));
-        }
-        if is_old(&peer, ids) {
-            count -= 1;
+            let address = peer.address;
+            return Some(format!("{} is in handshake with {address:?}", name()));
         } else if peer.is_failing() {
             return Some(format!("{} holds {} for failing", name(), peer_name()));
-        } else if !ids.contains(&peer.id) {
-            return Some(format!(
-                "{} knows {}, which has left the cluster",
-                name(),
-                peer_name()
-            ));
+        } else if known.is_none() && !ids.contains(&peer.id) {
+            let (name, peer) = (name(), peer_name());
+            return Some(format!("{name} knows {peer}, which has left the cluster"));
+        } else if is_first {
+            let (master, slots) = (master_of(&peer), Arc::clone(peer.slots));
+            reference.insert(peer.id, Known { master, slots });
+        } else if differs.is_none() {
+            differs = difference(node, &peer, known, names);
         }
     }
     if count != nodes {
@@ -183,47 +186,31 @@ fn problem_of_node(
     if !status.myself().is_master() && !info.in_sync {
         return Some(format!("{} is not in sync with its master", name()));
     }
-    None
+    differs
 }
 
-/// Finds a difference between the view of a node and the reference. The first view becomes the reference.
-fn disagreement(
+fn master_of(peer: &Peer<'_>) -> Option<NodeId> {
+    (peer.master).filter(|_| peer.flags.contains(NodeFlags::REPLICA))
+}
+
+/// How a node's view of a peer differs from the reference.
+fn difference(
     node: NodeNumber,
-    status: &dyn NodeStatus,
-    reference: &mut Reference,
-    ids: &Ids,
+    peer: &Peer<'_>,
+    known: Option<&Known>,
     names: &dyn NodeNames,
 ) -> Option<String> {
-    let is_first = reference.is_empty();
-    for peer in status.peers().filter(|peer| !is_old(peer, ids)) {
-        let master = peer
-            .master
-            .filter(|_| peer.flags.contains(NodeFlags::REPLICA));
-        if is_first {
-            let slots = Arc::clone(peer.slots);
-            reference.insert(peer.id, Known { master, slots });
+    let (name, peer_name) = (|| names.node(node), || names.id(peer.id));
+    let what = match known {
+        None => return Some(format!("{} knows {}, others do not", name(), peer_name())),
+        Some(known) if known.master != master_of(peer) => "role",
+        Some(known) if Arc::ptr_eq(&known.slots, peer.slots) || known.slots == *peer.slots => {
+            return None;
         }
-        let (name, peer_name) = (|| names.node(node), || names.id(peer.id));
-        let Some(known) = reference.get(&peer.id) else {
-            return Some(format!("{} knows {}, others do not", name(), peer_name()));
-        };
-        if master != known.master {
-            return Some(format!(
-                "{} and others differ on the role of {}",
-                name(),
-                peer_name()
-            ));
-        }
-        let same = Arc::ptr_eq(&known.slots, peer.slots) || known.slots == *peer.slots;
-        if !same {
-            return Some(format!(
-                "{} and others differ on the slots of {}",
-                name(),
-                peer_name()
-            ));
-        }
-    }
-    None
+        Some(_) => "slots",
+    };
+    let (name, peer) = (name(), peer_name());
+    Some(format!("{name} and others differ on the {what} of {peer}"))
 }
 
 /// Finds a problem in what all nodes agree on.
