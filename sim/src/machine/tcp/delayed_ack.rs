@@ -36,7 +36,7 @@ pub(super) struct DelayedAck {
     /// Segments since the last acknowledgement that were not full; counts only to two
     /// (`ICSK_ACK_PUSHED`, `ICSK_ACK_PUSHED2`).
     small_segments: u8,
-    /// The largest segment so far (`rcv_mss`).
+    /// The largest segment so far (`rcv_mss`). Segments that arrive together do not add up.
     full_segment_bytes: u32,
     last_segment_at_us: u64,
     /// When the delayed acknowledgement is sent; [`NEVER`] if none waits.
@@ -76,8 +76,8 @@ impl DelayedAck {
         self.delayed_until_us
     }
 
-    /// A segment has arrived, and now there are `arrived` bytes in all. Returns whether to
-    /// acknowledge at once (`tcp_event_data_recv`, `__tcp_ack_snd_check`).
+    /// A segment has arrived, the largest if several came together, and now there are `arrived` bytes in all.
+    /// Returns whether to acknowledge at once (`tcp_event_data_recv`, `__tcp_ack_snd_check`).
     pub(super) fn on_segment(&mut self, at_us: u64, bytes: u32, arrived: SequenceNumber) -> bool {
         self.small_segments = if bytes < self.full_segment_bytes {
             (self.small_segments + 1).min(2)
@@ -105,7 +105,12 @@ impl DelayedAck {
 
     /// The application has read, and now `read` of `arrived` bytes are read. Returns whether to
     /// acknowledge at once (`tcp_cleanup_rbuf`).
-    pub(super) const fn on_read(&self, read: SequenceNumber, arrived: SequenceNumber) -> bool {
+    pub(super) const fn on_read(
+        &self,
+        read: SequenceNumber,
+        arrived: SequenceNumber,
+        window_bytes: u32,
+    ) -> bool {
         let due = arrived - self.acknowledged;
         if due > 0 {
             let drained = read == arrived;
@@ -114,7 +119,7 @@ impl DelayedAck {
                 || drained && self.small_segments == 1 && !self.interactive;
         }
         let reported = self.window_end.saturating_sub(arrived);
-        2 * reported <= WINDOW_BYTES && read + WINDOW_BYTES - arrived >= 2 * reported
+        2 * reported <= window_bytes && read + window_bytes - arrived >= 2 * reported
     }
 
     /// The delayed acknowledgement is due (`tcp_delack_timer_handler`). The application did not

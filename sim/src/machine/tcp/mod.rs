@@ -21,6 +21,7 @@
 //!   interactive.
 //! - Flow control: if an application does not read, its receive buffer fills up, then the sender's
 //!   send buffer.
+//! - Autotuning: both buffers start small, and grow to megabytes on a connection that uses them.
 //! - Close: the kernel sends what is written and a FIN, and retransmits for a while. If bytes were
 //!   unread it sends a RST instead. A host without the connection answers with RST, a host without
 //!   power not at all.
@@ -43,7 +44,7 @@ use crate::machine::network::{HostNumber, Network, Port, Route, Transit};
 /// The time of an event that will not happen.
 pub const NEVER: u64 = u64::MAX;
 
-/// Size of the receive buffer, and so the largest window.
+/// Size of the receive buffer of a new connection, and so its largest window.
 pub const RECEIVE_BUFFER_BYTES: u64 = 128 << 10;
 
 /// One end of a connection.

@@ -126,6 +126,19 @@ impl Harness {
         of_side.map(|&(at_us, _, bytes)| (at_us, bytes)).collect()
     }
 
+    /// Sends a request and its short answer. Returns how long the request took.
+    fn request(&mut self, mut bytes: u64) -> u64 {
+        let began_us = self.now_us;
+        while bytes + self.connection.undelivered_bytes(Opener) > 0 {
+            bytes -= self.write(Opener, bytes);
+            self.until(self.now_us + LATENCY_US);
+        }
+        let took_us = self.now_us - began_us;
+        self.write(Acceptor, 5);
+        self.until(self.now_us + 10 * MS);
+        took_us
+    }
+
     /// A request and its answer, which make the session interactive for the acceptor.
     fn exchange_messages(&mut self) {
         self.write(Opener, 2_300);
@@ -155,6 +168,30 @@ fn a_long_write_arrives_completely() {
         .map(|arrival| arrival.1)
         .sum();
     assert_eq!(total, bytes);
+}
+
+#[test]
+fn buffers_grow_until_a_large_write_needs_one_trip() {
+    for segment_bytes in [1_448, LOOPBACK] {
+        for bytes in [100_000, 1_000_000] {
+            let mut harness = Harness::nodelay(segment_bytes);
+            let took_us = [(); 4].map(|()| harness.request(bytes));
+            assert!(took_us[0] <= 9 * LATENCY_US, "{bytes}: {took_us:?}");
+            assert_eq!(took_us[3], LATENCY_US, "{bytes}: {took_us:?}");
+        }
+    }
+}
+
+#[test]
+fn buffers_stop_growing_at_some_megabytes() {
+    let mut harness = Harness::nodelay(1_448);
+    harness.request(100 << 20);
+    harness.reads[Acceptor as usize] = false;
+    let taken = harness.write(Opener, 100 << 20);
+    harness.until(harness.now_us + MS);
+    assert_eq!(taken.div_ceil(1 << 10), 4 << 10);
+    let waiting = harness.connection.unread_bytes(Acceptor);
+    assert_eq!(waiting.div_ceil(1 << 20), 3);
 }
 
 #[test]
@@ -219,6 +256,25 @@ fn in_an_interactive_session_an_unanswered_message_is_acknowledged_after_40_ms()
     let arrivals = harness.arrived_at(Acceptor);
     let late_us = arrivals[arrivals.len() - 1].0 - asked_us;
     assert!((40 * MS..=45 * MS).contains(&late_us), "{late_us}");
+}
+
+/// Measured on Linux: 43 ms on the loopback interface, and less than 0.1 ms with segments of 1448 bytes.
+#[test]
+fn a_message_of_two_segments_is_acknowledged_at_once() {
+    let mut harness = Harness::new(1_448);
+    for _ in 0..3 {
+        harness.exchange_messages();
+        harness.until(harness.now_us + 500 * MS);
+    }
+    let asked_us = harness.now_us;
+    harness.write(Opener, 2_256);
+    harness.until(asked_us + MS);
+    harness.write(Opener, 2_400);
+    harness.until(asked_us + 100 * MS);
+    assert_eq!(
+        harness.arrived_at(Acceptor).last(),
+        Some(&(asked_us + MS + LATENCY_US, 2_400))
+    );
 }
 
 #[test]

@@ -6,6 +6,7 @@
 //! acknowledgement in flight have fields here. The rest goes into a box ([`MoreInFlight`]) that
 //! most connections never allocate.
 
+mod buffers;
 mod receiver;
 mod sender;
 
@@ -13,6 +14,7 @@ use std::collections::VecDeque;
 
 use redrill_node::memory::prefetch;
 
+use self::buffers::Buffers;
 use super::delayed_ack::DelayedAck;
 use super::{EndState, NEVER, Path, RECEIVE_BUFFER_BYTES};
 use crate::machine::network::Transit;
@@ -26,22 +28,13 @@ pub(super) const WINDOW_BYTES: SequenceNumber = RECEIVE_BUFFER_BYTES as Sequence
 /// Above this, [`Flow::rebase`] subtracts what is no longer needed from all sequence numbers.
 const REBASE_AT: SequenceNumber = 1 << 30;
 
-/// Size of the send buffer in full segments. Linux lets it grow to this size for the first
-/// congestion windows.
-const SEND_BUFFER_SEGMENTS: u32 = 30;
-
-/// Memory that Linux needs for each segment besides the payload, at most. It counts for the send buffer.
-const SEGMENT_OVERHEAD_BYTES: u32 = 856;
-
-/// The same for a small segment. So the buffer is full after about 80 small writes.
+/// Memory that Linux needs for a small segment besides the payload. So a send buffer that has not grown is full after
+/// about 80 small writes.
 const SMALL_OVERHEAD_BYTES: u32 = 800;
 
 /// Each segment that is sent restarts the timer of the loss probe, which is this long at least (`TCP_TIMEOUT_MIN`). So
 /// a busy sender retransmits only once its buffer is full.
 const LOSS_PROBE_US: u64 = 12_000;
-
-/// The default size in `tcp_wmem`.
-const MIN_SEND_BUFFER_BYTES: u32 = 16 << 10;
 
 /// What one side writes. Sequence numbers count bytes, and the FIN counts as one byte. The order of
 /// the fields matters: the first cache line has what every message needs.
@@ -77,6 +70,7 @@ pub(super) struct Flow {
     /// Writes since a segment was lost and before it was retransmitted. Each is a segment of its own. Later ones are
     /// put together.
     small_unsent: u16,
+    buffers: Buffers,
 }
 
 /// Everything in flight except the first segment and the first acknowledgement.
@@ -178,6 +172,7 @@ impl Flow {
             flags: FlowFlags::empty(),
             retransmits: 0,
             small_unsent: 0,
+            buffers: Buffers::INITIAL,
         }
     }
 
@@ -214,9 +209,11 @@ impl Flow {
     }
 
     pub(super) fn read(&mut self, bytes: u64, now_us: u64, path: &mut Path<'_>) {
-        self.read += bytes.min(self.unread_bytes()) as SequenceNumber;
+        let bytes = bytes.min(self.unread_bytes()) as SequenceNumber;
+        self.buffers.on_read(bytes, self.sent - self.read);
+        self.read += bytes;
         let payload = self.payload(self.arrived);
-        if self.delayed_ack.on_read(self.read, payload) {
+        if (self.delayed_ack).on_read(self.read, payload, self.buffers.window_bytes()) {
             self.send_ack(now_us, path);
         }
     }
@@ -339,8 +336,7 @@ impl Flow {
     }
 
     fn send_buffer_bytes(&self) -> u32 {
-        let grown = SEND_BUFFER_SEGMENTS * (self.segment_bytes + SEGMENT_OVERHEAD_BYTES);
-        grown.clamp(MIN_SEND_BUFFER_BYTES, REBASE_AT)
+        self.buffers.send_bytes(self.segment_bytes)
     }
 }
 

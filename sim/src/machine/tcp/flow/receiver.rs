@@ -1,6 +1,6 @@
 //! The receiving half of a [`Flow`]: what arrives, and the acknowledgements for it.
 
-use super::{Acknowledgement, EventEffects, Flow, SegmentInFlight, SequenceNumber, WINDOW_BYTES};
+use super::{Acknowledgement, EventEffects, Flow, SegmentInFlight, SequenceNumber};
 use crate::machine::network::Transit;
 use crate::machine::tcp::{EndState, NEVER, Path};
 
@@ -26,9 +26,9 @@ impl Flow {
         }
         self.arrived = segment.end;
         let is_fin = bytes > payload;
+        let largest = payload.min(self.segment_bytes);
         let at_once =
-            self.delayed_ack
-                .on_segment(segment.at_us, payload, self.payload(self.arrived));
+            (self.delayed_ack).on_segment(segment.at_us, largest, self.payload(self.arrived));
         if at_once || is_fin {
             self.send_ack(segment.at_us, path);
         }
@@ -82,6 +82,6 @@ impl Flow {
     }
 
     pub(super) const fn current_window_end(&self) -> SequenceNumber {
-        self.read + WINDOW_BYTES
+        self.read + self.buffers.window_bytes()
     }
 }

@@ -117,7 +117,10 @@ impl Flow {
 
     pub(super) fn on_ack(&mut self, acknowledgement: Acknowledgement) {
         self.window_end = self.window_end.max(acknowledgement.window_end);
-        self.acknowledged = self.acknowledged.max(acknowledgement.end);
+        let bytes = acknowledgement.end.saturating_sub(self.acknowledged);
+        let used_bytes = self.written - self.acknowledged;
+        self.buffers.on_ack(bytes, used_bytes, self.segment_bytes);
+        self.acknowledged += bytes;
         let lost = self.flags.contains(FlowFlags::SEGMENT_LOST);
         if !lost {
             self.retransmits = 0;
