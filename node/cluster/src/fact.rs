@@ -325,7 +325,7 @@ pub enum Fact {
         /// Number of keys.
         keys: u64,
     },
-    /// The master disconnected a replica during a full resync, because it had more output for it than
+    /// The master disconnected a replica, because it had more output for it than
     /// `client-output-buffer-limit` allows.
     ReplicaTooFarBehind {
         /// The replica's client port, as it announced it.

@@ -1,5 +1,9 @@
 //! `client-output-buffer-limit`: when a client that reads too slowly is disconnected.
 
+use redrill_cluster::Mono;
+
+use super::Config;
+
 /// The limits of one client's output buffer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct OutputLimit {
@@ -10,6 +14,38 @@ pub struct OutputLimit {
     pub soft_bytes: u64,
     /// How long the buffer may exceed the soft limit, s.
     pub soft_s: u64,
+}
+
+impl OutputLimit {
+    /// Every client may have this much queued output, bytes. Redis does not count the static reply
+    /// buffer of a client towards its limits (`PROTO_REPLY_CHUNK_BYTES`).
+    pub const UNCOUNTED_BYTES: usize = 16 << 10;
+
+    /// Whether a client with this much queued output has to be disconnected (`checkClientOutputBufferLimits`). Updates
+    /// since when it has been over the soft limit.
+    pub fn is_exceeded(
+        self,
+        queued_bytes: u64,
+        over_soft_since: &mut Option<Mono>,
+        now: Mono,
+    ) -> bool {
+        let is_over = |limit: u64| limit > 0 && queued_bytes >= limit;
+        *over_soft_since = is_over(self.soft_bytes).then(|| over_soft_since.unwrap_or(now));
+        let over_soft_us = over_soft_since.map_or(0, |since| now.0.saturating_sub(since.0));
+        is_over(self.hard_bytes) || over_soft_us > self.soft_s.saturating_mul(1_000_000)
+    }
+}
+
+impl Config {
+    /// The limit that applies to a client. A replica may always lag by the size of the replication backlog.
+    #[must_use]
+    pub fn output_limit(&self, class: ClientClass) -> OutputLimit {
+        let mut limit = self.client_output_buffer_limit.of(class);
+        if class == ClientClass::Replica && limit.hard_bytes > 0 {
+            limit.hard_bytes = limit.hard_bytes.max(self.repl_backlog_size_bytes);
+        }
+        limit
+    }
 }
 
 /// The classes of clients with different limits (`getClientType`).

@@ -350,6 +350,9 @@ pub(crate) fn cut(node: &mut Node, client: ClientId, why: ClientCut) {
     node.data.log(LogLevel::Warning, line);
     if why == ClientCut::Output {
         node.data.clients.stats.output_limit_disconnections += 1;
+        if let Some(port) = node.data.replication.replica_port(client) {
+            node.data.note(Fact::ReplicaTooFarBehind { port });
+        }
     }
     replication::replica_closed(&mut node.data, client);
     closed(&mut node.data, client);

@@ -1,8 +1,6 @@
 //! Limits on the input and output buffers of clients.
 
-use redrill_node::{
-    ClientCut, ClientId, Config, Input, LinkFailure, Node, OutputLimit, OutputLimits,
-};
+use redrill_node::{ClientCut, ClientId, Config, Input, LinkFailure, Node, OutputLimit};
 
 use super::descriptors::Kind;
 use super::{EventLoop, Exit};
@@ -13,17 +11,11 @@ use crate::network::Network;
 use crate::observer::Observer;
 use crate::ready::Token;
 
-/// Every client may have this much queued output, bytes. Redis does not count the static reply
-/// buffer of a client towards its limits (`PROTO_REPLY_CHUNK_BYTES`).
-pub(super) const UNCOUNTED_OUTPUT_LEN: usize = 16 << 10;
+pub(super) const UNCOUNTED_OUTPUT_LEN: usize = OutputLimit::UNCOUNTED_BYTES;
 
 /// The configuration directives that limit clients, copied from the node once per event loop turn.
 #[derive(Clone, Copy)]
 pub(super) struct Limits {
-    output: OutputLimits,
-    /// The hard limit of a replica is at least this high: it may always lag by the size of the
-    /// replication backlog.
-    backlog_bytes: u64,
     /// `cluster-link-sendbuf-limit`; 0: none
     link_bytes: u64,
     /// `client-query-buffer-limit`
@@ -52,8 +44,6 @@ impl Limits {
 
     fn of_config(config: &Config) -> Self {
         Self {
-            output: config.client_output_buffer_limit,
-            backlog_bytes: config.repl_backlog_size_bytes,
             link_bytes: config.cluster_link_sendbuf_limit_bytes,
             query_bytes: config.client_query_buffer_limit_bytes,
             bulk_bytes: usize::try_from(config.proto_max_bulk_len_bytes).unwrap_or(usize::MAX),
@@ -69,17 +59,10 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
     /// Disconnects a client whose queued output exceeds `client-output-buffer-limit`
     /// (`closeClientOnOutputBufferLimitReached`).
     pub(super) fn enforce_output_limit(&mut self, token: Token, client: ClientId) {
-        let class = self.control.with_node(|node| node.client_class(client));
-        let Some(class) = class else { return };
-        let is_replica = class == redrill_node::ClientClass::Replica;
-        let OutputLimit {
-            mut hard_bytes,
-            soft_bytes,
-            soft_s,
-        } = self.limits.output.of(class);
-        if is_replica && hard_bytes > 0 {
-            hard_bytes = hard_bytes.max(self.limits.backlog_bytes);
-        }
+        let limit = |node: &Node| node.config().output_limit(node.client_class(client));
+        let Some(limit) = self.control.with_node(limit) else {
+            return;
+        };
         let now = self.clock.now().mono;
         let Some(Kind::Client(_, connection, state)) = self.descriptors.kind_mut(token) else {
             return;
@@ -88,15 +71,7 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
             .queued()
             .saturating_sub(state.queued_snapshot_len);
         let queued = (queued + state.held_len()) as u64;
-        let exceeds = |limit: u64| limit > 0 && queued >= limit;
-        let over_soft_limit_us = if exceeds(soft_bytes) {
-            let since = *state.over_soft_limit_since.get_or_insert(now);
-            now.0.saturating_sub(since.0)
-        } else {
-            state.over_soft_limit_since = None;
-            0
-        };
-        if exceeds(hard_bytes) || over_soft_limit_us > soft_s.saturating_mul(1_000_000) {
+        if limit.is_exceeded(queued, &mut state.over_soft_limit_since, now) {
             self.close(token);
             let why = ClientCut::Output;
             self.pending_inputs

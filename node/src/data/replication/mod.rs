@@ -205,6 +205,11 @@ impl Replication {
         self.replicas.get(&client).is_some_and(Replica::is_attached)
     }
 
+    /// The client port that a replica announced; `None` if the client is no replica.
+    pub(crate) fn replica_port(&self, client: ClientId) -> Option<u16> {
+        self.replicas.get(&client).map(|replica| replica.port)
+    }
+
     /// Changes the size limit of the backlog (`resizeReplicationBacklog`).
     pub(crate) fn resize_backlog(&mut self, limit_bytes: u64) {
         if let Some(backlog) = &mut self.backlog {

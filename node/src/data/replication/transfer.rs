@@ -7,12 +7,12 @@
 
 use std::sync::Arc;
 
-use redrill_cluster::{ClientId, Fact, Mono};
+use redrill_cluster::{ClientId, Mono};
 
 use super::copies;
 use super::source;
 use super::{Replica, ReplicaState};
-use crate::config::{ClientClass, OutputLimit};
+use crate::config::ClientClass;
 use crate::contract::action::{Action, FullResync, ToReplica};
 use crate::contract::input::{ClientCut, CommandLine};
 use crate::data::Data;
@@ -32,8 +32,8 @@ pub(crate) struct Transfer {
     stream_bytes: u64,
     /// How much of the stream the replica still keeps itself, bytes.
     replica_room: u64,
-    /// Since when the stream has been longer than the soft limit, Unix s.
-    over_soft_limit_since_s: Option<i64>,
+    /// Since when the stream has been longer than the soft limit.
+    over_soft_limit_since: Option<Mono>,
 }
 
 impl Transfer {
@@ -48,22 +48,6 @@ impl Transfer {
         self.stream_bytes += len;
         self.stream.push(Arc::clone(command));
         true
-    }
-
-    /// Whether the stream is longer than the limit allows (`checkClientOutputBufferLimits`).
-    fn exceeds(&mut self, limit: OutputLimit, backlog_bytes: u64, now_s: i64) -> bool {
-        let is_over = |limit: u64| limit > 0 && self.stream_bytes >= limit;
-        // A replica may always lag by the size of the backlog.
-        let hard_bytes = match limit.hard_bytes {
-            0 => 0,
-            hard_bytes => hard_bytes.max(backlog_bytes),
-        };
-        if !is_over(limit.soft_bytes) {
-            self.over_soft_limit_since_s = None;
-            return is_over(hard_bytes);
-        }
-        let since_s = *self.over_soft_limit_since_s.get_or_insert(now_s);
-        is_over(hard_bytes) || now_s - since_s > limit.soft_s as i64
     }
 }
 
@@ -87,7 +71,7 @@ pub(super) fn begin(data: &mut Data, client: ClientId, mut resync: Box<FullResyn
                 true => buffer_bytes,
                 false => 0,
             },
-            over_soft_limit_since_s: None,
+            over_soft_limit_since: None,
         }));
     }
 }
@@ -96,19 +80,19 @@ pub(super) fn begin(data: &mut Data, client: ClientId, mut resync: Box<FullResyn
 /// every `serverCron`.
 pub(crate) fn cron(node: &mut Node) {
     let data = &mut node.data;
-    let (now, now_s) = (data.now.mono, data.unix_s());
-    let limit = data
-        .config
-        .client_output_buffer_limit
-        .of(ClientClass::Replica);
-    let backlog_bytes = data.config.repl_backlog_size_bytes;
+    let now = data.now.mono;
+    let limit = data.config.output_limit(ClientClass::Replica);
     let (mut complete, mut too_late) = (Vec::new(), Vec::new());
     for (&client, replica) in &mut data.replication.replicas {
         let Some(transfer) = &mut replica.transfer else {
             continue;
         };
-        if transfer.exceeds(limit, backlog_bytes, now_s) {
-            too_late.push((client, replica.port));
+        if limit.is_exceeded(
+            transfer.stream_bytes,
+            &mut transfer.over_soft_limit_since,
+            now,
+        ) {
+            too_late.push(client);
         } else if transfer.complete_at <= now
             && let Some(resync) = transfer.resync.take()
         {
@@ -118,8 +102,7 @@ pub(crate) fn cron(node: &mut Node) {
     for (client, resync) in complete {
         send(data, client, resync);
     }
-    for (client, port) in too_late {
-        node.data.note(Fact::ReplicaTooFarBehind { port });
+    for client in too_late {
         clients::cut(node, client, ClientCut::Output);
         node.data.outbox.push(Action::CloseClient { client });
     }

@@ -133,7 +133,8 @@ impl Simulation {
     /// Writes a message and remembers to flush the connection.
     fn send(&mut self, to: Option<(ConnectionHandle, Side)>, message: Message) {
         let Some((handle, side)) = to else { return };
-        self.write(handle, side, message);
+        let queued_bytes = self.connections.write(handle, side, message);
+        self.on_output_queued(handle, side, queued_bytes);
         if self.written.last() != Some(&(handle, side)) {
             self.written.push((handle, side));
         }

@@ -272,21 +272,32 @@ impl ConnectionTable {
         }
     }
 
-    /// Adds a message to what a side will send with the next flush.
-    pub(super) fn write(&mut self, handle: ConnectionHandle, side: Side, message: Message) {
+    /// Adds a message to what a side will send with the next flush. Returns [`Self::queued_bytes`].
+    pub(super) fn write(&mut self, handle: ConnectionHandle, side: Side, message: Message) -> u64 {
         let Some(entry) = self.entries.get_mut(handle) else {
-            return;
+            return 0;
         };
         let is_connected =
             side == Side::Acceptor || entry.flags.contains(ConnectionFlags::OPENER_CONNECTED);
         match &mut entry.state {
             ConnectionState::Established(connection) if is_connected => {
-                connection.write(side, message, &mut self.messages);
+                return connection.write(side, message, &mut self.messages);
             }
             ConnectionState::Established(_) | ConnectionState::Connecting(_) => {
                 entry.written_early.get_or_insert_default().push(message);
             }
             ConnectionState::Free => {}
+        }
+        0
+    }
+
+    /// See [`MessagePool::queued_bytes`].
+    pub(super) fn queued_bytes(&self, handle: ConnectionHandle, side: Side) -> u64 {
+        match self.get(handle).map(|entry| &entry.state) {
+            Some(ConnectionState::Established(connection)) => {
+                connection.queued_bytes(side, &self.messages)
+            }
+            Some(ConnectionState::Free | ConnectionState::Connecting(_)) | None => 0,
         }
     }
 

@@ -7,8 +7,8 @@
 use std::net::SocketAddr;
 
 use redrill_node::{
-    Action, ClientId, CommandLine, FromMaster, FromTarget, FullResync, Input, LinkFailure, LinkId,
-    ToDisk,
+    Action, ClientCut, ClientId, CommandLine, FromMaster, FromTarget, FullResync, Input,
+    LinkFailure, LinkId, ToDisk,
 };
 
 use super::connection_table::{ConnectionHandle, Owner};
@@ -213,6 +213,7 @@ impl Simulation {
             .map(|node| node.next_wake().at.0);
         if due.is_some_and(|at_us| at_us <= self.now_us) {
             self.handle_input(node, Input::Wake);
+            self.disconnect_slow_readers(node);
             if !self.hosts[usize::from(node)].cached_connections.is_empty() {
                 self.close_idle_connections(node);
             }
@@ -330,6 +331,10 @@ impl Simulation {
                 self.on_disconnected(node, handle, Side::Opener, LinkFailure::Refused)
             }
             FileEvent::NoRoute(owner) => self.on_closed(node, owner, LinkFailure::Unreachable),
+            FileEvent::OutputLimit(client) => {
+                let why = ClientCut::Output;
+                self.handle_input(node, Input::ClientCut { client, why })
+            }
             FileEvent::Disk => self.read_disk_results(node),
             FileEvent::Readable(handle, side) => self.read_messages(node, handle, side),
         }
@@ -544,7 +549,7 @@ impl Simulation {
     }
 
     /// Closes this end of a connection that has ended, and informs the node.
-    fn on_disconnected(
+    pub(super) fn on_disconnected(
         &mut self,
         node: NodeNumber,
         handle: ConnectionHandle,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 
 use redrill_node::memory::IdMap;
-use redrill_node::{Action, FromDisk, Node, TargetId};
+use redrill_node::{Action, ClientId, FromDisk, Mono, Node, TargetId};
 
 use super::connection_table::{ConnectionHandle, Owner};
 use super::early_votes::LastTurn;
@@ -47,6 +47,8 @@ pub(super) struct Host {
     pub(super) poll_until_us: u64,
     pub(super) links: IdMap<(ConnectionHandle, Side)>,
     pub(super) clients: IdMap<(ConnectionHandle, Side)>,
+    /// Since when the output buffers of clients have exceeded the soft limit.
+    pub(super) over_soft_limit: BTreeMap<ClientId, Mono>,
     /// A replica's connection to its master.
     pub(super) master: Option<(ConnectionHandle, Side)>,
     /// A master's connections to those that it moves slots to.
@@ -91,6 +93,8 @@ pub(super) enum FileEvent {
     Disk,
     /// A connection was to be opened to an address that no node has.
     NoRoute(Owner),
+    /// The connection of a client was closed because of `client-output-buffer-limit`.
+    OutputLimit(ClientId),
     /// A connection has bytes to read, or has ended.
     Readable(ConnectionHandle, Side),
 }
@@ -116,6 +120,7 @@ impl Host {
             poll_until_us: u64::MAX,
             links: IdMap::default(),
             clients: IdMap::default(),
+            over_soft_limit: BTreeMap::new(),
             master: None,
             targets: BTreeMap::new(),
             exchange: None,
@@ -151,6 +156,7 @@ impl Host {
         self.poll_until_us = u64::MAX;
         self.links.clear();
         self.clients.clear();
+        self.over_soft_limit.clear();
         self.master = None;
         self.targets.clear();
         self.exchange = None;

@@ -106,8 +106,19 @@ impl MessageConnection {
 
     /// Appends a message to a side's output buffer. Messages that are written in one turn of the
     /// event loop are sent together by [`Self::flush`], as a server does with one `write` call.
-    pub(super) fn write(&mut self, side: Side, message: Message, messages: &mut MessagePool) {
+    /// Returns [`Self::queued_bytes`].
+    pub(super) fn write(
+        &mut self,
+        side: Side,
+        message: Message,
+        messages: &mut MessagePool,
+    ) -> u64 {
         messages.push(&mut self.directions[side as usize].queue, message);
+        self.queued_bytes(side, messages)
+    }
+
+    pub(super) fn queued_bytes(&self, side: Side, messages: &MessagePool) -> u64 {
+        messages.queued_bytes(&self.directions[side as usize].queue)
     }
 
     /// Writes the output buffer to the socket, as far as the send buffer has room.

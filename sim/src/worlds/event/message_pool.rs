@@ -29,6 +29,8 @@ struct QueuedMessage {
     /// Only valid in the last entry of a queue: bytes of the whole queue that are not written to
     /// the socket yet.
     unwritten: u64,
+    /// Only valid in the last entry: bytes that were added since the last snapshot, or since the queue was empty.
+    after_snapshot: u64,
     /// Only valid in the first entry of a queue: bytes of the whole queue that the receiving
     /// process has read from its socket.
     read: u64,
@@ -58,7 +60,13 @@ impl MessagePool {
 
     pub(super) fn push(&mut self, queue: &mut MessageQueue, message: Message) {
         let len = message.wire_len();
+        let last = self.entries.get(queue.last as usize);
+        let after_snapshot = match matches!(message, Message::FullResync(_)) {
+            true => 0,
+            false => len + last.map_or(0, |last| last.after_snapshot),
+        };
         let entry = QueuedMessage {
+            after_snapshot,
             message,
             len,
             unwritten: len + self.unwritten_bytes(queue),
@@ -76,6 +84,12 @@ impl MessagePool {
     /// Bytes of a queue that are not written to the socket yet.
     pub(super) fn unwritten_bytes(&self, queue: &MessageQueue) -> u64 {
         (self.entries.get(queue.last as usize)).map_or(0, |last| last.unwritten)
+    }
+
+    /// The part of [`Self::unwritten_bytes`] that counts towards the limits of output buffers. A snapshot does not.
+    pub(super) fn queued_bytes(&self, queue: &MessageQueue) -> u64 {
+        let last = self.entries.get(queue.last as usize);
+        last.map_or(0, |last| last.unwritten.min(last.after_snapshot))
     }
 
     /// The socket's send buffer took this many more bytes.

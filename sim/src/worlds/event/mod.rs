@@ -19,6 +19,7 @@ mod host_timers;
 mod message;
 mod message_connection;
 mod message_pool;
+mod output_limits;
 mod prefetch;
 mod simulation;
 #[cfg(test)]

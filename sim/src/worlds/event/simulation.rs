@@ -308,7 +308,7 @@ impl Simulation {
         let is_new = match event {
             FileEvent::Readable(handle, side) => self.connections.mark_readable(handle, side),
             // These happen only once for each connection.
-            FileEvent::Accept(_) | FileEvent::Connected(_) => true,
+            FileEvent::Accept(_) | FileEvent::Connected(_) | FileEvent::OutputLimit(_) => true,
             FileEvent::ConnectFailed(_) | FileEvent::Disk | FileEvent::NoRoute(_) => {
                 !ready.contains(&event)
             }

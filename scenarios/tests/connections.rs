@@ -1,0 +1,76 @@
+//! What nodes, clients and the operator send each other arrives as on real servers, in both worlds.
+
+#![allow(clippy::unwrap_used, clippy::wildcard_enum_match_arm)]
+
+use redrill::Drill;
+use redrill::sim::WorldKind;
+use redrill::sim::checkers::{Verdict, check};
+use redrill::sim::trace::{Event, Outcome, Trace};
+use redrill_node::Fact;
+
+/// The event logs of a drill with one client that writes to m1.
+fn in_both_worlds(text: &str) -> impl Iterator<Item = Trace> {
+    let start = "config.cluster-node-timeout = 2000\nworkload.writes = 1.0\nworkload.keys = 'uniform(10)'\n\
+                 workload.clients = { count = 1, rate = '50/s', slots-of = 'm1' }";
+    let drill = Drill::parse(&format!("{start}\n{text}")).unwrap();
+    let run = move |world: &WorldKind| {
+        redrill::sim::run(drill.scenario(), 0, *world)
+            .unwrap()
+            .trace
+    };
+    [WorldKind::Event, WorldKind::Turmoil].iter().map(run)
+}
+
+/// The latencies of all operations, ascending, µs. None of them may have failed.
+#[track_caller]
+fn latencies_us(trace: &Trace) -> Vec<u64> {
+    let mut all = Vec::new();
+    for record in &trace.records {
+        if let Event::Operation(operation) = record.event {
+            assert_eq!(operation.outcome, Outcome::Ok, "{}", trace.header.world);
+            all.push(record.at_us - operation.issued_us);
+        }
+    }
+    all.sort_unstable();
+    all
+}
+
+fn count(trace: &Trace, wanted: fn(&Fact) -> bool) -> usize {
+    let events = trace.records.iter().map(|record| &record.event);
+    events
+        .filter(|event| matches!(event, Event::Node { fact, .. } if wanted(fact)))
+        .count()
+}
+
+#[test]
+fn large_values_need_milliseconds() {
+    for size in ["100KB", "1MB"] {
+        for trace in in_both_worlds(&format!(
+            "duration = '500ms'\nworkload.value-size = '{size}'"
+        )) {
+            let all = latencies_us(&trace);
+            assert!(
+                all[all.len() / 2] <= 5_000,
+                "{size}, {}: {all:?}",
+                trace.header.world
+            );
+        }
+    }
+}
+
+#[test]
+fn a_master_disconnects_a_stopped_replica_at_its_output_buffer_limit() {
+    for (limit, cuts) in [("2mb 0 0", 1), ("0 100kb 1", 1), ("100mb 100kb 10", 0)] {
+        let drill = format!(
+            "duration = '2s'\nworkload.value-size = '50KB'\nconfig.client-output-buffer-limit = 'replica {limit}'\n\
+             [[step]]\nat = '100ms'\nstall = 'r1'\nhow = 'sigstop'\nfor = '1500ms'"
+        );
+        for trace in in_both_worlds(&drill) {
+            let cut = count(&trace, |fact| {
+                matches!(fact, Fact::ReplicaTooFarBehind { .. })
+            });
+            assert_eq!(cut, cuts, "{limit}, {}", trace.header.world);
+            assert_eq!(check(&trace).verdict(), Verdict::Valid);
+        }
+    }
+}
