@@ -392,3 +392,20 @@ fn a_replica_of_a_master_without_writes_has_an_offset_at_once_in_valkey_9_1() {
         assert_eq!(has_offset, new, "{engine:?}");
     }
 }
+
+#[test]
+fn up_to_redis_6_2_7_a_manual_failover_pauses_writes_for_10_s() {
+    for (name, paused_s) in [("redis-6.2.7", 10), ("redis-6.2.8", 0), ("valkey-7.2", 0)] {
+        let mut cluster = formed(Engine::from_name(name).expect("an engine"), 3, 1);
+        cluster.run_ms(2_000);
+        assert_eq!(cluster.command(3, "CLUSTER FAILOVER"), Reply::OK);
+        cluster.run_ms(11_000);
+        assert!(cluster.node(3).view().is_master(), "{name}");
+        let at_ms = |wanted: Fact| {
+            let found = cluster.facts_of(0).find(|(_, fact)| **fact == wanted);
+            found.expect("a pause with an end").0
+        };
+        let paused_ms = at_ms(Fact::WritesResumed) - at_ms(Fact::WritesPaused);
+        assert_eq!(paused_ms / 1000, paused_s, "{name}: {paused_ms}");
+    }
+}

@@ -131,7 +131,7 @@ impl Cluster {
     /// Ends a manual failover, on either side. A paused master accepts writes again
     /// (`resetManualFailover`).
     pub(crate) fn reset_manual_failover(&mut self, data: &mut impl DataPlane) {
-        if self.manual_failover.has_paused {
+        if self.manual_failover.has_paused && self.has_quirk(Quirk::UnpausesAfterFailover) {
             data.resume_writes();
         }
         self.manual_failover = ManualFailover::default();

@@ -71,6 +71,9 @@ impl Quirk {
 }
 
 quirks! {
+    /// The master accepts writes again when a manual failover has ended. Before, they stayed paused for 10 s, also after
+    /// the master had become a replica.
+    UnpausesAfterFailover = "unpauses-after-failover", since Redis62(8) and Valkey72, "redis#9676, resetManualFailover";
     /// A replica whose master became a replica moves up to the new master when that master claims slots.
     LeavesReplicatedReplica = "leaves-replicated-replica", since Redis70 and Valkey72, "redis#10489, clusterUpdateSlotsConfigWith";
     /// A slot that its owner does not claim any more can be taken under any config epoch. Before, only a master with a
