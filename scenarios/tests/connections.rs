@@ -74,3 +74,27 @@ fn a_master_disconnects_a_stopped_replica_at_its_output_buffer_limit() {
         }
     }
 }
+
+/// Measured with Redis 7.0.15 and the files of Redis 8.8.0 and Valkey 9.1.0.
+#[test]
+fn an_older_server_starts_with_an_append_only_file_only_if_it_has_no_preamble() {
+    for (preamble, refusals) in [("no", 0), ("yes", 1)] {
+        for first in ["BGREWRITEAOF", "PING"] {
+            let drill = format!(
+                "duration = '1s'\nconverge-within = '1s'\nengine = 'redis-8.8'\nconfig.appendonly = 'yes'\n\
+                 config.aof-use-rdb-preamble = '{preamble}'\n\
+                 [[step]]\nat = '100ms'\nrun = '{first}'\non = 'm1'\n\
+                 [[step]]\nat = '300ms'\nrestart = 'm1'\nengine = 'redis-7.0'"
+            );
+            for trace in in_both_worlds(&drill) {
+                let fatal = count(&trace, |fact| matches!(fact, Fact::Fatal { .. }));
+                assert_eq!(
+                    fatal.min(1),
+                    refusals,
+                    "{preamble}, {first}, {}",
+                    trace.header.world
+                );
+            }
+        }
+    }
+}

@@ -89,7 +89,10 @@ impl DataFiles {
         self.create_append_folder()?;
         if self.manifest.is_empty() {
             let empty = Rewrite {
-                snapshot: Snapshot::default(),
+                snapshot: Snapshot {
+                    version: rdb::Version::of(config.engine),
+                    ..Snapshot::default()
+                },
                 used_memory_bytes: 0,
                 as_rdb: flag(config, "aof-use-rdb-preamble"),
                 first: false,

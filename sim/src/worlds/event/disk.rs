@@ -12,7 +12,7 @@ use redrill_node::formats::rdb::{self, Aux, Rdb, RdbFault, Version};
 use redrill_node::formats::resp;
 use redrill_node::{
     AppendSync, CommandLine, Config, Fact, FromDisk, Input, LoadedFrom, Node, Now, ReplicationId,
-    Rewrite, Save, SavedState, Snapshot, StateFile, ToDisk,
+    Rewrite, Save, SavedState, Setting, Snapshot, StateFile, ToDisk,
 };
 
 use super::cpu;
@@ -99,6 +99,8 @@ impl Disk {
 pub(super) struct DataFiles {
     /// The base file of the append-only file; `None` if there is no append-only file.
     base: Option<Snapshot>,
+    /// The base file is an RDB file, not commands. Only then does it have a version that an engine can refuse.
+    has_rdb_base: bool,
     /// The commands in the incremental files.
     log: Vec<CommandLine>,
     /// Commands that could not be written because the disk was full. They are written first as soon
@@ -155,7 +157,7 @@ impl DataFiles {
     /// Why an engine cannot load these files.
     pub(super) fn refusal(&self, config: &Config) -> Option<RdbFault> {
         let snapshot = match config.appendonly {
-            true => self.base.as_ref(),
+            true => self.base.as_ref().filter(|_| self.has_rdb_base),
             false => self.snapshot.as_ref().map(|(snapshot, _)| snapshot),
         };
         snapshot?.version.refusal(config.engine)
@@ -174,7 +176,11 @@ impl DataFiles {
     }
 
     fn load_append_only(&mut self, node: &mut Node, now: Now) {
-        let base = self.base.get_or_insert_with(no_base);
+        if self.base.is_none() {
+            let preamble = node.config().setting("aof-use-rdb-preamble");
+            self.has_rdb_base = preamble == Some(Setting::Flag(true));
+        }
+        let base = self.base.get_or_insert_with(|| first_base(node.config()));
         node.load_base(now, &as_rdb(base, None));
         let mut bytes = BytesMut::new();
         for command in &self.log {
@@ -242,6 +248,7 @@ impl DataFiles {
                 self.is_temporary = false;
                 let bytes = base_bytes(Some(&rewrite.snapshot));
                 self.base = Some(rewrite.snapshot);
+                self.has_rdb_base = rewrite.as_rdb;
                 FromDisk::Rewritten(Ok(bytes))
             }
             Job::Save(save) => {
@@ -255,10 +262,10 @@ impl DataFiles {
 /// `ENOSPC`
 const NO_SPACE: &str = "No space left on device";
 
-/// An append-only file without a snapshot at its beginning, which every engine can read.
-fn no_base() -> Snapshot {
+/// The empty base with which a server begins its append-only file.
+fn first_base(config: &Config) -> Snapshot {
     Snapshot {
-        version: Version(0),
+        version: Version::of(config.engine),
         ..Snapshot::default()
     }
 }
