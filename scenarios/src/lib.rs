@@ -54,6 +54,7 @@ mod outcome;
 #[doc(hidden)]
 pub mod record;
 mod shard;
+mod stand_ins;
 mod starter;
 pub mod sweep;
 mod text_file;
@@ -86,6 +87,7 @@ pub use live::{LiveDrill, LiveStep};
 #[doc(hidden)]
 pub use old_names::*;
 #[doc(hidden)]
+pub use stand_ins::replace_passwords;
 #[doc(hidden)]
 pub use text_file::{
     NotText, check_size, decode_text, file_name, read_file, read_stream, read_text_file,

@@ -1,5 +1,7 @@
 //! The command that repeats a run.
 
+use redrill_sim::scenario::passwords::shown_override;
+
 /// The command line arguments that are necessary to reproduce a failure.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Invocation {
@@ -64,11 +66,17 @@ impl Invocation {
     }
 }
 
-/// Joins words into a command for a POSIX shell.
+/// Joins words into a command for a POSIX shell. The passwords of a `--set` are hidden.
 #[must_use]
 pub fn command_line(words: &[String]) -> String {
-    let quoted: Vec<String> = words.iter().map(|word| quoted(word)).collect();
-    quoted.join(" ")
+    let shown = words
+        .iter()
+        .enumerate()
+        .map(|(index, word)| match &words[..index] {
+            [.., flag] if flag == "--set" => quoted(&shown_override(word)),
+            _ => quoted(word),
+        });
+    shown.collect::<Vec<_>>().join(" ")
 }
 
 /// Quotes a word for a POSIX shell, if necessary.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{Config, Directive, DirectiveError, EndpointType, Engine};
-use redrill_sim::scenario::Cluster;
+use redrill_sim::scenario::{Cluster, passwords};
 
 use super::diagnostic::{Diagnostics, Draft};
 use super::schema::hint_for_misplaced_key;
@@ -83,6 +83,7 @@ pub(super) fn read(
                 .text
                 .insert(entry.key.value.clone(), pattern.to_owned());
         } else if let Some(text) = set(&mut directives.config, entry, diagnostics) {
+            let text = passwords::shown_value(&entry.key.value, text);
             directives.text.insert(entry.key.value.clone(), text);
         }
     }

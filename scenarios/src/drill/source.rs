@@ -3,6 +3,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use redrill_sim::scenario::passwords;
+
 /// A byte range in one of the [`Sources`] of a drill.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Span {
@@ -22,7 +24,9 @@ pub(crate) struct Spanned<T> {
 pub(crate) struct Source {
     /// The name in messages.
     pub(crate) name: String,
+    /// As messages show it: each byte of a password is a `*`, so that all positions stay.
     pub(crate) text: Arc<str>,
+    written: Arc<str>,
 }
 
 /// All texts that a drill is read from. The first one is the drill file.
@@ -66,9 +70,23 @@ impl Sources {
             let breaks = text.match_indices('\n').map(|(at, _)| at + 1);
             self.lines = std::iter::once(0).chain(breaks).collect();
         }
+        let name = name.into();
+        let passwords = match name.as_str() {
+            "--set" => passwords::in_override(text),
+            _ => passwords::in_toml(text),
+        };
+        let written: Arc<str> = text.into();
+        let star = |byte| if byte == b'\n' { '\n' } else { '*' };
+        let shown = match passwords.is_empty() {
+            true => Arc::clone(&written),
+            false => {
+                passwords::replace(text, &passwords, |it| it.bytes().map(star).collect()).into()
+            }
+        };
         self.texts.push(Source {
-            name: name.into(),
-            text: text.into(),
+            name,
+            text: shown,
+            written,
         });
         Span {
             source: (self.texts.len() - 1) as u16,
@@ -83,7 +101,7 @@ impl Sources {
 
     /// The text of a span.
     pub(crate) fn text(&self, span: Span) -> &str {
-        self.of(span).text.get(span.range()).unwrap_or_default()
+        self.of(span).written.get(span.range()).unwrap_or_default()
     }
 
     /// The line number where a span starts, counted from 1; 0 if it is not in the drill file.

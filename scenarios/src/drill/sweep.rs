@@ -4,6 +4,7 @@
 use std::ops::Range;
 
 use redrill_reports::sweep::Goal;
+use redrill_sim::scenario::passwords;
 
 use super::diagnostic::{Diagnostics, Draft};
 use super::read::Context;
@@ -178,6 +179,11 @@ impl Arguments {
                 arguments.fixed.push(set.clone());
                 continue;
             };
+            if !passwords::in_override(set).is_empty() {
+                // Commas and dots in a password do not make it a list or a range.
+                arguments.fixed.push(set.clone());
+                continue;
+            }
             if set[..equals].contains('[') {
                 // Report it here, otherwise it would be reported once per value.
                 let whole = sources.add("--set", set);

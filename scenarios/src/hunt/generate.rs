@@ -155,10 +155,11 @@ pub(super) fn drill(seed: u64, engines: &[Engine], style: Style) -> Table {
 
 /// A drill with random faults in the cluster of another drill.
 pub(super) fn more_faults(seed: u64, drill: &Table, shape: &Shape, style: Style) -> Table {
-    draw(
-        seed,
-        &steps(shape, style).prop_map(|steps| with_steps(drill.clone(), steps)),
-    )
+    let drills = steps(shape, style).prop_map(|steps| with_steps(drill.clone(), steps));
+    let mut drill = draw(seed, &drills);
+    // The drills of a hunt are written to files.
+    crate::replace_passwords(&mut drill);
+    drill
 }
 
 fn draw<T>(seed: u64, strategy: &impl Strategy<Value = T>) -> T

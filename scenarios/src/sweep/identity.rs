@@ -1,6 +1,7 @@
 //! Identifies a sweep, so that its runs are found again and never mixed with those of another one.
 
 use redrill_reports::saved::{BadResults, check_version};
+use redrill_sim::scenario::passwords::shown_override;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -92,7 +93,7 @@ impl Header {
             redrill: env!("CARGO_PKG_VERSION").to_owned(),
             world: sweep.world.name().to_owned(),
             drill: format!("{:032x}", xxh3_128(text.as_bytes())),
-            set: sweep.fixed.clone(),
+            set: sweep.fixed.iter().map(|set| shown_override(set)).collect(),
             axes: axes
                 .map(|axis| (axis.path.clone(), axis.values.clone()))
                 .collect(),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use redrill_reports::sweep::{FAILURES_PER_YEAR, Goal};
 use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
-use redrill_sim::scenario::Scenario;
+use redrill_sim::scenario::{Scenario, passwords};
 
 use super::grid;
 use super::journal::Finished;
@@ -251,6 +251,19 @@ fn axes(base: &ParsedDrill, arguments: &Arguments) -> Result<Vec<Axis>, InvalidD
             message, help,
         )))
     };
+    let has_password = |axis: &&Axis| {
+        let mut sets = axis
+            .values
+            .iter()
+            .map(|value| format!("{}={value}", axis.path));
+        sets.any(|set| !passwords::in_override(&set).is_empty())
+    };
+    if let Some(Axis { path, .. }) = axes.iter().find(has_password) {
+        return bad(
+            format!("a sweep cannot vary `{path}`, because its results would show the passwords"),
+            "set one value in the drill, outside of [sweep]",
+        );
+    }
     let varied = axes.iter().filter(|axis| axis.values.len() > 1).count();
     let by_set = axes.iter().filter(|axis| axis.path != "engine").count();
     let count = axes.iter().map(|axis| axis.values.len()).product::<usize>();

@@ -2,7 +2,9 @@
 
 use redrill_node::Word;
 use redrill_node::formats::resp::split_args;
-use redrill_node::{CommandLine, Reply};
+use redrill_node::{CommandLine, Config, Reply};
+
+use crate::scenario::passwords;
 
 /// What an operator's command can say about a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,12 +67,16 @@ pub(crate) fn may_have_worked(failed: bool, reply: &str) -> bool {
     !failed || [NO_ANSWER, CONNECTION_LOST].contains(&reply)
 }
 
-/// Formats a reply similarly to `redis-cli`, with one line per element.
+/// Formats a reply similarly to `redis-cli`, with one line per element. The passwords of `CONFIG GET` are hidden.
 #[must_use]
 pub fn show(reply: &Reply) -> String {
     let list = |items: &[Reply]| match items {
         [] => "(empty array)".to_owned(),
-        _ => items.iter().map(show).collect::<Vec<_>>().join("\n"),
+        _ => {
+            let before = std::iter::once(&Reply::Nil).chain(items);
+            let lines = before.zip(items).map(|(key, value)| show_value(key, value));
+            lines.collect::<Vec<_>>().join("\n")
+        }
     };
     match reply {
         Reply::Simple(text) => text.clone().into_owned(),
@@ -84,11 +90,21 @@ pub fn show(reply: &Reply) -> String {
         Reply::Map(pairs) => {
             let lines = pairs
                 .iter()
-                .map(|(key, value)| format!("{} {}", show(key), show(value)));
+                .map(|(key, value)| format!("{} {}", show(key), show_value(key, value)));
             lines.collect::<Vec<_>>().join("\n")
         }
         Reply::Double(number) | Reply::ShortDouble(number) => format!("(double) {number}"),
         Reply::Boolean(truth) => format!("({truth})"),
+    }
+}
+
+fn show_value(key: &Reply, value: &Reply) -> String {
+    let Reply::Bulk(key) = key else {
+        return show(value);
+    };
+    match Config::directive(&String::from_utf8_lossy(key)) {
+        Some(directive) => passwords::shown_value(directive.name, show(value)),
+        None => show(value),
     }
 }
 

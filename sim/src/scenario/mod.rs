@@ -4,6 +4,8 @@
 //! microseconds, as the names say (`_us`).
 
 pub mod limits;
+#[doc(hidden)]
+pub mod passwords;
 #[cfg(test)]
 pub(crate) mod samples;
 mod size;
@@ -37,7 +39,7 @@ pub struct Scenario {
     pub cold_bytes: u64,
     /// The configuration of every node. The plan of a run fills in addresses and ports.
     pub config: Config,
-    /// The directives that the drill sets, by their names in `redis.conf`. For reports.
+    /// The directives that the drill sets, by their names in `redis.conf`. For reports, so without passwords.
     pub config_text: BTreeMap<String, String>,
     pub workload: Workload,
     /// Random background faults.

@@ -13,6 +13,7 @@ use crate::log::trace::{
 use crate::log::trace_io::TraceHash;
 use crate::scenario::Scenario;
 use crate::scenario::limits::{CLIENTS, THREADS};
+use crate::scenario::passwords::shown_value;
 use crate::worlds;
 use crate::worlds::live::Conductor;
 use crate::worlds::program::Program;
@@ -196,7 +197,7 @@ fn own_directives(common: &Config, own: &Config) -> BTreeMap<String, String> {
     let all = Config::directives().iter().map(|directive| directive.name);
     let differs = all.filter(|name| common.get(name) != own.get(name));
     differs
-        .filter_map(|name| Some((name.to_owned(), own.get(name)?)))
+        .filter_map(|name| Some((name.to_owned(), shown_value(name, own.get(name)?))))
         .collect()
 }
 

@@ -73,6 +73,7 @@ impl History {
             "step".to_owned(),
             Value::Array(steps.map(|(keys, _)| keys.clone().into()).collect()),
         );
+        redrill::replace_passwords(&mut drill);
         format!(
             "# What happened in `redrill serve`. Run or serve this drill with --seed {}.\n\n{drill}",
             self.seed

@@ -2,7 +2,9 @@
 
 use super::prelude::*;
 use crate::client::operator::{self, Placeholder};
+use crate::director::stage::Reply;
 use crate::director::{Command, TIMEOUT_US};
+use crate::scenario::passwords::{self, HIDDEN, shown_command};
 
 /// Commands that an operator may send without changing who replaces a master.
 const HARMLESS_COMMANDS: [&str; 10] = [
@@ -51,23 +53,43 @@ impl Fault for Run {
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
         let command = Command {
             words: operator::parse(&self.command, |what, name| fill_in(what, name, stage))?,
-            text: self.command.clone(),
+            text: shown_command(&self.command),
             timeout_us: TIMEOUT_US,
         };
         for node in stage.hit(self, &self.on)? {
             stage.send(node, command.clone());
         }
-        Ending::replies(|stage, reply| stage.record_reply(reply))
+        let line = self.command.clone();
+        Ending::replies(move |stage, reply| stage.record_reply(&without_passwords(reply, &line)))
     }
 
     fn words(&self, wording: &Wording<'_>) -> String {
-        format!("{}: {}", wording.subject(&self.on), self.command)
+        format!(
+            "{}: {}",
+            wording.subject(&self.on),
+            shown_command(&self.command)
+        )
     }
 
     fn effect(&self) -> Effect {
         let name = self.command.split_whitespace().next().unwrap_or_default();
         let changes_roles = !HARMLESS_COMMANDS.contains(&name.to_uppercase().as_str());
         Effect::Operates { changes_roles }
+    }
+}
+
+/// An error can quote the arguments of its command.
+fn without_passwords(reply: &Reply, line: &str) -> Reply {
+    let mut answer = reply.answer.clone();
+    for range in passwords::in_command(line) {
+        let quoted = format!("'{}'", passwords::unquoted(&line[range]));
+        answer.text = answer.text.replace(&quoted, HIDDEN);
+    }
+    let (node, command) = (reply.node, reply.command.clone());
+    Reply {
+        node,
+        command,
+        answer,
     }
 }
 
