@@ -14,6 +14,7 @@
 
 mod connections;
 mod in_flight;
+mod logins;
 pub(crate) mod observed;
 mod operations;
 pub mod operator;
@@ -23,11 +24,13 @@ pub(crate) mod slots;
 mod tests;
 mod writer;
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use redrill_node::Word;
 use redrill_node::{CommandLine, Reply, Slot};
 
+pub use logins::Logins;
 use operations::OperationGenerator;
 use pipeline::Pipeline;
 pub use redrill_node::key_digest;
@@ -38,7 +41,12 @@ use crate::machine::rng::{Purpose, Streams};
 use crate::scenario::{ClientSpec, NodeSpec, Workload};
 
 #[derive(Debug)]
-pub struct Client(Kind);
+pub struct Client {
+    kind: Kind,
+    logins: Logins,
+    /// How many replies to `AUTH` are still to come on new connections.
+    logging_in: BTreeMap<ConnectionId, usize>,
+}
 
 #[derive(Debug)]
 enum Kind {
@@ -112,26 +120,62 @@ impl Client {
     pub fn new(setup: Setup<'_>) -> Self {
         let operations = OperationGenerator::new(&setup);
         let one_at_a_time = setup.spec.hedge_us.is_some() || setup.spec.sticky;
-        Self(if one_at_a_time {
+        let kind = if one_at_a_time {
             Kind::Writer(Box::new(Writer::new(&setup, operations)))
         } else {
             Kind::Pipeline(Box::new(Pipeline::new(&setup, operations)))
-        })
+        };
+        Self {
+            kind,
+            logins: Logins::default(),
+            logging_in: BTreeMap::new(),
+        }
+    }
+
+    /// Makes the client authenticate on each connection that it opens from now on.
+    pub fn log_in_with(&mut self, logins: Logins) {
+        self.logins = logins;
     }
 
     /// Handles one input, and appends what the world has to do.
     pub fn handle(&mut self, now_us: u64, input: ClientInput, actions: &mut Vec<ClientAction>) {
-        match &mut self.0 {
+        if !self.logins.passwords().is_empty() && self.handle_login(&input, actions) {
+            return;
+        }
+        match &mut self.kind {
             Kind::Writer(writer) => writer.handle(now_us, input, actions),
             Kind::Pipeline(pipeline) => pipeline.handle(now_us, input, actions),
         }
+    }
+
+    /// Sends `AUTH` before everything else on a connection. Returns whether the input is the reply to one.
+    fn handle_login(&mut self, input: &ClientInput, actions: &mut Vec<ClientAction>) -> bool {
+        match *input {
+            ClientInput::Connected(connection) => {
+                let commands = self.logins.commands();
+                self.logging_in.insert(connection, commands.len());
+                actions.extend(commands.map(|command| ClientAction::Send {
+                    connection,
+                    command,
+                }));
+            }
+            ClientInput::Reply(connection, _) => {
+                if let Some(left) = self.logging_in.remove(&connection) {
+                    self.logging_in
+                        .extend((left > 1).then_some((connection, left - 1)));
+                    return true;
+                }
+            }
+            ClientInput::Wake | ClientInput::Broken(_) => (),
+        }
+        false
     }
 
     /// When to send the next [`ClientInput::Wake`]; `u64::MAX`: never, unless something else
     /// happens.
     #[must_use]
     pub fn next_wake_us(&self) -> u64 {
-        match &self.0 {
+        match &self.kind {
             Kind::Writer(writer) => writer.next_wake_us(),
             Kind::Pipeline(pipeline) => pipeline.next_wake_us(),
         }
@@ -139,7 +183,7 @@ impl Client {
 
     /// Sets the request rate to `factor` times the usual one; 0 stops the client.
     pub fn set_rate_factor(&mut self, now_us: u64, factor: f64) {
-        match &mut self.0 {
+        match &mut self.kind {
             Kind::Writer(writer) => writer.pace.set_factor(now_us, factor),
             Kind::Pipeline(pipeline) => pipeline.pace.set_factor(now_us, factor),
         }
@@ -148,7 +192,7 @@ impl Client {
     /// Whether no operation is in flight.
     #[must_use]
     pub fn is_idle(&self) -> bool {
-        match &self.0 {
+        match &self.kind {
             Kind::Writer(writer) => writer.is_idle(),
             Kind::Pipeline(pipeline) => pipeline.is_idle(),
         }
@@ -157,7 +201,7 @@ impl Client {
     /// Returns the keys that the client tried to write, ordered by their first write, and forgets
     /// them.
     pub fn take_written(&mut self) -> Vec<WrittenKey> {
-        match &mut self.0 {
+        match &mut self.kind {
             Kind::Writer(writer) => writer.operations.take_written(),
             Kind::Pipeline(pipeline) => pipeline.operations.take_written(),
         }

@@ -9,6 +9,7 @@ use redrill_node::{
     Address, Config, NodeFlags, NodeId, Quirk, SavedNode, SavedState, Seed, SlotSet,
 };
 
+use crate::client::Logins;
 use crate::director::weather::{self, TooManyWeatherFaults, WeatherFault};
 use crate::log::trace::NodeNumber;
 use crate::machine::rng::{Purpose, Streams};
@@ -47,6 +48,7 @@ pub struct Plan {
     pub steps: Vec<StepPlan>,
     /// Random background faults, ordered by time.
     pub weather_faults: Arc<[WeatherFault]>,
+    pub logins: Logins,
     /// How many faults give nodes a new address.
     moves: usize,
 }
@@ -160,6 +162,7 @@ impl Plan {
             epoch_ms: EPOCH_MS + epoch.cast_signed(),
             nodes: nodes.collect(),
             steps: steps.collect(),
+            logins: Logins::of(scenario),
             moves: moves(scenario, &weather_faults)?,
             weather_faults: weather_faults.into(),
         })

@@ -10,7 +10,7 @@ use crate::node::Node;
 use crate::view::ReadBack;
 use crate::word::Word;
 
-/// The reply that a new client would get to `GET key`, with `ASKING` sent before it or not. `None`
+/// The reply that a new, authenticated client would get to `GET key`, with `ASKING` sent before it or not. `None`
 /// while all clients are paused, because there is no reply then.
 ///
 /// This does the same checks as [`super::check`] does for a read. It has no side effects: it does
@@ -34,9 +34,6 @@ fn check(node: &Node, key: &Word, asking: bool) -> Result<(), CommandError> {
     let Lookup::Known(_, spec) = found else {
         return Err(CommandError::unknown_command(&words));
     };
-    if node.data.config.requirepass.is_some() {
-        return Err(CommandError::NO_AUTH);
-    }
     let flags = if asking {
         ClientFlags::ASKING
     } else {

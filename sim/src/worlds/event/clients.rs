@@ -34,7 +34,8 @@ impl ClientHost {
 /// Clients.
 impl Simulation {
     /// Adds a client and returns its number. It starts by itself.
-    pub(super) fn add_client(&mut self, client: Client, host: HostNumber) -> u16 {
+    pub(super) fn add_client(&mut self, mut client: Client, host: HostNumber) -> u16 {
+        client.log_in_with(self.logins.clone());
         let wake_at_us = client.next_wake_us().max(self.now_us);
         let number = self.clients.len() as u16;
         if wake_at_us != NEVER {
@@ -220,9 +221,13 @@ impl Simulation {
         command: CommandLine,
         timeout_us: u64,
     ) {
-        self.open_commands.insert(command_id);
+        let logins = self.logins.clone();
+        self.open_commands
+            .insert(command_id, logins.commands().len());
         let handle = self.connect(from, node, Port::Client, Owner::Operator(command_id), true);
-        self.write(handle, Side::Opener, Message::Command(command));
+        for command in logins.commands().chain([command]) {
+            self.write(handle, Side::Opener, Message::Command(command));
+        }
         let until_us = self.now_us.saturating_add(timeout_us);
         let timeout = ScheduledEvent::OperatorTimeout(command_id, handle);
         self.queue.push(until_us, timeout);
@@ -230,7 +235,14 @@ impl Simulation {
 
     pub(super) fn on_operator_readable(&mut self, command_id: CommandId, handle: ConnectionHandle) {
         self.read_socket(handle, Side::Opener, u64::MAX);
-        match self.next_message(handle, Side::Opener) {
+        let mut next = self.next_message(handle, Side::Opener);
+        while let ReadResult::Message { .. } = next
+            && let Some(logins @ 1..) = self.open_commands.get_mut(&command_id)
+        {
+            *logins -= 1;
+            next = self.next_message(handle, Side::Opener);
+        }
+        match next {
             ReadResult::Message {
                 message: Message::Reply(reply),
                 ..
@@ -263,7 +275,7 @@ impl Simulation {
     }
 
     fn record_answer(&mut self, command_id: CommandId, text: String, failed: bool) {
-        if self.open_commands.remove(&command_id) {
+        if self.open_commands.remove(&command_id).is_some() {
             let answer = Answer { text, failed };
             self.recorder.borrow_mut().answered(command_id, answer);
         }

@@ -6,7 +6,7 @@
 //! files of this folder, each in an `impl Simulation` of its own.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -21,8 +21,8 @@ use super::connections::ConnectionEvent;
 use super::disk::{Disk, StateOnDisk};
 use super::event_queue::{Due, EventQueue};
 use super::host::{FileEvent, Host, LoopState};
-use crate::client::ClientAction;
 use crate::client::operator;
+use crate::client::{ClientAction, Logins};
 use crate::director::world::CommandId;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{NodeNumber, StateLoad};
@@ -70,8 +70,9 @@ pub(super) struct Simulation {
     /// Node ids, which all nodes share to save memory.
     directory: Arc<Directory>,
     pub(super) recorder: Rc<RefCell<Recorder>>,
-    /// Operators' commands without an answer.
-    pub(super) open_commands: BTreeSet<CommandId>,
+    /// Operators' commands without an answer, each with the number of replies to `AUTH` that come first.
+    pub(super) open_commands: BTreeMap<CommandId, usize>,
+    pub(super) logins: Logins,
     // The buffers below are empty between events. We keep them to save allocations.
     pub(super) client_actions: Vec<ClientAction>,
     /// Connections on which the client that runs now has written.
@@ -106,7 +107,8 @@ impl Simulation {
             epoch_ms,
             directory: Arc::default(),
             recorder: Rc::new(RefCell::new(Recorder::new())),
-            open_commands: BTreeSet::new(),
+            open_commands: BTreeMap::new(),
+            logins: Logins::default(),
             client_actions: Vec::new(),
             written_by_client: Vec::new(),
             actions: Vec::new(),

@@ -23,7 +23,7 @@ use super::socket::{HostNetwork, Socket};
 use super::tcp_layer::KernelIndex;
 use super::time::HostTime;
 use crate::client::operator;
-use crate::client::{Client, ClientAction, ClientInput, ConnectionId};
+use crate::client::{Client, ClientAction, ClientInput, ConnectionId, Logins};
 use crate::director::world::CommandId;
 use crate::log::recorder::Answer;
 use crate::machine::network::HostNumber;
@@ -116,6 +116,10 @@ pub(super) async fn run_clients_host(
         };
         match request {
             Request::StartClient { host, client } => {
+                client
+                    .state
+                    .borrow_mut()
+                    .log_in_with(run.plan.logins.clone());
                 let task = ClientTask::new(client, network(host), run.clone());
                 spawn_local(task.run());
             }
@@ -127,9 +131,10 @@ pub(super) async fn run_clients_host(
                 timeout_us,
             } => {
                 let (network, recorder) = (network(host), Rc::clone(&run.recorder));
+                let asking = ask(network, to, run.plan.logins.clone(), command);
                 spawn_local(async move {
                     let until = time.instant(time.now_us() + timeout_us);
-                    let asked = tokio::time::timeout_at(until, ask(network, to, command)).await;
+                    let asked = tokio::time::timeout_at(until, asking).await;
                     let answer = match asked {
                         Ok(Ok(reply)) => Answer {
                             text: operator::show(&reply),
@@ -155,19 +160,34 @@ pub(super) async fn run_clients_host(
     }
 }
 
-/// Sends one command on a new connection and waits for the reply.
-async fn ask(network: HostNetwork, to: SocketAddr, command: CommandLine) -> io::Result<Reply> {
+/// Authenticates on a new connection, sends one command and waits for the reply.
+async fn ask(
+    network: HostNetwork,
+    to: SocketAddr,
+    logins: Logins,
+    command: CommandLine,
+) -> io::Result<Reply> {
     let mut stream = network.connect(to).await?;
     stream.set_nodelay(true)?;
     let mut bytes = BytesMut::new();
-    encode_command(&command, &mut bytes);
+    for command in logins.commands().chain([command]) {
+        encode_command(&command, &mut bytes);
+    }
     stream.write_all(&bytes).await?;
     bytes.clear();
+    for _ in logins.commands() {
+        read_reply(&mut stream, &mut bytes).await?;
+    }
+    read_reply(&mut stream, &mut bytes).await
+}
+
+async fn read_reply(stream: &mut Socket, input: &mut BytesMut) -> io::Result<Reply> {
     loop {
-        if let Some((reply, _)) = decode_reply(&bytes).map_err(io::Error::other)? {
+        if let Some((reply, length)) = decode_reply(input).map_err(io::Error::other)? {
+            input.advance(length);
             return Ok(reply);
         }
-        if stream.read_buf(&mut bytes).await? == 0 {
+        if stream.read_buf(input).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }

@@ -100,11 +100,11 @@ fn reading_back_from_a_replica_matches_its_reply() {
 }
 
 #[test]
-fn reading_back_is_refused_if_there_is_a_password() {
+fn reading_back_needs_no_password() {
     let mut lone = serving();
     lone.ask("SET mine 1");
     lone.ask("CONFIG SET requirepass secret");
-    assert!(lone.reads("mine").starts_with("-NOAUTH"));
+    assert_eq!(lone.read_back("mine", false), "\"1\"");
 }
 
 #[test]

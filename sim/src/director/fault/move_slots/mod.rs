@@ -2,11 +2,12 @@
 
 mod reshard;
 
-use redrill_node::SlotRange;
+use redrill_node::{SlotRange, Word};
 use reshard::{Endpoint, Reshard};
 
 use super::prelude::*;
 use crate::director::select::Selection;
+use crate::log::trace::NodeNumber;
 
 const KEYS: &[Key] = &[
     Key::required("slots", Type::Slots),
@@ -59,6 +60,7 @@ impl Fault for MoveSlots {
         let mut others = stage.roles().masters();
         others.retain(|node| !targets.nodes.contains(node));
         let mut reshard = Reshard::new(from, to, others, &self.slots);
+        reshard.log_in_with(passwords(to.node, stage));
         send_next(&reshard, stage);
         // The many commands are not recorded: the nodes log every slot that changes.
         Ending::replies(move |stage, reply| {
@@ -93,6 +95,18 @@ fn endpoint(selector: &Selector, stage: &Stage<'_, '_>) -> Result<Endpoint, Stri
         id: stage.roles().id(node),
         address: stage.address(node),
     })
+}
+
+/// What `MIGRATE` tries: first the password in the configuration of the target, then those that steps may have set.
+fn passwords(target: NodeNumber, stage: &Stage<'_, '_>) -> Vec<Option<Word>> {
+    let plan = stage.director.plan;
+    let configured = plan.nodes[usize::from(target)]
+        .config
+        .requirepass
+        .as_deref();
+    let configured = configured.map(|password| Word::copy_from_slice(password.as_bytes()));
+    let all = plan.logins.passwords().iter().cloned().map(Some);
+    std::iter::once(configured).chain(all).collect()
 }
 
 /// Sends the next command, or records the result if there is none.

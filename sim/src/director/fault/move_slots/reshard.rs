@@ -38,6 +38,8 @@ pub(super) struct Reshard {
     others: Vec<NodeNumber>,
     /// The slots that still have to be moved. The first one is being moved now.
     slots: VecDeque<Slot>,
+    /// `MIGRATE` sends the first one to the target, and the next one if that is refused.
+    passwords: VecDeque<Option<Word>>,
     stage: Stage,
     moved: usize,
     /// Why it stopped early; `None` if it did not.
@@ -70,10 +72,15 @@ impl Reshard {
             to,
             others,
             slots: slots.collect(),
+            passwords: VecDeque::new(),
             stage: Stage::SetImporting,
             moved: 0,
             stopped: None,
         }
+    }
+
+    pub(super) fn log_in_with(&mut self, passwords: Vec<Option<Word>>) {
+        self.passwords = passwords.into();
     }
 
     /// Number of slots that have been moved.
@@ -114,18 +121,31 @@ impl Reshard {
     fn migrate(&self, keys: &[Word]) -> Command {
         let (host, port) = (self.to.address.ip(), self.to.address.port());
         let start = format!("MIGRATE {host} {port}");
-        let rest = format!("0 {MIGRATE_TIMEOUT_MS} KEYS");
+        let rest = format!("0 {MIGRATE_TIMEOUT_MS}");
         let words = start.split(' ').chain([""]).chain(rest.split(' '));
         let words = words.map(|word| Word::copy_from_slice(word.as_bytes()));
+        let password = self.passwords.front().cloned().flatten();
+        let auth = password
+            .into_iter()
+            .flat_map(|it| [Word::from_static(b"AUTH"), it]);
+        let words = words.chain(auth).chain([Word::from_static(b"KEYS")]);
         Command {
             words: words.chain(keys.iter().cloned()).collect(),
-            text: format!("{start} \"\" {rest} ({} keys)", keys.len()),
+            text: format!("{start} \"\" {rest} KEYS ({} keys)", keys.len()),
             timeout_us: TIMEOUT_US + MIGRATE_TIMEOUT_MS * 1000,
         }
     }
 
     /// Handles the reply to the last command. `who` is the name of the node that replied.
     pub(super) fn answered(&mut self, who: &str, command: &str, answer: &Answer) {
+        let needs_password = ["NOAUTH", "WRONGPASS"]
+            .iter()
+            .any(|it| answer.text.contains(it));
+        if matches!(self.stage, Stage::MigrateKeys(_)) && needs_password && self.passwords.len() > 1
+        {
+            self.passwords.pop_front();
+            return;
+        }
         let is_excused =
             matches!(self.stage, Stage::AssignOnSource) && answer.text.contains(LOST_ITS_LAST_SLOT);
         if answer.failed && !is_excused {

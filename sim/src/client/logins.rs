@@ -1,0 +1,53 @@
+//! How clients and the operator authenticate.
+//!
+//! A new connection begins with an `AUTH` for each password of the drill, usually one, and the replies are ignored. A
+//! wrong password does not undo a right one. So nobody has to know which password a node has at the moment, although
+//! nodes can have their own, a step can change it, and a restart changes it back.
+
+use std::sync::Arc;
+
+use indexmap::IndexSet;
+use redrill_node::formats::resp::split_args;
+use redrill_node::{CommandLine, Word};
+use rustc_hash::FxBuildHasher;
+
+use crate::scenario::{Scenario, StepAction};
+
+/// Every `requirepass` that a node of a drill has at some time.
+#[derive(Clone, Debug, Default)]
+pub struct Logins(Arc<[Word]>);
+
+impl Logins {
+    #[must_use]
+    pub fn of(scenario: &Scenario) -> Self {
+        let configs = (0..scenario.cluster.nodes.len()).map(|node| scenario.config_of(node));
+        let configured = configs.filter_map(|config| Some(config.requirepass.as_deref()?.into()));
+        let all = configured.chain(scenario.actions().filter_map(new_password));
+        let once: IndexSet<Vec<u8>, FxBuildHasher> = all.collect();
+        Self(once.into_iter().map(Word::from).collect())
+    }
+
+    #[must_use]
+    pub fn passwords(&self) -> &[Word] {
+        &self.0
+    }
+
+    /// What to send first on a new connection. Each command has one reply.
+    pub fn commands(&self) -> impl ExactSizeIterator<Item = CommandLine> + '_ {
+        let auth = |password: &Word| [Word::from_static(b"AUTH"), password.clone()].into();
+        self.0.iter().map(auth)
+    }
+}
+
+/// The password of a `CONFIG SET requirepass`.
+fn new_password(action: &StepAction) -> Option<Vec<u8>> {
+    let StepAction::Run { command, .. } = action else {
+        return None;
+    };
+    let words = split_args(command.as_bytes())?;
+    let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
+    let mut pairs = words.chunks_exact(2);
+    pairs.next().filter(|name| is(&name[1], "set"))?;
+    let pair = pairs.find(|pair| is(&pair[0], "requirepass") && !pair[1].is_empty())?;
+    Some(pair[1].clone())
+}
