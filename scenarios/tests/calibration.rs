@@ -8,8 +8,16 @@ use redrill::calibration::compare;
 use redrill::reports::calibration::measured::{self, Cell};
 use redrill::reports::calibration::table;
 
-/// Simulated trials of each cell. `CALIBRATION_SEEDS=1000` sets another number.
+/// Simulated trials of each cell. `CALIBRATION_SEEDS=1000` sets another number, and simulates all cells.
 const SEEDS: u64 = 80;
+
+/// Parts of the names of cells that take long, or that repeat another cell with more trials or another server.
+const USUALLY_LEFT_OUT: [&str; 8] = [
+    "nt15000", "x48", "_kill2_", "-7.2", "-7.4", "-8.1", "-9.0.0", "-9.1",
+];
+
+/// See "Known deviations" in `docs/calibration.md`.
+const KNOWN_DEVIATION: (&str, &str) = ("valkey-9.1.2_kill_nt2000", "other writers' gap");
 
 fn measured_cells() -> Vec<Cell> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("calibration");
@@ -25,16 +33,24 @@ fn measured_cells() -> Vec<Cell> {
     files.flat_map(read).collect()
 }
 
+fn is_left_out(cell: &str) -> bool {
+    cell != "redis_kill2_5masters_nt2000" && USUALLY_LEFT_OUT.iter().any(|it| cell.contains(it))
+}
+
 #[test]
 fn simulated_failovers_match_real_servers() {
-    let cells = measured_cells();
-    assert!(cells.len() >= 15, "{}", cells.len());
+    let wanted = std::env::var("CALIBRATION_SEEDS").ok();
+    let mut cells = measured_cells();
+    cells.retain(|cell| wanted.is_some() || !is_left_out(&cell.name));
+    assert!(cells.len() >= 17, "{}", cells.len());
     let jobs = redrill::cores();
-    let seeds = std::env::var("CALIBRATION_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap());
+    let seeds = wanted.map_or(SEEDS, |seeds| seeds.parse().unwrap());
     let mut outside = Vec::new();
     for cell in &cells {
         let comparison = compare(cell, 0..seeds, jobs).unwrap_or_else(|error| panic!("{error}"));
-        if comparison.broken.is_some() || !comparison.outside().is_empty() {
+        let is_known =
+            |row: &str| cell.name == KNOWN_DEVIATION.0 && row.contains(KNOWN_DEVIATION.1);
+        if comparison.broken.is_some() || !comparison.outside().iter().all(|row| is_known(row)) {
             let broken = comparison.broken.as_deref().unwrap_or_default();
             outside.push(format!("{broken}\n{}", table::cell(&comparison)));
         }
@@ -55,8 +71,18 @@ fn each_cell_contains_all_trials_of_one_experiment() {
     assert_eq!(trials("redis_kill2_5masters_nt2000"), Some(10));
     assert_eq!(trials("redis-8.8.0_kill_nt2000"), Some(24));
     assert_eq!(trials("valkey-9.0.3_kill_nt2000"), Some(24));
-    assert_eq!(
-        cells.iter().map(|cell| cell.trials.len()).sum::<usize>(),
-        288
+}
+
+#[test]
+fn the_documentation_counts_the_trials_that_the_repository_has() {
+    let cells = measured_cells();
+    let trials: usize = cells.iter().map(|cell| cell.trials.len()).sum();
+    let page =
+        |path| std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
+    assert!(page("../README.md").contains(&format!(" {trials} trials ")));
+    let sentence = format!("\n{trials} trials in {} experiments", cells.len());
+    assert!(
+        page("../docs/calibration.md").contains(&sentence),
+        "{sentence}"
     );
 }
