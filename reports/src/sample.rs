@@ -10,8 +10,8 @@ use redrill_node::{
 };
 use redrill_sim::scenario::{CrashKind, StallKind};
 use redrill_sim::trace::{
-    ClientInfo, Event, FaultKind, FaultTargets, Header, NodeInfo, Operation, Outcome, PauseKind,
-    Phase, ProcessChange, Record, SCHEMA_VERSION, Trace,
+    ClientInfo, Event, Evidence, FaultKind, FaultTargets, Header, NodeInfo, Operation, Outcome,
+    PauseKind, Phase, ProcessChange, Record, SCHEMA_VERSION, Trace,
 };
 
 /// The names of the nodes.
@@ -211,6 +211,7 @@ impl Run {
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 30_000_000,
             simulation: None,
+            evidence: evidence(),
             expected: None,
         };
         Self {
@@ -602,4 +603,11 @@ impl Run {
         self.trace.records.sort_by_key(|record| record.at_us);
         self.trace
     }
+}
+
+/// Logs that are written by hand leave out contact, service and most of the replication.
+fn evidence() -> std::collections::BTreeSet<Evidence> {
+    let is_written =
+        |it: &Evidence| ![Evidence::Contact, Evidence::Service, Evidence::Replication].contains(it);
+    Evidence::ALL.iter().copied().filter(is_written).collect()
 }

@@ -3,7 +3,7 @@
 use redrill_reports::expectations::evaluate;
 use redrill_reports::measures::Measures;
 use redrill_reports::summary::{Invocation, RunSummary, Summary};
-use redrill_sim::checkers::{Findings, check};
+use redrill_sim::checkers::check;
 use redrill_sim::scenario::{Expected, Scenario};
 use redrill_sim::trace::{Event, Phase, Trace};
 use redrill_sim::{Run, RunError, TraceHash};
@@ -96,10 +96,7 @@ fn judge_log(
     command: &str,
     each: Each<'_>,
 ) -> RunSummary {
-    let findings = match trace.header.is_live() {
-        true => without_truth(check(trace)),
-        false => check(trace),
-    };
+    let findings = check(trace);
     let measures = Measures::of(trace, &findings);
     let limits = expected.map_or(&[][..], |expected| &expected.limits);
     let expectations = evaluate(limits, &[&measures]);
@@ -115,12 +112,6 @@ fn judge_log(
         command,
     });
     summary
-}
-
-/// The findings about a log of real servers. It lacks what the rules are about, so no rule counts as broken.
-pub(crate) fn without_truth(mut findings: Findings) -> Findings {
-    findings.violations.clear();
-    findings
 }
 
 /// If the cluster did not form, there is nothing to judge.

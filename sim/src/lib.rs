@@ -16,7 +16,7 @@ mod worlds;
 
 #[doc(hidden)]
 pub use client::operator;
-pub use director::world::{Capabilities, UnknownWorld, WorldKind};
+pub use director::world::{UnknownWorld, WorldKind};
 #[doc(inline)]
 pub use director::{fault, weather};
 #[doc(hidden)]
@@ -32,6 +32,9 @@ pub use log::{contact, state, trace, trace_io};
 use machine::processor;
 #[doc(hidden)]
 pub use machine::{clock, disk, network, rng, tcp};
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use old_names::Capabilities;
 pub use scenario::limits;
 #[cfg(test)]
 #[allow(unused_imports, reason = "an old path")]

@@ -11,7 +11,7 @@ use super::sections::{Column, card, table};
 use super::{POLICY, RunReport, SCRIPT, events_section, head, outcome_words, timeline_section};
 use crate::measures::Measures;
 use crate::model::Model;
-use crate::summary::{DrillOutcome, Failure, Summary, measure_key};
+use crate::summary::{DrillOutcome, Failure, PASSED, Summary, by_result, measure_key};
 use crate::text::{counted, grouped, in_unit};
 
 /// The failed seeds that are visible at once. Further ones must be unfolded.
@@ -130,11 +130,12 @@ fn verdicts(summary: &Summary) -> Markup {
                 div class=(format!("value {class}")) { (sign) " " (words) }
                 div.more {
                     @if summary.outcome == DrillOutcome::Pass {
-                        "all invariants held, all expectations were met"
+                        (PASSED)
                     } @else {
                         (grouped(failed)) " of " (counted(runs, "seed")) " failed"
                     }
                 }
+                div.more { (by_result(summary.invariants()).join("; ")) }
             }
             (card("runs", &grouped(runs), &format!(
                 "{} valid, {} unknown, {} invalid",

@@ -2,7 +2,7 @@
 
 use maud::{Markup, PreEscaped, html};
 use redrill_node::SlotRange;
-use redrill_sim::checkers::{Invariant, LossCause, LostWrite, Verdict};
+use redrill_sim::checkers::{Invariant, LossCause, LostWrite, RuleResult, Verdict};
 use redrill_sim::scenario::StepExpectation;
 use redrill_sim::trace::NodeNumber;
 use redrill_sim::weather::WeatherKind;
@@ -11,7 +11,7 @@ use super::RunReport;
 use crate::expectations::ExpectationOutcome;
 use crate::measures::FailoverHow;
 use crate::model::{EventKind, Failover, Importance, Model, Problem, WeatherGroup};
-use crate::summary::{DrillOutcome, measured};
+use crate::summary::{DrillOutcome, by_result, measured};
 use crate::text::{grouped, length, length_ms, seconds_since};
 use crate::theme::{INK, Shape, mark};
 use Column::{Number, Words};
@@ -141,7 +141,10 @@ fn verdict_reason(run: &RunReport<'_>) -> String {
         Verdict::Valid if run.outcome == DrillOutcome::ExpectationMissed => {
             "an expectation was missed, or a shard was down".to_owned()
         }
-        Verdict::Valid => format!("all {} invariants held", Invariant::ALL.len()),
+        Verdict::Valid => {
+            let codes = Invariant::ALL.iter();
+            by_result(codes.map(|code| (*code, run.findings.result(*code)))).join("; ")
+        }
         Verdict::Unknown => run
             .findings
             .unknowns
@@ -238,20 +241,27 @@ fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Markup {
         .filter(|unknown| unknown.code == Some(code))
         .map(|unknown| (unknown.at_us, unknown.words.as_str()))
         .collect();
-    let (class, sign, words) = if !broken.is_empty() {
-        ("invalid", "✗", "broken")
-    } else if !open.is_empty() {
-        ("unknown", "?", "unknown")
-    } else {
-        ("valid", "✓", "held")
+    let result = run.findings.result(code);
+    let (class, sign) = match result {
+        RuleResult::Broken => ("invalid", "✗"),
+        RuleResult::Unknown => ("unknown", "?"),
+        RuleResult::Held => ("valid", "✓"),
+        RuleResult::PartlyChecked | RuleResult::NotChecked | RuleResult::NotTested => ("", "–"),
     };
+    let not_checked = run.findings.not_checked.iter().filter(|it| it.code == code);
     let found: Vec<(u64, &str)> = broken.into_iter().chain(open).collect();
     html! {
         tr {
             th scope="row" { (code.name()) }
             td { (code.rule()) }
-            td class=(format!("state {class}")) { (sign) " " (words) }
+            td class=(format!("state {class}")) { (sign) " " (result.words()) }
             td {
+                @if result == RuleResult::NotTested {
+                    div { (code.why_not_tested()) }
+                }
+                @for part in not_checked {
+                    div { "Not checked whether " (part.words()) }
+                }
                 @for (at_us, words) in found.iter().take(MAX) {
                     div { (seconds_since(model, *at_us)) ": " (words) }
                 }

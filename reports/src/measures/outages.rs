@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::{SlotRange, StateReason, WriteRefusals};
 use redrill_sim::checkers::{ClusterModel, UnservedSlots};
-use redrill_sim::trace::{Event, FaultKind, NodeNumber, PauseKind, Record};
+use redrill_sim::trace::{self, Event, FaultKind, NodeNumber, PauseKind, Record};
 use redrill_sim::weather::WeatherKind;
 use serde::{Deserialize, Serialize};
 
@@ -226,7 +226,7 @@ impl OutageRecorder {
                 step: *step,
                 kind: *fault,
                 nodes: targets.nodes.to_vec(),
-                real: model.header().is_live().then(|| targets.words.clone()),
+                real: (!model.header().has(trace::Evidence::Drill)).then(|| targets.words.clone()),
             });
         }
         record.at_us <= self.open_until_us
@@ -248,7 +248,7 @@ impl OutageRecorder {
             &mut outages,
             &stories,
             shards.filter(|it| !it.slots.is_empty()).count(),
-            evidence.model.header().is_live(),
+            !evidence.model.header().has(trace::Evidence::Drill),
         );
         outages
     }

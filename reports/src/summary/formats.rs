@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use redrill_sim::scenario::{Measure, Unit};
 
-use super::{DrillOutcome, Failure, Summary, measure_key};
+use super::{DrillOutcome, Failure, Summary, by_result, measure_key};
 use crate::escape::{markdown, markdown_code};
 use crate::junit::{self, Case, JunitError, Outcome};
 use crate::text::{counted, in_unit};
@@ -78,6 +78,10 @@ impl Summary {
         if !rows.is_empty() {
             let head = "| measure | median | p99 | worst |\n| --- | --- | --- | --- |\n";
             paragraph(format!("{head}{}", rows.join("\n")));
+        }
+        let invariants = by_result(self.invariants());
+        if !invariants.is_empty() {
+            paragraph(format!("Invariants {}.", invariants.join("; ")));
         }
         for (seed, failures) in self.failures_by_seed().into_iter().take(10) {
             let about = seed.map_or_else(|| "all seeds".to_owned(), |seed| format!("seed {seed}"));

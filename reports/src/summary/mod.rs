@@ -3,6 +3,7 @@
 mod explanations;
 mod failures;
 mod formats;
+mod invariants;
 mod invocation;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -10,9 +11,9 @@ pub(crate) mod tests;
 use std::collections::BTreeMap;
 
 use redrill_sim::TraceHash;
-use redrill_sim::checkers::{Findings, Invariant, Verdict};
+use redrill_sim::checkers::{Findings, Invariant, NotChecked, RuleResult, Verdict};
 use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Unit};
-use redrill_sim::trace::{Event, Header, SIMULATION, Trace};
+use redrill_sim::trace::{Event, Evidence, Header, SIMULATION, Trace};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::expectations::{
@@ -24,6 +25,7 @@ use crate::sweep::WeatherRun;
 pub use explanations::explanations;
 use failures::unexpected_outages;
 pub use failures::{Failure, measured};
+pub use invariants::{PASSED, by_result};
 pub use invocation::{Invocation, SEED_VARIABLE, command_line};
 
 /// Version of the format. A change of meaning requires a new version.
@@ -79,6 +81,12 @@ pub struct RunSummary {
     pub simulation: Option<u32>,
     /// Broken invariants in chronological order.
     pub violations: Vec<BrokenRule>,
+    /// What the run says about each invariant. Empty if it was aborted, and in results from before 0.4.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub invariants: BTreeMap<Invariant, RuleResult>,
+    /// The parts of invariants for which the event log lacks evidence.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_checked: Vec<NotChecked>,
     /// The reasons why something could not be judged.
     pub unknowns: Vec<String>,
     /// The results of `expect` of all steps that have one.
@@ -130,7 +138,7 @@ pub struct BrokenRule {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DrillOutcome {
-    /// Every invariant held, and every expectation is met.
+    /// No invariant was broken, and every expectation is met.
     Pass,
     /// Something could not be judged.
     Inconclusive,
@@ -177,6 +185,9 @@ impl From<ExpectationOutcome> for DrillOutcome {
 const NOTHING_EXPECTED: &str = "the event log does not contain what the drill expects, because \
      redrill 0.2 or older wrote it. The summary.json of that run has the results";
 
+/// The same for a log that was concluded from the log files of servers.
+const NO_DRILL: &str = "the event log is not that of a drill, so nothing is expected of it";
+
 impl RunSummary {
     /// The summary of a completed run.
     #[must_use]
@@ -204,7 +215,12 @@ impl RunSummary {
         let unexpected =
             |expected: &Expected| unexpected_outages(&expected.steps, &measures, timeout_ms);
         let unknowns = findings.unknowns.iter().map(|it| it.words.clone());
-        let no_expectations = expected.is_none().then(|| NOTHING_EXPECTED.to_owned());
+        let no_expectations = match expected {
+            Some(_) => None,
+            None if trace.header.has(Evidence::Drill) => Some(NOTHING_EXPECTED.to_owned()),
+            None => Some(NO_DRILL.to_owned()),
+        };
+        let codes = Invariant::ALL.iter();
         Self {
             seed: trace.header.seed,
             verdict: findings.verdict(),
@@ -212,6 +228,8 @@ impl RunSummary {
             trace_hash: Some(trace_hash),
             simulation: trace.header.simulation,
             violations: broken_rules(&trace.header, findings),
+            invariants: codes.map(|code| (*code, findings.result(*code))).collect(),
+            not_checked: findings.not_checked.clone(),
             unknowns: unknowns.chain(no_expectations).collect(),
             steps_expected: expected.map_or_else(Vec::new, |expected| {
                 evaluate_steps(&expected.steps, &measures)
@@ -236,6 +254,8 @@ impl RunSummary {
             trace_hash: None,
             simulation: Some(SIMULATION),
             violations: Vec::new(),
+            invariants: BTreeMap::new(),
+            not_checked: Vec::new(),
             unknowns: Vec::new(),
             steps_expected: Vec::new(),
             unexpected_outages: Vec::new(),

@@ -1,5 +1,7 @@
 //! The upper part of the picture: title, overview of the whole run, faults, weather and failovers.
 
+use redrill_sim::trace::Evidence;
+
 use super::axis::Axis;
 use super::{LEFT, MARGIN, MAX_FAILOVERS};
 use crate::drawing::font::{self, Weight};
@@ -34,7 +36,7 @@ pub(crate) fn facts(model: &Model) -> String {
     let count = |number: usize, word: &str| {
         format!("{number} {word}{}", if number == 1 { "" } else { "s" })
     };
-    if header.is_live() {
+    if !header.has(Evidence::Drill) {
         // The rest belongs to a simulation.
         return [
             header.engine.name().to_owned(),

@@ -1,18 +1,22 @@
 //! Formats the results of a drill as text for the terminal.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::Path;
 
 use redrill::TextStyle;
 use redrill::reports::expectations::{EvaluatedExpectation, ExpectationOutcome};
 use redrill::reports::measures::{Failover, FailoverHow, Measures};
-use redrill::reports::summary::{DrillOutcome, RunSummary, Summary, measure_key, measured};
+use redrill::reports::summary::{
+    DrillOutcome, PASSED, RunSummary, Summary, by_result, measure_key, measured,
+};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{
     TERMINAL_WIDTH, counted, gap, grouped, in_unit, rough_time, time, wrapped,
 };
 use redrill::sim::checkers::{LossCause, Verdict};
 use redrill::sim::scenario::Measure;
+use redrill::sim::trace::Evidence;
 
 /// Seeds whose failures are printed; of the others only the number is printed.
 const MAX_FAILED_SEEDS_SHOWN: usize = 10;
@@ -36,6 +40,7 @@ pub(crate) fn summary(
         [run] => page.one_run(run),
         _ => page.many_runs(summary),
     }
+    page.invariants(summary);
     page.expectations(&summary.expectations);
     page.failures(summary);
     page.end(summary, folder);
@@ -74,11 +79,7 @@ impl Page {
             summary.engine, summary.world
         ));
         let (name, color, words) = match summary.outcome {
-            DrillOutcome::Pass => (
-                "PASS",
-                GREEN,
-                "all invariants held, all expectations were met",
-            ),
+            DrillOutcome::Pass => ("PASS", GREEN, PASSED),
             DrillOutcome::Inconclusive => ("INCONCLUSIVE", YELLOW, "not every run could be judged"),
             DrillOutcome::ExpectationMissed => ("MISSED", RED, "an expectation was missed"),
             DrillOutcome::InvariantBroken => ("BROKEN", RED, "an invariant was violated"),
@@ -210,6 +211,23 @@ impl Page {
             .filter_map(|run| run.measures.as_ref())
             .collect();
         self.losses(&measures);
+    }
+
+    fn invariants(&mut self, summary: &Summary) {
+        let lines = by_result(summary.invariants());
+        if lines.is_empty() {
+            return;
+        }
+        self.title("Invariants");
+        for line in lines {
+            self.line(&format!("  {line}"));
+        }
+        let not_checked = summary.runs.iter().flat_map(|run| &run.not_checked);
+        let lacks: BTreeSet<Evidence> = not_checked.flat_map(|it| it.lacks.clone()).collect();
+        if !lacks.is_empty() {
+            let why = Evidence::not_shown(&Vec::from_iter(lacks));
+            self.line(&wrapped(&format!("  {why}"), TERMINAL_WIDTH));
+        }
     }
 
     fn expectations(&mut self, expectations: &[EvaluatedExpectation]) {

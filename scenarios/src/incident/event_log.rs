@@ -8,8 +8,8 @@ use redrill_node::{
 };
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{
-    Event, FaultTargets, Header, LIVE_WORLD, NodeNumber, PauseKind, Phase, ProcessChange, Record,
-    SCHEMA_VERSION, Trace,
+    Event, Evidence, FaultTargets, Header, LIVE_WORLD, NodeNumber, PauseKind, Phase, ProcessChange,
+    Record, SCHEMA_VERSION, Trace,
 };
 
 use super::cluster::Cluster;
@@ -428,6 +428,7 @@ impl<'a> Writer<'a> {
                 converge_within_us: 0,
                 simulation: None,
                 expected: None,
+                evidence: Evidence::OF_LOG_FILES.iter().copied().collect(),
             },
             records: self.records,
         }

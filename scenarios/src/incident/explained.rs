@@ -16,7 +16,6 @@ use super::statements::statements;
 use super::timeout::{Knowledge, Timeout};
 use super::words::Said;
 use super::{Incidents, dates};
-use crate::judge::without_truth;
 
 /// An outage, its causes, and the lines that show them.
 #[derive(Debug)]
@@ -91,7 +90,7 @@ impl Incident {
     pub(super) fn new(incidents: &Incidents, episode: usize, logs: &Logs) -> Self {
         let analysis = &incidents.analysis;
         let told = analysis.tell(episode, Some(&logs.lines));
-        let findings = without_truth(check(&told.trace));
+        let findings = check(&told.trace);
         let measures = Measures::of(&told.trace, &findings);
         let summary = RunSummary::judged(
             None,

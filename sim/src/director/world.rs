@@ -12,6 +12,9 @@ use crate::client::WrittenKey;
 use crate::log::trace::{ClientNumber, NodeNumber};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, HostNumber, Network};
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use crate::old_names::Capabilities;
 use crate::scenario::{CrashKind, NodeChange};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -21,21 +24,6 @@ pub enum WorldKind {
     Event,
     /// The whole server on turmoil's simulated network. Slower, but it runs more of the real code.
     Turmoil,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Capabilities {
-    /// The same scenario and seed give the same event log, byte for byte.
-    pub deterministic: bool,
-    pub power_off: bool,
-    pub clock_jumps: bool,
-    pub slow_disks: bool,
-    /// Links can lose segments and get higher latency.
-    pub degraded_links: bool,
-    /// Nodes can run with a known bug, to test the checkers.
-    pub planted_bugs: bool,
-    /// The largest cluster that runs in reasonable time.
-    pub nodes: usize,
 }
 
 /// Identifies an operator's command until its answer has come.
@@ -198,30 +186,6 @@ impl WorldKind {
         match self {
             Self::Event => "event",
             Self::Turmoil => "turmoil",
-        }
-    }
-
-    #[must_use]
-    pub const fn capabilities(self) -> Capabilities {
-        match self {
-            Self::Event => Capabilities {
-                deterministic: true,
-                power_off: true,
-                clock_jumps: true,
-                slow_disks: true,
-                degraded_links: true,
-                planted_bugs: true,
-                nodes: 1000,
-            },
-            Self::Turmoil => Capabilities {
-                deterministic: true,
-                power_off: true,
-                clock_jumps: true,
-                slow_disks: true,
-                degraded_links: true,
-                planted_bugs: true,
-                nodes: 100,
-            },
         }
     }
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::trace::{Event, FaultEvent, FaultSource, Header, Phase, Record};
+use crate::log::trace::{Event, Evidence, FaultEvent, FaultSource, Header, Phase, Record};
 use crate::machine::network::{HostNumber, Network, Port};
 
 /// A host, and a node that it needs. Client `c` has the number `nodes.len() + c`.
@@ -58,7 +58,7 @@ impl BusContact {
     #[must_use]
     pub fn new(header: &Header) -> Self {
         Self {
-            is_recorded: header.records_service_and_contact(),
+            is_recorded: header.has(Evidence::Contact),
             nodes: header.nodes.len(),
             cut_by: BTreeMap::new(),
             cut: BTreeSet::new(),

@@ -1,6 +1,7 @@
 //! The event log, its files, and the recorder. It knows nobody who writes it.
 
 pub mod contact;
+pub mod evidence;
 pub(crate) mod fault_kind;
 pub mod recorder;
 pub mod state;

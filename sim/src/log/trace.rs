@@ -8,6 +8,7 @@
 use redrill_node::{Engine, Fact, NodeId, ReplicationId, SlotRange};
 use serde::{Deserialize, Serialize};
 
+pub use super::evidence::Evidence;
 use crate::judge::exam::Examined;
 use crate::log::contact::ContactChange;
 pub use crate::log::fault_kind::FaultKind;
@@ -20,15 +21,15 @@ use crate::scenario::Expected;
 use crate::scenario::weather::WeatherKind;
 
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
-pub const SCHEMA_VERSION: u32 = 2;
+pub const SCHEMA_VERSION: u32 = 3;
 
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
 /// different numbers must not be mixed. Raise it in each change that alters event logs: a test
 /// (`scenarios/tests/simulation.rs`) says when. 1 and 2 are the simulations of versions 0.1 and 0.2.
 pub const SIMULATION: u32 = 6;
 
-/// [`Header::world`] of a log that was concluded from the logs of real servers. Its faults are what happened to the nodes,
-/// not steps of a drill, and it lacks what only a simulator knows.
+/// [`Header::world`] of a log that was concluded from the logs of real servers. It is only a name: ask
+/// [`Header::has`] what a log can show.
 pub const LIVE_WORLD: &str = "live";
 
 /// The event log of one run.
@@ -70,22 +71,12 @@ pub struct Header {
     /// What the drill expects. `None`: versions 0.1 and 0.2 did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<Expected>,
+    /// What the log can show. Older logs do not list it, and get it when they are read.
+    #[serde(default, skip_serializing_if = "std::collections::BTreeSet::is_empty")]
+    pub evidence: std::collections::BTreeSet<Evidence>,
 }
 
 impl Header {
-    /// Whether the log was concluded from the logs of real servers.
-    #[must_use]
-    pub fn is_live(&self) -> bool {
-        self.world == LIVE_WORLD
-    }
-
-    /// Whether the log has `Fact::Service` and [`Event::Contact`]. In other logs, both follow roughly from what servers log
-    /// and from the faults.
-    #[must_use]
-    pub fn records_service_and_contact(&self) -> bool {
-        self.simulation >= Some(5)
-    }
-
     /// The engines with which the nodes start.
     pub fn engines(&self) -> impl Iterator<Item = Engine> {
         let of_nodes = self

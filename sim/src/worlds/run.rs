@@ -8,7 +8,7 @@ use redrill_node::Config;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
 use crate::log::trace::{
-    ClientInfo, Header, NodeInfo, NodeNumber, Record, SCHEMA_VERSION, SIMULATION, Trace,
+    ClientInfo, Evidence, Header, NodeInfo, NodeNumber, Record, SCHEMA_VERSION, SIMULATION, Trace,
 };
 use crate::log::trace_io::TraceHash;
 use crate::scenario::Scenario;
@@ -110,7 +110,7 @@ fn run_in(
         clients: scenario.workload.clients.len() as u16,
     };
     let ended = run(&plan, hosts).map_err(|why| RunError::World { world, why })?;
-    let header = header(scenario, &plan, seed, world);
+    let header = header(scenario, &plan, seed, world, &ended.evidence);
     let trace = Trace {
         header,
         records: ended.records,
@@ -186,6 +186,8 @@ pub fn in_parallel<T: Send>(
 /// What a world returns at the end of a run.
 pub(crate) struct Ended {
     pub(crate) records: Vec<Record>,
+    /// What the records can show.
+    pub(crate) evidence: Vec<Evidence>,
     /// What the cluster still waited for, if it did not form.
     pub(crate) not_formed: Option<String>,
     /// See [`Run::scheduled_events`].
@@ -220,7 +222,13 @@ pub(crate) fn node_infos(scenario: &Scenario, plan: &Plan) -> Vec<NodeInfo> {
     nodes.collect()
 }
 
-fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind) -> Header {
+fn header(
+    scenario: &Scenario,
+    plan: &Plan,
+    seed: u64,
+    world: WorldKind,
+    evidence: &[Evidence],
+) -> Header {
     let clients = scenario.workload.clients.iter();
     let clients = clients.map(|client| ClientInfo {
         name: client.name.clone(),
@@ -244,5 +252,6 @@ fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind) -> Head
         converge_within_us: scenario.converge_within_us,
         simulation: Some(SIMULATION),
         expected: Some(scenario.expected()),
+        evidence: evidence.iter().copied().collect(),
     }
 }

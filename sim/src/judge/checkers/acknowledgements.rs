@@ -2,7 +2,7 @@
 //! minority for too long, or during the delays after a restart or a rejoin.
 //!
 //! Reads `Wrote` and the operations of clients. What counts is when the write was executed, because
-//! the reply may arrive later. Real servers do not log this. For them, only writes that were sent
+//! the reply may arrive later. If the log does not show that, only writes that were sent
 //! after the cluster state had changed to fail are checked.
 //!
 //! The limits come from `clusterCron` and `clusterUpdateState` (NT is cluster-node-timeout):
@@ -21,7 +21,8 @@ use std::collections::BTreeMap;
 use redrill_node::{Fact, StateReason};
 
 use super::operation_groups::OperationGroups;
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
+use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, FaultKind, NodeNumber, Operation, Outcome, ProcessChange, Record};
 
 pub(super) struct Acknowledgements {
@@ -62,6 +63,16 @@ enum Breach {
     RejoinDelay { until_us: u64 },
     /// The node has been in a minority since this time.
     Minority { since_us: u64 },
+}
+
+impl Breach {
+    const fn check(self) -> Check {
+        match self {
+            Self::StateFail { .. } => Check::SilentWhenDown,
+            Self::RestartDelay { .. } | Self::Minority { .. } => Check::DownInTime,
+            Self::RejoinDelay { .. } => Check::RejoinDelay,
+        }
+    }
 }
 
 const WRITABLE_DELAY_US: u64 = 2_000_000;
@@ -160,7 +171,7 @@ impl Checker for Acknowledgements {
             };
             let words = format!("{name} acknowledged {} {writes} {why}", group.count);
             let (at_us, node) = (group.first_us, group.node);
-            findings.violation(Invariant::W, at_us, &[node], &group.evidence, words);
+            findings.violation(group.reason.check(), at_us, &[node], &group.evidence, words);
         }
     }
 }
@@ -274,8 +285,12 @@ impl Acknowledgements {
         let Some(now) = cluster.node(node) else {
             return;
         };
-        let is_live = !now.reports_writes;
-        if is_live && !now.state_ok && now.starts > 0 && operation.issued_us > now.state_since_us {
+        let is_only_evidence = !cluster.header().has(Evidence::Executions);
+        if is_only_evidence
+            && !now.state_ok
+            && now.starts > 0
+            && operation.issued_us > now.state_since_us
+        {
             let breach = Breach::StateFail {
                 since_us: now.state_since_us,
             };
@@ -298,6 +313,7 @@ fn seconds(at_us: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, assert_valid, id};
     use super::*;
     use crate::log::trace::{PauseKind, StateLoad};
@@ -358,8 +374,8 @@ mod tests {
     }
 
     #[test]
-    fn on_a_real_server_only_writes_sent_in_state_fail_are_flagged() {
-        let mut log = Log::formed();
+    fn without_executions_only_writes_sent_in_state_fail_are_flagged() {
+        let mut log = Log::formed().without(Evidence::Executions);
         log.state("m1", false, StateReason::SlotOwnerFailed);
         log.later(1).operation(1, Some(11), "m1", 5, Outcome::Ok);
         log.later(20).operation(1, Some(12), "m1", 5, Outcome::Ok);

@@ -4,13 +4,11 @@
 //! `cluster-require-full-coverage`, if a slot has no owner or its owner is marked FAIL (`clusterUpdateState`). A node
 //! computes that in the event loop turn in which its view of the cluster changes. So we look at nodes whose view has
 //! not changed for a while, and compute the state again.
-//!
-//! Real servers do not log all of their view, so only simulated clusters are checked.
 
 use redrill_node::Fact;
 
 use super::cluster_model::NodeModel;
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::judge::succession::quorum;
 use crate::log::trace::{Event, NodeNumber, Operation, Outcome, Record};
 
@@ -120,13 +118,13 @@ fn check(cluster: &ClusterModel<'_>, node: NodeNumber, quiet: &QuietTime, findin
             let words = format!(
                 "{name} served clients in cluster_state:ok, although {why} (since {since:.3} s)"
             );
-            findings.violation(Invariant::W, at_us, &[node], &[index], words);
+            findings.violation(Check::DownIfNeeded, at_us, &[node], &[index], words);
         }
         None if !now.state_ok && !cluster.connectivity.clock_was_moved(node) => {
             let words = format!(
                 "{name} refused clients in cluster_state:fail, although it knows a working master for every slot (since {since:.3} s)"
             );
-            findings.violation(Invariant::L, at_us, &[node], &[index], words);
+            findings.violation(Check::UpIfPossible, at_us, &[node], &[index], words);
         }
         Some(_) | None => {}
     }
@@ -189,8 +187,7 @@ fn can_judge(cluster: &ClusterModel<'_>, node: NodeNumber, now: &NodeModel) -> b
     // A master that lost its files has a new id, but its old id still owns the slots.
     let mut masters = now.view.voting_masters().into_iter();
     let has_new_id = masters.any(|master| cluster.membership.has_left(master));
-    !cluster.header().is_live()
-        && cluster.connectivity.is_running(node)
+    cluster.connectivity.is_running(node)
         && !is_blocked
         && !has_new_id
         && cluster.operator_commands.config_us.is_none()
@@ -218,6 +215,7 @@ const fn changes_state(fact: &Fact) -> bool {
 mod tests {
     use redrill_node::{Fact, StateReason};
 
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, assert_valid, id};
     use super::*;
 

@@ -2,7 +2,7 @@
 //!
 //! A server stops if an assertion in its code fails. The node knows these assertions, and stops too.
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, Record};
 
 #[derive(Default)]
@@ -20,7 +20,7 @@ impl Checker for Crashes {
             && let Some(why) = fact.crash()
         {
             let words = format!("{} crashed: {why}", cluster.name(*node));
-            findings.violation(Invariant::C, record.at_us, &[*node], &[index], words);
+            findings.violation(Check::NoCrash, record.at_us, &[*node], &[index], words);
         }
     }
 

@@ -11,7 +11,7 @@ use redrill_node::{Fact, KeyspaceChange};
 
 use super::keyspaces::{Execution, Keyspaces};
 use super::loss_ledger::{LedgerBuilder, TurningPoints};
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{DataEvent, Event, NodeNumber, Record, Trace};
 
 pub(super) struct Data {
@@ -115,7 +115,7 @@ impl Data {
                 keys[1],
             );
             let nodes = [*replica, *master];
-            findings.violation(Invariant::D, record.at_us, &nodes, &[index], words);
+            findings.violation(Check::SameKeys, record.at_us, &nodes, &[index], words);
         }
     }
 
@@ -131,7 +131,7 @@ impl Data {
                 let words =
                     format!("{name} continues from data that its master {master} never had");
                 let evidence = [keyspace.index];
-                findings.violation(Invariant::D, keyspace.at_us, &nodes, &evidence, words);
+                findings.violation(Check::Lineage, keyspace.at_us, &nodes, &evidence, words);
             }
         }
     }
@@ -149,7 +149,7 @@ impl Data {
                 reported.push(node);
                 let words = format!("{} has data that no master ever had", cluster.name(node));
                 let evidence = [keyspace.index];
-                findings.violation(Invariant::D, keyspace.at_us, &[node], &evidence, words);
+                findings.violation(Check::Lineage, keyspace.at_us, &[node], &evidence, words);
             }
         }
     }

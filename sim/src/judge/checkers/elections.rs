@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::{Fact, FailoverKind};
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
 
 #[derive(Default)]
@@ -93,12 +93,10 @@ impl Elections {
             .counted
             .get(&(winner, epoch))
             .map_or(&[][..], Vec::as_slice);
-        // Logs of real servers contain granted votes, but not counted ones.
-        let live = cluster.header().is_live();
         let mut voters: Vec<NodeNumber> = granted
             .iter()
             .map(|(voter, _)| *voter)
-            .filter(|voter| live || counted.iter().any(|(from, _)| from == voter))
+            .filter(|voter| counted.iter().any(|(from, _)| from == voter))
             .collect();
         voters.sort_unstable();
         voters.dedup();
@@ -118,7 +116,7 @@ impl Elections {
         );
         let mut evidence: Vec<usize> = granted.iter().map(|(_, index)| *index).collect();
         evidence.push(index);
-        findings.violation(Invariant::V2, at_us, &[winner], &evidence, words);
+        findings.violation(Check::Election, at_us, &[winner], &evidence, words);
     }
 
     /// Whether a master voted for both in an epoch. Two majorities of the same masters always share one.
@@ -156,7 +154,7 @@ impl Elections {
             )
         };
         findings.violation(
-            Invariant::V2,
+            Check::Election,
             at_us,
             &[first, winner],
             &[before, index],
@@ -169,6 +167,7 @@ impl Elections {
 mod tests {
     use redrill_node::FailoverKind;
 
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, assert_valid};
     use super::*;
     use crate::log::trace::StateLoad;

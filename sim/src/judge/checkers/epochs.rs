@@ -15,7 +15,7 @@
 
 use redrill_node::{EpochChange, Fact};
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Phase, ProcessChange, Record, StateLoad};
 use crate::scenario::CrashKind;
 
@@ -138,7 +138,7 @@ impl Epochs {
                     cluster.name(node),
                     now.current_epoch
                 );
-                findings.violation(Invariant::V4, at_us, &[node], &[index], words);
+                findings.violation(Check::EpochsGrow, at_us, &[node], &[index], words);
             }
         } else if let Fact::ConfigEpoch { epoch, why } = fact {
             let Some(known) = self.nodes.get_mut(usize::from(node)) else {
@@ -158,7 +158,7 @@ impl Epochs {
                     cluster.name(node),
                     now.config_epoch
                 );
-                findings.violation(Invariant::V4, at_us, &[node], &[index], words);
+                findings.violation(Check::EpochsGrow, at_us, &[node], &[index], words);
             }
         } else if let Fact::PeerConfigEpoch { node: peer, epoch } = fact {
             let Some(peer) = cluster.number(*peer) else {
@@ -172,7 +172,7 @@ impl Epochs {
                     cluster.name(node),
                     cluster.name(peer)
                 );
-                findings.violation(Invariant::V4, at_us, &[node, peer], &[index], words);
+                findings.violation(Check::EpochsGrow, at_us, &[node, peer], &[index], words);
             }
         } else if let Fact::VoteGranted { to, epoch, .. } | Fact::VoteRefused { to, epoch, .. } =
             fact
@@ -211,14 +211,14 @@ impl Epochs {
             let words = format!(
                 "{name} started with currentEpoch {current_epoch}, but its state file contained {expected}"
             );
-            findings.violation(Invariant::V4, at_us, &[node], &[index], words);
+            findings.violation(Check::EpochIsSaved, at_us, &[node], &[index], words);
         } else if current_epoch < known.seen_by_others && !cluster.membership.has_left(node) {
             let words = format!(
                 "other nodes have seen epoch {} of {name}, but it restarted with currentEpoch {current_epoch}",
                 known.seen_by_others
             );
             findings.violation(
-                Invariant::V4,
+                Check::EpochIsSaved,
                 at_us,
                 &[node],
                 &[known.seen_index, index],
@@ -269,7 +269,7 @@ impl Epochs {
                 cluster.name(other),
                 (at_us - since_us) as f64 / 1e6,
             );
-            findings.violation(Invariant::V4, at_us, &[one, other], &[], words);
+            findings.violation(Check::EpochsGrow, at_us, &[one, other], &[], words);
         }
     }
 }
@@ -278,6 +278,7 @@ impl Epochs {
 mod tests {
     use redrill_node::NodeId;
 
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, assert_valid, id};
     use super::*;
 

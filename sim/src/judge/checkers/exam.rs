@@ -5,7 +5,7 @@
 
 use redrill_node::{Fact, SlotChange};
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::judge::dead_ends::needs_operator;
 use crate::judge::exam::{Examined, Task};
 use crate::log::trace::{Event, Record};
@@ -68,23 +68,23 @@ impl Checker for Exam {
         if is_recovery && self.needs_operator {
             return;
         }
-        let (invariant, words) = match is_recovery {
+        let (check, words) = match is_recovery {
             true => {
                 let words = format!(
                     "{limit_s:.0} s after the last fault, the cluster has not recovered: {problem}"
                 );
-                (Invariant::C, words)
+                (Check::Recovery, words)
             }
             false => {
                 let words = format!(
                     "{} took longer than {limit_s:.1} s: {problem}",
                     task.words()
                 );
-                (Invariant::L, words)
+                (Check::Exam, words)
             }
         };
         let nodes: Vec<_> = node.iter().copied().collect();
-        findings.violation(invariant, record.at_us, &nodes, &[index], words);
+        findings.violation(check, record.at_us, &nodes, &[index], words);
     }
 
     fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}

@@ -12,14 +12,13 @@
 //! its own suspicion. So the FAIL mark of a master that everybody forgot comes late, but it is legal.
 //!
 //! Reads `FailureReported`, `MarkedFailing` and `FailReceived`. The log does not contain renewed
-//! reports, so the age of a report is taken from the mark. Logs of real servers have no reports;
-//! there, only the age is checked.
+//! reports, so the age of a report is taken from the mark.
 
 use std::collections::BTreeMap;
 
 use redrill_node::{Fact, FailCleared, FailureReport, Quirk};
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
 
 #[derive(Default)]
@@ -125,7 +124,7 @@ impl Checker for FailureMarks {
                     cluster.name(suspect),
                 );
                 let nodes = [*listener, suspect];
-                findings.violation(Invariant::F, record.at_us, &nodes, &[index], words);
+                findings.violation(Check::MarkTimes, record.at_us, &nodes, &[index], words);
             }
         } else if let Fact::FailCleared {
             node: suspect,
@@ -150,7 +149,7 @@ impl Checker for FailureMarks {
                     (record.at_us - marked_us) as f64 / 1e6,
                 );
                 let nodes = [*listener, suspect];
-                findings.violation(Invariant::F, record.at_us, &nodes, &[index], words);
+                findings.violation(Check::MarkTimes, record.at_us, &nodes, &[index], words);
             }
         } else if let Fact::FailReceived {
             node: suspect,
@@ -163,8 +162,7 @@ impl Checker for FailureMarks {
             };
             self.marks.entry((*listener, suspect)).or_default().at_us = record.at_us;
             let by_sender = self.marks.get(&(from, suspect));
-            let live = cluster.header().is_live();
-            if !live && !by_sender.is_some_and(|mark| mark.by_itself) {
+            if !by_sender.is_some_and(|mark| mark.by_itself) {
                 let words = format!(
                     "{} received a FAIL message about {} from {}, which never marked it FAIL",
                     cluster.name(*listener),
@@ -172,7 +170,7 @@ impl Checker for FailureMarks {
                     cluster.name(from),
                 );
                 let nodes = [from, suspect];
-                findings.violation(Invariant::F, record.at_us, &nodes, &[index], words);
+                findings.violation(Check::FailMessage, record.at_us, &nodes, &[index], words);
             }
         }
     }
@@ -244,14 +242,14 @@ impl FailureMarks {
                 "{name} marked {suspect} FAIL, but only {votes} of the {quorum} masters that it needs suspect it{why}"
             );
             let nodes = [mark.listener, mark.suspect];
-            findings.violation(Invariant::F, mark.at_us, &nodes, &evidence, words);
+            findings.violation(Check::FailQuorum, mark.at_us, &nodes, &evidence, words);
             return;
         }
         let seen = listener.view.peer(mark.suspect);
         if !seen.suspected {
             let words = format!("{name} marked {suspect} FAIL, but did not suspect it itself");
             let nodes = [mark.listener, mark.suspect];
-            findings.violation(Invariant::F, mark.at_us, &nodes, &evidence, words);
+            findings.violation(Check::FailQuorum, mark.at_us, &nodes, &evidence, words);
         }
     }
 
@@ -268,9 +266,6 @@ impl FailureMarks {
         let valid_ms = 2 * cluster.header().node_timeout_ms;
         if report.age_ms > valid_ms && cluster.operator_commands.config_us.is_none() {
             return Some(format!("the report of {name} is {} ms old", report.age_ms));
-        }
-        if cluster.header().is_live() {
-            return None;
         }
         let received = self
             .reports
@@ -328,6 +323,7 @@ fn may_report(cluster: &ClusterModel<'_>, listener: NodeNumber, by: NodeNumber) 
 mod tests {
     use redrill_node::StateReason;
 
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, assert_valid, id};
     use super::*;
     use crate::log::trace::StateLoad;

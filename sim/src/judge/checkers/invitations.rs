@@ -3,7 +3,7 @@
 //!
 //! When the load stops, it compares the clusters that became one (`membership.rs`) with the operators' `CLUSTER MEET`s.
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Phase, Record};
 
 #[derive(Default)]
@@ -24,7 +24,7 @@ impl Checker for Invitations {
                 "{} joined the cluster, although no operator sent a CLUSTER MEET for it",
                 cluster.names(nodes)
             );
-            findings.violation(Invariant::C, record.at_us, nodes, &[index], words);
+            findings.violation(Check::Invitation, record.at_us, nodes, &[index], words);
         }
     }
 

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Fact, Quirk, SlotChange, SlotRange, VoteRefusal};
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, Header, NodeNumber, Record};
 
 /// A candidate that lost must plan its next election within this time, µs. The cron runs every 100 ms.
@@ -181,7 +181,13 @@ impl LostElections {
                 cluster.name(node),
                 cluster.name(candidate),
             );
-            findings.violation(Invariant::L, at_us, &[node, candidate], &[index], words);
+            findings.violation(
+                Check::NextElection,
+                at_us,
+                &[node, candidate],
+                &[index],
+                words,
+            );
         }
     }
 
@@ -205,7 +211,13 @@ impl LostElections {
                 cluster.name(lost.to),
             );
             let nodes = [candidate, lost.to];
-            findings.violation(Invariant::L, lost.at_us, &nodes, &[lost.index], words);
+            findings.violation(
+                Check::NextElection,
+                lost.at_us,
+                &nodes,
+                &[lost.index],
+                words,
+            );
         }
     }
 }
@@ -241,6 +253,7 @@ fn is_about_own_shard(
 mod tests {
     use redrill_node::{ElectionReset, Engine};
 
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, id};
     use super::*;
 

@@ -13,10 +13,11 @@
 //! fault it is easy to say, so random drills end with an exam ([`crate::exam`]). Decisions that a node makes alone,
 //! such as when a replica asks for votes, are tested in `node/tests`.
 //!
-//! To add a checker, write its file, add a line to `list.rs`, and plant a bug that it must find
+//! To add a checker, write its file, add a line to `list.rs` and to `checks.rs`, and plant a bug that it must find
 //! (`planted_bugs.rs`). `docs/invariants.md` explains the rules to users.
 
 mod acknowledgements;
+mod checks;
 #[doc(hidden)]
 pub mod cluster_model;
 mod cluster_state;
@@ -35,6 +36,7 @@ mod list;
 mod loss_ledger;
 mod lost_elections;
 mod membership;
+mod occasions;
 mod one_vote;
 mod operation_groups;
 mod operator_commands;
@@ -50,6 +52,7 @@ mod state_file;
 #[cfg(test)]
 mod test_log;
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -57,13 +60,16 @@ use serde::{Deserialize, Serialize};
 #[allow(deprecated)]
 #[doc(hidden)]
 pub use crate::old_names::{Code, Exposure, Ledger};
+pub use checks::{Check, NotChecked};
 #[doc(hidden)]
 pub use cluster_model::ClusterModel;
 pub use dual_masters::DualMaster;
 pub use loss_ledger::{LossCause, LossGroup, LossLedger, LostWrite};
+pub use occasions::RuleResult;
 pub use slot_coverage::{SlotCoverage, UnservedSlots};
 pub(crate) use slot_map::describe_slots;
 
+use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, NodeNumber, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
 
@@ -204,7 +210,7 @@ pub struct Unknown {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
-    /// All invariants held.
+    /// No invariant was broken. [`Findings::result`] says which ones were tested.
     Valid,
     /// Something could not be checked.
     Unknown,
@@ -220,6 +226,12 @@ pub struct Findings {
     pub violations: Vec<Violation>,
     /// Ordered by time.
     pub unknowns: Vec<Unknown>,
+    /// The parts of invariants for which the log lacks evidence.
+    #[serde(default)]
+    pub not_checked: Vec<NotChecked>,
+    /// The invariants that had an occasion to break.
+    #[serde(default)]
+    pub tested: BTreeSet<Invariant>,
     /// Acknowledged writes that were lost, and why.
     pub ledger: LossLedger,
     /// Times in which slots had two masters or none.
@@ -257,17 +269,26 @@ impl Findings {
         codes
     }
 
+    /// Whether the log has the evidence for a check.
+    #[must_use]
+    pub fn can(&self, check: Check) -> bool {
+        self.not_checked.iter().all(|it| it.check != check)
+    }
+
     pub(crate) fn violation(
         &mut self,
-        code: Invariant,
+        check: Check,
         at_us: u64,
         nodes: &[NodeNumber],
         evidence: &[usize],
         words: String,
     ) {
+        if !self.can(check) {
+            return;
+        }
         let (nodes, evidence) = (nodes.to_vec(), evidence.to_vec());
         self.violations.push(Violation {
-            code,
+            code: check.invariant(),
             at_us,
             nodes,
             words,
@@ -275,13 +296,20 @@ impl Findings {
         });
     }
 
-    pub(crate) fn unknown(
+    /// A check has its evidence, but cannot decide this case.
+    pub(crate) fn undecided(
         &mut self,
-        code: Option<Invariant>,
+        check: Check,
         at_us: u64,
         evidence: &[usize],
         words: String,
     ) {
+        if self.can(check) {
+            self.unknown(Some(check.invariant()), at_us, evidence, words);
+        }
+    }
+
+    fn unknown(&mut self, code: Option<Invariant>, at_us: u64, evidence: &[usize], words: String) {
         self.unknowns.push(Unknown {
             code,
             at_us,
@@ -294,7 +322,11 @@ impl Findings {
 /// Checks all invariants on a log.
 #[must_use]
 pub fn check(trace: &Trace) -> Findings {
-    let mut findings = Findings::default();
+    let mut findings = Findings {
+        not_checked: NotChecked::all(&trace.header),
+        ..Findings::default()
+    };
+    let mut occasions = occasions::Occasions::default();
     let mut cluster = ClusterModel::new(&trace.header);
     let mut checkers = list::Checkers::new(trace);
     let mut coverage = slot_coverage::CoverageTracker::new(&trace.header);
@@ -304,6 +336,7 @@ pub fn check(trace: &Trace) -> Findings {
         let is_data = record.event.data().is_some();
         if !is_data {
             check_step(&cluster, index, record, &mut findings);
+            occasions.observe(record);
         }
         cluster.apply(record);
         if !is_data {
@@ -312,23 +345,17 @@ pub fn check(trace: &Trace) -> Findings {
         dual_masters.observe(&cluster, record);
     }
     checkers.finish(&cluster, &mut findings);
+    occasions.finish(&trace.records, &mut findings);
     findings.set_coverage(SlotCoverage {
         unserved: coverage.finish(cluster.now_us()),
         dual_masters: dual_masters.finish(cluster.now_us()),
     });
-    let last = trace.records.last().map(|record| &record.event);
-    if let Some(Event::Stopped { why }) = last {
-        findings.unknown(None, cluster.now_us(), &[], why.clone());
-    } else if cluster.phase() != Some(Phase::Done) {
-        let words = match cluster.phase() {
-            Some(phase) => format!("the log ends in phase {}", phase_name(phase)),
-            None => "the log is empty".into(),
-        };
+    if let Some(words) = why_incomplete(trace, &cluster) {
         findings.unknown(None, cluster.now_us(), &[], words);
     }
     if misses_tables(trace) {
         for it in std::mem::take(&mut findings.violations) {
-            let words = format!("{} ({OLD_LOG})", it.words);
+            let words = format!("{} ({NOT_CERTAIN})", it.words);
             findings.unknown(Some(it.code), it.at_us, &it.evidence, words);
         }
     }
@@ -337,12 +364,21 @@ pub fn check(trace: &Trace) -> Findings {
     findings
 }
 
-/// Why a finding in an old log is not certain.
-const OLD_LOG: &str = "not certain, because redrill 0.2 or older wrote this log. It does not say what a node knew after \
-                       its host had lost power";
+fn why_incomplete(trace: &Trace, cluster: &ClusterModel<'_>) -> Option<String> {
+    if let Some(Event::Stopped { why }) = trace.records.last().map(|record| &record.event) {
+        return Some(why.clone());
+    }
+    match cluster.phase() {
+        Some(Phase::Done) => None,
+        Some(phase) => Some(format!("the log ends in phase {}", phase_name(phase))),
+        None => Some("the log is empty".into()),
+    }
+}
 
-/// Whether a node may know something else after a restart than the log says. Versions 0.1 and 0.2 did not record the
-/// node tables of restarted nodes, and a state file that was not synced can be old.
+const NOT_CERTAIN: &str =
+    "not certain, because the log does not show what a node knew after its host had lost power";
+
+/// Whether a node may know something else after a restart than the log says: a state file that was not synced can be old.
 fn misses_tables(trace: &Trace) -> bool {
     let loses_power = |record: &Record| {
         let Event::Process { change, .. } = &record.event else {
@@ -350,7 +386,7 @@ fn misses_tables(trace: &Trace) -> bool {
         };
         *change == ProcessChange::Crashed(CrashKind::PowerOff)
     };
-    trace.header.simulation.is_none() && trace.records.iter().any(loses_power)
+    !trace.header.has(Evidence::TablesAtStart) && trace.records.iter().any(loses_power)
 }
 
 /// A step that had no effect did not test anything, so the run is inconclusive.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::{EpochChange, Fact, NodeId};
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
 
 #[derive(Default)]
@@ -169,7 +169,7 @@ impl OneVote {
             },
             candidates.join(", then for "),
         );
-        findings.violation(Invariant::V1, at_us, &[voter], &evidence, words);
+        findings.violation(Check::OneVote, at_us, &[voter], &evidence, words);
         for vote in votes.iter_mut() {
             vote.is_reported = true;
         }
@@ -199,7 +199,13 @@ impl OneVote {
             cluster.name(voter),
             cluster.name_of(vote.to),
         );
-        findings.violation(Invariant::V1, at_us, &[voter], &[vote.index, index], words);
+        findings.violation(
+            Check::VoteIsSaved,
+            at_us,
+            &[voter],
+            &[vote.index, index],
+            words,
+        );
     }
 
     fn forget(&mut self, voter: NodeNumber) {
@@ -209,6 +215,7 @@ impl OneVote {
 
 #[cfg(test)]
 mod tests {
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, assert_valid};
     use super::*;
     use crate::log::trace::StateLoad;

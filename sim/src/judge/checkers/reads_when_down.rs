@@ -4,7 +4,7 @@
 //! that began and ended while the state was fail all the time.
 
 use super::operation_groups::OperationGroups;
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, Outcome, Record};
 
 pub(super) struct ReadsWhenDown {
@@ -53,7 +53,7 @@ impl Checker for ReadsWhenDown {
                 group.reason as f64 / 1e6,
             );
             let (at_us, nodes) = (group.first_us, [group.node]);
-            findings.violation(Invariant::W, at_us, &nodes, &group.evidence, words);
+            findings.violation(Check::SilentWhenDown, at_us, &nodes, &group.evidence, words);
         }
     }
 }
@@ -69,6 +69,7 @@ fn are_allowed(cluster: &ClusterModel<'_>) -> bool {
 mod tests {
     use redrill_node::StateReason;
 
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, assert_valid};
     use super::*;
 

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use redrill_node::{Fact, NodeId, SlotChange, SlotRange};
 
 use super::slot_map::describe_slots;
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
 
 /// In this time and a node-timeout, a master pings every peer and repeats its claim, µs.
@@ -120,7 +120,13 @@ impl SlotEpochs {
                     cluster.name(owner),
                 );
                 let evidence = [request.index, index];
-                findings.violation(Invariant::V3, at_us, &[voter, candidate], &evidence, words);
+                findings.violation(
+                    Check::SlotEpoch,
+                    at_us,
+                    &[voter, candidate],
+                    &evidence,
+                    words,
+                );
                 return;
             }
         }
@@ -160,6 +166,7 @@ fn still_claims(cluster: &ClusterModel<'_>, owner: NodeNumber, slots: SlotRange)
 mod tests {
     use redrill_node::StateReason;
 
+    use super::super::Invariant;
     use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id};
     use super::*;
 

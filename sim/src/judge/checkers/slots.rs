@@ -9,7 +9,7 @@
 use redrill_node::{Fact, SlotChange, SlotRange};
 
 use super::slot_map::describe_slots;
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
 
 #[derive(Default)]
@@ -98,7 +98,13 @@ fn check_move(
             change.epoch,
         );
         let nodes = [change.node, before, change.owner];
-        findings.violation(Invariant::S, change.at_us, &nodes, &[change.index], words);
+        findings.violation(
+            Check::SlotMove,
+            change.at_us,
+            &nodes,
+            &[change.index],
+            words,
+        );
     }
 }
 
@@ -106,6 +112,7 @@ fn check_move(
 mod tests {
     use redrill_node::NodeId;
 
+    use super::super::Invariant;
     use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id};
     use super::*;
     use crate::log::trace::StateLoad;

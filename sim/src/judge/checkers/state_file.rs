@@ -8,7 +8,7 @@
 
 use redrill_node::{EpochChange, Fact};
 
-use super::{Checker, ClusterModel, Findings, Invariant};
+use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, ProcessChange, Record, StateLoad};
 use crate::scenario::CrashKind;
 
@@ -145,7 +145,7 @@ impl StateFile {
             let mut evidence: Vec<usize> = Vec::new();
             evidence.extend(file.expected.map(|content| content.index));
             evidence.push(index);
-            findings.violation(Invariant::P, at_us, &[node], &evidence, words);
+            findings.violation(Check::StateFile, at_us, &[node], &evidence, words);
         }
         // From now on the disk contains what was read.
         let content = match outcome {
@@ -174,6 +174,7 @@ impl StateFile {
 
 #[cfg(test)]
 mod tests {
+    use super::super::Invariant;
     use super::super::test_log::{Log, assert_breaks, assert_valid};
     use super::*;
 

@@ -12,6 +12,7 @@ use redrill_node::{
 };
 
 use super::{Findings, Invariant, Verdict, check};
+use crate::log::evidence::Evidence;
 use crate::log::trace::{
     ClientInfo, Event, FaultKind, FaultTargets, Header, NodeInfo, NodeNumber, Operation, Outcome,
     Phase, ProcessChange, Record, SCHEMA_VERSION, StateLoad, Trace,
@@ -55,6 +56,11 @@ pub(super) const THIRDS: [SlotRange; 3] = [
 pub(super) const NAMES: [&str; 6] = ["m1", "m2", "m3", "r1", "r2", "r3"];
 
 impl Log {
+    pub(super) fn without(mut self, kind: Evidence) -> Self {
+        self.trace.header.evidence.remove(&kind);
+        self
+    }
+
     /// The log of a healthy cluster, up to 5 s.
     pub(super) fn formed() -> Self {
         let node = |number: usize| NodeInfo {
@@ -93,8 +99,11 @@ impl Log {
             clients: vec![client("c1"), client("c2")],
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 30_000_000,
-            // In this one, contact follows from the faults, which keeps the logs of tests short.
-            simulation: Some(4),
+            simulation: None,
+            // Without these two, the logs of tests are shorter.
+            evidence: (Evidence::ALL.iter().copied())
+                .filter(|it| ![Evidence::Contact, Evidence::Service].contains(it))
+                .collect(),
             expected: None,
         };
         let trace = Trace {

@@ -2,13 +2,17 @@
 
 mod canonical;
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::io::{self, BufRead, Write};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::log::trace::{Header, Record, SCHEMA_VERSION, Trace};
+use crate::log::trace::{Evidence, Header, Record, SCHEMA_VERSION, Trace};
+
+/// The last version of the format whose header does not list its evidence.
+const LAST_WITHOUT_EVIDENCE: u32 = 2;
 
 /// The hash of an event log. A scenario, seed and world always give the same hash, on any number of
 /// threads and in any build. This is how tests find out that a change altered the simulation.
@@ -77,11 +81,14 @@ pub fn read(input: impl BufRead) -> Result<Trace, TraceError> {
             found: version.schema_version,
         });
     }
-    let header: Header = lines.parse("header")?;
+    let mut header: Header = lines.parse("header")?;
     let mut records = Vec::new();
     while let Some(mut record) = lines.next::<Record>("record")? {
         record.event.fill_old_names();
         records.push(record);
+    }
+    if header.schema_version <= LAST_WITHOUT_EVIDENCE {
+        header.evidence = Evidence::of_old_log(&header, &records);
     }
     Ok(Trace { header, records })
 }
@@ -90,9 +97,11 @@ impl TraceHash {
     #[must_use]
     pub fn of(trace: &Trace) -> Self {
         let mut hasher = canonical::Hasher::default();
-        // The hash says what happened. It must not change with what is expected, or with a number that we forgot to
-        // raise.
+        // The hash says what happened. It must not change with what is expected, with a number that we forgot to
+        // raise, or with the list of evidence, which is all that version 3 added.
         hasher.add(&Header {
+            schema_version: trace.header.schema_version.min(LAST_WITHOUT_EVIDENCE),
+            evidence: BTreeSet::new(),
             simulation: None,
             expected: None,
             ..trace.header.clone()
@@ -222,6 +231,7 @@ mod tests {
             clients: vec![],
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 5,
+            evidence: [Evidence::Votes].into(),
             simulation: None,
             expected: None,
         };
@@ -296,6 +306,33 @@ mod tests {
             Err(TraceError::CutOff { line: 3 })
         ));
         assert!(matches!(read(&b""[..]), Err(TraceError::Empty)));
+    }
+
+    /// The sample after its header was edited as text.
+    fn with_header(from: &str, to: &str) -> Trace {
+        let mut bytes = Vec::new();
+        write(&trace(), &mut bytes).unwrap();
+        let text = String::from_utf8(bytes).unwrap();
+        assert!(text.contains(from), "{text}");
+        read(text.replacen(from, to, 1).as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn evidence_that_only_a_newer_release_knows_is_ignored() {
+        let header = with_header(r#"["votes"]"#, r#"["votes","telepathy"]"#).header;
+        assert_eq!(
+            header.lacks(&[Evidence::Votes, Evidence::Roles]),
+            [Evidence::Roles]
+        );
+    }
+
+    #[test]
+    fn an_old_log_gets_the_evidence_of_its_release() {
+        let now = r#""schema-version":3"#;
+        let of_0_3 = with_header(now, r#""schema-version":2,"simulation":6"#).header;
+        assert_eq!(of_0_3.lacks(Evidence::ALL), []);
+        let of_0_2 = with_header(now, r#""schema-version":1"#).header;
+        assert!(of_0_2.has(Evidence::Votes) && !of_0_2.has(Evidence::DataVersions));
     }
 
     #[test]

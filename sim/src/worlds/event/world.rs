@@ -15,7 +15,7 @@ use crate::director::plan::Plan;
 use crate::director::status::NodeStatus;
 use crate::director::world::{CommandId, Hosts, KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
-use crate::log::trace::{NodeNumber, StateLoad};
+use crate::log::trace::{Evidence, NodeNumber, StateLoad};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, HostNumber, Network, Port};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
@@ -58,6 +58,7 @@ pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Ended {
     Ended {
         records,
         not_formed,
+        evidence: Evidence::ALL.to_vec(),
         scheduled_events: Some(world.simulation.handled()),
     }
 }

@@ -24,7 +24,7 @@ use crate::director::plan::Plan;
 use crate::director::status::NodeStatus;
 use crate::director::world::{CommandId, Hosts, KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
-use crate::log::trace::{ClientNumber, NodeNumber, PauseKind, ProcessChange};
+use crate::log::trace::{ClientNumber, Evidence, NodeNumber, PauseKind, ProcessChange};
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, Network};
@@ -107,6 +107,7 @@ pub(crate) fn run(
     let ended = Ended {
         not_formed: director.not_formed().map(str::to_owned),
         records: recorder.borrow_mut().take_records(),
+        evidence: Evidence::ALL.to_vec(),
         scheduled_events: None,
     };
     drop((director, world, sim));

@@ -25,8 +25,9 @@ use super::operator_commands::OperatorCommands;
 use crate::client::operator::{self, Placeholder};
 use crate::judge::succession::Settings;
 use crate::log::contact::BusContact;
+use crate::log::evidence::Evidence;
 use crate::log::trace::{
-    DataEvent, Event, FaultEvent, Header, NodeNumber, PauseKind, Phase, ProcessChange, Record,
+    Event, FaultEvent, Header, NodeNumber, PauseKind, Phase, ProcessChange, Record,
 };
 use crate::scenario::words::list;
 
@@ -79,8 +80,6 @@ pub struct NodeModel {
     pub pause: Option<PauseKind>,
     /// Whether it ever got another IP address.
     pub has_moved: bool,
-    /// Whether the node has ever logged a client's write (`Fact::Wrote`). Real servers do not.
-    pub reports_writes: bool,
     /// Whether `CLUSTER RESET HARD` just removed its node id. The next id that it logs is its new
     /// one.
     awaits_new_id: bool,
@@ -134,7 +133,6 @@ impl<'t> ClusterModel<'t> {
                 refusals: WriteRefusals::default(),
                 pause: None,
                 has_moved: false,
-                reports_writes: false,
                 awaits_new_id: false,
                 view: ClusterView::of_peers(peers_at_start(header, node)),
             });
@@ -271,13 +269,8 @@ impl<'t> ClusterModel<'t> {
     /// Updates the model with the next record.
     pub fn apply(&mut self, record: &Record) {
         self.now_us = record.at_us;
-        if let Some(data) = record.event.data() {
+        if record.event.data().is_some() {
             // Nearly all records are about data, and these do not change the cluster.
-            if let DataEvent::Wrote(node, ..) = data
-                && let Some(node) = self.nodes.get_mut(usize::from(node))
-            {
-                node.reports_writes = true;
-            }
             return;
         }
         if let Some(change) = self.contact.change(record) {
@@ -407,7 +400,7 @@ impl<'t> ClusterModel<'t> {
         if self.nodes[index].process == Process::Unknown {
             self.nodes[index].process = Process::Running;
         }
-        if !self.header.records_service_and_contact() {
+        if !self.header.has(Evidence::Service) {
             infer_refusals(&mut self.nodes[index].refusals, fact);
         }
         match fact {

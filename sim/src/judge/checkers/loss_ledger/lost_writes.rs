@@ -17,7 +17,8 @@ use super::causes::{Causes, Explanation};
 use super::key_index::KeyIndex;
 use super::{LossCause, LostWrite, TurningPoints};
 use crate::judge::checkers::keyspaces::{Data, Execution, KeyspaceNumber, Keyspaces};
-use crate::judge::checkers::{ClusterModel, Findings, Invariant};
+use crate::judge::checkers::{Check, ClusterModel, Findings};
+use crate::log::evidence::Evidence;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
 
 /// Collects what clients wrote, what nodes executed and what the audit found.
@@ -279,9 +280,9 @@ impl Search<'_, '_> {
         );
         let at_us = self.cluster.now_us();
         if by_hand {
-            findings.unknown(Some(Invariant::D), at_us, &[audit.index], words);
+            findings.undecided(Check::FinalValues, at_us, &[audit.index], words);
         } else {
-            findings.violation(Invariant::D, at_us, &node, &[audit.index], words);
+            findings.violation(Check::FinalValues, at_us, &node, &[audit.index], words);
         }
     }
 
@@ -355,9 +356,8 @@ impl Search<'_, '_> {
     }
 
     fn cause_without_execution(&self, write: &Write) -> Explanation {
-        let node = write.node.and_then(|node| self.cluster.node(node));
         match write.node {
-            Some(number) if node.is_some_and(|node| node.reports_writes) => {
+            Some(number) if self.cluster.header().has(Evidence::Executions) => {
                 let name = self.cluster.name(number);
                 let why = format!("{name} acknowledged it, but never executed it");
                 Explanation::new(LossCause::Unexplained, why, &[])
@@ -376,7 +376,7 @@ fn report_missing_audit(cluster: &ClusterModel<'_>, findings: &mut Findings) {
         let words = format!(
             "the audit read no keys, so {acknowledged} acknowledged writes could not be checked"
         );
-        findings.unknown(Some(Invariant::D), cluster.now_us(), &[], words);
+        findings.undecided(Check::FinalValues, cluster.now_us(), &[], words);
     }
 }
 
@@ -384,7 +384,7 @@ fn report_unread(cluster: &ClusterModel<'_>, unread: &[usize], findings: &mut Fi
     findings.ledger.unread = unread.len();
     if let Some(first) = unread.first() {
         let words = format!("{} written keys could not be read", unread.len());
-        findings.unknown(Some(Invariant::D), cluster.now_us(), &[*first], words);
+        findings.undecided(Check::FinalValues, cluster.now_us(), &[*first], words);
     }
 }
 
@@ -412,9 +412,9 @@ fn flag(cluster: &ClusterModel<'_>, lost: &[LostWrite], findings: &mut Findings)
             .map_or(&[][..], |write| write.evidence.as_slice());
         if cause == LossCause::Unexplained {
             let nodes: Vec<NodeNumber> = node.into_iter().collect();
-            findings.violation(Invariant::D, at_us, &nodes, evidence, words);
+            findings.violation(Check::LossCause, at_us, &nodes, evidence, words);
         } else {
-            findings.unknown(Some(Invariant::D), at_us, evidence, words);
+            findings.undecided(Check::LossCause, at_us, evidence, words);
         }
     }
 }

@@ -1,0 +1,194 @@
+//! The parts of each invariant, and the evidence that they read.
+//!
+//! A checker reports under a [`Check`]. If the log lacks evidence for it, the report is dropped and the result says
+//! "not checked". So checkers do not ask what a log has, and none can raise an alarm about a record that was never written.
+
+use serde::{Deserialize, Serialize};
+
+use super::Invariant;
+use crate::log::evidence::Evidence;
+use crate::log::trace::Header;
+
+macro_rules! checks {
+    ($($invariant:ident $check:ident $words:literal reads $($kind:ident),+;)*) => {
+        /// A part of an invariant.
+        #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+        #[serde(rename_all = "kebab-case")]
+        pub enum Check {
+            $(#[doc = $words] $check,)*
+        }
+
+        impl Check {
+            pub const ALL: &'static [Self] = &[$(Self::$check,)*];
+
+            #[must_use]
+            pub const fn invariant(self) -> Invariant {
+                match self {
+                    $(Self::$check => Invariant::$invariant,)*
+                }
+            }
+
+            /// What it requires.
+            #[must_use]
+            pub const fn words(self) -> &'static str {
+                match self {
+                    $(Self::$check => $words,)*
+                }
+            }
+
+            #[must_use]
+            pub const fn reads(self) -> &'static [Evidence] {
+                match self {
+                    $(Self::$check => &[$(Evidence::$kind),+],)*
+                }
+            }
+        }
+    };
+}
+
+checks! {
+    V1 OneVote "a master votes once per epoch" reads Roles, Votes;
+    V1 VoteIsSaved "a master remembers its vote after a restart" reads Roles, Votes, StateFiles;
+    V2 Election "an epoch has one winner, with a quorum of votes" reads Roles, NodeTables, Votes;
+    V3 SlotEpoch "no master votes for slots with an old config epoch" reads NodeTables, Votes;
+    V4 EpochsGrow "epochs never decrease, and masters have different ones" reads Roles, NodeTables;
+    V4 EpochIsSaved "a node remembers its epoch after a restart" reads Roles, NodeTables, StateFiles;
+    F FailQuorum "a FAIL mark has a quorum of reports" reads NodeTables, Suspicions, FailMarks, FailureReports;
+    F FailMessage "only a node with a quorum sends a FAIL message" reads FailMarks;
+    F MarkTimes "PFAIL comes and FAIL goes only after their time" reads Suspicions, FailMarks, Reasons;
+    W SilentWhenDown "a node serves no clients in state fail" reads Operations, Roles;
+    W DownInTime "a master refuses writes in a minority, and soon after a restart" reads Operations, Roles, NodeTables, Executions;
+    W RejoinDelay "a master refuses writes soon after a minority" reads Operations, Roles, Executions, Reasons;
+    W DownIfNeeded "a node is in state fail if its table requires it" reads Operations, Roles, NodeTables, Suspicions, FailMarks;
+    S SlotMove "slots move only to a higher config epoch" reads NodeTables, Reasons;
+    C Recovery "the cluster recovers after the last fault" reads NodeTables, FinalState;
+    C NoCrash "no server crashes" reads Crashes;
+    C Invitation "no node joins without a CLUSTER MEET" reads Drill, NodeTables;
+    L Exam "the cluster passes its exam" reads FinalState;
+    L UpIfPossible "a node is in state ok if its table allows it" reads Operations, Roles, NodeTables, Suspicions, FailMarks;
+    L NextElection "a replica learns why it lost an election" reads NodeTables, Votes, Reasons;
+    D FinalValues "each key has a value that a client wrote" reads Operations, Audit;
+    D LossCause "each lost write has an allowed cause" reads Operations, Roles, Executions, DataVersions;
+    D Lineage "a replica has only data that a master had" reads Roles, Executions, DataVersions;
+    D SameKeys "a replica in sync has the keys of its master" reads ReplicaContents;
+    P StateFile "the state file is never lost or damaged" reads Roles, StateFiles;
+}
+
+/// A part of an invariant for which the log lacks evidence. Unlike [`super::Unknown`], it is the same in all runs of a
+/// world, and does not change the verdict.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct NotChecked {
+    pub code: Invariant,
+    pub check: Check,
+    pub lacks: Vec<Evidence>,
+}
+
+impl NotChecked {
+    pub(super) fn all(header: &Header) -> Vec<Self> {
+        let each = Check::ALL.iter().map(|&check| Self {
+            code: check.invariant(),
+            check,
+            lacks: header.lacks(check.reads()),
+        });
+        each.filter(|it| !it.lacks.is_empty()).collect()
+    }
+
+    /// `no server crashes: the log does not show failed assertions`.
+    #[must_use]
+    pub fn words(&self) -> String {
+        format!(
+            "{}: {}",
+            self.check.words(),
+            Evidence::not_shown(&self.lacks)
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use redrill_node::{Bug, Fact};
+
+    use super::super::{Findings, LossCause, RuleResult, Verdict, check};
+    use super::*;
+    use crate::WorldKind;
+    use crate::log::trace::Event;
+    use crate::scenario::samples::{SECOND, at, kill_master, named};
+    use crate::scenario::{CrashKind, NodeChange, Scenario, StepAction};
+
+    /// The findings about a run whose log lacks some evidence.
+    fn without(kinds: &[Evidence], scenario: &Scenario) -> Findings {
+        let mut trace = crate::run(scenario, 0, WorldKind::Event).unwrap().trace;
+        trace.header.evidence.retain(|kind| !kinds.contains(kind));
+        trace
+            .records
+            .retain(|it| !kinds.iter().any(|kind| is_of(*kind, &it.event)));
+        check(&trace)
+    }
+
+    fn is_of(kind: Evidence, event: &Event) -> bool {
+        let Event::Node { fact, .. } = event else {
+            return matches!(
+                (kind, event),
+                (
+                    Evidence::StateFiles,
+                    Event::StateSaved { .. } | Event::StateLoaded { .. }
+                ) | (Evidence::Audit, Event::Audited { .. })
+            );
+        };
+        matches!(
+            (kind, fact),
+            (
+                Evidence::Votes,
+                Fact::VoteGranted { .. } | Fact::VoteReceived { .. }
+            ) | (Evidence::Suspicions, Fact::PossiblyFailing { .. })
+                | (Evidence::FailMarks, Fact::MarkedFailing { .. })
+                | (Evidence::FailureReports, Fact::FailureReported { .. })
+                | (Evidence::Executions, Fact::Wrote { .. })
+                | (Evidence::DataVersions, Fact::Keyspace { .. })
+        )
+    }
+
+    #[test]
+    fn records_that_a_log_does_not_promise_raise_no_alarm() {
+        for kind in Evidence::ALL {
+            let findings = without(&[*kind], &kill_master());
+            assert_eq!(
+                findings.verdict(),
+                Verdict::Valid,
+                "{kind:?}: {findings:#?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_rule_without_its_evidence_is_not_checked() {
+        let findings = without(&[Evidence::Votes, Evidence::Reasons], &kill_master());
+        assert_eq!(findings.result(Invariant::V2), RuleResult::NotChecked);
+        assert_eq!(findings.result(Invariant::F), RuleResult::PartlyChecked);
+        assert_eq!(findings.result(Invariant::D), RuleResult::Held);
+    }
+
+    #[test]
+    fn what_is_seen_from_outside_shows_a_bug_and_lost_writes() {
+        use Evidence::{DataVersions, Executions, Reasons, StateFiles};
+        let inside = [Reasons, StateFiles, Executions, DataVersions];
+        let mut scenario = kill_master();
+        scenario.config.bugs = vec![Bug::FailsShortOfQuorum];
+        assert_eq!(without(&inside, &scenario).broken(), [Invariant::F]);
+
+        let back_at_once = StepAction::Crash {
+            target: named("m1"),
+            how: CrashKind::Kill,
+            restart_after_us: Some(100_000),
+            change: NodeChange::default(),
+        };
+        let scenario = Scenario {
+            steps: vec![at(2 * SECOND, None, back_at_once)],
+            ..kill_master()
+        };
+        let (all, outside) = (without(&[], &scenario), without(&inside, &scenario));
+        assert_eq!(outside.verdict(), Verdict::Valid);
+        let lost = all.ledger.lost.len();
+        assert_eq!(outside.ledger.by_cause(), [(LossCause::Open, lost)].into());
+    }
+}
