@@ -5,15 +5,16 @@
 //! well: its value is a lower bound, "at least 32 s". Failovers without a cause have gaps, but no
 //! other times, because there is no fault from which to count. Pauses that a host survived do not
 //! count: there can be hundreds of them for each failure. Quantiles are interpolated linearly,
-//! see [`quantile`]. Without values, only `count` has a result: the sum over the runs if there is one
-//! value per run, otherwise the number of values.
+//! see [`quantile`]. `count` is the sum over the runs if there is one value per run, otherwise the number of
+//! values.
 
 use redrill_sim::scenario::{
     Comparison, Expectation, ExpectedStep, Measure, Per, Statistic, StepExpectation, Unit,
 };
 use serde::{Deserialize, Serialize};
 
-use crate::measures::{Failover, Measures, ShardOutage};
+use crate::measures::Measures;
+pub use crate::measures::Value;
 use crate::statistics::quantile;
 
 /// The result of an expectation.
@@ -39,9 +40,12 @@ pub struct EvaluatedExpectation {
     pub bound: f64,
     /// The measured value, in ms for times; `None` without values.
     pub measured: Option<f64>,
-    /// Whether the true value is higher, because an outage had not ended when the drill did.
+    /// Whether the true value may be higher: an outage had not ended when the drill did, or see `why_incomplete`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub at_least: bool,
+    /// Why the measure could not be taken completely, see [`Measures::lower_bounds`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub why_incomplete: Option<String>,
     /// Number of values.
     pub samples: usize,
     pub outcome: ExpectationOutcome,
@@ -78,34 +82,6 @@ pub struct EvaluatedStep {
     pub outcome: ExpectationOutcome,
 }
 
-/// A value of a measure.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Value {
-    /// In ms for times.
-    pub value: f64,
-    /// Whether it is only a lower bound, because an outage had not ended when the drill did, or
-    /// because a failover never happened.
-    pub at_least: bool,
-}
-
-impl Value {
-    const fn exact(value: f64) -> Self {
-        Self {
-            value,
-            at_least: false,
-        }
-    }
-
-    /// The value, or infinity if it is only a lower bound. Statistics treat such values as censored.
-    #[must_use]
-    pub const fn or_infinity(self) -> f64 {
-        match self.at_least {
-            true => f64::INFINITY,
-            false => self.value,
-        }
-    }
-}
-
 const fn is_false(value: &bool) -> bool {
     !*value
 }
@@ -114,98 +90,41 @@ const fn is_false(value: &bool) -> bool {
 #[doc(hidden)]
 #[must_use]
 pub fn values(measure: Measure, runs: &[&Measures]) -> Vec<Value> {
-    let failovers = |value: fn(&Failover) -> Option<f64>| -> Vec<Value> {
-        let failovers = runs.iter().flat_map(|run| run.real_failovers());
-        failovers.filter_map(value).map(Value::exact).collect()
+    runs.iter().flat_map(|run| run.values(measure)).collect()
+}
+
+/// A statistic over all runs; `None` without values.
+#[must_use]
+pub fn summarize(measure: Measure, statistic: Statistic, runs: &[&Measures]) -> Option<Value> {
+    let (least, most) = range(measure, statistic, runs)?;
+    Some(Value {
+        value: least,
+        at_least: most > least,
+    })
+}
+
+/// The true result lies between these two: what was not measured is as low as it can be, or infinite.
+fn range(measure: Measure, wanted: Statistic, runs: &[&Measures]) -> Option<(f64, f64)> {
+    let mut values = values(measure, runs);
+    let is_missing = |run: &&&Measures| match measure.per() {
+        Per::Run => run.values(measure).is_empty(),
+        Per::Failover | Per::Mistake => run.lower_bounds.contains_key(&measure),
     };
-    // Failovers without a cause have no time from which to count.
-    let caused = |value: fn(&Failover) -> Option<f64>| -> Vec<Value> {
-        let failovers = runs.iter().flat_map(|run| run.real_failovers());
-        let caused = failovers.filter(|failover| failover.fault_at_ms.is_some());
-        caused.filter_map(value).map(Value::exact).collect()
-    };
-    let each = |value: fn(&Measures) -> f64| -> Vec<Value> {
-        let values = runs.iter().map(|run| value(run));
-        values.map(Value::exact).collect()
-    };
-    let some = |value: fn(&Measures) -> Option<f64>| -> Vec<Value> {
-        let values = runs.iter().filter_map(|run| value(run));
-        values.map(Value::exact).collect()
-    };
-    match measure {
-        Measure::FailoverTime => {
-            let mut times = caused(|it| Some(it.won_ms));
-            times.extend(runs.iter().flat_map(|run| missing_failovers(run)));
-            times
-        }
-        Measure::DetectionTime => caused(|it| it.first_pfail_ms),
-        Measure::AgreementTime => caused(Failover::agreement_ms),
-        Measure::ElectionDelay => caused(Failover::election_delay_ms),
-        Measure::VoteTime => caused(Failover::vote_ms),
-        Measure::ConvergenceTime => failovers(Failover::convergence_ms),
-        Measure::CatchUpTime => failovers(Failover::catch_up_ms),
-        Measure::WriteGap => gaps(
-            runs,
-            |it| (it.write_gap_ms, it.write_gap_is_open),
-            |it| (it.write_gap_ms, it.write_gap_is_open),
-        ),
-        Measure::ReadGap => gaps(
-            runs,
-            |it| (it.read_gap_ms, it.read_gap_is_open),
-            |it| (it.read_gap_ms, it.read_gap_is_open),
-        ),
-        Measure::WriteUnavailability => each(|run| run.write_unavailable_ms),
-        Measure::ReadUnavailability => each(|run| run.read_unavailable_ms),
-        Measure::CoverageGap => each(|run| run.coverage_gap_ms),
-        Measure::LostAckedWrites => each(|run| run.lost_acked_writes as f64),
-        Measure::FalseFailovers => each(|run| run.false_failovers as f64),
-        Measure::Failovers => each(|run| run.failovers.len() as f64),
-        Measure::Mistakes => each(|run| run.mistakes.count() as f64),
-        Measure::MistakeTime => runs.iter().flat_map(|run| mistake_times(run)).collect(),
-        Measure::FailedOperations => some(|run| run.operations.failed_share),
-        Measure::LatencyP99 => some(|run| run.operations.latency.map(|latency| latency.p99_ms)),
-        Measure::DualMasterTime => each(|run| run.dual_master_ms),
-        Measure::BusBandwidth => some(|run| run.bus_bytes_per_node_s),
+    let missing = runs.iter().filter(is_missing).count();
+    if wanted == Statistic::Count && measure.per() != Per::Run && !runs.is_empty() {
+        let count = values.len() as f64;
+        return Some((count, if missing > 0 { f64::INFINITY } else { count }));
     }
-}
-
-/// The outages that a failover should have ended, and did not.
-fn missing_failovers(run: &Measures) -> impl Iterator<Item = Value> {
-    let missing = run.unresolved_outages().filter(|it| it.deserved_failover);
-    missing.map(|outage| Value {
-        value: outage.lasted_ms,
-        at_least: true,
-    })
-}
-
-/// The gaps of clients: one for each failover, and one for each outage without a failover.
-fn gaps(
-    runs: &[&Measures],
-    of_failover: fn(&Failover) -> (Option<f64>, bool),
-    of_outage: fn(&ShardOutage) -> (Option<f64>, bool),
-) -> Vec<Value> {
-    let failovers = runs
-        .iter()
-        .flat_map(|run| run.real_failovers())
-        .map(of_failover);
-    let others = runs.iter().flat_map(|run| run.unresolved_outages());
-    let gaps = failovers.chain(others.map(of_outage));
-    gaps.filter_map(|(ms, at_least)| {
-        Some(Value {
-            value: ms?,
-            at_least,
-        })
-    })
-    .collect()
-}
-
-fn mistake_times(run: &Measures) -> impl Iterator<Item = Value> {
-    let ended = run.mistakes.lengths_ms.iter().copied().map(Value::exact);
-    let open = run.mistakes.open_ms.iter().map(|ms| Value {
-        value: *ms,
-        at_least: true,
-    });
-    ended.chain(open)
+    if values.is_empty() {
+        return None;
+    }
+    values.extend(std::iter::repeat_n(Value::at_least(0.0), missing));
+    let of = |value: fn(Value) -> f64| {
+        let mut sorted: Vec<f64> = values.iter().copied().map(value).collect();
+        sorted.sort_unstable_by(f64::total_cmp);
+        statistic(wanted, &sorted)
+    };
+    of(|it| it.value).zip(of(Value::or_infinity))
 }
 
 /// Evaluates the expectations of a drill.
@@ -218,35 +137,34 @@ pub fn evaluate(expectations: &[Expectation], runs: &[&Measures]) -> Vec<Evaluat
 }
 
 fn evaluate_one(expectation: &Expectation, runs: &[&Measures]) -> EvaluatedExpectation {
-    let values = values(expectation.measure, runs);
-    let of = |value: fn(Value) -> f64| {
-        let mut sorted: Vec<f64> = values.iter().copied().map(value).collect();
-        sorted.sort_unstable_by(f64::total_cmp);
-        statistic(expectation.measure, expectation.statistic, &sorted).filter(|_| !runs.is_empty())
-    };
-    // The true result lies between these two: unfinished outages end now, or never.
-    let (least, most) = (of(|value| value.value), of(Value::or_infinity));
-    let is_met = |result| holds(result, expectation.comparison, expectation.bound);
-    let outcome = match (least.map(is_met), most.map(is_met)) {
-        (Some(true), Some(true)) => ExpectationOutcome::Met,
-        (Some(false), Some(false)) => ExpectationOutcome::Missed,
-        (Some(_) | None, _) => ExpectationOutcome::NotEnoughData,
-    };
+    let (measure, bound) = (expectation.measure, expectation.bound);
+    let range = range(measure, expectation.statistic, runs);
+    let outcome = range.map_or(ExpectationOutcome::NotEnoughData, |(least, most)| {
+        let is_met = |result| holds(result, expectation.comparison, bound);
+        match (is_met(least), is_met(most)) {
+            (true, true) => ExpectationOutcome::Met,
+            // `==` can still be met between them.
+            (false, false) if !(least < bound && bound < most) => ExpectationOutcome::Missed,
+            _ => ExpectationOutcome::NotEnoughData,
+        }
+    });
+    let why = runs.iter().find_map(|run| run.lower_bounds.get(&measure));
     EvaluatedExpectation {
         text: expectation.text.clone(),
         line: expectation.line,
         measure: expectation.measure,
         statistic: expectation.statistic,
         bound: expectation.bound,
-        measured: least,
-        at_least: least != most,
-        samples: values.len(),
+        measured: range.map(|(least, _)| least),
+        at_least: range.is_some_and(|(least, most)| most > least),
+        why_incomplete: why.cloned(),
+        samples: values(measure, runs).len(),
         outcome,
     }
 }
 
 /// `sorted` must be in ascending order. `None` if it is too short.
-fn statistic(measure: Measure, statistic: Statistic, sorted: &[f64]) -> Option<f64> {
+fn statistic(statistic: Statistic, sorted: &[f64]) -> Option<f64> {
     match statistic {
         Statistic::Min => sorted.first().copied(),
         Statistic::Max => sorted.last().copied(),
@@ -255,7 +173,6 @@ fn statistic(measure: Measure, statistic: Statistic, sorted: &[f64]) -> Option<f
         }
         Statistic::Median => quantile(sorted, 0.5),
         Statistic::Percentile(percent) => quantile(sorted, percent / 100.0),
-        Statistic::Count if measure.per() != Per::Run => Some(sorted.len() as f64),
         Statistic::Count => Some(sorted.iter().sum()),
     }
 }
@@ -306,6 +223,7 @@ pub fn evaluate_steps(steps: &[ExpectedStep], run: &Measures) -> Vec<EvaluatedSt
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::measures::Failover;
     use crate::measures::{FailoverHow, StepMeasure};
 
     fn failover(won_ms: f64, fault_at_ms: Option<f64>) -> Failover {
@@ -365,6 +283,43 @@ mod tests {
         let runs: Vec<&Measures> = runs.iter().collect();
         let evaluated = &evaluate(&[expectation], &runs)[0];
         (evaluated.measured, evaluated.outcome)
+    }
+
+    #[test]
+    fn a_lower_bound_decides_only_what_every_higher_value_would() {
+        let mut run = run(&[]);
+        run.lower_bounds
+            .insert(Measure::LostAckedWrites, "unread".into());
+        let outcome = |comparison, bound| {
+            let lost = expect(Measure::LostAckedWrites, Statistic::Max, comparison, bound);
+            evaluate(&[lost], &[&run])[0].outcome
+        };
+        assert_eq!(outcome(Comparison::Equal, 0.0), ExpectationOutcome::Missed);
+        assert_eq!(outcome(Comparison::Greater, 1.0), ExpectationOutcome::Met);
+        for bound in [2.0, 5.0] {
+            assert_eq!(
+                outcome(Comparison::Equal, bound),
+                ExpectationOutcome::NotEnoughData
+            );
+        }
+    }
+
+    #[test]
+    fn runs_without_a_value_do_not_count_as_good_ones() {
+        let mut measured = run(&[1000.0]);
+        measured.bus_bytes_per_node_s = Some(1.0);
+        let aborted = Measures::not_taken();
+        for measure in [Measure::BusBandwidth, Measure::FailoverTime] {
+            for statistic in [Statistic::Max, Statistic::Count] {
+                let limit = [expect(measure, statistic, Comparison::Less, 5000.0)];
+                assert_eq!(
+                    evaluate(&limit, &[&measured])[0].outcome,
+                    ExpectationOutcome::Met
+                );
+                let both = evaluate(&limit, &[&measured, &aborted]);
+                assert_eq!(both[0].outcome, ExpectationOutcome::NotEnoughData);
+            }
+        }
     }
 
     #[test]

@@ -153,7 +153,23 @@ fn update_run(run: &mut Value) -> Result<(), serde_json::Error> {
         }
         (true, true) | (false, false) => {}
     }
+    if !run.contains_key("invariants") {
+        mark_unread_keys(run);
+    }
     Ok(())
+}
+
+/// Up to 0.3, only a sentence said that the number of lost writes is a lower bound.
+fn mark_unread_keys(run: &mut Map<String, Value>) {
+    let unknowns = run.get("unknowns").and_then(Value::as_array);
+    let mut sentences = unknowns.into_iter().flatten().filter_map(Value::as_str);
+    let is_unread = |it: &&str| {
+        it.ends_with("keys could not be read") || it.starts_with("the audit read no keys")
+    };
+    if let Some(why) = sentences.find(is_unread) {
+        let bounds = serde_json::json!({ "lost-acked-writes": why });
+        run.insert("lower_bounds".into(), bounds);
+    }
 }
 
 /// Adds the list `to`, whose entries are made from those of `from`.
@@ -217,6 +233,19 @@ fn unanswered(outage: ShardOutage) -> Option<Unanswered> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_old_run_that_could_not_read_its_keys_does_not_say_that_nothing_was_lost() {
+        let mut old = RunSummary::failed(7, String::new());
+        old.measures = Some(crate::measures::Measures::default());
+        old.unknowns
+            .push("12 written keys could not be read".into());
+        let measures = run(serde_json::to_value(old).unwrap()).unwrap().measures;
+        let lost = measures
+            .unwrap()
+            .values(redrill_sim::scenario::Measure::LostAckedWrites);
+        assert!(lost[0].at_least);
+    }
 
     #[test]
     fn a_run_with_damaged_measures_is_not_an_aborted_run() {

@@ -3,7 +3,9 @@
 use redrill_node::{Bug, Engine, Fact, Quirk};
 use redrill_reports::measures::Measures;
 use redrill_sim::checkers::check;
-use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, Selector, Step, StepAction, Trigger};
+use redrill_sim::scenario::{
+    CrashKind, Measure, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
+};
 use redrill_sim::trace::{Event, Trace};
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind, in_parallel, run};
@@ -45,6 +47,9 @@ pub struct Rollout {
     pub order: Order,
     /// Acknowledged writes that were lost, in the worst run.
     pub lost_acked_writes: u64,
+    /// Whether more may be lost, because some writes could not be checked.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lost_is_lower_bound: bool,
     /// Why most of them were lost, in the words of `redrill run`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why_lost: Option<String>,
@@ -60,7 +65,10 @@ impl Rollout {
     /// Whether all nodes started, all replicas were in sync, and no write was lost.
     #[must_use]
     pub fn is_safe(&self) -> bool {
-        self.lost_acked_writes == 0 && self.not_started.is_empty() && self.not_synced.is_empty()
+        self.lost_acked_writes == 0
+            && !self.lost_is_lower_bound
+            && self.not_started.is_empty()
+            && self.not_synced.is_empty()
     }
 }
 
@@ -131,6 +139,8 @@ pub fn roll_out(
         to: to.name(),
         order,
         lost_acked_writes: worst.map_or(0, |(measures, _)| measures.lost_acked_writes),
+        lost_is_lower_bound: (runs.iter())
+            .any(|(it, _)| it.lower_bounds.contains_key(&Measure::LostAckedWrites)),
         why_lost: main_loss(losses),
         coverage_gap_ms: (runs.iter())
             .map(|(measures, _)| measures.coverage_gap_ms)

@@ -67,7 +67,9 @@ fn rate<'a>(layout: &Layout<'a>, measure: Measure, title: &str) -> Panel<'a> {
     Panel {
         title: format!("{title}, 95 % intervals"),
         lines: layout.lines_of(false, |index| {
-            let rate = statistics[index].measure(measure)?.rate()?;
+            // A lower bound is not drawn, because it would look like a result.
+            let measured = statistics[index].measure(measure);
+            let rate = measured.filter(|it| it.lower_bounds == 0)?.rate()?;
             Some(Point::from(rate).times(DAYS_PER_YEAR))
         }),
         goals: layout.goals(measure, |statistic| statistic == GoalStatistic::PerDay),

@@ -108,7 +108,7 @@ fn column(place: usize, bar: Bar, tallest: f64, measure: Measure) -> Markup {
     };
     let mut words = format!("{}: {range}", counted(bar.count.into(), "value"));
     if bar.at_least > 0 {
-        words += &format!("; {} had not ended", bar.at_least);
+        words += &format!("; {} may be higher", bar.at_least);
     }
     let left = place as f64 * 100.0 / BARS as f64;
     html! {

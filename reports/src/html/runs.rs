@@ -3,7 +3,8 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use redrill_sim::checkers::Verdict;
-use redrill_sim::scenario::Measure;
+use redrill_sim::scenario::Statistic::{Max, Median, Min, Percentile};
+use redrill_sim::scenario::{Measure, Unit};
 
 use super::data::Data;
 use super::histogram::histogram;
@@ -12,7 +13,7 @@ use super::{POLICY, RunReport, SCRIPT, events_section, head, outcome_words, time
 use crate::measures::Measures;
 use crate::model::Model;
 use crate::summary::{DrillOutcome, Failure, PASSED, Summary, by_result, measure_key};
-use crate::text::{counted, grouped, in_unit};
+use crate::text::{counted, grouped};
 
 /// The failed seeds that are visible at once. Further ones must be unfolded.
 const FIRST_FAILED: usize = 10;
@@ -116,7 +117,6 @@ fn verdicts(summary: &Summary) -> Markup {
         grouped(runs.count() as u64)
     };
     let measures = || summary.runs.iter().filter_map(|run| run.measures.as_ref());
-    let lost: u64 = measures().map(|run| run.lost_acked_writes).sum();
     let unresolved = measures().filter(|run| run.unresolved_outages().next().is_some());
     html! {
         @if !summary.explanations.is_empty() {
@@ -148,7 +148,7 @@ fn verdicts(summary: &Summary) -> Markup {
                 &grouped(unresolved.count() as u64),
                 "seeds in which a shard was down and no replica took over",
             ))
-            (card("lost writes", &grouped(lost), "acknowledged writes that were lost, over all seeds"))
+            (card("lost writes", &summary.lost_writes().cell(Unit::Number), "acknowledged writes that were lost, over all seeds"))
         }
     }
 }
@@ -221,7 +221,7 @@ fn distributions(summary: &Summary) -> Markup {
         section aria-labelledby="distributions" {
             h2 #distributions { "Distributions over all seeds" }
             p.note {
-                "The dashed line is the expected limit. Hatched: the outage had not ended when the drill did."
+                "The dashed line is the expected limit. Hatched: only a lower bound, for example because the outage had not ended when the drill did."
             }
             @for measure in shown {
                 @match histogram(measure, &runs, &summary.expectations) {
@@ -262,8 +262,8 @@ fn all_measures(summary: &Summary) -> Markup {
                         tr {
                             th scope="row" { (measure.name()) }
                             td.number { (grouped(it.count as u64)) }
-                            @for value in [it.min, it.p50, it.p95, it.p99, it.max] {
-                                td.number { (in_unit(value, measure.unit())) }
+                            @for statistic in [Min, Median, Percentile(95.0), Percentile(99.0), Max] {
+                                td.number { (summary.cell(measure, statistic)) }
                             }
                         }
                     }

@@ -3,13 +3,13 @@
 use maud::{Markup, PreEscaped, html};
 use redrill_node::SlotRange;
 use redrill_sim::checkers::{Invariant, LossCause, LostWrite, RuleResult, Verdict};
-use redrill_sim::scenario::StepExpectation;
+use redrill_sim::scenario::{Measure, Per, StepExpectation, Unit};
 use redrill_sim::trace::NodeNumber;
 use redrill_sim::weather::WeatherKind;
 
 use super::RunReport;
 use crate::expectations::ExpectationOutcome;
-use crate::measures::FailoverHow;
+use crate::measures::{FailoverHow, Value};
 use crate::model::{EventKind, Failover, Importance, Model, Problem, WeatherGroup};
 use crate::summary::{DrillOutcome, by_result, measured};
 use crate::text::{grouped, length, length_ms, seconds_since};
@@ -45,7 +45,6 @@ pub(super) fn head(model: &Model, run: &RunReport<'_>) -> Markup {
 /// The verdict, the phases of each failover, and the effects on clients.
 pub(super) fn verdicts(model: &Model, run: &RunReport<'_>) -> Markup {
     let (class, sign, words) = super::outcome_words(run.outcome);
-    let exposure = &run.findings.coverage;
     let ledger = &run.findings.ledger;
     html! {
         @if !run.explanations.is_empty() {
@@ -71,13 +70,12 @@ pub(super) fn verdicts(model: &Model, run: &RunReport<'_>) -> Markup {
             @if !run.expectations.is_empty() || !run.steps.is_empty() {
                 (expectations_card(run))
             }
-            (card("coverage gap", &length(exposure.coverage_gap_us()), "longest time in which some slot was not served"))
-            @if exposure.dual_master_us() > 0 {
-                (card("dual-master time", &length(exposure.dual_master_us()), "longest time in which two masters acknowledged writes to the same slot"))
+            @for (measure, value) in run.measures.headlines() {
+                (card(&measure.name().replace('-', " "), &cell(measure, value), measure.meaning()))
             }
             (card(
                 "lost writes",
-                &grouped(ledger.lost.len() as u64),
+                &lost(run).cell(Unit::Number),
                 &format!("of {} acknowledged", grouped(ledger.acknowledged as u64)),
             ))
             (card(
@@ -195,7 +193,7 @@ fn failover_card(model: &Model, failover: &Failover) -> Markup {
                 div.part {
                     div.bar {}
                     div.name { "write gap" }
-                    div.value { (length_ms(gap_ms)) }
+                    div.value { @if measured.write_gap_is_open { "≥ " } (length_ms(gap_ms)) }
                 }
             }
         }
@@ -352,44 +350,34 @@ const fn step_words(expected: StepExpectation) -> &'static str {
     }
 }
 
+/// A value with the precision of the timeline.
+fn cell(measure: Measure, value: Value) -> String {
+    match measure.unit() {
+        Unit::Time => value.marked("≥ ", length_ms(value.value)),
+        Unit::Number | Unit::Share | Unit::ByteRate => value.cell(measure.unit()),
+    }
+}
+
+fn lost(run: &RunReport<'_>) -> Value {
+    let values = run.measures.values(Measure::LostAckedWrites);
+    values.first().copied().unwrap_or(Value::at_least(0.0))
+}
+
 /// Definitions and values of the measures.
 pub(super) fn measures(model: &Model, run: &RunReport<'_>) -> Markup {
     let measures = run.measures;
     let operations = &measures.operations;
-    let mut rows: Vec<(&str, String, &str)> = vec![
-        (
-            "failovers",
-            measures.failovers.len().to_string(),
-            "promotions of a replica",
-        ),
-        (
-            "false failovers",
-            measures.false_failovers.to_string(),
-            "promotions although the old master had not failed for as long as the node-timeout",
-        ),
-        (
-            "coverage gap",
-            length_ms(measures.coverage_gap_ms),
-            "longest time in which some slot was not served by any node",
-        ),
-        (
-            "dual-master time",
-            length_ms(measures.dual_master_ms),
-            "longest time in which two masters acknowledged writes to the same slot",
-        ),
-        (
-            "lost acknowledged writes",
-            measures.lost_acked_writes.to_string(),
-            "acknowledged writes that the audit did not find",
-        ),
-    ];
-    if let Some(share) = operations.failed_share {
-        rows.push((
-            "failed operations",
-            format!("{:.2} %", share * 100.0),
-            "share of all client operations",
-        ));
-    }
+    let per_run = Measure::ALL.into_iter().filter(|it| it.per() == Per::Run);
+    let mut rows: Vec<(&str, String, &str)> = per_run
+        .filter_map(|measure| {
+            let value = cell(measure, *measures.values(measure).first()?);
+            let value = match measures.lower_bounds.get(&measure) {
+                Some(why) => format!("{value}: {why}"),
+                None => value,
+            };
+            Some((measure.name(), value, measure.meaning()))
+        })
+        .collect();
     if let Some(latency) = operations.latency {
         rows.push((
             "latency",
@@ -435,8 +423,11 @@ pub(super) fn losses(model: &Model, run: &RunReport<'_>) -> Markup {
         section aria-labelledby="losses" {
             h2 #losses { "Lost writes" }
             p {
-                (grouped(ledger.acknowledged as u64)) " writes were acknowledged, " (grouped(ledger.audited as u64)) " keys were read back, "
-                b { (ledger.lost.len()) " acknowledged writes were lost" } "."
+                (grouped(ledger.acknowledged as u64)) " writes were acknowledged, " (grouped(ledger.audited as u64)) " keys were read back. "
+                b { "Acknowledged writes lost: " (lost(run).words(Unit::Number)) } "."
+                @if ledger.unchecked > 0 {
+                    " " (grouped(ledger.unchecked as u64)) " acknowledged writes could not be checked."
+                }
                 @if ledger.unread > 0 {
                     " " (ledger.unread) " keys could not be read."
                 }

@@ -10,7 +10,9 @@ mod availability;
 mod bus;
 mod causes;
 mod client_gaps;
+mod definitions;
 mod failovers;
+mod lower_bounds;
 mod mistakes;
 mod node_outages;
 mod outages;
@@ -25,13 +27,16 @@ mod unanswered;
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::{ClusterModel, Findings, LossGroup};
+use redrill_sim::scenario::Measure;
 use redrill_sim::trace::{DataEvent, Event, Operation, Outcome, Phase, Record, Trace};
 use serde::{Deserialize, Serialize};
 
 use crate::statistics::quantile;
 
 pub use aftermath::{Aftermath, Problem};
+pub(crate) use definitions::Definition;
 pub use failovers::{Failover, FailoverHow};
+pub use lower_bounds::Value;
 pub use mistakes::Mistakes;
 pub use outages::{OutageReason, ShardOutage};
 pub use side_effects::SideEffect;
@@ -94,7 +99,7 @@ pub struct Measures {
     pub coverage_gap_ms: f64,
     /// Longest time in which two masters acknowledged writes to the same slot, ms.
     pub dual_master_ms: f64,
-    /// Number of acknowledged writes that the audit did not find.
+    /// Number of acknowledged writes that the audit did not find. See [`Self::lower_bounds`] before you trust a 0.
     pub lost_acked_writes: u64,
     /// The same by cause (`A1` to `A5`, `deleted`, `D`, `open`).
     pub lost_by_cause: BTreeMap<String, u64>,
@@ -108,6 +113,10 @@ pub struct Measures {
     pub bus_bytes_per_node_s: Option<f64>,
     /// The effect of each step that took place.
     pub steps: Vec<StepMeasure>,
+    /// The measures that could not be taken completely, each with the reason. Their true values may be higher, and a 0 means
+    /// "unknown". [`Self::values`] has both together.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub lower_bounds: BTreeMap<Measure, String>,
 }
 
 /// The operations of all clients.
@@ -244,6 +253,7 @@ impl Measures {
             losses: findings.ledger.groups(),
             operations: operations.sum(),
             steps,
+            lower_bounds: lower_bounds::of(trace, findings),
         }
     }
 }

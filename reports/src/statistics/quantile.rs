@@ -87,6 +87,13 @@ pub struct Quantiles {
     pub p99: f64,
     pub max: f64,
     pub mean: f64,
+    /// How many of the values are only lower bounds. If there are any, the numbers above may be too low.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub lower_bounds: usize,
+}
+
+const fn is_zero(count: &usize) -> bool {
+    *count == 0
 }
 
 impl Quantiles {
@@ -102,6 +109,7 @@ impl Quantiles {
             p99: quantile(sorted, 0.99)?,
             max: *sorted.last()?,
             mean: sorted.iter().sum::<f64>() / sorted.len() as f64,
+            lower_bounds: 0,
         })
     }
 }

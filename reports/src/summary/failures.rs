@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{DrillOutcome, Invocation, RunSummary, Summary};
 use crate::expectations::{EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate};
-use crate::measures::{Measures, ShardOutage};
-use crate::text::{bound, in_unit, rough_time};
+use crate::measures::{Measures, ShardOutage, Value};
+use crate::text::{bound, rough_time};
 
 /// A problem of one run or of all runs.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -203,11 +203,16 @@ fn missed_words(expectation: &Expectation, result: &EvaluatedExpectation) -> Str
     };
     let limit = bound(result.bound, result.unit());
     let expected = format!("expected {} {limit}", expectation.comparison.symbol());
+    let why = result.why_incomplete.as_deref();
     match (result.outcome, result.measured) {
-        (_, None) => format!("{name}: there are no values, {expected}"),
+        (_, None) => format!(
+            "{name}: {}, {expected}",
+            why.unwrap_or("there are no values")
+        ),
         (ExpectationOutcome::NotEnoughData, Some(_)) => format!(
-            "{name} {}, {expected}: the drill is too short to decide it",
-            measured(result)
+            "{name} {}, {expected}: {}",
+            measured(result),
+            why.unwrap_or("the drill is too short to decide it")
         ),
         (ExpectationOutcome::Met | ExpectationOutcome::Missed, Some(_)) => {
             format!("{name} {}, {expected}", measured(result))
@@ -221,11 +226,8 @@ pub fn measured(evaluated: &EvaluatedExpectation) -> String {
     let Some(value) = evaluated.measured else {
         return "-".to_owned();
     };
-    let value = in_unit(value, evaluated.unit());
-    match evaluated.at_least {
-        true => format!("at least {value}"),
-        false => value,
-    }
+    let at_least = evaluated.at_least;
+    Value { value, at_least }.words(evaluated.unit())
 }
 
 impl Summary {

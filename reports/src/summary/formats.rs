@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use redrill_sim::scenario::{Measure, Unit};
+use redrill_sim::scenario::Measure;
+use redrill_sim::scenario::Statistic::{Max, Median, Percentile};
 
 use super::{DrillOutcome, Failure, Summary, by_result, measure_key};
 use crate::escape::{markdown, markdown_code};
+use crate::expectations::EvaluatedExpectation;
 use crate::junit::{self, Case, JunitError, Outcome};
-use crate::text::{counted, in_unit};
+use crate::text::counted;
 
 /// The measures that the Markdown summary shows, if there are any values.
 const SHOWN: [Measure; 4] = [
@@ -17,6 +19,9 @@ const SHOWN: [Measure; 4] = [
     Measure::LostAckedWrites,
     Measure::FalseFailovers,
 ];
+
+/// The failures that a test case or a summary lists.
+const MAX_FAILURES: usize = 10;
 
 impl Summary {
     /// The results as a JUnit file: one test case for each seed, and one for each expectation over all seeds.
@@ -31,22 +36,23 @@ impl Summary {
             wall_time: None,
             outcome: outcome_of(of_seed(Some(*seed))),
         });
-        let overall = of_seed(None);
-        let expectations = self.expectations.iter().map(|expectation| {
-            let name = format!("{} {}", expectation.measure.name(), expectation.statistic);
-            let missed: Vec<&Failure> = (overall.iter())
-                .filter(|failure| failure.words.starts_with(&name))
-                .copied()
-                .collect();
-            Case {
-                // A history of results needs the same name in each run, so it has no measured value.
-                name: expectation.text.clone(),
-                wall_time: None,
-                outcome: outcome_of(&missed),
-            }
+        let expectations = self.expectations.iter().map(|expectation| Case {
+            // A history of results needs the same name in each run, so it has no measured value.
+            name: expectation.text.clone(),
+            wall_time: None,
+            outcome: self.outcome_of_expectation(expectation),
         });
         let cases: Vec<Case> = seeds.chain(expectations).collect();
         junit::report(&self.drill, &cases)
+    }
+
+    fn outcome_of_expectation(&self, expectation: &EvaluatedExpectation) -> Outcome {
+        let outcome = DrillOutcome::from(expectation.outcome);
+        let failures = self.failures.iter().filter(|failure| {
+            let name = failure.words.split([' ', ':']).next();
+            failure.outcome == outcome && name == Some(expectation.measure.name())
+        });
+        outcome_of(&failures.take(MAX_FAILURES).collect::<Vec<_>>())
     }
 
     /// The results in Markdown, for example for the summary page of GitHub Actions.
@@ -83,7 +89,7 @@ impl Summary {
         if !invariants.is_empty() {
             paragraph(format!("Invariants {}.", invariants.join("; ")));
         }
-        for (seed, failures) in self.failures_by_seed().into_iter().take(10) {
+        for (seed, failures) in self.failures_by_seed().into_iter().take(MAX_FAILURES) {
             let about = seed.map_or_else(|| "all seeds".to_owned(), |seed| format!("seed {seed}"));
             let words: Vec<&str> = failures.iter().map(|it| it.words.as_str()).collect();
             let repeat = failures
@@ -96,9 +102,8 @@ impl Summary {
     }
 
     fn row(&self, measure: Measure) -> Option<String> {
-        let values = self.quantiles.get(&measure_key(measure))?;
-        let unit: Unit = measure.unit();
-        let [median, p99, worst] = [values.p50, values.p99, values.max].map(|it| in_unit(it, unit));
+        self.quantiles.get(&measure_key(measure))?;
+        let [median, p99, worst] = [Median, Percentile(99.0), Max].map(|it| self.cell(measure, it));
         Some(format!(
             "| {} | {median} | {p99} | {worst} |",
             measure.name()

@@ -12,14 +12,15 @@ use std::collections::BTreeMap;
 
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::{Findings, Invariant, NotChecked, RuleResult, Verdict};
-use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Unit};
+use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Statistic, Unit};
 use redrill_sim::trace::{Event, Evidence, Header, SIMULATION, Trace};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::expectations::{
-    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, evaluate_steps, values,
+    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, evaluate_steps, summarize,
+    values,
 };
-use crate::measures::Measures;
+use crate::measures::{Measures, Value};
 pub use crate::statistics::Quantiles;
 use crate::sweep::WeatherRun;
 pub use explanations::explanations;
@@ -361,15 +362,32 @@ impl Summary {
         }
     }
 
+    /// A statistic of a measure over the runs that were not aborted; `None` without values. Unlike [`Self::quantiles`], it says
+    /// whether this number is a lower bound.
+    #[must_use]
+    pub fn statistic(&self, measure: Measure, statistic: Statistic) -> Option<Value> {
+        summarize(measure, statistic, &measures_of(&self.runs))
+    }
+
+    /// [`Self::statistic`] for a table.
+    #[must_use]
+    pub fn cell(&self, measure: Measure, statistic: Statistic) -> String {
+        let value = self.statistic(measure, statistic);
+        value.map_or_else(|| "-".to_owned(), |it| it.cell(measure.unit()))
+    }
+
+    /// The acknowledged writes that all runs together have lost.
+    #[must_use]
+    pub fn lost_writes(&self) -> Value {
+        let sum = |all: &[&Measures]| summarize(Measure::LostAckedWrites, Statistic::Count, all);
+        with_aborted(&self.runs, sum).unwrap_or(Value::at_least(0.0))
+    }
+
     /// The summary without the description of the drill.
     fn of_runs(limits: &[Expectation], invocation: &Invocation, runs: Vec<RunSummary>) -> Self {
         let seeds: Vec<u64> = runs.iter().map(|run| run.seed).collect();
-        let measures: Vec<&Measures> = runs
-            .iter()
-            .filter_map(|run| run.measures.as_ref())
-            .collect();
-        let expectations = evaluate(limits, &measures);
-        let quantiles = quantiles(&measures);
+        let expectations = with_aborted(&runs, |all| evaluate(limits, all));
+        let quantiles = quantiles(&measures_of(&runs));
         let verdict = runs
             .iter()
             .map(|run| run.verdict)
@@ -401,14 +419,33 @@ impl Summary {
     }
 }
 
+fn measures_of(runs: &[RunSummary]) -> Vec<&Measures> {
+    runs.iter()
+        .filter_map(|run| run.measures.as_ref())
+        .collect()
+}
+
+/// Calls `look` with the measures of all runs. Those of an aborted run are unknown.
+fn with_aborted<T>(runs: &[RunSummary], look: impl FnOnce(&[&Measures]) -> T) -> T {
+    let unknown = Measures::not_taken();
+    let all = runs
+        .iter()
+        .map(|run| run.measures.as_ref().unwrap_or(&unknown));
+    look(&all.collect::<Vec<_>>())
+}
+
 fn quantiles(runs: &[&Measures]) -> BTreeMap<String, Quantiles> {
     Measure::ALL
         .into_iter()
         .filter_map(|measure| {
-            let values = values(measure, runs).into_iter();
-            let mut values: Vec<f64> = values.map(|it| it.value).collect();
-            values.sort_unstable_by(f64::total_cmp);
-            Some((measure_key(measure), Quantiles::of(&values)?))
+            let values = values(measure, runs);
+            let mut sorted: Vec<f64> = values.iter().map(|it| it.value).collect();
+            sorted.sort_unstable_by(f64::total_cmp);
+            let quantiles = Quantiles {
+                lower_bounds: values.iter().filter(|it| it.at_least).count(),
+                ..Quantiles::of(&sorted)?
+            };
+            Some((measure_key(measure), quantiles))
         })
         .collect()
 }

@@ -88,6 +88,9 @@ impl Advice {
                         _ => goal.judge(&measures, independence),
                     };
                     let judge = |goal: &Goal| match can_miss(goal, data) {
+                        true if statistics.is_incomplete(goal.measure) => {
+                            judge(goal).of_lower_bounds(goal)
+                        }
                         true => judge(goal),
                         false => Judged::NOT_TESTED,
                     };

@@ -6,6 +6,7 @@ use redrill_sim::scenario::{Measure, Unit};
 use serde::Serialize;
 
 use super::SweepData;
+use crate::measures::Definition;
 use crate::saved;
 pub use crate::saved::BadResults;
 use crate::statistics::{Compared, Difference, Finding, compare_paired, compare_unpaired};
@@ -74,6 +75,8 @@ pub struct ConfigurationComparison {
     pub measures: Vec<Verdict>,
     /// For each result, the measures that have values only there.
     pub only_in: [Vec<Measure>; 2],
+    /// The measures that are not compared, because some run has only a lower bound.
+    pub incomplete: Vec<Measure>,
 }
 
 /// Why the runs of two results cannot be paired.
@@ -111,29 +114,18 @@ pub enum BetterOrWorse {
     Inconclusive,
 }
 
-/// The statistics of each measure that are compared.
-const COMPARED: [(Measure, &[Compared]); 16] = {
-    const TIMES: &[Compared] = &[Compared::Quantile(0.5), Compared::Quantile(0.95)];
-    const MEAN: &[Compared] = &[Compared::Mean];
-    [
-        (Measure::WriteGap, TIMES),
-        (Measure::ReadGap, TIMES),
-        (Measure::FailoverTime, TIMES),
-        (Measure::DetectionTime, TIMES),
-        (Measure::AgreementTime, TIMES),
-        (Measure::ElectionDelay, TIMES),
-        (Measure::VoteTime, TIMES),
-        (Measure::ConvergenceTime, TIMES),
-        (Measure::CatchUpTime, TIMES),
-        (Measure::CoverageGap, TIMES),
-        (Measure::WriteUnavailability, MEAN),
-        (Measure::ReadUnavailability, MEAN),
-        (Measure::FalseFailovers, MEAN),
-        (Measure::Mistakes, MEAN),
-        (Measure::LostAckedWrites, MEAN),
-        (Measure::BusBandwidth, MEAN),
-    ]
-};
+/// The measures that are compared, with their statistics. What clients notice comes first.
+fn compared() -> impl Iterator<Item = (Measure, &'static [Compared])> {
+    let mut measures = Measure::ALL;
+    measures.sort_by_key(|it| !matches!(it, Measure::WriteGap | Measure::ReadGap));
+    let measures = measures
+        .into_iter()
+        .filter(|it| Definition::of(*it).is_compared);
+    measures.map(|it| match it.unit() == Unit::Time && !it.adds_up() {
+        true => (it, &[Compared::Quantile(0.5), Compared::Quantile(0.95)][..]),
+        false => (it, &[Compared::Mean][..]),
+    })
+}
 
 impl Results {
     /// Reads a `sweep.json`, or the output of `run --format json`.
@@ -266,7 +258,9 @@ fn configuration(
         false => super::values_of_run(measure, run),
     };
     let mut measures = Vec::new();
-    for (measure, list) in COMPARED {
+    let is_complete =
+        |it: &Measure| super::is_complete(*it, first) && super::is_complete(*it, second);
+    for (measure, list) in compared().filter(|it| is_complete(&it.0)) {
         let difference = |compared: Compared| match not_paired {
             None => {
                 let pairs: Vec<(Vec<f64>, Vec<f64>)> = (common.iter())
@@ -297,12 +291,16 @@ fn configuration(
             .any(|run| !values_of_run(measure, run).is_empty())
     };
     let only_in = |one: &[RunSummary], other: &[RunSummary]| {
-        let measures = COMPARED.iter().map(|it| it.0);
+        let measures = compared().map(|it| it.0);
         measures
             .filter(|measure| has(*measure, one) && !has(*measure, other))
             .collect()
     };
     ConfigurationComparison {
+        incomplete: compared()
+            .map(|it| it.0)
+            .filter(|it| !is_complete(it))
+            .collect(),
         only_in: [only_in(first, second), only_in(second, first)],
         labels: [first_label.clone(), second_label.clone()],
         paired: not_paired.is_none(),
@@ -425,6 +423,15 @@ fn table(configuration: &ConfigurationComparison) -> String {
             let line = format!("  only the {which} has values of {}", names.join(", "));
             text.push_str(&(wrapped(&line, TERMINAL_WIDTH) + "\n"));
         }
+    }
+    if !configuration.incomplete.is_empty() {
+        let names: Vec<&str> = configuration
+            .incomplete
+            .iter()
+            .map(|it| it.name())
+            .collect();
+        let line = format!("  not measured completely: {}", names.join(", "));
+        text.push_str(&(wrapped(&line, TERMINAL_WIDTH) + "\n"));
     }
     let unpaired = configuration.measures.iter().filter(|it| !is_same(it));
     let unpaired = unpaired.filter_map(|it| it.difference.unpaired_runs_as_sure);

@@ -39,6 +39,8 @@ pub struct YearlyCosts {
     pub false_failovers_at_most: Option<f64>,
     /// Acknowledged writes that are lost, with the load of the drill.
     pub lost_writes: f64,
+    /// Whether more may be lost, because some runs could not check all writes.
+    pub lost_writes_is_at_least: bool,
     /// Upper end of the 95 % interval of the lost writes. `None` if it is unknown.
     pub lost_writes_at_most: Option<f64>,
 }
@@ -55,6 +57,7 @@ impl YearlyCosts {
         let costs = Self {
             failure_minutes: by_failures.map(|ms| ms / MINUTE_MS),
             is_at_least: gaps.iter().any(|gap| gap.at_least),
+            lost_writes_is_at_least: statistics.is_incomplete(Measure::LostAckedWrites),
             ..Self::default()
         };
         let rate = |measure| statistics.measure(measure).and_then(|it| it.rate());

@@ -20,7 +20,7 @@ const YEARLY: [Measure; 3] = [
 
 /// Writes one row per run, in the order of configurations and seeds. For measures with several
 /// values per run, the column contains the highest one. `inf` marks values that had not ended when
-/// the run did. Cells without a value are empty.
+/// the run did. Cells without a value are empty. The last column names the columns whose numbers are only lower bounds.
 #[must_use]
 pub fn csv(sweep: &Sweep) -> String {
     let axes = &sweep.data.axes;
@@ -46,6 +46,7 @@ pub fn csv(sweep: &Sweep) -> String {
             .map(|it| format!("{}_per_year", measure_key(*it))),
     );
     head.extend(CAUSES.iter().map(|cause| format!("lost_{cause}")));
+    head.push("lower_bounds".to_owned());
     let mut rows = vec![head];
     for (index, configuration) in sweep.data.configurations.iter().enumerate() {
         let mut begin = vec![index.to_string()];
@@ -90,6 +91,8 @@ fn cells(run: &RunSummary) -> Vec<String> {
         let lost = |it: &Measures| it.lost_by_cause.get(*cause).copied();
         measures.map_or_else(String::new, |it| lost(it).unwrap_or(0).to_string())
     }));
+    let incomplete = measures.iter().flat_map(|it| it.lower_bounds.keys());
+    cells.push(Vec::from_iter(incomplete.map(|it| measure_key(*it))).join(" "));
     cells
 }
 

@@ -87,6 +87,24 @@ impl Judged {
         more_runs: None,
         is_tested: false,
     };
+
+    /// The result if the values are only lower bounds: they can show that an upper limit is missed, but not that it is met.
+    pub(super) fn of_lower_bounds(self, goal: &Goal) -> Self {
+        let could_change = match goal.allows(f64::INFINITY) {
+            true => Judgement::Missed,
+            false => Judgement::Met,
+        };
+        Self {
+            judgement: if self.judgement == could_change {
+                Judgement::Inconclusive
+            } else {
+                self.judgement
+            },
+            high: None,
+            more_runs: None,
+            ..self
+        }
+    }
 }
 
 /// Periods of a rate in an objective, and their length in days.

@@ -211,7 +211,11 @@ impl Sweep {
     #[must_use]
     pub fn new(data: SweepData) -> Self {
         let statistics: Vec<Statistics> = (data.configurations.iter())
-            .map(|it| Statistics::of(&it.runs, data.recorded_ms).with_rates(&data, &it.runs))
+            .map(|it| {
+                Statistics::of(&it.runs, data.recorded_ms)
+                    .with_rates(&data, &it.runs)
+                    .with_lower_bounds(&it.runs)
+            })
             .collect();
         let base = data.current.unwrap_or(0);
         let differences = (0..data.configurations.len())
@@ -284,6 +288,12 @@ fn values_of_run(measure: Measure, run: &RunSummary) -> Vec<f64> {
     measures.map_or_else(Vec::new, |measures| values(measure, &[measures]))
 }
 
+/// Whether all runs took a measure completely. The difference between lower bounds says nothing.
+fn is_complete(measure: Measure, runs: &[RunSummary]) -> bool {
+    let mut measures = runs.iter().filter_map(|it| it.measures.as_ref());
+    measures.all(|it| !it.lower_bounds.contains_key(&measure))
+}
+
 fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDifference> {
     let runs = |index: usize| &data.configurations[index].runs;
     let (base, other) = (runs(base), runs(other));
@@ -291,6 +301,7 @@ fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDiffer
     let independence = Independence::of(data.recorded_ms, &measures);
     COMPARED
         .into_iter()
+        .filter(|(measure, _)| is_complete(*measure, base) && is_complete(*measure, other))
         .filter_map(|(measure, compared)| {
             let values = |measure: Measure, run: &RunSummary| match data.has_yearly_rates {
                 true => rates_of_run(measure, run, DAYS_PER_YEAR),

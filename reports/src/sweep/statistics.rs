@@ -50,6 +50,8 @@ pub struct MeasureStatistics {
     pub values: usize,
     /// Number of values that are only known to be longer than the rest of their run (censored).
     pub censored: usize,
+    /// Number of runs that could not take the measure completely. If there are any, all numbers here are lower bounds.
+    pub lower_bounds: usize,
     /// The mean; `None` if some values are censored.
     pub mean: Option<f64>,
     pub p50: QuantileEstimate,
@@ -101,12 +103,16 @@ pub struct Share {
 }
 
 /// Returns the values of a measure. Lower bounds are infinite (censored): failovers that should have
-/// happened, gaps, and false suspicions that had not ended when the run did.
+/// happened, gaps, and false suspicions that had not ended when the run did. Sums over runs need numbers, so
+/// measures with one value per run keep their bounds, and [`MeasureStatistics::lower_bounds`] counts them.
 #[doc(hidden)]
 #[must_use]
 pub fn values(measure: Measure, runs: &[&Measures]) -> Vec<f64> {
     let values = expectations::values(measure, runs).into_iter();
-    values.map(expectations::Value::or_infinity).collect()
+    match measure.per() {
+        Per::Run => values.map(|it| it.value).collect(),
+        Per::Failover | Per::Mistake => values.map(expectations::Value::or_infinity).collect(),
+    }
 }
 
 impl Statistics {
@@ -164,6 +170,36 @@ impl Statistics {
         self
     }
 
+    /// Counts the weather runs that could not take a measure. A rate that follows from lower bounds has no upper end.
+    pub(super) fn with_lower_bounds(mut self, runs: &[RunSummary]) -> Self {
+        for (measure, statistics) in &mut self.measures {
+            let of_weather = runs.iter().flat_map(|run| &run.weather_runs);
+            statistics.lower_bounds += of_weather
+                .filter(|it| it.lower_bounds.contains(measure))
+                .count();
+            if let Some(rate) = statistics
+                .per_day
+                .as_mut()
+                .filter(|_| statistics.lower_bounds > 0)
+            {
+                rate.high = None;
+            }
+        }
+        self
+    }
+
+    /// Whether the numbers of a measure are only lower bounds.
+    #[must_use]
+    pub fn is_incomplete(&self, measure: Measure) -> bool {
+        self.measure(measure).is_some_and(|it| it.lower_bounds > 0)
+    }
+
+    /// `text` is a number of a measure as the caller formats it. Marks it if it is only a lower bound.
+    pub(super) fn marked(&self, measure: Measure, value: f64, text: String) -> String {
+        let at_least = self.is_incomplete(measure);
+        expectations::Value { value, at_least }.marked(">= ", text)
+    }
+
     /// The statistics of a measure; `None` if it has no values.
     #[must_use]
     pub fn measure(&self, measure: Measure) -> Option<&MeasureStatistics> {
@@ -183,7 +219,9 @@ impl MeasureStatistics {
         let values = values(measure, runs);
         let adds_up = measure.adds_up() && measure.per() == Per::Run;
         let hits = values.iter().filter(|value| **value > 0.0).count();
+        let is_incomplete = |run: &&&Measures| run.lower_bounds.contains_key(&measure);
         Some(Self {
+            lower_bounds: runs.iter().filter(is_incomplete).count(),
             per_day: adds_up
                 .then(|| PerDay::of(measure, runs, independence))
                 .flatten(),
@@ -210,6 +248,7 @@ impl MeasureStatistics {
         Some(Self {
             values: values.len(),
             censored: values.iter().filter(|value| value.is_infinite()).count(),
+            lower_bounds: 0,
             mean: finite(values.iter().sum::<f64>() / values.len() as f64),
             p50: quantile(0.5),
             p95: quantile(0.95),

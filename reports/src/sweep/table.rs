@@ -365,7 +365,10 @@ impl Page<'_> {
         self.table(&columns, |it| {
             let rate = |measure| {
                 let rate = it.measure(measure).and_then(|it| it.rate());
-                rate.map_or_else(|| NONE.to_owned(), |rate| per_year(&rate))
+                rate.map_or_else(
+                    || NONE.to_owned(),
+                    |rate| it.marked(measure, rate.amount, per_year(&rate)),
+                )
             };
             let length = it.measure(Measure::MistakeTime);
             let mut cells = vec![
@@ -396,28 +399,37 @@ impl Page<'_> {
             "bus traffic",
         ];
         self.table(&columns, |it| {
+            let cell =
+                |measure: Measure, of: &dyn Fn(&MeasureStatistics) -> Option<(f64, String)>| {
+                    let found = it.measure(measure).and_then(of);
+                    found.map_or_else(
+                        || NONE.to_owned(),
+                        |(value, text)| it.marked(measure, value, text),
+                    )
+                };
             let mean = |measure: Measure| {
-                let mean = it.measure(measure).and_then(|it| it.mean);
-                mean.map_or_else(
-                    || NONE.to_owned(),
-                    |mean| match measure.unit() {
-                        Unit::Time => gap(mean),
-                        Unit::Number | Unit::Share | Unit::ByteRate => {
-                            in_unit(mean, measure.unit())
-                        }
-                    },
-                )
+                let text = |mean| match measure.unit() {
+                    Unit::Time => gap(mean),
+                    Unit::Number | Unit::Share | Unit::ByteRate => in_unit(mean, measure.unit()),
+                };
+                cell(measure, &|it| it.mean.map(|mean| (mean, text(mean))))
             };
-            let lost = it
-                .measure(Measure::LostAckedWrites)
-                .and_then(|it| it.runs_with_any);
-            let coverage = it.measure(Measure::CoverageGap);
+            let with_losses = |it: &MeasureStatistics| {
+                let lost = it.runs_with_any?;
+                let text = match it.lower_bounds {
+                    0 => share(lost.hits, lost.of, lost.high),
+                    _ => format!("{}/{}", lost.hits, lost.of),
+                };
+                Some((lost.hits as f64, text))
+            };
             vec![
                 mean(Measure::WriteUnavailability),
                 mean(Measure::ReadUnavailability),
-                coverage.map_or_else(|| NONE.to_owned(), |it| estimate(&it.p95)),
+                cell(Measure::CoverageGap, &|it| {
+                    Some((it.p95.estimate?, estimate(&it.p95)))
+                }),
                 mean(Measure::LostAckedWrites),
-                lost.map_or_else(|| NONE.to_owned(), |it| share(it.hits, it.of, it.high)),
+                cell(Measure::LostAckedWrites, &with_losses),
                 mean(Measure::BusBandwidth),
             ]
         });

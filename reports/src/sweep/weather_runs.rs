@@ -31,6 +31,9 @@ pub struct WeatherRun {
     /// What the fault did. `None` if it did nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub harm: Option<Harm>,
+    /// The measures for which `harm` is only a lower bound.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lower_bounds: Vec<Measure>,
 }
 
 /// How a fault can harm a cluster.
@@ -76,6 +79,7 @@ impl WeatherRun {
             verdict: Verdict::Valid,
             problem: None,
             harm: None,
+            lower_bounds: Vec::new(),
         }
     }
 
@@ -99,6 +103,7 @@ impl WeatherRun {
             verdict: findings.verdict(),
             problem: broken.chain(unknown).next(),
             harm: (harm != Harm::default()).then_some(harm),
+            lower_bounds: self.counted(run.lower_bounds.keys().copied()),
             ..self
         }
     }
@@ -109,8 +114,16 @@ impl WeatherRun {
         Self {
             verdict: Verdict::Unknown,
             problem: Some(why),
+            lower_bounds: self.counted(Measure::ALL.into_iter()),
             ..self
         }
+    }
+
+    /// Those of `measures` to whose rates this run adds.
+    fn counted(&self, measures: impl Iterator<Item = Measure>) -> Vec<Measure> {
+        measures
+            .filter(|it| it.adds_up() && self.can_change(*it))
+            .collect()
     }
 
     /// Whether such a fault can change this measure at all.

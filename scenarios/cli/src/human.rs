@@ -11,11 +11,10 @@ use redrill::reports::summary::{
     DrillOutcome, PASSED, RunSummary, Summary, by_result, measure_key, measured,
 };
 use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{
-    TERMINAL_WIDTH, counted, gap, grouped, in_unit, rough_time, time, wrapped,
-};
+use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, rough_time, time, wrapped};
 use redrill::sim::checkers::{LossCause, Verdict};
-use redrill::sim::scenario::Measure;
+use redrill::sim::scenario::Statistic::{Max, Median, Min, Percentile};
+use redrill::sim::scenario::{Measure, Unit};
 use redrill::sim::trace::Evidence;
 
 /// Seeds whose failures are printed; of the others only the number is printed.
@@ -37,7 +36,7 @@ pub(crate) fn summary(
     }
     page.head(summary);
     match &summary.runs[..] {
-        [run] => page.one_run(run),
+        [run] => page.one_run(summary, run),
         _ => page.many_runs(summary),
     }
     page.invariants(summary);
@@ -91,7 +90,7 @@ impl Page {
         }
     }
 
-    fn one_run(&mut self, run: &RunSummary) {
+    fn one_run(&mut self, summary: &Summary, run: &RunSummary) {
         let Some(measures) = &run.measures else {
             return;
         };
@@ -103,10 +102,10 @@ impl Page {
             self.text.push_str(&table);
         }
         self.title("Clients");
-        self.clients(measures);
+        self.clients(summary, measures);
     }
 
-    fn clients(&mut self, measures: &Measures) {
+    fn clients(&mut self, summary: &Summary, measures: &Measures) {
         let operations = &measures.operations;
         let mut line = format!(
             "  {} of {} operations succeeded",
@@ -129,18 +128,20 @@ impl Page {
             let line = format!("  failed: {}", failed.join(", "));
             self.line(&wrapped(&line, TERMINAL_WIDTH));
         }
-        let gap = gap(measures.coverage_gap_ms);
-        self.line(&format!(
-            "  longest time in which a slot was unavailable: {gap}"
-        ));
-        if measures.dual_master_ms > 0.0 {
-            let dual = time(measures.dual_master_ms);
-            self.line(&format!(
-                "  longest time in which two masters acknowledged writes to one slot: {dual}"
+        for (measure, value) in measures.headlines() {
+            let value = match value.at_least || value.value > 0.0 {
+                true => value.words(measure.unit()),
+                false => "none".to_owned(),
+            };
+            self.line(&wrapped(
+                &format!("  {}: {value}", measure.meaning()),
+                TERMINAL_WIDTH,
             ));
         }
-        let lost = measures.lost_acked_writes;
-        self.line(&format!("  acknowledged writes lost: {}", grouped(lost)));
+        self.lost_writes(summary);
+        if let Some(why) = measures.lower_bounds.get(&Measure::LostAckedWrites) {
+            self.line(&wrapped(&format!("    {why}"), TERMINAL_WIDTH));
+        }
         for group in &measures.losses {
             let count = grouped(group.writes);
             let line = format!("    {count} {}: {}", group.cause, group.why);
@@ -148,13 +149,17 @@ impl Page {
         }
     }
 
+    fn lost_writes(&mut self, summary: &Summary) {
+        let lost = summary.lost_writes().words(Unit::Number);
+        self.line(&format!("  acknowledged writes lost: {lost}"));
+    }
+
     /// Lost acknowledged writes of several runs by cause.
-    fn losses(&mut self, runs: &[&Measures]) {
-        let total: u64 = runs.iter().map(|run| run.lost_acked_writes).sum();
-        self.line(&format!("  acknowledged writes lost: {}", grouped(total)));
+    fn losses(&mut self, summary: &Summary) {
+        self.lost_writes(summary);
         for cause in LossCause::ALL {
-            let count: u64 = (runs.iter())
-                .filter_map(|run| run.lost_by_cause.get(cause.code()))
+            let count: u64 = (summary.runs.iter())
+                .filter_map(|run| run.measures.as_ref()?.lost_by_cause.get(cause.code()))
                 .sum();
             if count > 0 {
                 let (count, code) = (grouped(count), cause.code());
@@ -191,26 +196,21 @@ impl Page {
                 continue;
             };
             let mut row = vec![measure.name().to_owned(), quantiles.count.to_string()];
-            let values = [
-                quantiles.min,
-                quantiles.p5,
-                quantiles.p50,
-                quantiles.p95,
-                quantiles.p99,
-                quantiles.max,
+            let shown = [
+                Min,
+                Percentile(5.0),
+                Median,
+                Percentile(95.0),
+                Percentile(99.0),
+                Max,
             ];
-            row.extend(values.map(|value| in_unit(value, measure.unit())));
+            row.extend(shown.map(|statistic| summary.cell(measure, statistic)));
             table.row(row);
         }
         self.text
             .push_str(&table.render_within(TERMINAL_WIDTH, "  ", 1));
         self.title("Lost writes");
-        let measures: Vec<&Measures> = summary
-            .runs
-            .iter()
-            .filter_map(|run| run.measures.as_ref())
-            .collect();
-        self.losses(&measures);
+        self.losses(summary);
     }
 
     fn invariants(&mut self, summary: &Summary) {

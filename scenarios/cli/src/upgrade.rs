@@ -3,10 +3,11 @@
 use std::fmt::Write;
 
 use redrill::Drill;
-use redrill::reports::summary::{Summary, measure_key};
+use redrill::reports::measures::Value;
+use redrill::reports::summary::Summary;
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, time, wrapped};
-use redrill::sim::scenario::{Measure, Unit};
+use redrill::sim::scenario::{Measure, Statistic, Unit};
 use redrill::upgrade::{Differences, Order, Rollout, roll_out};
 use redrill_node::{Bug, Engine};
 use serde::Serialize;
@@ -145,9 +146,9 @@ fn compare(
 /// What happens in the drill with each version.
 fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> String {
     let medians = |measure| {
-        let key = measure_key(measure);
-        let of = |summary: &Summary| summary.quantiles.get(&key).map(|it| it.p50);
-        summaries.each_ref().map(of)
+        summaries
+            .each_ref()
+            .map(|it| it.statistic(measure, Statistic::Median))
     };
     let mut table = Table::new(&[
         ("median", Side::Left),
@@ -160,7 +161,8 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
         if before.is_none() && after.is_none() {
             continue;
         }
-        let shown = |value: Option<f64>| value.map_or("-".to_owned(), |it| amount(measure, it));
+        let shown =
+            |value: Option<Value>| value.map_or("-".to_owned(), |it| it.cell(measure.unit()));
         table.row(vec![name.to_owned(), shown(before), shown(after)]);
         changes.extend(change(measure, name, [before, after]));
     }
@@ -188,10 +190,14 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
 }
 
 /// A part of a sentence, if two medians differ.
-fn change(measure: Measure, name: &str, medians: [Option<f64>; 2]) -> Option<String> {
+fn change(measure: Measure, name: &str, medians: [Option<Value>; 2]) -> Option<String> {
     let [Some(before), Some(after)] = medians else {
         return None;
     };
+    if before.at_least || after.at_least {
+        return Some(format!("\"{name}\" cannot be compared"));
+    }
+    let (before, after) = (before.value, after.value);
     let difference = (after - before).abs();
     let is_time = measure.unit() == Unit::Time;
     if difference <= NOTABLE * before.max(after) || is_time && difference <= NOTABLE_MS {
@@ -240,6 +246,9 @@ fn sentence(rollout: &Rollout) -> String {
             grouped(rollout.lost_acked_writes)
         ));
     }
+    if rollout.lost_is_lower_bound {
+        problems.push("some acknowledged writes could not be checked, and may be lost".to_owned());
+    }
     let gap = time(rollout.coverage_gap_ms);
     match problems[..] {
         [] => format!(
@@ -276,8 +285,14 @@ mod tests {
 
     #[test]
     fn a_few_milliseconds_are_no_change_but_a_second_failover_is() {
+        let exact = |value| {
+            Some(Value {
+                value,
+                at_least: false,
+            })
+        };
         let said =
-            |(measure, name), before, after| change(measure, name, [Some(before), Some(after)]);
+            |(measure, name), before, after| change(measure, name, [before, after].map(exact));
         let [failovers, time, ..] = MEASURES;
         assert_eq!(said(time, 3.7, 8.5), None);
         assert_eq!(said(time, 20_000.0, 20_500.0), None);

@@ -24,6 +24,10 @@ pub(crate) struct ExpectedRange {
 /// the earliest one node-timeout after its last pong. It can take half a node-timeout longer,
 /// because a healthy peer is pinged only that often. The replica then waits 500 ms plus a random
 /// delay of up to 500 ms before it requests votes.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the protocol bounds few measures"
+)]
 pub(crate) fn expected_range(measure: Measure, node_timeout_ms: f64) -> Option<ExpectedRange> {
     match measure {
         Measure::DetectionTime => Some(ExpectedRange {
@@ -35,23 +39,7 @@ pub(crate) fn expected_range(measure: Measure, node_timeout_ms: f64) -> Option<E
             min_ms: node_timeout_ms + 500.0,
             typical_max_ms: 1.5 * node_timeout_ms + 1000.0,
         }),
-        Measure::AgreementTime
-        | Measure::ElectionDelay
-        | Measure::VoteTime
-        | Measure::ConvergenceTime
-        | Measure::CatchUpTime
-        | Measure::ReadGap
-        | Measure::WriteUnavailability
-        | Measure::ReadUnavailability
-        | Measure::LostAckedWrites
-        | Measure::FalseFailovers
-        | Measure::Failovers
-        | Measure::Mistakes
-        | Measure::MistakeTime
-        | Measure::FailedOperations
-        | Measure::LatencyP99
-        | Measure::DualMasterTime
-        | Measure::BusBandwidth => None,
+        _ => None,
     }
 }
 

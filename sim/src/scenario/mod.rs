@@ -4,6 +4,7 @@
 //! microseconds, as the names say (`_us`).
 
 pub mod limits;
+mod measure;
 #[doc(hidden)]
 pub mod passwords;
 #[cfg(test)]
@@ -20,6 +21,7 @@ use std::net::IpAddr;
 use redrill_node::{Config, Engine, NodeId, SlotRange};
 use serde::{Deserialize, Serialize};
 
+pub use self::measure::{Measure, Per, Unit};
 pub use crate::director::fault::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
 use crate::scenario::weather::Weather;
 
@@ -334,75 +336,6 @@ pub struct Expectation {
     pub line: usize,
 }
 
-/// What a run measures. An engineer can set limits for each of them in `expect`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Measure {
-    /// From the fault to the promotion.
-    FailoverTime,
-    /// From the fault to the first PFAIL.
-    DetectionTime,
-    /// From the first PFAIL to the first FAIL.
-    AgreementTime,
-    /// From the first FAIL to the first request for votes.
-    ElectionDelay,
-    /// From the first request for votes to the promotion.
-    VoteTime,
-    /// From the promotion until the last other node reports `cluster_state:ok`.
-    ConvergenceTime,
-    /// From the promotion to the first acknowledged write to the slots of the failed master.
-    CatchUpTime,
-    /// Longest time without an acknowledged write to the slots of the failed master.
-    WriteGap,
-    /// Longest time without a successful read from these slots.
-    ReadGap,
-    /// Time in which writes failed, averaged over all pairs of client and shard.
-    WriteUnavailability,
-    /// Time in which reads failed, averaged over all pairs of client and shard.
-    ReadUnavailability,
-    /// Longest time in which some slot had no node that would serve it.
-    CoverageGap,
-    /// Acknowledged writes that the audit did not find.
-    LostAckedWrites,
-    /// Promotions although the master had not failed: it was neither crashed, stalled nor cut off
-    /// for the node-timeout.
-    FalseFailovers,
-    Failovers,
-    /// Wrong suspicions (PFAIL or FAIL): the suspected node had not been out for the node-timeout.
-    Mistakes,
-    /// How long a wrong suspicion lasted.
-    MistakeTime,
-    /// Share of operations that failed.
-    FailedOperations,
-    /// 99th percentile of the latency of successful operations, ms.
-    LatencyP99,
-    /// Longest time in which two masters acknowledged writes to the same slot.
-    DualMasterTime,
-    /// Bytes that a node sends on the cluster bus per second, averaged over nodes.
-    BusBandwidth,
-}
-
-/// What a measure yields one value for.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Per {
-    Run,
-    Failover,
-    /// A wrong suspicion of the failure detector.
-    Mistake,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Unit {
-    /// In ms where it is a bare number.
-    Time,
-    /// A count.
-    Number,
-    /// A share, 0 to 1.
-    Share,
-    /// In bytes per second.
-    ByteRate,
-}
-
 impl Scenario {
     /// What the drill expects of its runs.
     #[must_use]
@@ -483,142 +416,6 @@ impl Cluster {
         nodes
             .filter(|(_, node)| !node.slots.is_empty())
             .map(|(index, _)| index)
-    }
-}
-
-impl Measure {
-    /// In the order of the reference in `docs/drills.md`.
-    pub const ALL: [Self; 21] = [
-        Self::FailoverTime,
-        Self::DetectionTime,
-        Self::AgreementTime,
-        Self::ElectionDelay,
-        Self::VoteTime,
-        Self::ConvergenceTime,
-        Self::CatchUpTime,
-        Self::WriteGap,
-        Self::ReadGap,
-        Self::WriteUnavailability,
-        Self::ReadUnavailability,
-        Self::CoverageGap,
-        Self::LostAckedWrites,
-        Self::FalseFailovers,
-        Self::Failovers,
-        Self::Mistakes,
-        Self::MistakeTime,
-        Self::FailedOperations,
-        Self::LatencyP99,
-        Self::DualMasterTime,
-        Self::BusBandwidth,
-    ];
-
-    /// Its keyword in a drill.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::FailoverTime => "failover-time",
-            Self::DetectionTime => "detection-time",
-            Self::AgreementTime => "agreement-time",
-            Self::ElectionDelay => "election-delay",
-            Self::VoteTime => "vote-time",
-            Self::ConvergenceTime => "convergence-time",
-            Self::CatchUpTime => "catch-up-time",
-            Self::WriteGap => "write-gap",
-            Self::ReadGap => "read-gap",
-            Self::WriteUnavailability => "write-unavailability",
-            Self::ReadUnavailability => "read-unavailability",
-            Self::CoverageGap => "coverage-gap",
-            Self::LostAckedWrites => "lost-acked-writes",
-            Self::FalseFailovers => "false-failovers",
-            Self::Failovers => "failovers",
-            Self::Mistakes => "mistakes",
-            Self::MistakeTime => "mistake-time",
-            Self::FailedOperations => "failed-operations",
-            Self::LatencyP99 => "latency-p99",
-            Self::DualMasterTime => "dual-master-time",
-            Self::BusBandwidth => "bus-bandwidth",
-        }
-    }
-
-    #[must_use]
-    pub const fn unit(self) -> Unit {
-        match self {
-            Self::FailoverTime
-            | Self::DetectionTime
-            | Self::AgreementTime
-            | Self::ElectionDelay
-            | Self::VoteTime
-            | Self::ConvergenceTime
-            | Self::CatchUpTime
-            | Self::WriteGap
-            | Self::ReadGap
-            | Self::WriteUnavailability
-            | Self::ReadUnavailability
-            | Self::CoverageGap
-            | Self::MistakeTime
-            | Self::LatencyP99
-            | Self::DualMasterTime => Unit::Time,
-            Self::LostAckedWrites | Self::FalseFailovers | Self::Failovers | Self::Mistakes => {
-                Unit::Number
-            }
-            Self::BusBandwidth => Unit::ByteRate,
-            Self::FailedOperations => Unit::Share,
-        }
-    }
-
-    #[must_use]
-    pub const fn per(self) -> Per {
-        match self {
-            Self::FailoverTime
-            | Self::DetectionTime
-            | Self::AgreementTime
-            | Self::ElectionDelay
-            | Self::VoteTime
-            | Self::ConvergenceTime
-            | Self::CatchUpTime
-            | Self::WriteGap
-            | Self::ReadGap => Per::Failover,
-            Self::WriteUnavailability
-            | Self::ReadUnavailability
-            | Self::CoverageGap
-            | Self::LostAckedWrites
-            | Self::FalseFailovers
-            | Self::Failovers
-            | Self::Mistakes
-            | Self::FailedOperations
-            | Self::LatencyP99
-            | Self::DualMasterTime
-            | Self::BusBandwidth => Per::Run,
-            Self::MistakeTime => Per::Mistake,
-        }
-    }
-
-    /// Whether the values of several runs can be added. Only such a measure has a rate per day.
-    #[must_use]
-    pub const fn adds_up(self) -> bool {
-        match self {
-            Self::WriteUnavailability
-            | Self::ReadUnavailability
-            | Self::LostAckedWrites
-            | Self::FalseFailovers
-            | Self::Failovers
-            | Self::Mistakes => true,
-            Self::FailoverTime
-            | Self::DetectionTime
-            | Self::AgreementTime
-            | Self::ElectionDelay
-            | Self::VoteTime
-            | Self::ConvergenceTime
-            | Self::CatchUpTime
-            | Self::WriteGap
-            | Self::ReadGap
-            | Self::CoverageGap
-            | Self::MistakeTime
-            | Self::FailedOperations
-            | Self::LatencyP99
-            | Self::DualMasterTime
-            | Self::BusBandwidth => false,
-        }
     }
 }
 

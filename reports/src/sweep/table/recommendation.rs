@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use redrill_sim::scenario::{Measure, Per};
 
 use super::{GREEN, NONE, Page, RED, paint, percent_of};
+use crate::measures::Value;
 use crate::sweep::goal::Judgement;
 use crate::sweep::record::{is_too_short, limits_false_failovers, needed_ms, node_timeouts};
 use crate::sweep::{DAYS_PER_YEAR, Faults, Sweep, YearlyCosts};
@@ -365,7 +366,11 @@ fn cells(costs: &YearlyCosts, has_yearly_rates: bool) -> Vec<String> {
     }
     cells.push(or_none(pauses.map(minutes)));
     cells.push(or_none(false_failovers));
-    cells.push(expected(costs.lost_writes, costs.lost_writes_at_most));
+    let lost = Value {
+        value: costs.lost_writes,
+        at_least: costs.lost_writes_is_at_least,
+    };
+    cells.push(lost.marked(">= ", expected(lost.value, costs.lost_writes_at_most)));
     cells
 }
 

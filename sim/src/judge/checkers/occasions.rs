@@ -72,7 +72,7 @@ impl Invariant {
             Self::W => "no client sent a request after a fault",
             Self::S => "no slot moved",
             Self::L => "the run had no exam",
-            Self::D => "no write was acknowledged",
+            Self::D => "no acknowledged write could be checked",
             Self::P => "no node restarted",
         }
     }
@@ -104,7 +104,7 @@ impl Occasions {
         if self.first_fault_us.is_some() && last_us > self.first_fault_us {
             self.tested.insert(Invariant::W);
         }
-        if findings.ledger.acknowledged > 0 {
+        if findings.ledger.acknowledged > findings.ledger.unchecked {
             self.tested.insert(Invariant::D);
         }
         findings.tested = self.tested;

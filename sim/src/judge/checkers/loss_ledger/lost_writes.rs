@@ -141,8 +141,13 @@ impl LedgerBuilder {
         let mut lost: Vec<LostWrite> = Vec::new();
         let mut unread: Vec<usize> = Vec::new();
         let of_programs = self.writes.iter().filter(|write| is_program(write));
-        let of_programs = of_programs.filter(|write| write.acknowledged);
-        lost.extend(of_programs.filter_map(|write| search.lost_by_program(write)));
+        for write in of_programs.filter(|write| write.acknowledged) {
+            match search.of_program(write) {
+                Fate::Kept => {}
+                Fate::Lost(write) => lost.push(write),
+                Fate::Unknown => findings.ledger.unchecked += 1,
+            }
+        }
         let mut audits = audits.groups().peekable();
         let mut writes = Vec::new();
         let by_key = KeyIndex::by_key(&self.writes, |write| write.key);
@@ -162,10 +167,12 @@ impl LedgerBuilder {
             match audit.map(|(_, audit)| audit) {
                 Some(audit) if audit.node.is_some() => {
                     search.find_in_key(&writes, audit, &mut lost, findings);
+                    continue;
                 }
                 Some(audit) => unread.push(audit.index),
                 None => unread.extend(writes.iter().find(|w| w.acknowledged).map(|w| w.index)),
             }
+            findings.ledger.unchecked += writes.iter().filter(|it| it.acknowledged).count();
         }
         report_unread(cluster, &unread, findings);
         lost.sort_by_key(|lost| (lost.acknowledged_us, lost.evidence.first().copied()));
@@ -183,6 +190,12 @@ impl LedgerBuilder {
         let to = executions.partition_point(|execution| execution.write <= write);
         &executions[from..to]
     }
+}
+
+enum Fate {
+    Kept,
+    Lost(LostWrite),
+    Unknown,
 }
 
 struct Search<'b, 't> {
@@ -206,6 +219,7 @@ impl Search<'_, '_> {
             Some(found) => {
                 let Some(winner) = writes.iter().find(|write| write.write == found) else {
                     self.report_unknown_value(writes, audit, findings);
+                    findings.ledger.unchecked += writes.iter().filter(|it| it.acknowledged).count();
                     return;
                 };
                 let later = |write: &Write| write.acknowledged && write.issued_us > winner.ended_us;
@@ -286,25 +300,37 @@ impl Search<'_, '_> {
         }
     }
 
-    /// Explains an acknowledged write of the user's own code, if it was lost.
-    fn lost_by_program(&self, write: &Write) -> Option<LostWrite> {
+    /// What happened to an acknowledged write that no audit reads.
+    fn of_program(&self, write: &Write) -> Fate {
+        let header = self.cluster.header();
+        if !header.has(Evidence::Executions) || !header.has(Evidence::DataVersions) {
+            return Fate::Unknown;
+        }
         // A client can send the same command often, so the last execution before the reply counts.
         let executions = self.ledger.executions_of(write.write).iter();
         let mut own = executions.filter(|it| Some(it.node) == write.node);
-        let executed = own.rfind(|it| (write.issued_us..=write.ended_us).contains(&it.at_us))?;
+        let Some(executed) = own.rfind(|it| (write.issued_us..=write.ended_us).contains(&it.at_us))
+        else {
+            // The command changed nothing.
+            return Fate::Kept;
+        };
         let was_moved = self.causes.turning_points.last_move(write.slot);
         if was_moved.is_some_and(|it| it.index > executed.index) {
             // Another master got the key with another command.
-            return None;
+            return Fate::Unknown;
         }
-        let master = self.final_master(write.slot)?;
-        let found = self.final_data(master)?;
+        let Some(found) = self
+            .final_master(write.slot)
+            .and_then(|it| self.final_data(it))
+        else {
+            return Fate::Unknown;
+        };
         if executed.is_in(&self.keyspaces.lineage(found)) {
-            return None;
+            return Fate::Kept;
         }
         let executions = slice::from_ref(executed);
         let explanation = self.explain(write, executions, Some(found));
-        Some(self.lost(write, executions, explanation, write.index))
+        Fate::Lost(self.lost(write, executions, explanation, write.index))
     }
 
     /// The master that owns a slot at the end, according to itself.
@@ -372,6 +398,7 @@ impl Search<'_, '_> {
 
 fn report_missing_audit(cluster: &ClusterModel<'_>, findings: &mut Findings) {
     let acknowledged = findings.ledger.acknowledged;
+    findings.ledger.unchecked = acknowledged;
     if acknowledged > 0 {
         let words = format!(
             "the audit read no keys, so {acknowledged} acknowledged writes could not be checked"

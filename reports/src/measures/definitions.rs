@@ -1,0 +1,204 @@
+//! For each measure: where its values are, which evidence they need, and where results show it.
+//!
+//! Expectations, sweeps and reports read measures only through this table.
+
+use redrill_sim::scenario::Measure;
+use redrill_sim::trace::Evidence;
+
+use super::{Failover, Measures, ShardOutage, Value};
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Definition {
+    /// Without this evidence, the measure is unknown.
+    pub(super) reads: &'static [Evidence],
+    pub(super) source: Source,
+    /// Whether it still grew when the run ended, if some slots were not served then.
+    pub(super) grows_while_down: bool,
+    pub(super) headline: Headline,
+    /// Whether `redrill compare` shows it.
+    pub(crate) is_compared: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Source {
+    /// One value, if the run has it.
+    Run(fn(&Measures) -> Option<f64>),
+    /// A time of each failover.
+    Failovers(fn(&Failover) -> Option<f64>),
+    /// The same for those with a fault from which to count.
+    CausedFailovers(fn(&Failover) -> Option<f64>),
+    /// Any number of values, of which some can be lower bounds.
+    Other(fn(&Measures) -> Vec<Value>),
+}
+
+/// Whether the result of a single run begins with the measure.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Headline {
+    Never,
+    IfAboveZero,
+    Always,
+}
+
+impl Definition {
+    pub(crate) fn of(measure: Measure) -> Self {
+        use Evidence::{BusTraffic, Drill, FailMarks, Operations, Roles, Suspicions, Votes};
+        use Source::{CausedFailovers, Failovers, Other, Run};
+        let new = |reads, source| Self {
+            reads,
+            source,
+            grows_while_down: false,
+            headline: Headline::Never,
+            is_compared: true,
+        };
+        match measure {
+            Measure::FailoverTime => new(&[Roles], Other(failover_times)),
+            Measure::DetectionTime => new(&[Suspicions], CausedFailovers(|it| it.first_pfail_ms)),
+            Measure::AgreementTime => new(
+                &[Suspicions, FailMarks],
+                CausedFailovers(Failover::agreement_ms),
+            ),
+            Measure::ElectionDelay => new(
+                &[FailMarks, Votes],
+                CausedFailovers(Failover::election_delay_ms),
+            ),
+            Measure::VoteTime => new(&[Votes], CausedFailovers(Failover::vote_ms)),
+            Measure::ConvergenceTime => new(&[Roles], Failovers(Failover::convergence_ms)),
+            Measure::CatchUpTime => new(&[Operations], Failovers(Failover::catch_up_ms)),
+            Measure::WriteGap => new(&[Operations], Other(write_gaps)),
+            Measure::ReadGap => new(&[Operations], Other(read_gaps)),
+            Measure::WriteUnavailability => {
+                new(&[Operations], Run(|it| Some(it.write_unavailable_ms))).growing()
+            }
+            Measure::ReadUnavailability => {
+                new(&[Operations], Run(|it| Some(it.read_unavailable_ms))).growing()
+            }
+            Measure::CoverageGap => new(&[Roles], Run(|it| Some(it.coverage_gap_ms)))
+                .growing()
+                .headline(Headline::Always),
+            Measure::LostAckedWrites => {
+                new(&[Operations], Run(|it| Some(it.lost_acked_writes as f64)))
+            }
+            Measure::FalseFailovers => {
+                new(&[Drill, Roles], Run(|it| Some(it.false_failovers as f64)))
+            }
+            Measure::Failovers => {
+                new(&[Roles], Run(|it| Some(it.failovers.len() as f64))).not_compared()
+            }
+            Measure::Mistakes => new(
+                &[Drill, Suspicions, FailMarks],
+                Run(|it| Some(it.mistakes.count() as f64)),
+            ),
+            Measure::MistakeTime => {
+                new(&[Drill, Suspicions, FailMarks], Other(mistake_times)).not_compared()
+            }
+            Measure::FailedOperations => {
+                new(&[Operations], Run(|it| it.operations.failed_share)).not_compared()
+            }
+            Measure::LatencyP99 => {
+                new(&[Operations], Run(|it| Some(it.operations.latency?.p99_ms))).not_compared()
+            }
+            Measure::DualMasterTime => new(&[Operations, Roles], Run(|it| Some(it.dual_master_ms)))
+                .headline(Headline::IfAboveZero)
+                .not_compared(),
+            Measure::BusBandwidth => new(&[BusTraffic], Run(|it| it.bus_bytes_per_node_s)),
+        }
+    }
+
+    const fn growing(mut self) -> Self {
+        self.grows_while_down = true;
+        self
+    }
+
+    const fn headline(mut self, headline: Headline) -> Self {
+        self.headline = headline;
+        self
+    }
+
+    const fn not_compared(mut self) -> Self {
+        self.is_compared = false;
+        self
+    }
+}
+
+impl Measures {
+    /// The values of a measure in this run.
+    #[must_use]
+    pub fn values(&self, measure: Measure) -> Vec<Value> {
+        match Definition::of(measure).source {
+            Source::Run(of) => {
+                let at_least = self.lower_bounds.contains_key(&measure);
+                Vec::from_iter(of(self).map(|value| Value { value, at_least }))
+            }
+            Source::Failovers(of) => self
+                .real_failovers()
+                .filter_map(of)
+                .map(Value::exact)
+                .collect(),
+            Source::CausedFailovers(of) => caused(self).filter_map(of).map(Value::exact).collect(),
+            Source::Other(of) => of(self),
+        }
+    }
+
+    /// The measures with which the result of this run begins.
+    pub fn headlines(&self) -> impl Iterator<Item = (Measure, Value)> {
+        Measure::ALL.into_iter().filter_map(|measure| {
+            let is_shown = |it: &Value| match Definition::of(measure).headline {
+                Headline::Never => false,
+                Headline::IfAboveZero => it.value > 0.0,
+                Headline::Always => true,
+            };
+            Some((measure, self.values(measure).into_iter().find(is_shown)?))
+        })
+    }
+}
+
+fn caused(run: &Measures) -> impl Iterator<Item = &Failover> {
+    run.real_failovers().filter(|it| it.fault_at_ms.is_some())
+}
+
+/// An outage that a failover should have ended, and did not, is a lower bound.
+fn failover_times(run: &Measures) -> Vec<Value> {
+    let won = caused(run).map(|it| Value::exact(it.won_ms));
+    let missing = run.unresolved_outages().filter(|it| it.deserved_failover);
+    won.chain(missing.map(|it| Value::at_least(it.lasted_ms)))
+        .collect()
+}
+
+fn write_gaps(run: &Measures) -> Vec<Value> {
+    gaps(
+        run,
+        |it| (it.write_gap_ms, it.write_gap_is_open),
+        |it| (it.write_gap_ms, it.write_gap_is_open),
+    )
+}
+
+fn read_gaps(run: &Measures) -> Vec<Value> {
+    gaps(
+        run,
+        |it| (it.read_gap_ms, it.read_gap_is_open),
+        |it| (it.read_gap_ms, it.read_gap_is_open),
+    )
+}
+
+/// The gaps of clients: one for each failover, and one for each outage without a failover.
+fn gaps(
+    run: &Measures,
+    of_failover: fn(&Failover) -> (Option<f64>, bool),
+    of_outage: fn(&ShardOutage) -> (Option<f64>, bool),
+) -> Vec<Value> {
+    let failovers = run.real_failovers().map(of_failover);
+    let gaps = failovers.chain(run.unresolved_outages().map(of_outage));
+    gaps.filter_map(|(ms, at_least)| {
+        Some(Value {
+            value: ms?,
+            at_least,
+        })
+    })
+    .collect()
+}
+
+fn mistake_times(run: &Measures) -> Vec<Value> {
+    let ended = run.mistakes.lengths_ms.iter().copied().map(Value::exact);
+    let open = run.mistakes.open_ms.iter().copied().map(Value::at_least);
+    ended.chain(open).collect()
+}

@@ -1,0 +1,133 @@
+//! What a run could not measure completely.
+//!
+//! No measure is negative. So one that could not be taken at all is a lower bound too: "at least 0", which people read as
+//! "unknown". Numbers stay numbers, and there is only one special case for everything that reads them.
+
+use std::collections::BTreeMap;
+
+use redrill_sim::checkers::Findings;
+use redrill_sim::scenario::{Measure, Unit};
+use redrill_sim::trace::{Event, Evidence, Phase, Trace};
+
+use super::{Definition, Measures};
+use crate::text::{grouped, in_unit};
+
+/// A value of a measure.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Value {
+    /// In ms for times.
+    pub value: f64,
+    /// Whether it is only a lower bound: an outage had not ended when the drill did, a failover never happened, or see
+    /// [`Measures::lower_bounds`].
+    pub at_least: bool,
+}
+
+impl Value {
+    pub(crate) const fn exact(value: f64) -> Self {
+        Self {
+            value,
+            at_least: false,
+        }
+    }
+
+    pub(crate) const fn at_least(value: f64) -> Self {
+        Self {
+            value,
+            at_least: true,
+        }
+    }
+
+    /// The value, or infinity if it is only a lower bound. Statistics treat such values as censored.
+    #[must_use]
+    pub const fn or_infinity(self) -> f64 {
+        match self.at_least {
+            true => f64::INFINITY,
+            false => self.value,
+        }
+    }
+
+    /// For a sentence: `32.00 s`, `at least 32.00 s` or `unknown`.
+    #[must_use]
+    pub fn words(self, unit: Unit) -> String {
+        self.marked("at least ", in_unit(self.value, unit))
+    }
+
+    /// For a table: `32.00 s`, `≥ 32.00 s` or `unknown`.
+    #[must_use]
+    pub fn cell(self, unit: Unit) -> String {
+        self.marked("≥ ", in_unit(self.value, unit))
+    }
+
+    /// `text` is the value as the caller formats it.
+    pub(crate) fn marked(self, sign: &str, text: String) -> String {
+        match self.at_least {
+            true if self.value > 0.0 => format!("{sign}{text}"),
+            true => "unknown".to_owned(),
+            false => text,
+        }
+    }
+}
+
+impl Measures {
+    /// The measures of a run that was aborted: all are unknown.
+    pub(crate) fn not_taken() -> Self {
+        let each = Measure::ALL.map(|it| (it, "a run was aborted".to_owned()));
+        Self {
+            lower_bounds: each.into(),
+            ..Self::default()
+        }
+    }
+}
+
+/// See [`Measures::lower_bounds`].
+pub(super) fn of(trace: &Trace, findings: &Findings) -> BTreeMap<Measure, String> {
+    let is_complete = (trace.records.iter().rev()).any(|it| it.event.begins(Phase::Done));
+    let is_down = findings
+        .coverage
+        .unserved
+        .iter()
+        .any(|it| it.next.is_none());
+    let why = |measure: Measure| {
+        let definition = Definition::of(measure);
+        let lacks = trace.header.lacks(definition.reads);
+        if !lacks.is_empty() {
+            Some(Evidence::not_shown(&lacks))
+        } else if let Some(why) = of_clients(measure, trace, findings) {
+            Some(why)
+        } else if !is_complete {
+            Some("the run ended early".to_owned())
+        } else {
+            let grows = is_down && definition.grows_while_down;
+            grows.then(|| "some slots were still not served when the run ended".to_owned())
+        }
+    };
+    Measure::ALL
+        .into_iter()
+        .filter_map(|it| Some((it, why(it)?)))
+        .collect()
+}
+
+/// Some measures need clients that write or read.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others have no values without clients, or do not need them"
+)]
+fn of_clients(measure: Measure, trace: &Trace, findings: &Findings) -> Option<String> {
+    let has = |is_write: bool| {
+        let mut events = trace.records.iter().map(|it| &it.event);
+        events.any(|it| matches!(it, Event::Operation(it) if it.write.is_some() == is_write))
+    };
+    let ledger = &findings.ledger;
+    match measure {
+        Measure::WriteUnavailability | Measure::DualMasterTime if !has(true) => {
+            Some("no client wrote".to_owned())
+        }
+        Measure::ReadUnavailability if !has(false) => Some("no client read".to_owned()),
+        Measure::LostAckedWrites if ledger.unchecked > 0 => Some(format!(
+            "{} of {} acknowledged writes could not be checked",
+            grouped(ledger.unchecked as u64),
+            grouped(ledger.acknowledged as u64)
+        )),
+        _ => None,
+    }
+}
