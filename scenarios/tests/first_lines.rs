@@ -458,3 +458,25 @@ fn a_node_that_cannot_read_its_files_ends_at_every_start() {
     let (text, _) = first_lines(&drill);
     assert!(text.contains("r1 ends at every start"), "{text}");
 }
+
+#[test]
+fn shards_that_allow_reads_when_down_refuse_only_writes() {
+    let down = drill(&[r#"at = "5s"; crash = ["m1", "r1"]; expect = "no-failover""#]);
+    assert_says(&down, true, &["all other shards refused clients"]);
+    let reads = down.replace(
+        "[config]",
+        "[config]\ncluster-allow-reads-when-down = \"yes\"",
+    );
+    assert_says(&reads, true, &["all other shards refused writes"]);
+}
+
+#[test]
+fn a_master_without_a_replica_for_most_of_the_drill_has_a_line() {
+    let early = drill(&[r#"at = "5s"; crash = "r1""#]);
+    assert_says(
+        &early,
+        true,
+        &["m1 had no replica in sync for 55.0 s of the drill's 60.0 s"],
+    );
+    assert_eq!(first_lines(&early.replace("5s", "45s")).0, "");
+}

@@ -10,7 +10,7 @@ use redrill_sim::trace::{FaultKind, NodeNumber};
 use super::node_outages::NodeOutage;
 use super::outages::{Evidence, OpenOutage, OutageReason, ShardOutage, StepFault};
 use super::side_effects::own_work;
-use super::stories::{Ending, Story};
+use super::stories::{Ending, Story, reads_when_down};
 use super::takeovers::{Election, MasterLink, Quorum, Refusal};
 use crate::text::{counted, rough_time as time};
 
@@ -69,6 +69,13 @@ impl Explanation<'_> {
     fn course(&self, shard: &ShardOutage) -> (Ending, Option<String>) {
         let healthy = |reason: &str| (Ending::Healthy, Some(reason.to_owned()));
         match shard.reason {
+            OutageReason::FullCoverage
+                if reads_when_down(self.evidence.model.header(), &shard.shard) =>
+            {
+                return healthy(
+                    "was healthy and answered reads, but cluster-require-full-coverage stops all writes while a slot is not served",
+                );
+            }
             OutageReason::FullCoverage => {
                 return healthy(
                     "was healthy, but cluster-require-full-coverage stops all masters while a slot is not served",

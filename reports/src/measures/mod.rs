@@ -23,6 +23,7 @@ mod takeovers;
 #[cfg(test)]
 mod tests;
 mod unanswered;
+mod unprotected;
 
 use std::collections::BTreeMap;
 
@@ -53,6 +54,7 @@ use outages::{Evidence, OutageRecorder};
 use side_effects::ReplicaTroubles;
 use stranded_clients::StrandedClients;
 use takeovers::TakeoverLog;
+use unprotected::Unprotected;
 
 /// After a restart, nodes believe for a node-timeout that the others are there. A master that serves no longer than
 /// that, and this time, µs, has not really returned.
@@ -187,6 +189,7 @@ impl Measures {
         let mut bus = Bus::default();
         let mut states = States::default();
         let mut replicas = ReplicaTroubles::default();
+        let mut unprotected = Unprotected::default();
         let mut stranded = StrandedClients::new(&findings.coverage.unserved);
         for record in &trace.records {
             times.observe(record);
@@ -210,6 +213,7 @@ impl Measures {
             }
             model.apply(record);
             nodes.note_change(&model);
+            unprotected.observe(&model, record);
         }
         nodes.update(&model);
         let unserved = states.unserved(&trace.header);
@@ -235,7 +239,12 @@ impl Measures {
             failovers,
             outages,
             side_effects: side_effects::longest(
-                [stranded.end(&model, &times), replicas.end(&model, &times)].concat(),
+                [
+                    stranded.end(&model, &times),
+                    replicas.end(&model, &times),
+                    Vec::from_iter(unprotected.end(&model, &times)),
+                ]
+                .concat(),
             ),
             aftermath: states.aftermath(&trace.header, &takeovers, unserved.as_deref()),
             unanswered: unanswered::all(evidence),

@@ -243,13 +243,7 @@ impl OutageRecorder {
         let (mut outages, stories): (Vec<_>, Vec<_>) = long_enough
             .map(|outage| self.outage(outage, evidence))
             .unzip();
-        let shards = evidence.model.header().nodes.iter();
-        tell(
-            &mut outages,
-            &stories,
-            shards.filter(|it| !it.slots.is_empty()).count(),
-            !evidence.model.header().has(trace::Evidence::Drill),
-        );
+        tell(&mut outages, &stories, evidence.model.header());
         outages
     }
 

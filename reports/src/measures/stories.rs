@@ -1,5 +1,6 @@
 //! Tells outages in one or two sentences each. Shards that suffered the same share them.
 
+use redrill_sim::trace::{Evidence, Header};
 use redrill_sim::words;
 
 use super::outages::{OutageReason, ShardOutage};
@@ -38,9 +39,14 @@ pub(super) enum Ending {
     Open,
 }
 
-/// Explains all outages, which are in the order of their starts. `shards` is the number of shards at the start. `is_real`:
-/// the outages were on real servers, not in a drill.
-pub(super) fn tell(outages: &mut [ShardOutage], stories: &[Story], shards: usize, is_real: bool) {
+/// Explains all outages, which are in the order of their starts.
+pub(super) fn tell(outages: &mut [ShardOutage], stories: &[Story], header: &Header) {
+    let shards = header
+        .nodes
+        .iter()
+        .filter(|it| !it.slots.is_empty())
+        .count();
+    let is_real = !header.has(Evidence::Drill);
     let stopped = Stopped::new(outages);
     for first in 0..outages.len() {
         if !outages[first].explanation.is_empty() {
@@ -60,7 +66,7 @@ pub(super) fn tell(outages: &mut [ShardOutage], stories: &[Story], shards: usize
         told.sort_by_key(|it| (it.0.shard.len(), &it.0.shard));
         let text = sentences(&told, shards, is_real)
             + &shorter_gap(&told)
-            + &stopped.meanwhile(&told, shards);
+            + &stopped.meanwhile(&told, shards, header);
         for outage in group {
             outages[outage].explanation.clone_from(&text);
         }
@@ -225,7 +231,12 @@ impl Stopped {
     }
 
     /// What other shards suffered because of these.
-    fn meanwhile(&self, group: &[(&ShardOutage, &Story)], shards: usize) -> String {
+    fn meanwhile(
+        &self,
+        group: &[(&ShardOutage, &Story)],
+        shards: usize,
+        header: &Header,
+    ) -> String {
         if group
             .iter()
             .any(|it| it.0.reason != OutageReason::MasterLost)
@@ -253,11 +264,24 @@ impl Stopped {
             count if count + group.len() >= shards => "all other shards".to_owned(),
             _ => list(&names),
         };
+        let what = match names.iter().all(|name| reads_when_down(header, name)) {
+            true => "writes",
+            false => "clients",
+        };
         format!(
-            " Meanwhile {who} refused clients for {}, because cluster-require-full-coverage is yes.",
+            " Meanwhile {who} refused {what} for {}, because cluster-require-full-coverage is yes.",
             time(longest_ms)
         )
     }
+}
+
+/// Whether a node answers reads in cluster state fail.
+pub(super) fn reads_when_down(header: &Header, name: &str) -> bool {
+    const DIRECTIVE: &str = "cluster-allow-reads-when-down";
+    let node = header.nodes.iter().find(|it| it.name == name);
+    let own = node.and_then(|it| it.config.get(DIRECTIVE));
+    let value = own.or_else(|| header.config.get(DIRECTIVE));
+    value.is_some_and(|it| it.eq_ignore_ascii_case("yes") || it == "true")
 }
 
 /// Longer lists of nodes are cut off.

@@ -2,6 +2,7 @@
 
 mod explanations;
 mod failures;
+mod faultless;
 mod formats;
 mod invariants;
 mod invocation;
@@ -221,17 +222,26 @@ impl RunSummary {
             None if trace.header.has(Evidence::Drill) => Some(NOTHING_EXPECTED.to_owned()),
             None => Some(NO_DRILL.to_owned()),
         };
+        let failing_clients = faultless::failures(trace, expected);
+        let of_clients = if failing_clients.is_some() {
+            Verdict::Unknown
+        } else {
+            Verdict::Valid
+        };
         let codes = Invariant::ALL.iter();
         Self {
             seed: trace.header.seed,
-            verdict: findings.verdict(),
+            verdict: findings.verdict().max(of_clients),
             events: trace.records.len(),
             trace_hash: Some(trace_hash),
             simulation: trace.header.simulation,
             violations: broken_rules(&trace.header, findings),
             invariants: codes.map(|code| (*code, findings.result(*code))).collect(),
             not_checked: findings.not_checked.clone(),
-            unknowns: unknowns.chain(no_expectations).collect(),
+            unknowns: unknowns
+                .chain(failing_clients)
+                .chain(no_expectations)
+                .collect(),
             steps_expected: expected.map_or_else(Vec::new, |expected| {
                 evaluate_steps(&expected.steps, &measures)
             }),

@@ -1,0 +1,95 @@
+//! Shards that were without a replica for most of a drill. Nothing fails because of that, but one more fault would be an outage.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_node::Fact;
+use redrill_sim::checkers::ClusterModel;
+use redrill_sim::trace::{Event, Evidence, NodeNumber, Phase, Record};
+
+use super::stories::list;
+use super::{MOMENT_US, RunTimes, SideEffect, ms};
+use crate::text::rough_time;
+
+#[derive(Debug, Default)]
+pub(super) struct Unprotected {
+    /// The masters that have no replica in sync now, and since when.
+    open: BTreeMap<NodeNumber, u64>,
+    /// For each master, when that first began, and for how long it was so in all, µs.
+    ended: BTreeMap<NodeNumber, (u64, u64)>,
+}
+
+impl Unprotected {
+    /// Takes a record that the cluster model already includes.
+    pub(super) fn observe(&mut self, model: &ClusterModel<'_>, record: &Record) {
+        if record.event.begins(Phase::Heal) {
+            self.update(&BTreeSet::new(), record.at_us);
+        } else if model.phase() == Some(Phase::Disturb) && changes_replicas(model, &record.event) {
+            self.update(&without_replica(model), record.at_us);
+        }
+    }
+
+    fn update(&mut self, masters: &BTreeSet<NodeNumber>, at_us: u64) {
+        for (master, since_us) in self.open.iter().filter(|it| !masters.contains(it.0)) {
+            self.ended.entry(*master).or_insert((*since_us, 0)).1 +=
+                at_us.saturating_sub(*since_us);
+        }
+        self.open.retain(|master, _| masters.contains(master));
+        for master in masters {
+            self.open.entry(*master).or_insert(at_us);
+        }
+    }
+
+    /// Nothing for a cluster that has no replicas at all: its owner knows that.
+    pub(super) fn end(self, model: &ClusterModel<'_>, times: &RunTimes) -> Option<SideEffect> {
+        let header = model.header();
+        let has_replicas = header.nodes.iter().any(|it| it.replica_of.is_some());
+        if !has_replicas || !header.has(Evidence::Replication) {
+            return None;
+        }
+        let drill_us = times.healed_us().saturating_sub(times.formed_us);
+        let mut long = self.ended;
+        long.retain(|_, (_, for_us)| *for_us > MOMENT_US.max(drill_us / 2));
+        let (from_us, for_us) = long.values().copied().min_by_key(|it| it.1)?;
+        let masters = list(&Vec::from_iter(long.keys().map(|it| model.name(*it))));
+        let (least, drill) = (
+            if long.len() > 1 { "at least " } else { "" },
+            rough_time(ms(drill_us)),
+        );
+        Some(SideEffect::new(
+            times,
+            (from_us, from_us + for_us),
+            |time| {
+                format!(
+                    "{masters} had no replica in sync for {least}{time} of the drill's {drill}. Writes of that time had no second copy."
+                )
+            },
+        ))
+    }
+}
+
+fn changes_replicas(model: &ClusterModel<'_>, event: &Event) -> bool {
+    let Event::Node { node, fact } = event else {
+        return matches!(event, Event::Process { .. } | Event::Phase { .. });
+    };
+    if let Fact::SlotsOwned { owner, .. } = fact {
+        // Each node records each move. In a large cluster, one look for all of them is enough.
+        return owner.and_then(|id| model.number(id)) == Some(*node);
+    }
+    matches!(
+        fact,
+        Fact::Role { .. }
+            | Fact::MasterLinkLost
+            | Fact::SyncStarted { .. }
+            | Fact::FullResyncDone { .. }
+            | Fact::PartialResyncDone { .. }
+    )
+}
+
+fn without_replica(model: &ClusterModel<'_>) -> BTreeSet<NodeNumber> {
+    let in_sync = model.running().filter(|(_, now)| now.master_link_up);
+    let protected: BTreeSet<NodeNumber> = in_sync.filter_map(|(_, now)| now.replica_of).collect();
+    let masters = model.running().filter(|(node, now)| {
+        now.replica_of.is_none() && !protected.contains(node) && now.view.slots.owns_any(*node)
+    });
+    masters.map(|(node, _)| node).collect()
+}

@@ -1,0 +1,127 @@
+//! What was not measured is never shown as 0, and never meets an expectation.
+
+#![allow(clippy::unwrap_used, clippy::panic)]
+
+mod support;
+
+use std::fs;
+
+use serde_json::Value;
+use support::{Done, redrill};
+use tempfile::TempDir;
+
+const CLUSTER: &str = r#"
+duration = "6s"
+config.cluster-node-timeout = 1000
+workload.clients = { per-master = 1, rate = "20/s" }
+"#;
+
+/// A shard loses both disks, so nobody can read its keys at the end.
+const BOTH_DISKS: &str = r#"
+expect.lost-acked-writes = "max == 0"
+[[step]]
+at = "2s"
+crash = ["m2", "r2"]
+disk = "empty"
+restart-after = "1s"
+"#;
+
+/// Runs a command in a new folder that has the drill as `d.toml`.
+fn run(drill: &str, command: &str) -> (Done, TempDir) {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("d.toml"), format!("{CLUSTER}{drill}")).unwrap();
+    let done = redrill(folder.path(), &command.split(' ').collect::<Vec<_>>());
+    (done, folder)
+}
+
+fn file(folder: &TempDir, name: &str) -> String {
+    fs::read_to_string(folder.path().join(name)).unwrap()
+}
+
+fn json(folder: &TempDir, name: &str) -> Value {
+    serde_json::from_str(&file(folder, name)).unwrap()
+}
+
+#[track_caller]
+fn assert_says(text: &str, parts: &[&str]) {
+    let flat = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(flat.contains(part), "no `{part}` in:\n{text}");
+    }
+}
+
+#[test]
+fn writes_that_nobody_could_read_are_unknown_in_every_format() {
+    for seeds in ["--seed 0", "--seeds 0..2"] {
+        let command = format!("run d.toml {seeds} --out o --junit j.xml --markdown m.md");
+        let (done, folder) = run(BOTH_DISKS, &command);
+        assert_says(
+            &done.out,
+            &[
+                "writes lost: unknown",
+                "no data lost-acked-writes max == 0 unknown",
+            ],
+        );
+        assert_says(&file(&folder, "m.md"), &["| lost-acked-writes | unknown |"]);
+        let card = r#"lost writes</div><div class="value">unknown<"#;
+        assert_says(&file(&folder, "o/report.html"), &[card]);
+        let junit = file(&folder, "j.xml");
+        let (_, case) = junit.split_once(r#"name="lost-acked-writes"#).unwrap();
+        assert_says(case, &["<error", "could not be checked"]);
+        let summary = json(&folder, "o/summary.json");
+        assert_eq!(summary["runs"][0]["lost_acked_writes"], 0);
+        assert!(summary["runs"][0]["lower_bounds"]["lost-acked-writes"].is_string());
+        assert!(summary["quantiles"]["lost_acked_writes"]["lower_bounds"].is_u64());
+    }
+}
+
+#[test]
+fn a_sweep_meets_no_objective_with_lower_bounds() {
+    let sweep = "[sweep]\nslo = \"lost-acked-writes max <= 0\"";
+    let command = "sweep d.toml --set config.appendonly=yes,no --seeds 2 --out o";
+    let (done, folder) = run(&format!("{BOTH_DISKS}{sweep}"), command);
+    assert_eq!(done.code, 103, "{}{}", done.out, done.err);
+    let sweep = json(&folder, "o/sweep.json");
+    assert_eq!(sweep["advice"]["judged"][0][0]["judgement"], "inconclusive");
+    let lost = &sweep["statistics"][0]["measures"]["lost-acked-writes"];
+    assert_eq!(
+        (&lost["lower_bounds"], &lost["mean"]),
+        (&2.into(), &0.0.into())
+    );
+    let csv = file(&folder, "o/runs.csv");
+    assert_says(csv.lines().last().unwrap(), &["lost_acked_writes"]);
+    let compared = redrill(folder.path(), &["compare", "o", "o"]).out;
+    let (_, incomplete) = compared.split_once("not measured completely").unwrap();
+    assert_says(incomplete, &["lost-acked-writes"]);
+}
+
+#[test]
+fn reads_that_no_client_sent_did_not_succeed() {
+    let drill = "expect.read-unavailability = \"max < 1s\"";
+    let (done, _) = run(drill, "run d.toml --set workload.writes=1");
+    assert_eq!(done.code, 103, "{}{}", done.out, done.err);
+    assert_says(
+        &done.out,
+        &["read-unavailability unknown, expected < 1 s: no client read"],
+    );
+}
+
+#[test]
+fn a_drill_without_an_election_does_not_test_the_rules_about_votes() {
+    let (done, _) = run("", "run d.toml");
+    assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+    assert_says(
+        &done.out,
+        &["held: V4, C, D not tested: V1, V2, V3, F, W, S, L, P"],
+    );
+}
+
+#[test]
+fn clients_that_fail_without_a_fault_pass_only_if_the_drill_allows_it() {
+    let command = "run d.toml --set network.within-zone=20ms --set workload.clients.timeout=10ms";
+    let (done, _) = run("", command);
+    assert_eq!(done.code, 103, "{}{}", done.out, done.err);
+    assert_says(&done.out, &["operations failed before any fault"]);
+    let (done, _) = run("expect.failed-operations = \"max <= 100%\"", command);
+    assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+}
