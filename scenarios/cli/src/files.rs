@@ -16,7 +16,7 @@ use redrill::sim::limits::TEXT_MB;
 use redrill::sim::trace::Trace;
 use redrill::sim::trace_io;
 use redrill::{Drill, FinishedRun};
-use redrill_node::Engine;
+use redrill_node::ServerVersion;
 
 use super::output::Styled;
 use super::{Exit, changes, output};
@@ -27,7 +27,7 @@ use super::{Exit, changes, output};
 /// The exit code if the drill is invalid.
 pub(crate) fn read_drill(
     path: &Path,
-    engine: Option<Engine>,
+    engine: Option<ServerVersion>,
     set: &[String],
 ) -> Result<Drill, Exit> {
     let drill = Drill::from_file_with(path, &changes(engine, set)).map_err(|bad| {

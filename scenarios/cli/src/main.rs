@@ -100,8 +100,8 @@ pub(crate) struct RunArguments {
     #[arg(long, value_name = "WORLD", value_parser = one_of(WorldKind::ALL, WorldKind::name))]
     world: Option<WorldKind>,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
-    #[arg(long, value_name = "ENGINE", value_parser = engines::ByName)]
-    engine: Option<Engine>,
+    #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
+    engine: Option<ServerVersion>,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
@@ -160,8 +160,8 @@ pub(crate) struct ServeArguments {
     #[arg(long, default_value_t = 0, value_name = "N")]
     seed: u64,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
-    #[arg(long, value_name = "ENGINE", value_parser = engines::ByName)]
-    engine: Option<Engine>,
+    #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
+    engine: Option<ServerVersion>,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
@@ -445,8 +445,8 @@ fn one_of<T: Copy + Send + Sync + 'static>(
 }
 
 /// The overrides of `--engine` and `--set`, in the form `path=value`.
-fn changes(engine: Option<Engine>, set: &[String]) -> Vec<String> {
-    let engine = engine.map(|engine| format!("engine={}", engine.name()));
+fn changes(engine: Option<ServerVersion>, set: &[String]) -> Vec<String> {
+    let engine = engine.map(|engine| format!("engine={engine}"));
     engine.into_iter().chain(set.iter().cloned()).collect()
 }
 
@@ -457,8 +457,8 @@ pub(crate) struct CheckArguments {
     #[arg(required = true, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drills: Vec<PathBuf>,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
-    #[arg(long, value_name = "ENGINE", value_parser = engines::ByName)]
-    engine: Option<Engine>,
+    #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
+    engine: Option<ServerVersion>,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
@@ -593,8 +593,8 @@ pub(crate) struct UpgradeArguments {
     #[arg(long, value_name = "ENGINE", value_parser = engines::ByName)]
     to: Engine,
     /// The current server version; that of the drill by default.
-    #[arg(long, value_name = "ENGINE", value_parser = engines::ByName)]
-    from: Option<Engine>,
+    #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
+    from: Option<ServerVersion>,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
