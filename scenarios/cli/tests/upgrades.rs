@@ -107,3 +107,15 @@ fn a_setting_that_the_new_version_lacks_has_to_go_first() {
         assert!(words(&done.err).contains(said), "{}", done.err);
     }
 }
+
+#[test]
+fn a_server_that_redrill_does_not_know_causes_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    for (option, value, said) in [
+        ("--engine", "redis-8.10", "redis-8.10 is newer"),
+        ("--set", "runs-on=MemoryDB", "MemoryDB fails over"),
+    ] {
+        let done = redrill(folder.path(), &["check", "kill-master", option, value]);
+        assert!(done.code == 0 && done.err.contains(said), "{}", done.err);
+    }
+}

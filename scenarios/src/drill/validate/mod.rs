@@ -11,7 +11,7 @@ mod values;
 mod weather;
 mod workload;
 
-use redrill_node::{Bug, Config, Engine, Quirk, ServerVersion, SlotRange};
+use redrill_node::{Bug, Config, Engine, Quirk, ServerVersion, SlotRange, UnknownServer};
 use redrill_sim::fault::Effect;
 use redrill_sim::run::{RunError, check_limits};
 use redrill_sim::scenario::{Cluster, Scenario, Step, Trigger};
@@ -85,6 +85,10 @@ impl Checker<'_, '_> {
         found.map_or(words[0].1, |(_, value)| *value)
     }
 
+    fn warn_of_unknown(&mut self, server: &UnknownServer, span: Span) {
+        self.add(Draft::warning(server.to_string(), span, "not simulated"));
+    }
+
     fn engine(&mut self, written: &Spanned<String>) -> Engine {
         let found = ServerVersion::from_name(written.value.trim());
         if found.is_none() {
@@ -97,6 +101,9 @@ impl Checker<'_, '_> {
                 )
                 .help_if(did_you_mean(&written.value, known)),
             );
+        }
+        if let Some(unknown) = found.and_then(ServerVersion::unknown) {
+            self.warn_of_unknown(&unknown, written.span);
         }
         found.map_or_else(Engine::default, ServerVersion::engine)
     }
@@ -127,6 +134,10 @@ pub(super) fn scenario(
     };
     check_schema(drill, &mut checker);
     let engine = engine(drill, &mut checker);
+    if let Some(service) = &drill.runs_on {
+        let server = service.value.replace(char::is_control, " ");
+        checker.warn_of_unknown(&UnknownServer { server, engine }, service.span);
+    }
     let mut cluster = cluster::cluster(drill.cluster.as_ref(), &mut checker);
     cluster::set_engines(drill.cluster.as_ref(), &mut cluster, &mut checker);
     let directives = config(drill, engine, &mut cluster, &mut checker);
