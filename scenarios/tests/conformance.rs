@@ -2,7 +2,7 @@
 //! follow. Times may differ within a tolerance.
 //!
 //! `CONFORMANCE_SEEDS=100 cargo test --release -p redrill --test conformance -- --nocapture` runs
-//! this many seeds of each drill in each world and prints a table of all phases.
+//! this many seeds of each drill in each world, at full length, and prints a table of all phases.
 
 #![allow(
     clippy::unwrap_used,
@@ -14,7 +14,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use rayon::prelude::*;
@@ -23,21 +22,21 @@ use redrill::reports::statistics::{
     Interval, fisher_exact, kolmogorov_smirnov, median_interval, quantile, stratified_rank_sum,
 };
 use redrill::sim::WorldKind;
+use redrill::sim::scenario::{Step, Trigger};
 use redrill::sim::trace::{Event, NodeNumber, ProcessChange, Trace};
-use redrill::{Drill, FinishedRun};
+use redrill::{Drill, FinishedRun, LIBRARY};
 use redrill_node::Fact;
 
-/// Runs of each drill in the turmoil world, which is about ten times slower. They can only show that a fact is never
-/// or always the same, so [`compare`] repeats the drills with more runs if they differ.
-const TURMOIL_SEEDS: u64 = 2;
+/// Runs of each drill in the event world and in the turmoil world, which is about twenty times slower. They can only show
+/// that a fact is never or always the same, so a drill that differs gets [`MORE_SEEDS`].
+const FEW_SEEDS: [u64; 2] = [6, 1];
 
-/// Runs of each drill in the event world.
-const EVENT_SEEDS: u64 = 9;
+const MORE_SEEDS: [u64; 2] = [18, 6];
 
 /// Significance level of the tests on facts.
 const REJECTED_BELOW: f64 = 0.01;
 
-/// Significance level of each of the 55 tests on times. Every change of the random numbers repeats
+/// Significance level of each of the many tests on times. Every change of the random numbers repeats
 /// all of them by chance, and at 0.01 every second change would show a difference that does not
 /// exist.
 const TIMES_REJECTED_BELOW: f64 = 0.001;
@@ -184,26 +183,59 @@ fn phases(failover: &Failover) -> Vec<(&'static str, f64)> {
     phases.into_iter().filter_map(known).collect()
 }
 
-fn drills() -> Vec<PathBuf> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("drills");
-    let entries = std::fs::read_dir(root).unwrap();
-    let mut files: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
-    files.sort();
-    assert!(files.len() >= 13, "{files:?}");
-    files
+/// Sixty nodes take minutes in the turmoil world.
+const FEWER_MASTERS: [&str; 4] = [
+    "step.1.crash=['m1', 'm2']",
+    "step.1.restart-after=40s",
+    "expect.failovers=min >= 1",
+    "cluster.masters=6",
+];
+
+/// A drill of the library as it is compared.
+fn drill(name: &str) -> Drill {
+    let mut drill = Drill::from_library(name).unwrap();
+    if name == "third-of-masters" {
+        drill = with(drill, FEWER_MASTERS.map(str::to_owned).to_vec());
+    }
+    match std::env::var("CONFORMANCE_SEEDS") {
+        Ok(_) => drill,
+        Err(_) => shortened(drill),
+    }
 }
 
-/// Drills with weather and large clusters take minutes per run in the turmoil world. They consist
-/// of the same faults as the others. Without `CONFORMANCE_SEEDS`, long drills are left out too.
-fn is_left_out(drill: &Drill) -> bool {
+fn with(drill: Drill, changes: Vec<String>) -> Drill {
+    changes
+        .iter()
+        .fold(drill, |drill, change| drill.set(change).unwrap())
+}
+
+/// Removes the calm time before the first step and after the last fault, except for a few seconds. The turmoil world
+/// needs as long for calm time as for a failover.
+fn shortened(drill: Drill) -> Drill {
+    const BEFORE_US: u64 = 4_000_000;
+    const AFTER_US: u64 = 10_000_000;
+    let times = |step: &Step| match step.trigger {
+        Trigger::At { at_us, jitter_us } => Some((
+            at_us,
+            at_us + jitter_us + step.length_us().unwrap_or(AFTER_US),
+        )),
+        Trigger::After { .. } => None,
+    };
     let scenario = drill.scenario();
-    let is_long = scenario.duration_us > USUALLY_AT_MOST_US;
-    !scenario.weather.is_calm()
-        || scenario.cluster.nodes.len() > 12
-        || is_long && std::env::var("CONFORMANCE_SEEDS").is_err()
+    let Some(times) = scenario.steps.iter().map(times).collect::<Option<Vec<_>>>() else {
+        return drill;
+    };
+    let (begins, ends): (Vec<u64>, Vec<u64>) = times.into_iter().unzip();
+    let skipped_us = begins.iter().min().unwrap().saturating_sub(BEFORE_US);
+    let end_us = scenario
+        .duration_us
+        .min(ends.iter().max().unwrap() + AFTER_US);
+    let steps = (1..)
+        .zip(begins)
+        .map(|(step, at_us)| format!("step.{step}.at={}us", at_us - skipped_us));
+    let duration = format!("duration={}us", end_us - skipped_us);
+    with(drill, steps.chain([duration]).collect())
 }
-
-const USUALLY_AT_MOST_US: u64 = 60_000_000;
 
 /// How to compare facts that appear in all runs of the event world or in none.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -302,53 +334,60 @@ fn seeds(first: u64, usual: u64) -> Range<u64> {
 
 #[test]
 fn both_worlds_give_the_same_results() {
-    let (differences, table) = compare(0, 1, Certainty::Assumed);
+    let all: Vec<&str> = LIBRARY.iter().map(|drill| drill.name).collect();
+    let (differences, table) = compare(both_worlds(&all, 0, FEW_SEEDS), Certainty::Assumed);
     println!("{table}");
     if differences.is_empty() {
         return;
     }
     // With this many tests, some fail by chance. A real difference appears again in a second sample
     // with other seeds.
-    let (again, table) = compare(500, 3, Certainty::Tested);
-    println!("{table}");
-    assert!(
-        again.is_empty(),
-        "event and turmoil differ:\n{differences:#?}\nand again:\n{again:#?}\n{table}"
-    );
+    let differs = |name: &&str| differences.iter().any(|it| [*name, POOLED].contains(&it.0));
+    let differing: Vec<&str> = all.into_iter().filter(differs).collect();
+    let (again, table) = compare(both_worlds(&differing, 500, MORE_SEEDS), Certainty::Tested);
+    println!("{differences:#?}\n{table}");
+    assert!(again.is_empty(), "event and turmoil differ: {again:#?}");
 }
 
-/// Runs the drills in both worlds, several at a time. Returns the results in the order of the drills.
-fn both_worlds(skipped: u64, times_usual: u64) -> Vec<(String, Shown, Shown)> {
-    let numbered: Vec<_> = (skipped..).step_by(1000).zip(drills()).collect();
-    let shown = numbered.par_iter().map(|(first, path)| {
-        let drill = Drill::from_file(path).unwrap_or_else(|bad| panic!("{bad}"));
-        if is_left_out(&drill) {
-            return None;
-        }
-        let shown = |world, usual| Shown::of(&drill, world, seeds(*first, usual * times_usual));
-        let event = shown(WorldKind::Event, EVENT_SEEDS);
-        let turmoil = shown(WorldKind::Turmoil, TURMOIL_SEEDS);
-        Some((drill.scenario().name.clone(), event, turmoil))
-    });
-    shown.flatten().collect()
+/// In place of the name of a drill: the times of all drills together.
+const POOLED: &str = "all";
+
+/// The name of a drill, and its runs in the event world and in the turmoil world.
+type Both = (&'static str, Shown, Shown);
+
+/// Runs the drills in both worlds, several at a time. `skipped` shifts the seeds.
+fn both_worlds(names: &[&'static str], skipped: u64, [event, turmoil]: [u64; 2]) -> Vec<Both> {
+    let numbered: Vec<_> = (skipped..).step_by(1000).zip(names).collect();
+    let shown = numbered
+        .into_par_iter()
+        .with_max_len(1)
+        .map(|(first, &name)| {
+            let drill = drill(name);
+            let shown = |world, usual| Shown::of(&drill, world, seeds(first, usual));
+            (
+                name,
+                shown(WorldKind::Event, event),
+                shown(WorldKind::Turmoil, turmoil),
+            )
+        });
+    shown.collect()
 }
 
-/// Returns the differences between the worlds and the table of all times. `skipped` shifts the
-/// seeds, `times_usual` multiplies their number.
-fn compare(skipped: u64, times_usual: u64, certainty: Certainty) -> (Vec<String>, String) {
+/// Returns the differences between the worlds, each with its drill, and the table of all times.
+fn compare(drills: Vec<Both>, certainty: Certainty) -> (Vec<(&'static str, String)>, String) {
     let mut table =
         "| drill | phase | event | turmoil | | KS p |\n|---|---|---|---|---|---|\n".to_owned();
     let mut all = Vec::new();
     let mut pooled: BTreeMap<&str, Pooled> = BTreeMap::new();
-    for (name, event, turmoil) in both_worlds(skipped, times_usual) {
+    for (name, event, turmoil) in drills {
         for difference in differences(&event, &turmoil, certainty) {
-            all.push(format!("{name}: {difference}"));
+            all.push((name, difference));
         }
         for (phase, times) in &event.phases {
             let Some(others) = turmoil.phases.get(phase) else {
                 continue;
             };
-            row(&mut table, &name, phase, times, others);
+            row(&mut table, name, phase, times, others);
             if quantile(times, 0.5) > Some(TICK_MS) {
                 pooled.entry(phase).or_default().add(times, others);
             }
@@ -359,11 +398,14 @@ fn compare(skipped: u64, times_usual: u64, certainty: Certainty) -> (Vec<String>
         let (count, percent) = (times.ratios.len(), 100.0 * later);
         let _ = writeln!(
             table,
-            "| all | {phase} | | {count} | {percent:+.1} % | {p_value:.3} |"
+            "| {POOLED} | {phase} | | {count} | {percent:+.1} % | {p_value:.3} |"
         );
         let apart = interval.low > MEDIANS_WITHIN || interval.high < -MEDIANS_WITHIN;
         if p_value < TIMES_REJECTED_BELOW || apart {
-            all.push(format!("{phase}: {percent:+.1} %, p = {p_value:.4}"));
+            all.push((
+                POOLED,
+                format!("{phase}: {percent:+.1} %, p = {p_value:.4}"),
+            ));
         }
     }
     (all, table)
