@@ -30,7 +30,7 @@ fn a_lower_node_timeout_gives_a_faster_failover() {
 }
 
 #[test]
-fn every_drill_of_the_library_passes_with_every_engine() {
+fn every_drill_of_the_library_passes_with_every_engine_from_its_own_on() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("drills");
     let files = std::fs::read_dir(folder).unwrap();
     let drills: Vec<_> = files.map(|entry| entry.unwrap().path()).collect();
@@ -42,17 +42,15 @@ fn every_drill_of_the_library_passes_with_every_engine() {
 fn passes_with_every_engine(path: &Path) {
     let stem = path.file_stem().unwrap().to_str().unwrap();
     let text = std::fs::read_to_string(path).unwrap();
-    // Drills with a [sweep] take too long for this test.
-    if text.contains("\n[sweep]") {
-        return;
-    }
-    // A drill for a newer engine shows behaviour that older engines do not have.
+    // Older engines lack behaviour that a drill shows.
     let own = Drill::from_file(path).unwrap().scenario().engine;
     // A drill about an upgrade is about these two versions: not every version can follow every other.
     let upgrades = text.matches("\nengine ").count() > 1;
-    let later = Engine::ALL.iter().filter(|engine| match upgrades {
+    // Drills with a [sweep] take too long for more engines.
+    let has_one_engine = upgrades || text.contains("\n[sweep]");
+    let later = Engine::ALL.iter().filter(|engine| match has_one_engine {
         true => **engine == own,
-        false => **engine >= own && **engine != Engine::Redis70,
+        false => **engine >= own,
     });
     // One seed for each engine, because most rules are the same in several of them.
     for (seed, engine) in (0_u64..).zip(later) {
@@ -75,6 +73,24 @@ fn drills_that_once_raised_a_false_alarm_pass() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/false-alarms.toml");
     assert!(!hunt::read(&file).unwrap().is_empty());
     hunt::assert_regressions_pass(file);
+}
+
+/// The documentation tells users about these alarms, so the list must not outlive them.
+#[test]
+fn drills_with_an_open_alarm_still_raise_it() {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/open-alarms.toml");
+    let without_counts = |text: &str| text.replace(|c: char| c.is_ascii_digit() || c == 's', "");
+    let mut gone = hunt::read(&file).unwrap();
+    assert!(!gone.is_empty());
+    gone.retain(|open| {
+        let alarms = open.case.run(WorldKind::Event).alarms;
+        !(alarms.iter()).any(|it| without_counts(&it.to_string()) == without_counts(&open.found))
+    });
+    let gone: Vec<String> = gone.into_iter().map(|open| open.found).collect();
+    assert!(
+        gone.is_empty(),
+        "move a drill to false-alarms.toml if its cause was mended, or else find another seed: {gone:#?}"
+    );
 }
 
 #[test]
