@@ -75,6 +75,28 @@ fn a_master_disconnects_a_stopped_replica_at_its_output_buffer_limit() {
     }
 }
 
+#[test]
+fn clients_and_the_operator_authenticate_with_every_password() {
+    let drill = "duration = '2s'\nworkload.value-size = '20KB'\ncluster.formation = 'meet'\n\
+                 config.requirepass = 'one'\nconfig.masterauth = 'one'\n\
+                 config.m2.requirepass = 'two'\nconfig.r2.masterauth = 'two'\n\
+                 [[step]]\nat = '100ms'\nrun = 'SET {06S}k 1'\non = 'm1'\n\
+                 [[step]]\nat = '200ms'\nrun = 'CONFIG SET requirepass three'\non = 'm2'\n\
+                 [[step]]\nat = '500ms'\nmove-slots = { slots = '0', from = 'm1', to = 'm2' }";
+    for trace in in_both_worlds(drill) {
+        assert!(latencies_us(&trace).len() >= 100);
+        assert_eq!(check(&trace).verdict(), Verdict::Valid);
+        let has = |wanted: fn(&Event) -> bool| trace.records.iter().any(|it| wanted(&it.event));
+        assert!(has(
+            |it| matches!(it, Event::Remark { text } if text == "1 slot was moved")
+        ));
+        assert!(has(|it| matches!(
+            it,
+            Event::Audited { found: Some(_), .. }
+        )));
+    }
+}
+
 /// Measured with Redis 7.0.15 and the files of Redis 8.8.0 and Valkey 9.1.0.
 #[test]
 fn an_older_server_starts_with_an_append_only_file_only_if_it_has_no_preamble() {

@@ -100,7 +100,7 @@ impl<'a> EventWorld<'a> {
         }
         let clients = (hosts.nodes..hosts.count() as u16).map(client_ip);
         let nodes = plan.nodes.iter().map(|node| node.address.ip());
-        let simulation = Simulation::new(
+        let mut simulation = Simulation::new(
             network,
             disks.collect(),
             ports,
@@ -108,6 +108,7 @@ impl<'a> EventWorld<'a> {
             plan.addresses(),
             plan.epoch_ms,
         );
+        simulation.logins = plan.logins.clone();
         let recorder = Rc::clone(&simulation.recorder);
         recorder.borrow_mut().reserve_for(scenario);
         Self {
