@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 use std::io;
 use std::net::SocketAddr;
+use std::time::SystemTime;
 
 pub use redrill_sim::program::ClientStream;
 use redrill_sim::program::{ClusterAccess, Program, RETURNS_WITHIN_US};
@@ -46,6 +47,19 @@ impl Cluster {
     #[must_use]
     pub fn addresses(&self) -> &[SocketAddr] {
         self.0.addresses()
+    }
+
+    /// The `requirepass` of the drill. A connection of [`Self::connect`] has to send it with `AUTH`.
+    #[must_use]
+    pub fn password(&self) -> Option<&str> {
+        self.0.password()
+    }
+
+    /// The date and time of the nodes, for commands such as `EXPIREAT`. It is simulated and depends on the seed, so it
+    /// differs from [`SystemTime::now`] by years.
+    #[must_use]
+    pub fn now(&self) -> SystemTime {
+        self.0.now()
     }
 
     /// Opens a simulated connection to a node, for clients that accept any stream. It has `TCP_NODELAY`.

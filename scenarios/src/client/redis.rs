@@ -3,10 +3,21 @@
 //! Each version has its own feature and its own methods, because Cargo enables the features of all crates of a workspace
 //! together.
 
+/// The task that reads and writes a connection. As in the crate's own connections, it ends with the last clone.
+/// Otherwise it would stay for the reply to a `BLPOP`.
+struct Driver(tokio::task::AbortHandle);
+
+impl Drop for Driver {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
 /// The adapter for one version of the crate. The module must have a function `parts`, where the versions differ.
 macro_rules! adapter {
     ($redis:ident, $client:ident, $client_with:ident) => {
         use std::io;
+        use std::sync::Arc;
 
         use redrill_sim::program;
         use $redis::aio::{ConnectionLike, MultiplexedConnection};
@@ -17,6 +28,7 @@ macro_rules! adapter {
             RedisError, RedisFuture, RedisResult, Value,
         };
 
+        use super::Driver;
         use crate::client::Cluster;
 
         /// A `redis::cluster_async::ClusterConnection` whose connections are
@@ -25,10 +37,14 @@ macro_rules! adapter {
 
         /// One simulated connection of the `redis` crate.
         #[derive(Clone)]
-        pub struct RedisStream(MultiplexedConnection);
+        pub struct RedisStream {
+            connection: MultiplexedConnection,
+            replies: program::Replies,
+            _driver: Arc<Driver>,
+        }
 
         impl Cluster {
-            /// Connects the cluster client of the `redis` crate with its default settings.
+            /// Connects the cluster client of the `redis` crate with its default settings, and the password of the drill.
             ///
             /// # Errors
             /// If it cannot connect to any node.
@@ -50,7 +66,11 @@ macro_rules! adapter {
                     .addresses()
                     .iter()
                     .map(|address| format!("redis://{address}"));
-                let client: ClusterClient = change(ClusterClientBuilder::new(nodes)).build()?;
+                let mut settings = ClusterClientBuilder::new(nodes);
+                if let Some(password) = self.password().map(str::to_owned) {
+                    settings = settings.password(password);
+                }
+                let client: ClusterClient = change(settings).build()?;
                 client.get_async_generic_connection().await
             }
         }
@@ -70,13 +90,18 @@ macro_rules! adapter {
                     let (address, settings) = parts(&info);
                     let connecting = async {
                         let stream = open(address).await?;
-                        MultiplexedConnection::new_with_config(settings, stream, config).await
+                        let replies = stream.replies();
+                        let (connection, driver) =
+                            MultiplexedConnection::new_with_config(settings, stream, config)
+                                .await?;
+                        Ok(Self {
+                            connection,
+                            replies,
+                            _driver: Arc::new(Driver(tokio::spawn(driver).abort_handle())),
+                        })
                     };
                     let connected = tokio::time::timeout(TIMEOUT, connecting).await;
-                    let (connection, driver) =
-                        connected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
-                    tokio::spawn(driver);
-                    Ok(Self(connection))
+                    connected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
                 })
             }
         }
@@ -93,9 +118,26 @@ macro_rules! adapter {
             Ok(program::connect(std::net::SocketAddr::new(ip, *port)).await?)
         }
 
+        /// The crate reads a reply even if its caller has timed out. That must not count as an acknowledgement.
+        fn awaited<'a, T: 'a>(
+            replies: program::Replies,
+            commands: impl Fn() -> Vec<u8> + Send + 'a,
+            request: RedisFuture<'a, T>,
+        ) -> RedisFuture<'a, T> {
+            Box::pin(async move {
+                let waiting = replies.await_for(commands);
+                let result = request.await;
+                if !result.as_ref().is_err_and(RedisError::is_timeout) {
+                    waiting.answered();
+                }
+                result
+            })
+        }
+
         impl ConnectionLike for RedisStream {
             fn req_packed_command<'a>(&'a mut self, command: &'a Cmd) -> RedisFuture<'a, Value> {
-                self.0.req_packed_command(command)
+                let request = self.connection.req_packed_command(command);
+                awaited(self.replies, || command.get_packed_command(), request)
             }
 
             fn req_packed_commands<'a>(
@@ -104,11 +146,12 @@ macro_rules! adapter {
                 offset: usize,
                 count: usize,
             ) -> RedisFuture<'a, Vec<Value>> {
-                self.0.req_packed_commands(commands, offset, count)
+                let request = self.connection.req_packed_commands(commands, offset, count);
+                awaited(self.replies, || commands.get_packed_pipeline(), request)
             }
 
             fn get_db(&self) -> i64 {
-                self.0.get_db()
+                self.connection.get_db()
             }
         }
     };

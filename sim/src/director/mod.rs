@@ -418,6 +418,11 @@ impl Director<'_> {
         self.steps.push(step);
     }
 
+    /// Ends the fault of a step early, unless it waits for the reply to a command.
+    pub fn end_step(&mut self, now_us: u64, step: u16) {
+        self.due.insert((now_us, Due::End(FaultSource::Step(step))));
+    }
+
     /// Ends the drill early: all faults end, and the cluster has to converge.
     pub fn end_drill(&mut self, now_us: u64) {
         if self.phase == Phase::Disturb {

@@ -243,6 +243,14 @@ impl Recorder {
         self.record(at_us, Event::Operation(operation));
     }
 
+    /// The operation with this index in the log, to correct it.
+    pub(crate) fn operation_mut(&mut self, index: usize) -> Option<&mut Operation> {
+        let Event::Operation(operation) = &mut self.records.get_mut(index)?.event else {
+            return None;
+        };
+        Some(operation)
+    }
+
     /// Records the result of the audit for a key, see [`Event::Audited`].
     pub fn audited(&mut self, at_us: u64, key: u64, found: Option<u64>, node: Option<NodeNumber>) {
         self.record(at_us, Event::Audited { key, found, node });

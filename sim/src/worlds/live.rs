@@ -15,6 +15,11 @@ use crate::worlds::run::{Run, RunError, run_turmoil};
 pub trait Conductor {
     /// Called before each tick. The orders are carried out at once.
     fn tick(&mut self, now: Moment<'_>) -> Vec<Order>;
+
+    /// The Unix time at which the run begins, ms. `drawn_ms` is the one of its seed.
+    fn epoch_ms(&mut self, drawn_ms: i64) -> i64 {
+        drawn_ms
+    }
 }
 
 /// The state of a run between two ticks.
@@ -38,8 +43,12 @@ pub struct Moment<'a> {
 pub enum Order {
     /// Run a step. Its time counts from now.
     Run(Box<Step>),
+    /// End the fault of the step with this index now.
+    Undo(u16),
     /// End the drill: undo all faults, let the cluster converge, and check it.
     End,
+    /// End the run at once, without a result.
+    Abort,
 }
 
 /// Runs a scenario in the turmoil world, controlled by a conductor. The event log is the same as without one, if it
@@ -54,4 +63,19 @@ pub fn run_live(
     conductor: &mut dyn Conductor,
 ) -> Result<Run, RunError> {
     run_turmoil(scenario, seed, programs, Some(conductor))
+}
+
+/// How long the cluster takes to form in [`run_live`], µs. `None` if it does not form.
+#[must_use]
+pub fn time_to_form_us(scenario: &Scenario, seed: u64) -> Option<u64> {
+    struct UntilFormed(Option<u64>);
+    impl Conductor for UntilFormed {
+        fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
+            self.0 = (now.phase == Phase::Disturb).then_some(now.now_us);
+            Vec::from_iter(self.0.map(|_| Order::Abort))
+        }
+    }
+    let mut conductor = UntilFormed(None);
+    run_live(scenario, seed, &[], &mut conductor).ok()?;
+    conductor.0
 }

@@ -13,8 +13,11 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, SystemTime};
 
-pub use crate::worlds::turmoil::{ClientStream, connect};
+use tokio::time::Instant;
+
+pub use crate::worlds::turmoil::{ClientStream, Replies, connect};
 
 /// What a program returns: an error fails the run.
 pub type ProgramFuture = Pin<Box<dyn Future<Output = Result<(), String>>>>;
@@ -32,9 +35,14 @@ impl RefUnwindSafe for Program {}
 pub const RETURNS_WITHIN_US: u64 = 30_000_000;
 
 /// What a program knows about its cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct ClusterAccess {
     addresses: Arc<[SocketAddr]>,
+    password: Option<Arc<str>>,
+    /// Unix time at the start of the run, ms.
+    epoch_ms: i64,
+    /// The same moment on the clock of the program's host.
+    began: Option<Instant>,
     seed: u64,
     is_over: Arc<AtomicBool>,
 }
@@ -55,13 +63,51 @@ impl fmt::Debug for Program {
     }
 }
 
+impl fmt::Debug for ClusterAccess {
+    /// Without the password, because the errors of programs go into the event log.
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = formatter.debug_struct("ClusterAccess");
+        fields.field("addresses", &self.addresses);
+        fields.field("seed", &self.seed).finish_non_exhaustive()
+    }
+}
+
 impl ClusterAccess {
-    pub(crate) fn new(addresses: Vec<SocketAddr>, seed: u64) -> Self {
+    pub(crate) fn new(
+        addresses: Vec<SocketAddr>,
+        password: Option<&str>,
+        epoch_ms: i64,
+        seed: u64,
+    ) -> Self {
         Self {
             addresses: addresses.into(),
+            password: password.map(Arc::from),
+            epoch_ms,
+            began: None,
             seed,
             is_over: Arc::default(),
         }
+    }
+
+    /// The same for a host whose clock showed `began` at the start of the run.
+    pub(crate) fn on_host(&self, began: Instant) -> Self {
+        Self {
+            began: Some(began),
+            ..self.clone()
+        }
+    }
+
+    /// The `requirepass` of the drill.
+    #[must_use]
+    pub fn password(&self) -> Option<&str> {
+        self.password.as_deref()
+    }
+
+    /// The date and time of the nodes, without the jumps of their clocks.
+    #[must_use]
+    pub fn now(&self) -> SystemTime {
+        let elapsed = self.began.map_or(Duration::ZERO, |began| began.elapsed());
+        SystemTime::UNIX_EPOCH + Duration::from_millis(self.epoch_ms.unsigned_abs()) + elapsed
     }
 
     /// The client addresses of the nodes when the drill began.

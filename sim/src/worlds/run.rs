@@ -90,9 +90,12 @@ pub(crate) fn run_turmoil(
     scenario: &Scenario,
     seed: u64,
     programs: &[Program],
-    conductor: Option<&mut dyn Conductor>,
+    mut conductor: Option<&mut dyn Conductor>,
 ) -> Result<Run, RunError> {
     run_in(scenario, seed, WorldKind::Turmoil, |plan, hosts| {
+        if let Some(conductor) = &mut conductor {
+            plan.epoch_ms = conductor.epoch_ms(plan.epoch_ms);
+        }
         worlds::turmoil::run(scenario, plan, hosts, programs, conductor)
     })
 }
@@ -101,15 +104,15 @@ fn run_in(
     scenario: &Scenario,
     seed: u64,
     world: WorldKind,
-    run: impl FnOnce(&Plan, Hosts) -> Result<Ended, String>,
+    run: impl FnOnce(&mut Plan, Hosts) -> Result<Ended, String>,
 ) -> Result<Run, RunError> {
     check_clients(scenario)?;
-    let plan = Plan::new(scenario, seed)?;
+    let mut plan = Plan::new(scenario, seed)?;
     let hosts = Hosts {
         nodes: plan.nodes.len() as u16,
         clients: scenario.workload.clients.len() as u16,
     };
-    let ended = run(&plan, hosts).map_err(|why| RunError::World { world, why })?;
+    let ended = run(&mut plan, hosts).map_err(|why| RunError::World { world, why })?;
     let header = header(scenario, &plan, seed, world, &ended.evidence);
     let trace = Trace {
         header,

@@ -1,10 +1,10 @@
 //! Runs the shop next to a simulated cluster while a master dies.
 
 use std::error::Error;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use redrill::{Cluster, Drill, Outcome};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 /// Customers order one after the other until the drill ends. Then every confirmed order must be there.
 macro_rules! shop {
@@ -103,6 +103,65 @@ fn a_service_with_redis_0_32_reads_its_order_from_the_new_master() -> Result<(),
         sleep(Duration::from_secs(6)).await;
         assert_eq!(redis.get::<_, String>("order").await?, "paid");
         Ok::<(), redis_0_32::RedisError>(())
+    });
+    drill.run()?.assert_valid();
+    Ok(())
+}
+
+#[test]
+fn a_write_that_timed_out_is_not_acknowledged() -> Result<(), Box<dyn Error>> {
+    use redis::AsyncCommands;
+    let drill = Drill::parse(
+        "duration = '4s'
+         step = [{ at = '1s', stall = 'master-of:key:order', for = '1s' }]",
+    )?;
+    let drill = drill.client("shop", |cluster| async move {
+        let mut redis = cluster.redis_client().await?;
+        sleep(Duration::from_millis(1500)).await;
+        let write = redis.set::<_, _, ()>("order", "paid");
+        assert!(timeout(Duration::from_millis(100), write).await.is_err());
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(redis.get::<_, String>("order").await?, "paid");
+        Ok::<(), redis::RedisError>(())
+    });
+    let run = drill.run()?.summary.runs.remove(0);
+    assert_eq!(run.client_errors, [""; 0]);
+    let operations = run.measures.ok_or("the run was aborted")?.operations;
+    assert_eq!((operations.ok, operations.total), (1, 2));
+    Ok(())
+}
+
+#[test]
+fn a_worker_that_has_left_takes_no_job() -> Result<(), Box<dyn Error>> {
+    use redis::AsyncCommands;
+    let drill = Drill::parse(
+        "duration = '2s'
+         config = { requirepass = 'secret', masterauth = 'secret' }",
+    )?;
+    let drill = drill.client("shop", |cluster| async move {
+        let mut worker = cluster.redis_client().await?;
+        let job = worker.blpop::<_, ()>("jobs", 0.0);
+        assert!(timeout(Duration::from_millis(100), job).await.is_err());
+        drop(worker);
+        let mut redis = cluster.redis_client().await?;
+        let () = redis.rpush("jobs", "pack").await?;
+        assert_eq!(redis.llen::<_, u32>("jobs").await?, 1);
+        Ok::<(), redis::RedisError>(())
+    });
+    drill.run()?.assert_valid();
+    Ok(())
+}
+
+#[test]
+fn a_client_knows_the_time_of_the_nodes() -> Result<(), Box<dyn Error>> {
+    use redis::AsyncCommands;
+    let drill = Drill::parse("duration = '1s'")?.client("shop", |cluster| async move {
+        let mut redis = cluster.redis_client().await?;
+        let now = cluster.now().duration_since(UNIX_EPOCH)?;
+        let () = redis.set("order", "paid").await?;
+        let () = redis.pexpire_at("order", now.as_millis() as i64 + 1000).await?;
+        assert!((980..1000).contains(&redis.pttl::<_, i64>("order").await?));
+        Ok::<(), Box<dyn Error>>(())
     });
     drill.run()?.assert_valid();
     Ok(())

@@ -172,6 +172,15 @@ impl Connection {
         self.update_deadlines(other);
     }
 
+    /// The application of a side will write no more, but still reads (`shutdown(SHUT_WR)`).
+    pub fn shut_down(&mut self, side: Side, now_us: u64, network: &mut Network) {
+        self.advance(now_us, network);
+        if self.is_open(side) {
+            self.flows[side as usize].queue_fin();
+            self.transmit(side, now_us, network);
+        }
+    }
+
     /// The application of a side closes its socket. The kernel still sends what was written, but it
     /// resets the connection if the application left bytes unread.
     pub fn close(&mut self, side: Side, now_us: u64, network: &mut Network) {

@@ -4,6 +4,7 @@
 //! It is much slower than the event world, but it tests the code that `redrill-server` uses on a
 //! real network. Both worlds must agree on what happens in a drill.
 
+mod client_stream;
 mod clients;
 mod host;
 mod programs;
@@ -33,10 +34,11 @@ use crate::worlds::built_in;
 use crate::worlds::live::{Conductor, Moment, Order};
 use crate::worlds::program::{ClusterAccess, Program};
 use crate::worlds::run::Ended;
+pub use client_stream::{ClientStream, Replies};
 use clients::{Request, RequestQueue, SharedClient};
 use host::{NodeHost, RunContext};
 use programs::ProgramHost;
-pub use programs::{ClientStream, connect};
+pub use programs::connect;
 use socket::AddressBook;
 use tcp_layer::{SharedTcpLayer, TcpLayer};
 use time::TICK_US;
@@ -88,6 +90,8 @@ pub(crate) fn run(
             for order in orders {
                 match order {
                     Order::Run(step) => director.add_step(world.now_us, *step),
+                    Order::Undo(step) => director.end_step(world.now_us, step),
+                    Order::Abort => director.stop(world.now_us, "it was aborted".to_owned()),
                     Order::End => director.end_drill(world.now_us),
                 }
             }
@@ -441,7 +445,8 @@ fn program_hosts(
     let kernels = usize::from(hosts.nodes) + 1..;
     let programs = clients.zip(programs).zip(kernels);
     let programs = programs.map(|(((client, _), program), kernel)| {
-        let cluster = ClusterAccess::new(addresses.clone(), plan.streams.seed());
+        let (password, seed) = (scenario.config.requirepass.as_deref(), plan.streams.seed());
+        let cluster = ClusterAccess::new(addresses.clone(), password, plan.epoch_ms, seed);
         let host = hosts.client(client);
         Rc::new(ProgramHost::new(
             client,

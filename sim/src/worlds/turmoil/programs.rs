@@ -1,28 +1,24 @@
 //! The hosts of clients whose code the user wrote, see [`crate::program`].
 //!
-//! Client libraries want sockets that are `Send`, and open them by an address alone. But our sockets belong to one
-//! thread. So they stay in a table of the thread, and the library gets a [`ClientStream`] with the index. The client
-//! that opens a connection is found by the tokio runtime of its turmoil host.
+//! Client libraries open sockets by an address alone. So the client that opens a connection is found by the tokio runtime
+//! of its turmoil host.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll};
 
 use redrill_server::{Network, Stream};
-use slab::Slab;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::runtime::{Handle, Id};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
 
+use super::client_stream::{self, ClientStream};
 use super::host::{RunContext, run_kernel};
-use super::socket::{HostNetwork, Socket};
+use super::socket::HostNetwork;
 use super::tcp_layer::KernelIndex;
 use super::time::HostTime;
-use crate::client::observed::{ObservedClient, ObservedConnection};
+use crate::client::observed::{Log, ObservedClient};
 use crate::log::trace::{ClientNumber, Event, NodeNumber};
 use crate::machine::network::HostNumber;
 use crate::worlds::panics;
@@ -31,7 +27,6 @@ use crate::worlds::program::{ClusterAccess, Program};
 thread_local! {
     /// The programs of the run on this thread, by the runtime of their host.
     static HOSTS: RefCell<Vec<(Id, Rc<ProgramHost>)>> = const { RefCell::new(Vec::new()) };
-    static STREAMS: RefCell<Slab<ObservedSocket>> = const { RefCell::new(Slab::new()) };
 }
 
 /// The host of a program, shared by the world and the tasks that run on it.
@@ -60,17 +55,6 @@ struct Running {
 enum Request {
     Start,
     Connect(SocketAddr, oneshot::Sender<io::Result<ClientStream>>),
-}
-
-/// A connection through the simulated network. It can only be used by the tasks of the program that opened it.
-#[derive(Debug)]
-pub struct ClientStream(usize);
-
-#[derive(Debug)]
-struct ObservedSocket {
-    host: Rc<ProgramHost>,
-    socket: Socket,
-    connection: ObservedConnection,
 }
 
 /// Opens a connection to a node of the cluster, on behalf of the program whose task calls it.
@@ -119,7 +103,7 @@ pub(super) fn record_panics(now_us: u64, programs: &[Rc<ProgramHost>]) {
 /// Forgets all programs and connections of this thread, at the end of a run.
 pub(super) fn clear() {
     HOSTS.take();
-    drop(STREAMS.take());
+    client_stream::clear();
 }
 
 impl ProgramHost {
@@ -171,30 +155,15 @@ impl ProgramHost {
         if self.has_ended.replace(true) {
             return None;
         }
-        let seconds = |us: u64| us as f64 / 1e6;
-        let last = STREAMS.with_borrow(|streams| {
-            let own = streams
-                .iter()
-                .filter(|(_, stream)| stream.host.client == self.client);
-            let unanswered = own.filter_map(|(_, stream)| {
-                let (sent_us, words) = stream.connection.oldest_unanswered()?;
-                let to = stream
-                    .connection
-                    .node()
-                    .map_or_else(String::new, |to| format!(" to {}", node(to)));
-                Some((
-                    sent_us,
-                    format!(
-                        "`{words}`{to}, sent {:.1} s earlier",
-                        seconds(now_us - sent_us)
-                    ),
-                ))
-            });
-            unanswered.max()
-        });
-        let last = last.map_or_else(
+        let last = client_stream::last_unanswered(self).map_or_else(
             || "no command was unanswered".to_owned(),
-            |(_, last)| format!("its last unanswered command was {last}"),
+            |(sent_us, words, to)| {
+                let to = to.map_or_else(String::new, |to| format!(" to {}", node(to)));
+                let seconds = (now_us - sent_us) as f64 / 1e6;
+                format!(
+                    "its last unanswered command was `{words}`{to}, sent {seconds:.1} s earlier"
+                )
+            },
         );
         let why = format!(
             "it had not returned when the drill ended; {last}. A client that works until the end has to return when \
@@ -240,7 +209,7 @@ pub(super) async fn run_program_host(host: Rc<ProgramHost>, run: RunContext) {
 
 async fn run_program(host: Rc<ProgramHost>, time: HostTime) {
     let program = host.program.clone();
-    let cluster = host.cluster.clone();
+    let cluster = host.cluster.on_host(time.instant(0));
     panics::watch();
     let error = match spawn_local(async move { program.start(cluster).await }).await {
         Ok(Ok(())) => None,
@@ -261,111 +230,18 @@ impl ProgramHost {
         let mut socket = network.connect(to).await?;
         // Client libraries set it. Our streams have no such method for them.
         socket.set_nodelay(true)?;
-        let connection = ObservedConnection::new(network.address_book.node_at(to));
-        let stream = ObservedSocket {
-            host: Rc::clone(&self),
-            socket,
-            connection,
-        };
-        Ok(ClientStream(
-            STREAMS.with_borrow_mut(|streams| streams.insert(stream)),
-        ))
-    }
-}
-
-impl ObservedSocket {
-    /// Calls `observe` with what is known about the client, and records the operations that it ends.
-    fn observe(
-        &mut self,
-        observe: impl FnOnce(
-            &mut ObservedConnection,
-            &mut ObservedClient,
-            &mut dyn FnMut(crate::log::trace::Operation),
-        ),
-    ) {
-        let Some(Running { network, run }) = self.host.running.get() else {
-            return;
-        };
-        let now_us = network.time.now_us();
-        let mut done = |operation| run.recorder.borrow_mut().operation(now_us, operation);
-        observe(
-            &mut self.connection,
-            &mut self.host.observed.borrow_mut(),
-            &mut done,
-        );
-    }
-}
-
-impl ClientStream {
-    fn with<T>(
-        &self,
-        work: impl FnOnce(&mut ObservedSocket) -> Poll<io::Result<T>>,
-    ) -> Poll<io::Result<T>> {
-        STREAMS.with_borrow_mut(|streams| match streams.get_mut(self.0) {
-            Some(stream) => work(stream),
-            None => {
-                let why = "a simulated connection was used by another thread or after its run";
-                Poll::Ready(Err(io::Error::other(why)))
-            }
-        })
-    }
-}
-
-impl AsyncRead for ClientStream {
-    fn poll_read(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        self.with(|stream| {
-            let before = into.filled().len();
-            let read = Pin::new(&mut stream.socket).poll_read(context, into);
-            if read.is_ready() {
-                let bytes = &into.filled()[before..];
-                stream.observe(|connection, client, done| connection.received(client, bytes, done));
-            }
-            read
-        })
-    }
-}
-
-impl AsyncWrite for ClientStream {
-    fn poll_write(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        self.with(|stream| {
-            let written = Pin::new(&mut stream.socket).poll_write(context, bytes);
-            if let Poll::Ready(Ok(taken)) = written
-                && let Some(running) = stream.host.running.get()
-            {
-                let now_us = running.network.time.now_us();
-                stream.connection.sent(now_us, &bytes[..taken]);
-            }
-            written
-        })
+        let node = network.address_book.node_at(to);
+        Ok(ClientStream::new(Rc::clone(&self), socket, node))
     }
 
-    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        // Dropping the stream closes the connection.
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl Drop for ClientStream {
-    fn drop(&mut self) {
-        // At the end of a thread its tables may be gone.
-        let stream = STREAMS.try_with(|streams| {
-            let mut streams = streams.try_borrow_mut().ok()?;
-            streams.try_remove(self.0)
-        });
-        if let Ok(Some(mut stream)) = stream {
-            stream.observe(|connection, client, done| connection.closed(client, done));
+    /// Lets a connection record what the client does now.
+    pub(super) fn observe(&self, observe: impl FnOnce(&mut Log<'_>)) {
+        if let Some(Running { network, run }) = self.running.get() {
+            observe(&mut Log {
+                client: &mut self.observed.borrow_mut(),
+                recorder: &mut run.recorder.borrow_mut(),
+                now_us: network.time.now_us(),
+            });
         }
     }
 }

@@ -326,7 +326,8 @@ impl AsyncWrite for Socket {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        // The server never closes only one half. Dropping the socket closes both.
+        let now_us = self.time.now_us();
+        (self.tcp_layer.borrow_mut()).shut_down(self.handle, self.side, now_us);
         Poll::Ready(Ok(()))
     }
 }

@@ -218,9 +218,11 @@ impl Flow {
         }
     }
 
-    /// The application closes the socket.
+    /// The application closes the socket, or its writing half. There is only one FIN.
     pub(super) fn queue_fin(&mut self) {
-        self.written += 1;
+        if !self.flags.contains(FlowFlags::FIN_QUEUED) {
+            self.written += 1;
+        }
         self.flags.insert(FlowFlags::FIN_QUEUED);
         self.flags.remove(FlowFlags::WRITER_BLOCKED);
     }

@@ -1,0 +1,193 @@
+use redrill_node::{Word, write_digest};
+
+use super::*;
+use crate::log::trace::Event;
+
+/// What a client did on a connection. Each line of the script takes a second: `> ` sends inline commands, `< ` receives
+/// replies, and `x ` abandons commands; `;` separates them. `close` and `reset` end the connection.
+fn session(script: &[&str]) -> Vec<Operation> {
+    let (mut client, mut recorder) = (ObservedClient::new(0), Recorder::new());
+    let mut connection = ObservedConnection::new(Some(1));
+    for (second, line) in (1..).zip(script) {
+        let log = &mut Log {
+            client: &mut client,
+            recorder: &mut recorder,
+            now_us: second * 1_000_000,
+        };
+        let (action, text) = line.split_once(' ').unwrap_or((line, ""));
+        let bytes = format!("{};", text.trim_end()).replace(';', "\r\n");
+        match action {
+            ">" => connection.sent(log.now_us, bytes.as_bytes()),
+            // Replies can arrive in any pieces.
+            "<" => (bytes.bytes()).for_each(|byte| connection.received(&[byte], log)),
+            "x" => connection.abandoned(bytes.as_bytes(), 0, log),
+            "close" => connection.closed(ClosedBy::Client, log),
+            _ => connection.closed(ClosedBy::Peer, log),
+        }
+    }
+    let records = recorder.take_records().into_iter();
+    let operations = records.filter_map(|record| {
+        let Event::Operation(operation) = record.event else {
+            return None;
+        };
+        Some(operation)
+    });
+    operations.collect()
+}
+
+/// The same for `requests` that are sent at 1 s, 2 s and so on, before any reply.
+fn operations(requests: &[&str], replies: &str) -> Vec<Operation> {
+    let requests = requests.iter().map(|request| format!("> {request}"));
+    let script: Vec<String> = requests.chain([format!("< {replies}")]).collect();
+    session(&Vec::from_iter(script.iter().map(String::as_str)))
+}
+
+/// The outcome of each operation; "acknowledged" for a successful write.
+fn outcomes(script: &[&str]) -> String {
+    let word = |it: Operation| match (it.outcome, it.write) {
+        (Outcome::Ok, Some(_)) => "acknowledged".to_owned(),
+        (outcome, _) => format!("{outcome:?}").to_lowercase(),
+    };
+    Vec::from_iter(session(script).into_iter().map(word)).join(" ")
+}
+
+#[test]
+fn a_request_for_a_key_is_an_operation() {
+    let done = operations(&["SET k v", "PING", "GET k"], "+OK\r\n+PONG\r\n$1\r\nv\r\n");
+    let outcomes: Vec<_> = done.iter().map(|it| (it.number, it.outcome)).collect();
+    assert_eq!(outcomes, [(0, Outcome::Ok), (1, Outcome::Ok)]);
+    assert_eq!(done[0].write, Some(write_digest(b"k", b"v")));
+    assert_eq!((done[1].write, done[1].issued_us), (None, 3_000_000));
+}
+
+#[test]
+fn a_redirected_request_is_one_operation_with_the_latency_of_all_attempts() {
+    let requests = ["SET k v", "SET k v"];
+    let done = operations(&requests, "-MOVED 12706 127.0.0.1:7002\r\n+OK\r\n");
+    assert_eq!(done.len(), 1);
+    assert_eq!((done[0].issued_us, done[0].requests), (1_000_000, 2));
+}
+
+#[test]
+fn a_retry_after_an_error_has_the_latency_of_all_attempts() {
+    let done = operations(
+        &["INCR k", "INCR k"],
+        "-CLUSTERDOWN The cluster is down\r\n:1\r\n",
+    );
+    let outcomes: Vec<_> = done.iter().map(|it| (it.outcome, it.issued_us)).collect();
+    let first_us = 1_000_000;
+    assert_eq!(
+        outcomes,
+        [(Outcome::ClusterDown, first_us), (Outcome::Ok, first_us)]
+    );
+}
+
+#[test]
+fn a_refused_write_is_not_an_acknowledged_one() {
+    let done = operations(&["INCR k"], "-WRONGTYPE Operation against a key\r\n");
+    assert_eq!((done[0].outcome, done[0].write), (Outcome::Ok, None));
+}
+
+#[test]
+fn a_script_is_one_write_unless_it_is_unknown_or_read_only() {
+    let requests = ["EVALSHA a 1 k", "EVAL b 1 k", "FCALL_RO c 1 k"];
+    let done = operations(&requests, "-NOSCRIPT No matching script\r\n:1\r\n:1\r\n");
+    let writes: Vec<_> = done.iter().map(|it| it.write).collect();
+    let digest = command_digest(&["EVAL", "b", "1", "k"].map(Word::from));
+    assert_eq!(writes, [None, Some(digest), None]);
+}
+
+#[test]
+fn a_transaction_is_acknowledged_by_its_exec() {
+    let requests = ["MULTI", "SET k v", "EXEC"];
+    let executed = operations(&requests, "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
+    assert!(executed[0].write.is_some() && executed.len() == 1);
+    let aborted = operations(&requests, "+OK\r\n+QUEUED\r\n*-1\r\n");
+    assert!(aborted[0].write.is_none() && aborted.len() == 1);
+}
+
+#[test]
+fn a_discarded_write_is_not_acknowledged_by_the_next_transaction() {
+    let script = [
+        "> MULTI;SET k v;DISCARD;MULTI;GET k;EXEC",
+        "< +OK;+QUEUED;+OK;+OK;+QUEUED;*1;$-1",
+    ];
+    assert_eq!(outcomes(&script), "ok");
+}
+
+#[test]
+fn requests_without_a_reply_fail_when_the_connection_ends() {
+    assert_eq!(
+        outcomes(&["> SET k v;GET k", "< +OK", "reset"]),
+        "acknowledged lost"
+    );
+    assert_eq!(outcomes(&["> SET k v", "close"]), "timeout");
+}
+
+#[test]
+fn a_worker_that_stops_waiting_has_not_failed() {
+    assert_eq!(outcomes(&["> BLPOP jobs 0", "close"]), "");
+    assert_eq!(outcomes(&["> BLPOP jobs 0", "reset"]), "lost");
+}
+
+#[test]
+fn a_write_with_wait_is_acknowledged_only_by_enough_replicas() {
+    let with = |end| outcomes(&["> SET k v", "< +OK", "> wait 2 100", end]);
+    assert_eq!(with("< :2"), "acknowledged");
+    assert_eq!(with("< :1"), "error");
+    assert_eq!(with("< -UNBLOCKED force unblock"), "error");
+    assert_eq!(with("close"), "timeout");
+    assert_eq!(with("reset"), "lost");
+}
+
+#[test]
+fn a_wait_is_about_the_writes_since_the_previous_one() {
+    let script = [
+        "> SET a 1;WAIT 1 9",
+        "< +OK;:1",
+        "> SET b 1",
+        "< +OK",
+        "> SET c 1;SET d 1;WAIT 1 9",
+        "< +OK;+OK;:0",
+        "> SET e 1;WAIT 1 9",
+        "< +OK;:1",
+    ];
+    assert_eq!(
+        outcomes(&script),
+        "acknowledged ok error error acknowledged"
+    );
+}
+
+#[test]
+fn a_repeated_wait_can_acknowledge_a_write() {
+    let script = ["> SET k v;WAIT 1 9", "< +OK;:0", "> WAIT 1 9", "< :1"];
+    assert_eq!(outcomes(&script), "acknowledged");
+}
+
+#[test]
+fn a_reply_that_only_the_library_reads_is_no_acknowledgement() {
+    let expected = "timeout acknowledged";
+    assert_eq!(
+        outcomes(&["> INCR k;INCR k", "x INCR k", "< :1;:2"]),
+        expected
+    );
+    assert_eq!(
+        outcomes(&["> INCR k;INCR k", "< :1;:2", "x INCR k"]),
+        expected
+    );
+}
+
+#[test]
+fn a_client_without_the_password_fails() {
+    assert_eq!(
+        outcomes(&["> GET k", "< -NOAUTH Authentication required."]),
+        "error"
+    );
+}
+
+#[test]
+fn messages_do_not_show_a_password() {
+    let mut connection = ObservedConnection::new(None);
+    connection.sent(7, b"HELLO 3 AUTH default secret\r\n");
+    assert_eq!(connection.oldest_unanswered(), Some((7, "HELLO")));
+}
