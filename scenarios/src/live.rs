@@ -5,9 +5,9 @@ use std::path::Path;
 
 use redrill_reports::summary::command_line;
 use redrill_sim::WorldKind;
-use redrill_sim::live::{Conductor, Moment, Order, run_live};
+use redrill_sim::live::{Conductor, Moment, Order, run_live, time_to_form_us};
 use redrill_sim::program::Program;
-use redrill_sim::scenario::{Scenario, Step};
+use redrill_sim::scenario::{Per, Scenario, Step};
 use toml::{Table, Value};
 
 use crate::builder::{FinishedRun, RunDrillError};
@@ -78,17 +78,31 @@ impl LiveDrill {
         &self.keys
     }
 
+    /// The `requirepass` of the drill.
+    #[must_use]
+    pub fn password(&self) -> Option<&str> {
+        self.scenario.config.requirepass.as_deref()
+    }
+
+    /// The simulated time until the drill begins, µs; `None` if the cluster does not form. This simulates it.
+    #[must_use]
+    pub fn time_to_form_us(&self, seed: u64) -> Option<u64> {
+        time_to_form_us(&self.scenario, seed)
+    }
+
     /// The steps of the drill in their order.
     #[must_use]
     pub fn script(&self) -> &[LiveStep] {
         &self.script
     }
 
-    /// Reads one more step, written as the content of a `[[step]]` table. Without a time it runs at once.
+    /// Reads one more step, written as the content of a `[[step]]` table. Without a time it runs at once. A stall
+    /// without `for` lasts until it is ended.
     ///
     /// # Errors
     /// [`InvalidDrill`] with all errors in the step.
     pub fn parse_step(&self, text: &str) -> Result<LiveStep, InvalidDrill> {
+        let text = &with_open_end(text);
         let keys: Table = text.parse().unwrap_or_default();
         let has_trigger = keys.contains_key("at") || keys.contains_key("after");
         let at_once = if has_trigger { "" } else { "at = \"0s\"" };
@@ -132,6 +146,12 @@ impl LiveDrill {
         };
         let mut run = run_live(&self.scenario, seed, &[program], &mut recording);
         let mut scenario = self.scenario;
+        let is_of_script = |step: &Step| self.script.iter().any(|it| it.step.action == step.action);
+        let mut steps = scenario.steps.iter().chain(&recording.ordered);
+        if !self.script.is_empty() && !steps.any(is_of_script) {
+            // These limits are about the failovers of steps that the user has not run.
+            (scenario.expectations).retain(|it| it.measure.per() != Per::Failover);
+        }
         scenario.steps.append(&mut recording.ordered);
         if let Ok(run) = &mut run {
             run.trace.header.expected = Some(scenario.expected());
@@ -155,6 +175,17 @@ impl LiveDrill {
     }
 }
 
+/// Adds what a stall without `for` lacks. `DEBUG SLEEP` could not be interrupted.
+fn with_open_end(step: &str) -> String {
+    let keys: Table = step.parse().unwrap_or_default();
+    let is_open = keys.contains_key("stall") && !keys.contains_key("for");
+    match keys.get("how").map(Value::as_str) {
+        None if is_open => format!("{step}\nhow = \"sigstop\"\nfor = \"24h\""),
+        Some(Some("sigstop")) if is_open => format!("{step}\nfor = \"24h\""),
+        Some(_) | None => step.to_owned(),
+    }
+}
+
 /// Remembers the steps that a conductor adds, because reports need them.
 struct Recording<'a> {
     conductor: &'a mut dyn Conductor,
@@ -170,5 +201,9 @@ impl Conductor for Recording<'_> {
             }
         }
         orders
+    }
+
+    fn epoch_ms(&mut self, drawn_ms: i64) -> i64 {
+        self.conductor.epoch_ms(drawn_ms)
     }
 }

@@ -2,7 +2,9 @@
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
+use std::io::BufRead;
 use std::process::Command;
+use std::time::UNIX_EPOCH;
 
 #[path = "support/served.rs"]
 mod served;
@@ -102,4 +104,80 @@ fn the_written_drill_repeats_the_steps_of_requests() {
         json!(again.summary)["runs"][0]["failovers"][0]["promoted"],
         *promoted
     );
+}
+
+#[test]
+fn a_worker_that_has_left_takes_no_job() {
+    let served = Served::start("", &[]);
+    let worker = served.send("BLPOP {b}jobs 0");
+    while !served.ask("INFO clients").contains("blocked_clients:1") {}
+    drop(worker);
+    let has_left = || served.ask("INFO clients").contains("blocked_clients:0");
+    assert!((0..1000).any(|_| has_left()));
+    assert_eq!(served.ask("RPUSH {b}jobs a\nLLEN {b}jobs"), ":1\r\n:1\r\n");
+    let (exit, summary) = served.stop();
+    let operations = &summary["runs"][0]["operations"];
+    assert_eq!((exit, &operations["ok"]), (0, &json!(2)), "{summary}");
+    assert_eq!(operations["total"], 2);
+}
+
+#[test]
+fn only_a_write_with_a_reply_and_a_satisfied_wait_can_be_lost() {
+    let served = Served::start("config.cluster-node-timeout = 2000", &["--speed", "4"]);
+    let step = |text| assert_eq!(served.post("/steps", text).0, 200, "{text}");
+    step("cut = 'r1'\nport = 'client'");
+    assert_eq!(served.ask("SET {b}acknowledged 1"), "+OK\r\n");
+    let mut replies = served.send("SET {b}waited 1\nWAIT 1 10").lines();
+    assert_eq!(replies.nth(1).unwrap().unwrap(), ":0");
+    step("stall = 'm1'");
+    drop(served.send("SET {b}left 1"));
+    assert_eq!(served.post("/heal", "step = 2").0, 200);
+    while served.ask("EXISTS {b}left") != ":1\r\n" {}
+    step("crash = 'm1'");
+    served.wait("event = 'failover'");
+    let (_, summary) = served.stop();
+    assert_eq!(summary["runs"][0]["lost_acked_writes"], 1, "{summary}");
+}
+
+#[test]
+fn the_nodes_have_the_date_of_this_machine() {
+    let served = Served::start("", &[]);
+    let now_s = || UNIX_EPOCH.elapsed().unwrap().as_secs();
+    let time = served.ask("TIME");
+    let node_s: u64 = time.lines().nth(2).unwrap().parse().unwrap();
+    // A busy machine makes the simulation late, but nothing makes it early.
+    assert!((now_s() - 600..=now_s() + 1).contains(&node_s), "{time}");
+}
+
+#[test]
+fn a_fault_ends_on_request_and_the_written_drill_says_when() {
+    let served = Served::start("", &[]);
+    served.post("/steps", "crash = 'r1'\nrestart-after = '1h'");
+    assert_eq!(served.post("/heal", "step = 1").1, "{\"ended\":[1]}\n");
+    served.wait("event = 'start'\nnode = 'r1'");
+    let text = served.get("/drill");
+    assert!(
+        !text.contains("1h") && text.matches("for = ").count() == 1,
+        "{text}"
+    );
+    assert_eq!(served.post("/heal", "step = 2").1, "step 2 has not run\n");
+    served.post("/steps", "stall = 'r3'\nfor = '1h'");
+    let (code, why) = served.post("/heal", "step = 2");
+    assert!(code == 409 && why.contains("DEBUG SLEEP"), "{why}");
+}
+
+#[test]
+fn a_web_page_cannot_control_the_drill() {
+    let served = Served::start("", &[]);
+    for (headers, code) in [
+        ("Host: 127.0.0.1:1\r\nOrigin: https://example.com", 403),
+        ("Host: localhost\r\nOrigin: null", 403),
+        ("Host: example.com:80", 403),
+        ("Host: localhost.example.com", 403),
+        ("Host: [::1]:8000", 200),
+        ("Host: LOCALHOST:8000", 200),
+    ] {
+        let answer = served.request("POST", "/heal", headers, "");
+        assert_eq!(answer.0, code, "{headers}: {}", answer.1);
+    }
 }

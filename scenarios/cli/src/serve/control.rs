@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::gateway::{self, Tunnels};
+use super::heal::heal;
 use super::requests::Control;
 use crate::output;
 
@@ -73,7 +74,13 @@ async fn answer_requests(listener: &TcpListener, control: &Arc<Control>) {
     loop {
         tokio::select! {
             accepted = listener.accept() => {
-                let Ok((stream, _)) = accepted else { continue };
+                let stream = match accepted {
+                    Ok((stream, _)) => stream,
+                    Err(error) => {
+                        gateway::cannot_accept(&error).await;
+                        continue;
+                    }
+                };
                 let (control, answering) = (Arc::clone(control), Arc::clone(&answering));
                 answering.fetch_add(1, Ordering::Relaxed);
                 tokio::spawn(async move {
@@ -97,15 +104,21 @@ async fn answer_requests(listener: &TcpListener, control: &Arc<Control>) {
     }
 }
 
-/// Each line on standard input is a step. An empty line runs the next one of the drill.
+/// Each line on standard input is a step. An empty line runs the next one of the drill, and `heal` ends all faults.
 ///
 /// This has a thread of its own, because tokio would wait for the next line before it lets the process end.
 fn read_lines(control: Arc<Control>, until_eof: bool) {
     let runtime = Handle::current();
     std::thread::spawn(move || {
         for line in std::io::stdin().lines().map_while(Result::ok) {
-            match runtime.block_on(control.run_step(&line)) {
-                Ok(words) => output::message(&format!("running {words}")),
+            let done = match line.trim() {
+                "heal" => (runtime.block_on(heal("", &control)))
+                    .map(|_| "the faults of all steps have ended".to_owned()),
+                _ => (runtime.block_on(control.run_step(&line)))
+                    .map(|(_, words)| format!("running {words}")),
+            };
+            match done {
+                Ok(words) => output::message(&words),
                 Err((_, why)) => output::error(why.trim_end()),
             }
         }

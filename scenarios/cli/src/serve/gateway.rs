@@ -4,35 +4,28 @@
 //! If the process of a node does not run, its port is closed, and clients are refused as in reality. But the kernel
 //! accepts a connection to a node that is cut off: the client notices only that there is no reply.
 
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use redrill::sim::program::{ClusterAccess, Program, connect};
-use tokio::io::{DuplexStream, copy_bidirectional, duplex};
-use tokio::net::{TcpListener, TcpStream};
+use redrill::sim::program::{ClusterAccess, Program};
+use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
 use super::status::Status;
-
-/// Bytes that are buffered in each direction between the real and the simulated connection.
-const BUFFER_BYTES: usize = 64 << 10;
+use super::tunnel::Tunnel;
+use crate::output;
 
 /// How often the gateway looks whether the drill is over.
 const CHECK_EVERY: Duration = Duration::from_millis(100);
 
-/// A real connection that has to continue in the simulation.
-#[derive(Debug)]
-pub(super) struct Tunnel {
-    to: SocketAddr,
-    stream: DuplexStream,
-}
-
 pub(super) type Tunnels = mpsc::UnboundedSender<Tunnel>;
 
+/// Why the clients have failed, if the user says so at the end.
+pub(super) type Failure = watch::Sender<Option<String>>;
+
 /// The program in the simulation that opens a connection for each tunnel.
-pub(super) fn program() -> (Tunnels, Program) {
+pub(super) fn program(failure: Failure) -> (Tunnels, Program) {
     let (tunnels, arriving) = mpsc::unbounded_channel();
     let arriving = Arc::new(Mutex::new(Some(arriving)));
     let program = Program::new(move |cluster| {
@@ -40,11 +33,12 @@ pub(super) fn program() -> (Tunnels, Program) {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .take();
+        let failure = failure.subscribe();
         Box::pin(async move {
             if let Some(arriving) = arriving {
                 accept(cluster, arriving).await;
             }
-            Ok(())
+            failure.borrow().clone().map_or(Ok(()), Err)
         })
     });
     (tunnels, program)
@@ -53,13 +47,8 @@ pub(super) fn program() -> (Tunnels, Program) {
 async fn accept(cluster: ClusterAccess, mut arriving: mpsc::UnboundedReceiver<Tunnel>) {
     let mut tasks = tokio::task::JoinSet::new();
     while !cluster.is_over() {
-        if let Ok(Some(Tunnel { to, mut stream })) = timeout(CHECK_EVERY, arriving.recv()).await {
-            tasks.spawn(async move {
-                // If either side ends, dropping both ends the other one.
-                if let Ok(mut simulated) = connect(to).await {
-                    let _ = copy_bidirectional(&mut simulated, &mut stream).await;
-                }
-            });
+        if let Ok(Some(tunnel)) = timeout(CHECK_EVERY, arriving.recv()).await {
+            tasks.spawn(tunnel.run());
         }
         while tasks.try_join_next().is_some() {}
     }
@@ -88,11 +77,10 @@ pub(super) async fn run_port(
         bound.send_modify(|count| *count += 1);
         loop {
             tokio::select! {
-                accepted = listener.accept() => {
-                    if let Ok((client, _)) = accepted {
-                        tokio::spawn(carry(client, address, tunnels.clone()));
-                    }
-                }
+                accepted = listener.accept() => match accepted {
+                    Ok((client, _)) => drop(tunnels.send(Tunnel { client, to: address })),
+                    Err(error) => cannot_accept(&error).await,
+                },
                 changed = status.changed() => {
                     if changed.is_err() {
                         return;
@@ -106,10 +94,13 @@ pub(super) async fn run_port(
     }
 }
 
-async fn carry(mut client: TcpStream, to: SocketAddr, tunnels: Tunnels) {
-    let (mut outside, stream) = duplex(BUFFER_BYTES);
-    let _ = client.set_nodelay(true);
-    if tunnels.send(Tunnel { to, stream }).is_ok() {
-        let _ = copy_bidirectional(&mut client, &mut outside).await;
-    }
+/// The usual cause is the limit of open files. The connection waits in the kernel until another one has ended.
+pub(super) async fn cannot_accept(error: &std::io::Error) {
+    static WARNING: std::sync::Once = std::sync::Once::new();
+    WARNING.call_once(|| {
+        output::message(&format!(
+            "warning: cannot accept a connection: {error}.\nClose connections, or raise `ulimit -Hn`"
+        ));
+    });
+    tokio::time::sleep(CHECK_EVERY).await;
 }

@@ -1,14 +1,17 @@
 //! `redrill serve`: runs the cluster of a drill on real ports, so that clients in any language can take part.
 //!
-//! The simulation runs on the main thread, in step with the clock. Everything with real sockets runs on a second
-//! thread: the [`gateway`] for clients, and the HTTP server of [`control`].
+//! The simulation runs on the main thread, in step with the clock. A second thread listens on the real ports: the
+//! [`gateway`] for clients, and the HTTP server of [`control`]. Each connection of a client continues as a [`tunnel`].
 
+mod browsers;
 mod conductor;
 mod control;
 mod gateway;
+mod heal;
 mod repeat;
 mod requests;
 mod status;
+mod tunnel;
 mod wait;
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -18,7 +21,7 @@ use std::sync::{Arc, Mutex, OnceLock, mpsc};
 use redrill::{Drill, LiveDrill};
 use tokio::sync::{oneshot, watch};
 
-use self::conductor::RealTime;
+use self::conductor::{RealTime, Rehearsal};
 use self::repeat::History;
 use self::requests::Control;
 use self::status::Status;
@@ -45,6 +48,8 @@ pub(crate) fn serve(arguments: &ServeArguments) -> Exit {
 }
 
 fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
+    // Each client needs a descriptor, and the usual limit is 1024. If this fails, the gateway warns when it matters.
+    let _ = rlimit::increase_nofile_limit(u64::MAX);
     let cluster = drill.scenario().cluster.clone();
     let addresses = addresses(arguments.port, cluster.nodes.len())?;
     let folder = arguments.out.clone().unwrap_or_else(|| {
@@ -55,7 +60,8 @@ fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
     let history = History::new(&drill, arguments.seed, arguments.manual);
     let (wishes, wished) = mpsc::channel();
     let (status, watched) = watch::channel(Status::new(&cluster, &addresses, history));
-    let (tunnels, program) = gateway::program();
+    let failure = watch::Sender::new(None);
+    let (tunnels, program) = gateway::program(failure.clone());
     let (finished, result) = oneshot::channel();
     let control = Arc::new(Control {
         drill: drill.clone(),
@@ -63,12 +69,14 @@ fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
         status: watched.clone(),
         next_step: 0.into(),
         is_manual: arguments.manual,
+        failure,
         result: Some(result).into(),
     });
     let (port, until_eof) = (arguments.control, arguments.until_eof);
     let outside =
         std::thread::spawn(move || control::run_outside(control, port, until_eof, tunnels));
-    let mut conductor = RealTime::new(wished, status, arguments.speed.0);
+    let rehearsal = Rehearsal::of(&drill, arguments.seed);
+    let mut conductor = RealTime::new(wished, status, arguments.speed.0, rehearsal);
     let repeat = folder.join("repeat.toml");
     let errors: Mutex<Vec<String>> = Mutex::default();
     let lock = OnceLock::new();

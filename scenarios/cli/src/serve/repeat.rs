@@ -11,22 +11,39 @@ const TRIGGER: [&str; 5] = ["at", "jitter", "after", "nth", "delay"];
 pub(super) struct History {
     drill: Table,
     seed: u64,
-    /// In the order of the event log: those of the drill, then those of requests. `true`: it has run.
-    steps: Vec<(Table, bool)>,
+    /// In the order of the event log: those of the drill, then those of requests.
+    steps: Vec<Step>,
     /// The number of steps that come from the drill.
     scripted: usize,
+    undone: Vec<usize>,
     ended_ms: Option<u64>,
+}
+
+#[derive(Debug)]
+struct Step {
+    keys: Table,
+    began_ms: Option<u64>,
+}
+
+impl Step {
+    const fn new(keys: Table) -> Self {
+        Self {
+            keys,
+            began_ms: None,
+        }
+    }
 }
 
 impl History {
     pub(super) fn new(drill: &LiveDrill, seed: u64, is_manual: bool) -> Self {
         let script = drill.script().iter().filter(|_| !is_manual);
-        let steps: Vec<_> = script.map(|step| (step.keys.clone(), false)).collect();
+        let steps: Vec<_> = script.map(|step| Step::new(step.keys.clone())).collect();
         Self {
             drill: drill.keys().clone(),
             seed,
             scripted: steps.len(),
             steps,
+            undone: Vec::new(),
             ended_ms: None,
         }
     }
@@ -37,15 +54,39 @@ impl History {
 
     pub(super) fn ordered(&mut self, mut keys: Table) {
         keys.remove("while-forming");
-        self.steps.push((keys, false));
+        self.steps.push(Step::new(keys));
+    }
+
+    pub(super) fn has_run(&self, step: usize) -> bool {
+        self.steps.get(step).is_some_and(|it| it.began_ms.is_some())
+    }
+
+    /// These steps end now because the user asks for it, if they can.
+    pub(super) fn undo(&mut self, steps: &[u16]) {
+        self.undone.extend(steps.iter().copied().map(usize::from));
+    }
+
+    /// Writes how long the faults lasted that [`Self::undo`] has ended. `goes_on`: those that it could not end.
+    pub(super) fn note_undone(&mut self, time_ms: u64, goes_on: impl Fn(usize) -> bool) {
+        for index in self.undone.drain(..).filter(|step| !goes_on(*step)) {
+            if let Some(Step {
+                keys,
+                began_ms: Some(began_ms),
+            }) = self.steps.get_mut(index)
+            {
+                let lasted_ms = time_ms.saturating_sub(*began_ms).max(1);
+                keys.remove("restart-after");
+                keys.insert("for".to_owned(), format!("{lasted_ms}ms").into());
+            }
+        }
     }
 
     /// Replaces what chance or the user has decided: the time of a step, and its random targets.
     pub(super) fn ran(&mut self, step: usize, time_ms: u64, nodes: &[String]) {
-        let Some((keys, has_run)) = self.steps.get_mut(step) else {
+        let Some(Step { keys, began_ms }) = self.steps.get_mut(step) else {
             return;
         };
-        *has_run = true;
+        *began_ms = Some(time_ms);
         // With other clients, a log line comes at another time. But a request counts lines only from its own time on.
         let waits_for_line = step < self.scripted && keys.contains_key("after");
         if !waits_for_line && keys.get("while-forming") != Some(&Value::Boolean(true)) {
@@ -68,10 +109,10 @@ impl History {
         // A step must start before the end.
         let duration_ms = self.ended_ms.unwrap_or(time_ms) + 1;
         drill.insert("duration".to_owned(), format!("{duration_ms}ms").into());
-        let steps = self.steps.iter().filter(|(_, has_run)| *has_run);
+        let steps = self.steps.iter().filter(|step| step.began_ms.is_some());
         drill.insert(
             "step".to_owned(),
-            Value::Array(steps.map(|(keys, _)| keys.clone().into()).collect()),
+            Value::Array(steps.map(|step| step.keys.clone().into()).collect()),
         );
         redrill::replace_passwords(&mut drill);
         format!(

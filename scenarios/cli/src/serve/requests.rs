@@ -10,15 +10,18 @@ use hyper::{Request, Response, StatusCode};
 use redrill::sim::limits::{STEPS, TEXT_MB};
 use redrill::sim::scenario::Trigger;
 use redrill::{LiveDrill, LiveStep, TextStyle};
+use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::{Mutex, oneshot, watch};
 
-use super::conductor::Wish;
+use super::browsers;
+use super::conductor::{Change, Wish};
+use super::gateway::Failure;
+use super::heal::heal;
 use super::status::Status;
 use super::wait::wait;
 
-const ROUTES: &str =
-    "there are GET /, /nodes, /events and /drill, and POST /steps, /wait and /stop";
+const ROUTES: &str = "there are GET /, /nodes, /events, /drill and /password, and POST /steps, /heal, /wait and /stop";
 
 /// The body of a response, or why there is none.
 pub(super) type Answer = Result<String, Refusal>;
@@ -40,8 +43,16 @@ pub(super) struct Control {
     /// With `--manual`, the step of the drill that runs next.
     pub(super) next_step: AtomicUsize,
     pub(super) is_manual: bool,
+    pub(super) failure: Failure,
     /// The summary as JSON, at the end.
     pub(super) result: Mutex<Option<oneshot::Receiver<String>>>,
+}
+
+/// The body of `POST /stop`.
+#[derive(Debug, Deserialize)]
+struct Stop {
+    /// Why the user's clients have failed.
+    failed: Option<String>,
 }
 
 impl Control {
@@ -64,18 +75,26 @@ impl Control {
             .collect()
             .await
             .map_err(invalid)?;
+        browsers::check(&head.headers).map_err(|why| (StatusCode::FORBIDDEN, why.to_owned()))?;
         let body = redrill::decode_text(body.to_bytes().into()).map_err(invalid)?;
         match (head.method.as_str(), head.uri.path()) {
             ("GET", "/") => Ok(self.describe()),
             ("GET", "/nodes") => Ok(json!(self.status.borrow().nodes).to_string()),
             ("GET", "/events") => Ok(json!(self.status.borrow().events).to_string()),
             ("GET", "/drill") => Ok(self.status.borrow().drill()),
-            ("POST", "/steps") => Ok(json!({"running": self.run_step(&body).await?}).to_string()),
-            ("POST", "/wait") => wait(&as_toml(&body)?, self.status.clone()).await,
-            ("POST", "/stop") => self.stop().await,
-            (_, "/" | "/nodes" | "/events" | "/drill" | "/steps" | "/wait" | "/stop") => {
-                Err((StatusCode::METHOD_NOT_ALLOWED, ROUTES.to_owned()))
+            ("GET", "/password") => Ok(json!(self.drill.password()).to_string()),
+            ("POST", "/steps") => {
+                let (step, words) = self.run_step(&body).await?;
+                Ok(json!({"running": words, "step": step}).to_string())
             }
+            ("POST", "/heal") => heal(&as_toml(&body)?, self).await,
+            ("POST", "/wait") => wait(&as_toml(&body)?, self.status.clone()).await,
+            ("POST", "/stop") => self.stop(&body).await,
+            (
+                _,
+                "/" | "/nodes" | "/events" | "/drill" | "/password" | "/steps" | "/heal" | "/wait"
+                | "/stop",
+            ) => Err((StatusCode::METHOD_NOT_ALLOWED, ROUTES.to_owned())),
             _ => Err((StatusCode::NOT_FOUND, ROUTES.to_owned())),
         }
     }
@@ -89,9 +108,9 @@ impl Control {
         json!({"time_ms": status.time_ms, "phase": status.phase, "nodes": nodes, "healthy": status.is_healthy}).to_string()
     }
 
-    /// Runs a step, written in TOML or JSON. Without a text, the next one of the drill. Returns when the step has begun,
-    /// or is planned for later.
-    pub(super) async fn run_step(&self, text: &str) -> Answer {
+    /// Runs a step, written in TOML or JSON. Without a text, the next one of the drill. Returns its number and its
+    /// words when it has begun, or is planned for later.
+    pub(super) async fn run_step(&self, text: &str) -> Result<(usize, String), Refusal> {
         STEPS
             .check(self.status.borrow().history.step_count() as u64 + 1)
             .map_err(invalid)?;
@@ -105,9 +124,14 @@ impl Control {
                 (text.lines().collect::<Vec<_>>().join(", "), step)
             }
         };
+        Ok((self.change(Change::Run(Box::new(step))).await?, words))
+    }
+
+    /// Returns when the status shows the effect; see [`Wish::Change`].
+    pub(super) async fn change(&self, change: Change) -> Result<usize, Refusal> {
         let (done, begun) = oneshot::channel();
-        let _ = self.wishes.send(Wish::Run(Box::new(step), done));
-        begun.await.map(|()| words).map_err(|_| over())
+        let _ = self.wishes.send(Wish::Change(change, done));
+        begun.await.map_err(|_| over())
     }
 
     fn next_of_script(&self) -> Result<LiveStep, Refusal> {
@@ -137,7 +161,12 @@ impl Control {
     }
 
     /// Ends the drill and returns its summary.
-    async fn stop(&self) -> Answer {
+    async fn stop(&self, body: &str) -> Answer {
+        // Earlier releases ignored the body, so any body ends the drill.
+        let stop = as_toml(body).ok().and_then(|it| toml::from_str(&it).ok());
+        if let Some(Stop { failed: Some(why) }) = stop {
+            self.failure.send_replace(Some(why));
+        }
         self.end();
         let result = self.result.lock().await.take();
         let result = result.ok_or_else(|| {

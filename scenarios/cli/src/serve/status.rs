@@ -128,6 +128,16 @@ impl Status {
         (node.process != Process::Down).then_some(node.address)
     }
 
+    /// The index and the words of each step whose fault has not ended.
+    pub(super) fn lasting_steps(&self) -> impl Iterator<Item = (u16, &str)> {
+        self.faults
+            .iter()
+            .filter_map(|(source, targets)| match source {
+                FaultSource::Step(step) => Some((*step, targets.words.as_str())),
+                FaultSource::Weather(_) => None,
+            })
+    }
+
     /// A drill that repeats what has happened.
     pub(super) fn drill(&self) -> String {
         self.history.text(self.time_ms)
@@ -152,6 +162,8 @@ impl Status {
             self.read(record);
         }
         self.records_seen = now.records.len();
+        let goes_on = |step| self.faults.contains_key(&FaultSource::Step(step as u16));
+        self.history.note_undone(self.time_ms, goes_on);
         self.update_nodes(now, &state);
         let all_run = self
             .nodes

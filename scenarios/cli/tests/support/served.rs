@@ -3,7 +3,7 @@
 #![allow(dead_code, reason = "each test binary uses its own part")]
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::net::{Shutdown, TcpStream};
 use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
@@ -57,11 +57,11 @@ impl Served {
 
     /// Sends a control request, and returns the status code and the body.
     pub(crate) fn post(&self, path: &str, body: &str) -> (u16, String) {
-        self.request("POST", path, body)
+        self.request("POST", path, "Host: localhost", body)
     }
 
     pub(crate) fn get(&self, path: &str) -> String {
-        self.request("GET", path, "").1
+        self.request("GET", path, "Host: localhost", "").1
     }
 
     /// Waits for an event, and returns it.
@@ -71,12 +71,18 @@ impl Served {
         serde_json::from_str(&event).unwrap()
     }
 
-    fn request(&self, method: &str, path: &str, body: &str) -> (u16, String) {
+    pub(crate) fn request(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &str,
+        body: &str,
+    ) -> (u16, String) {
         let mut stream = TcpStream::connect(&self.control).unwrap();
         let length = body.len();
         write!(
             stream,
-            "{method} {path} HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n\r\n{body}"
+            "{method} {path} HTTP/1.1\r\n{headers}\r\nContent-Length: {length}\r\n\r\n{body}"
         )
         .unwrap();
         let mut answer = String::new();
@@ -98,6 +104,20 @@ impl Served {
             .join("redrill-out/drill-serve/report.html");
         assert!(report.is_file());
         (exit, summary)
+    }
+
+    /// Connects to the first master, which has the slot of `{b}`, and sends inline commands.
+    pub(crate) fn send(&self, commands: &str) -> BufReader<TcpStream> {
+        let mut stream = TcpStream::connect(&self.nodes[0]).unwrap();
+        write!(stream, "{commands}\r\n").unwrap();
+        BufReader::new(stream)
+    }
+
+    /// The same as `nc -N`: it closes its half of the connection, and then reads all replies.
+    pub(crate) fn ask(&self, commands: &str) -> String {
+        let stream = self.send(commands);
+        stream.get_ref().shutdown(Shutdown::Write).unwrap();
+        std::io::read_to_string(stream).unwrap()
     }
 
     /// The port of a node of another shard than the one that fails.
