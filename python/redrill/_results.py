@@ -1,5 +1,6 @@
 """What a cluster reports."""
 
+import re
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
@@ -49,6 +50,14 @@ class Event:
 
 
 @dataclass(frozen=True)
+class Fault:
+    """A step that was started. Pass it to `heal`."""
+
+    step: int
+    """Its number in the report, from 1."""
+
+
+@dataclass(frozen=True)
 class Result:
     """The verdict of a drill that has ended."""
 
@@ -69,15 +78,30 @@ class Result:
 
     @property
     def lost_writes(self) -> int:
-        """Acknowledged writes that are missing at the end."""
+        """Acknowledged writes that are missing at the end. A lower bound if `lost_writes_unknown` is set."""
         return int(self.summary["runs"][0].get("lost_acked_writes", 0))
 
-    def problem(self, max_lost_writes: int = 0) -> str | None:
+    @property
+    def lost_writes_unknown(self) -> str | None:
+        """Why more writes may be lost; None if all were checked."""
+        why: str | None = self.summary["runs"][0].get("lower_bounds", {}).get("lost-acked-writes")
+        return why
+
+    def problem(self, max_lost_writes: int | None = 0) -> str | None:
         """Why a test should fail, with the path of the report; None if it should pass."""
-        if self.lost_writes > max_lost_writes:
+        if max_lost_writes is not None and self.lost_writes > max_lost_writes:
             why = f"acknowledged writes lost: {self.lost_writes}"
+        elif max_lost_writes is not None and self.lost_writes_unknown:
+            why = (
+                f"the number of lost writes is unknown: {self.lost_writes_unknown} (max_lost_writes=None accepts that)"
+            )
         elif self.summary["outcome"] != "pass":
             why = f"the drill did not pass: {self.summary['outcome']}"
         else:
             return None
-        return f"{why}; see {self.report}\n\n{self.text}"
+        return f"{why}; see {self.report}\n\n{self.details}"
+
+    @property
+    def details(self) -> str:
+        """`text` for a test that has failed. A PASS of the cluster would contradict that, so it is left out."""
+        return re.sub(r"^PASS\b.*\n(?:  .*\n)*", "", self.text, flags=re.MULTILINE)

@@ -1,7 +1,13 @@
+import json
 import re
 from pathlib import Path
 
 import pytest
+from redis import RedisCluster
+
+from redrill import Cluster
+
+README = re.findall(r"```python\n(.*?)```", (Path(__file__).parent.parent / "README.md").read_text(), re.DOTALL)
 
 # A script that writes counts once, and one that only reads does not count.
 LOSES_TWO_WRITES = """
@@ -27,16 +33,32 @@ def test_lost_writes_fail_the_test_with_the_path_of_the_report(pytester: pytest.
     result = pytester.runpytest()
     result.assert_outcomes(failed=1)
     assert Path(re.findall(r"acknowledged writes lost: 2; see (.*)", result.stdout.str())[0]).is_file()
+    assert "PASS" not in result.stdout.str()
 
 
-def test_the_example_of_the_readme_passes(pytester: pytest.Pytester) -> None:
-    readme = (Path(__file__).parent.parent / "README.md").read_text()
-    example = re.findall(r"```python\n(.*?)```", readme, re.DOTALL)[0]
-    sooner = {"config.cluster-node-timeout": 1000, "step.1.at": "2s", "step.1.jitter": "0s"}
-    pytester.makepyfile(example.replace('"kill-master"', f'"kill-master", overrides={sooner}'))
+def test_the_first_example_of_the_readme_reads_from_the_new_master(pytester: pytest.Pytester) -> None:
+    owner = '    assert redis.get_node_from_key("order:1").name == drill.nodes()["r3"].address\n'
+    pytester.makepyfile(README[0] + owner)
     pytester.runpytest().assert_outcomes(passed=1)
 
 
-def test_a_test_must_name_its_drill(pytester: pytest.Pytester) -> None:
-    pytester.makepyfile("def test_nothing(drill): pass")
-    pytester.runpytest().stdout.fnmatch_lines(["name one drill for this test*"])
+def test_the_async_example_of_the_readme_passes(pytester: pytest.Pytester) -> None:
+    example = README[1].replace("def test_orders_work_on_a_slow_link", "def example")
+    pytester.makepyfile(f"import asyncio\n{example}\ndef test_it(async_drill): asyncio.run(example(async_drill))")
+    pytester.runpytest().assert_outcomes(passed=1)
+
+
+def test_a_failed_test_does_not_pass_in_its_output_or_its_report(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("def test_wrong(drill): assert False")
+    result = pytester.runpytest()
+    result.assert_outcomes(failed=1)
+    assert "PASS" not in result.stdout.str()
+    [summary] = pytester.path.glob("redrill-out/*/summary.json")
+    assert json.loads(summary.read_text())["outcome"] == "expectation-missed"
+
+
+@pytest.mark.drill("kill-master", manual=True)
+def test_a_test_of_latency_alone_passes(drill: Cluster) -> None:
+    drill.step(degrade={"between": ["clients", "all"], "delay": "20ms"})
+    with RedisCluster.from_url(drill.url) as redis:
+        redis.set("foo", "bar")
