@@ -1,0 +1,212 @@
+//! What the kernel enforces, also for a program that does not load the shim.
+//!
+//! An imported drill has the addresses and node ids of a production cluster. A server with that `nodes.conf` and a real
+//! socket would gossip with that cluster. So the process can create no socket and inherits none, or it does not start.
+//! Where the kernel has Landlock, it can also write only in its folder.
+//!
+//! redrill has threads, so the code between `fork` and `exec` only makes system calls: it must not allocate or lock.
+
+use std::fs::File;
+use std::io;
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command};
+
+use libc::{BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_LD, BPF_RET, BPF_W, c_long, sock_filter};
+
+const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+
+/// System calls of the x32 interface have this bit.
+const X32: u32 = 0x4000_0000;
+
+/// A ring can create sockets too, and the last two calls reach the descriptors of other processes.
+const FORBIDDEN: [c_long; 5] = [
+    libc::SYS_socket,
+    libc::SYS_socketpair,
+    libc::SYS_io_uring_setup,
+    libc::SYS_pidfd_getfd,
+    libc::SYS_ptrace,
+];
+
+/// Starts a confined process in a group of its own, so that Ctrl-C reaches only redrill. It gets its standard streams, and
+/// each first descriptor of `inherited` under the second number.
+pub(super) fn spawn(
+    mut command: Command,
+    folder: &Path,
+    inherited: Vec<(RawFd, RawFd)>,
+) -> io::Result<Child> {
+    let (filter, rules) = (socket_filter(), writes_only_in(folder)?);
+    let parent = std::process::id();
+    let confine = move || {
+        end_with(parent)?;
+        make_repeatable();
+        restrict(&filter, rules.as_ref())?;
+        keep_only(&inherited)
+    };
+    // SAFETY: `confine` only makes system calls, with memory that exists before the fork.
+    unsafe { command.process_group(0).pre_exec(confine) }.spawn()
+}
+
+fn checked(result: impl Into<c_long>) -> io::Result<c_long> {
+    match result.into() {
+        ..0 => Err(io::Error::last_os_error()),
+        result => Ok(result),
+    }
+}
+
+fn socket_filter() -> Vec<sock_filter> {
+    let rule = |code: u32, k, jt, jf| sock_filter {
+        code: code as u16,
+        jt,
+        jf,
+        k,
+    };
+    let load = |offset| rule(BPF_LD | BPF_W | BPF_ABS, offset, 0, 0);
+    let refuse = rule(BPF_RET, libc::SECCOMP_RET_ERRNO | libc::EACCES as u32, 0, 0);
+    let (architecture, number) = (4, 0);
+    let mut filter = vec![
+        load(architecture),
+        rule(BPF_JMP | BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0),
+        refuse,
+        load(number),
+        rule(BPF_JMP | BPF_JGE, X32, 0, 1),
+        refuse,
+    ];
+    for call in FORBIDDEN {
+        filter.extend([rule(BPF_JMP | BPF_JEQ, call as u32, 0, 1), refuse]);
+    }
+    filter.push(rule(BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0));
+    filter
+}
+
+/// A Landlock ruleset; `None` if the kernel has no Landlock.
+fn writes_only_in(folder: &Path) -> io::Result<Option<OwnedFd>> {
+    #[repr(C, packed)]
+    struct PathBeneath(u64, RawFd);
+    let (ask_for_version, path_beneath) = (1, 1);
+    // SAFETY: a request for the version has no attributes.
+    let version =
+        unsafe { libc::syscall(libc::SYS_landlock_create_ruleset, 0, 0, ask_for_version) };
+    // All rights except executing and reading. Versions 2 and 3 added those to move and to truncate files.
+    let rights: u64 = match version {
+        ..1 => return Ok(None),
+        1 => 0x1ff2,
+        2 => 0x3ff2,
+        _ => 0x7ff2,
+    };
+    let folder = File::open(folder)?;
+    let rule = PathBeneath(rights, folder.as_raw_fd());
+    // SAFETY: both structs have the kernel's layout, and nothing else owns the new descriptor.
+    unsafe {
+        let rules = checked(libc::syscall(
+            libc::SYS_landlock_create_ruleset,
+            &rights,
+            size_of::<u64>(),
+            0,
+        ))?;
+        let owned = OwnedFd::from_raw_fd(rules as RawFd);
+        checked(libc::syscall(
+            libc::SYS_landlock_add_rule,
+            rules,
+            path_beneath,
+            &rule,
+            0,
+        ))?;
+        Ok(Some(owned))
+    }
+}
+
+/// The kernel kills the process when the thread that started it ends, also after `kill -9`.
+fn end_with(parent: u32) -> io::Result<()> {
+    // SAFETY: these calls use no memory.
+    unsafe {
+        checked(libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as c_long))?;
+        match libc::getppid() as u32 == parent {
+            true => Ok(()),
+            false => Err(io::ErrorKind::BrokenPipe.into()),
+        }
+    }
+}
+
+/// Gives the process fixed addresses, all the descriptors that it may have, and no core dumps. Some containers forbid the
+/// first; then only crash reports differ between runs.
+fn make_repeatable() {
+    let mut limit = libc::rlimit {
+        rlim_cur: 0,
+        rlim_max: 0,
+    };
+    // SAFETY: the limit is valid, and the other call uses no memory.
+    unsafe {
+        libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong);
+        libc::setrlimit(libc::RLIMIT_CORE, &limit);
+        if libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) == 0 {
+            limit.rlim_cur = limit.rlim_max;
+            libc::setrlimit(libc::RLIMIT_NOFILE, &limit);
+        }
+    }
+}
+
+fn restrict(filter: &[sock_filter], rules: Option<&OwnedFd>) -> io::Result<()> {
+    let program = libc::sock_fprog {
+        len: filter.len() as u16,
+        filter: filter.as_ptr().cast_mut(),
+    };
+    let (on, unused): (c_long, c_long) = (1, 0);
+    // SAFETY: the kernel only reads the filter, and the ruleset is an open descriptor.
+    unsafe {
+        // Then a setuid program gets no privileges, and the filter cannot be removed.
+        checked(libc::prctl(
+            libc::PR_SET_NO_NEW_PRIVS,
+            on,
+            unused,
+            unused,
+            unused,
+        ))?;
+        checked(libc::prctl(
+            libc::PR_SET_SECCOMP,
+            libc::SECCOMP_MODE_FILTER as c_long,
+            &program,
+        ))?;
+        if let Some(rules) = rules {
+            checked(libc::syscall(
+                libc::SYS_landlock_restrict_self,
+                rules.as_raw_fd(),
+                0,
+            ))?;
+        }
+    }
+    Ok(())
+}
+
+/// `exec` closes all other descriptors. We cannot close them now: one of them reports an error of `exec`.
+fn keep_only(inherited: &[(RawFd, RawFd)]) -> io::Result<()> {
+    let above = inherited.iter().map(|(_, to)| to + 1).max().unwrap_or(0);
+    let mut moved = [(0, 0); 2];
+    // SAFETY: these calls use no memory, and change only the descriptors of the new process.
+    unsafe {
+        // Our descriptors may have the numbers that the process expects for others.
+        for (moved, (from, to)) in moved.iter_mut().zip(inherited) {
+            *moved = (
+                checked(libc::fcntl(*from, libc::F_DUPFD, above))? as RawFd,
+                *to,
+            );
+        }
+        if libc::syscall(
+            libc::SYS_close_range,
+            3,
+            u32::MAX,
+            libc::CLOSE_RANGE_CLOEXEC,
+        ) < 0
+        {
+            // Linux before 5.11.
+            for fd in 3..libc::sysconf(libc::_SC_OPEN_MAX).min(1 << 20) as RawFd {
+                libc::fcntl(fd, libc::F_SETFD, libc::FD_CLOEXEC);
+            }
+        }
+        for (from, to) in moved.into_iter().take(inherited.len()) {
+            checked(libc::dup2(from, to))?;
+        }
+    }
+    Ok(())
+}

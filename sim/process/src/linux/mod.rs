@@ -1,0 +1,171 @@
+//! A running server with its threads and children.
+
+mod confine;
+mod cores;
+mod memory;
+mod watch;
+
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+use std::os::unix::process::ExitStatusExt;
+use std::path::PathBuf;
+use std::process::Child;
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use std::time::Duration;
+
+pub use cores::OneCore;
+use memory::{Mapping, file_with};
+use redrill_shim::{LIBRARY, SHARED_FD, SHIM_FD, Shared, TASKS};
+use watch::Watch;
+
+use crate::{Ended, Start, Turn};
+
+/// How often we look whether a process that has the turn still lives.
+const LOOK_EVERY: Duration = Duration::from_millis(20);
+
+/// The most output that one call reads.
+const MOST_OUTPUT: u64 = 4 << 20;
+
+/// Dropping it kills the process and its children. So does the end of the thread that started it.
+pub struct Process {
+    child: Child,
+    memory: Mapping,
+    output: File,
+    output_read: u64,
+    ended: Option<Ended>,
+}
+
+/// Runs a confined program without the shim, for a few seconds at most, and returns what it printed.
+///
+/// # Errors
+/// If it cannot be started or confined.
+pub fn output_of(start: Start<'_>) -> io::Result<Vec<u8>> {
+    let mut process = Process::spawn(start, Mapping::new()?, None)?;
+    let mut watch = Watch::of(process.id());
+    while watch.look().is_none() {
+        std::thread::sleep(LOOK_EVERY);
+    }
+    let mut output = Vec::new();
+    process.read_output(&mut output);
+    Ok(output)
+}
+
+impl Process {
+    /// Starts a process whose main thread has the turn. `prepare` sets its clock and random numbers.
+    ///
+    /// # Errors
+    /// If it cannot be started or confined.
+    pub fn start(start: Start<'_>, prepare: impl FnOnce(&Shared)) -> io::Result<Self> {
+        let memory = Mapping::new()?;
+        prepare(memory.shared());
+        Self::spawn(start, memory, Some(&file_with(c"redrill-shim", LIBRARY)?))
+    }
+
+    fn spawn(start: Start<'_>, mut memory: Mapping, shim: Option<&File>) -> io::Result<Self> {
+        let output = file_with(c"output", &[])?;
+        let mut command = std::process::Command::new(start.program);
+        command.args(start.arguments).current_dir(start.folder);
+        command.env_clear().env("TZ", "UTC0").env("LC_ALL", "C");
+        command.stdin(file_with(c"input", start.input)?);
+        command
+            .stdout(output.try_clone()?)
+            .stderr(output.try_clone()?);
+        let (shared, mut inherited) = (memory.take_file(), Vec::new());
+        if let Some((shim, shared)) = shim.zip(shared.as_ref()) {
+            command.env("LD_PRELOAD", format!("/proc/self/fd/{SHIM_FD}"));
+            inherited = vec![(shim.as_raw_fd(), SHIM_FD), (shared.as_raw_fd(), SHARED_FD)];
+        }
+        Ok(Self {
+            child: confine::spawn(command, start.folder, inherited)?,
+            memory,
+            output,
+            output_read: 0,
+            ended: None,
+        })
+    }
+
+    /// The real id of the main process.
+    #[must_use]
+    pub fn id(&self) -> u32 {
+        self.child.id()
+    }
+
+    #[must_use]
+    pub fn shared(&self) -> &Shared {
+        self.memory.shared()
+    }
+
+    pub fn give_turn(&self, task: usize) {
+        let shared = self.shared();
+        shared.running.store(task as u32, Relaxed);
+        shared.turns[task % TASKS].store(1, Release);
+        memory::wake(&shared.turns[task % TASKS]);
+    }
+
+    /// Waits until the task that has the turn gives it back. `pid` is the real id of its process.
+    #[must_use]
+    pub fn wait_for_turn(&self, pid: u32) -> Turn {
+        let (turn, mut watch) = (&self.shared().simulator, Watch::of(pid));
+        while turn.swap(0, Acquire) == 0 {
+            if !memory::wait(turn, LOOK_EVERY)
+                && let Some(end) = watch.look()
+                && turn.load(Acquire) == 0
+            {
+                return end;
+            }
+        }
+        Turn::Called
+    }
+
+    /// Waits until a thread that is about to exit has really ended, for a few seconds at most.
+    pub fn wait_for_end_of(&self, pid: u32, thread: u32) {
+        watch::wait_for_end(pid, thread);
+    }
+
+    /// Kills a child of the server, and waits for its end.
+    pub fn kill_child(&self, pid: u32) {
+        // SAFETY: these calls use no memory. The id comes from the server, so we make sure that it is in its group.
+        unsafe {
+            if pid as i32 > 0 && libc::getpgid(pid as i32) == self.id() as i32 {
+                libc::kill(pid as i32, libc::SIGKILL);
+                watch::wait_for_end(pid, pid);
+            }
+        }
+    }
+
+    /// A symbolic link to the file that a process has open.
+    #[must_use]
+    pub fn file_of(&self, pid: u32, fd: i32) -> PathBuf {
+        format!("/proc/{pid}/fd/{fd}").into()
+    }
+
+    /// Appends what the processes have printed since the last call.
+    pub fn read_output(&mut self, to: &mut Vec<u8>) {
+        let (mut chunk, until) = ([0; 4096], self.output_read + MOST_OUTPUT);
+        while self.output_read < until
+            && let Ok(count @ 1..) = self.output.read_at(&mut chunk, self.output_read)
+        {
+            to.extend_from_slice(&chunk[..count]);
+            self.output_read += count as u64;
+        }
+    }
+
+    /// Kills the process and its children, unless it has ended already.
+    pub fn end(&mut self) -> Ended {
+        *self.ended.get_or_insert_with(|| {
+            // SAFETY: it uses no memory. We have not waited for the process yet, so the group is still its own.
+            unsafe { libc::killpg(self.child.id() as i32, libc::SIGKILL) };
+            let status = self.child.wait().unwrap_or_default();
+            let signal = Ended::Signal(status.signal().unwrap_or(0));
+            status.code().map_or(signal, Ended::Exit)
+        })
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.end();
+    }
+}

@@ -1,0 +1,171 @@
+//! Files are real files in the node's folder. The simulator decides how long a sync takes and whether the disk is full.
+
+use core::ffi::{CStr, c_char};
+use core::ptr::null_mut;
+use core::sync::atomic::AtomicI32;
+use core::sync::atomic::Ordering::Relaxed;
+
+use super::machine::fill_randomly;
+use super::system::{self, Cookie, bytes_mut, kernel, with_errno};
+use super::turn::{call, post, shared};
+use crate::Call;
+
+/// Descriptors up to this one are the configuration and the log, which are not on the simulated disk.
+const STDERR: i32 = 2;
+
+/// The open descriptors of `nodes.conf` and of `/dev/urandom`, or -1.
+static STATE_FILE: AtomicI32 = AtomicI32::new(-1);
+static RANDOM_DEVICE: AtomicI32 = AtomicI32::new(-1);
+
+/// These describe the real machine. Without `/proc/cpuinfo`, servers do not read the processor's counter.
+fn is_hidden(path: &[u8]) -> bool {
+    path.starts_with(b"/proc/") || path.starts_with(b"/sys/")
+}
+
+fn is_random(path: &[u8]) -> bool {
+    path == b"/dev/urandom" || path == b"/dev/random"
+}
+
+fn is_full() -> bool {
+    shared().disk_is_full.load(Relaxed) != 0
+}
+
+pub(super) fn read(fd: i32, to: &mut [u8]) -> i64 {
+    if fd == RANDOM_DEVICE.load(Relaxed) {
+        return fill_randomly(to);
+    }
+    // SAFETY: the kernel writes at most the length of the slice.
+    unsafe {
+        kernel(
+            system::READ,
+            [fd.into(), to.as_mut_ptr() as i64, to.len() as i64],
+        )
+    }
+}
+
+pub(super) fn write(fd: i32, bytes: &[u8]) -> i64 {
+    if fd <= STDERR {
+        post(Call::Logged, [], &[]);
+    } else if is_full() {
+        return -system::ENOSPC;
+    } else if shared().syncs.load(Relaxed) != 0 {
+        call(Call::AwaitSync, [fd.into()], &[]);
+    }
+    // SAFETY: the kernel reads at most the length of the slice.
+    unsafe {
+        kernel(
+            system::WRITE,
+            [fd.into(), bytes.as_ptr() as i64, bytes.len() as i64],
+        )
+    }
+}
+
+pub(super) fn closes(fd: i32) {
+    let _ = RANDOM_DEVICE.compare_exchange(fd, -1, Relaxed, Relaxed);
+    if (STATE_FILE.compare_exchange(fd, -1, Relaxed, Relaxed)).is_ok() {
+        post(Call::StateClosed, [], &[]);
+    }
+}
+
+unsafe extern "C" fn read_randomly(_cookie: usize, to: *mut u8, length: usize) -> isize {
+    // SAFETY: the C library passes the buffer of its stream.
+    fill_randomly(unsafe { bytes_mut(to, length) }) as isize
+}
+
+replace! {
+    /// In C this function is variadic. On x86-64, a fixed third argument is passed in the same register.
+    fn open(path: *const c_char, flags: i32, mode: u32) -> i32 {
+        // SAFETY: the caller's contract.
+        let name = unsafe { CStr::from_ptr(path) }.to_bytes();
+        if is_hidden(name) {
+            return with_errno(-system::ENOENT) as i32;
+        }
+        // SAFETY: the caller's contract.
+        let fd = with_errno(unsafe { kernel(system::OPEN, [path as i64, flags.into(), mode.into()]) }) as i32;
+        if name.starts_with(b"nodes.conf") {
+            STATE_FILE.store(fd, Relaxed);
+        } else if is_random(name) {
+            RANDOM_DEVICE.store(fd, Relaxed);
+        }
+        fd
+    }
+
+    fn open64(path: *const c_char, flags: i32, mode: u32) -> i32 {
+        // SAFETY: the caller's contract.
+        unsafe { open(path, flags, mode) }
+    }
+
+    fn fopen(path: *const c_char, mode: *const c_char) -> *mut u8 {
+        // SAFETY: the caller's contract, and the signature of glibc.
+        unsafe {
+            let name = CStr::from_ptr(path).to_bytes();
+            if is_hidden(name) {
+                with_errno(-system::ENOENT);
+                null_mut()
+            } else if is_random(name) {
+                system::fopencookie(0, mode, Cookie(read_randomly, [0; 3]))
+            } else {
+                hidden!(c"fopen64" as fn(*const c_char, *const c_char) -> *mut u8)(path, mode)
+            }
+        }
+    }
+
+    fn fopen64(path: *const c_char, mode: *const c_char) -> *mut u8 {
+        // SAFETY: the caller's contract.
+        unsafe { fopen(path, mode) }
+    }
+
+    /// It reaches the kernel inside the C library, without our `write`.
+    fn fwrite(from: usize, size: usize, count: usize, file: *mut u8) -> usize {
+        // SAFETY: the caller's contract, and the signature of glibc.
+        unsafe {
+            if is_full() && system::fileno(file) > STDERR {
+                with_errno(-system::ENOSPC);
+                return 0;
+            }
+            hidden!(c"fwrite" as fn(usize, usize, usize, *mut u8) -> usize)(from, size, count, file)
+        }
+    }
+
+    /// Servers call it after each line of their log.
+    fn fflush(file: *mut u8) -> i32 {
+        // SAFETY: the caller's contract, and the signature of glibc.
+        unsafe {
+            if !file.is_null() && system::fileno(file) <= STDERR {
+                post(Call::Logged, [], &[]);
+            }
+            hidden!(c"fflush" as fn(*mut u8) -> i32)(file)
+        }
+    }
+
+    fn fsync(fd: i32) -> i32 {
+        with_errno(call(Call::Sync, [fd.into()], &[])) as i32
+    }
+
+    fn fdatasync(fd: i32) -> i32 {
+        with_errno(call(Call::Sync, [fd.into()], &[])) as i32
+    }
+
+    /// It makes nothing durable, and would only wait for the real disk.
+    fn sync_file_range(_fd: i32, _offset: i64, _length: i64, _flags: u32) -> i32 {
+        0
+    }
+
+    /// All files that a server writes are in its working directory, so it must not leave it (`CONFIG SET dir`).
+    fn chdir(_path: usize) -> i32 {
+        with_errno(-system::EACCES) as i32
+    }
+
+    /// The real path differs between runs.
+    fn getcwd(to: *mut u8, room: usize) -> *mut u8 {
+        const SHOWN: &[u8] = b"/proc/self/cwd\0";
+        // SAFETY: the caller's contract, and the signature of glibc.
+        unsafe {
+            if to.is_null() || room < SHOWN.len() {
+                return hidden!(c"getcwd" as fn(*mut u8, usize) -> *mut u8)(to, room);
+            }
+            bytes_mut(to, SHOWN.len()).copy_from_slice(SHOWN);
+        }
+        to
+    }
+}

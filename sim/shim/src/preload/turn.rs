@@ -1,0 +1,107 @@
+//! Sends calls to the simulator, and waits for the next turn.
+
+use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use core::sync::atomic::{AtomicPtr, AtomicU32};
+
+use super::system::{self, kernel};
+use crate::call::HEAD;
+use crate::{Buffer, Call, Request, SHARED_FD, SHIM_FD, Shared, TASKS};
+
+/// The most bytes of one call.
+pub(super) const MOST_BYTES: usize = Buffer::CAPACITY / 2;
+
+static SHARED: AtomicPtr<Shared> = AtomicPtr::new(core::ptr::null_mut());
+
+/// Maps the shared memory at its first use, because the constructors of other libraries run before ours.
+pub(super) fn shared() -> &'static Shared {
+    if SHARED.load(Relaxed).is_null() {
+        SHARED.store(map(), Relaxed);
+    }
+    // SAFETY: the mapping has the size of `Shared` and is never removed. `Shared` is valid with any bits.
+    unsafe { &*SHARED.load(Relaxed) }
+}
+
+#[cold]
+fn map() -> *mut Shared {
+    let (length, read_and_write, map_shared) = (size_of::<Shared>() as i64, 3, 1);
+    let arguments = [0, length, read_and_write, map_shared, SHARED_FD.into()];
+    // SAFETY: a new mapping replaces no memory, and both descriptors were opened for the shim.
+    unsafe {
+        let address = kernel(system::MMAP, arguments);
+        if address < 0 {
+            system::abort();
+        }
+        kernel(system::CLOSE, [SHARED_FD.into()]);
+        kernel(system::CLOSE, [SHIM_FD.into()]);
+        address as *mut Shared
+    }
+}
+
+pub(super) fn running() -> usize {
+    shared().running.load(Relaxed) as usize % TASKS
+}
+
+/// Queues a call that has no result.
+pub(super) fn post<const N: usize>(call: Call, numbers: [i64; N], bytes: &[u8]) {
+    if shared().requests.room() < MOST_BYTES + 2 * HEAD + bytes.len() {
+        self::call(Call::Compute, [], &[]);
+    }
+    push(call, numbers, bytes);
+}
+
+/// Makes a call, and returns its result when the task gets the turn again.
+pub(super) fn call<const N: usize>(call: Call, numbers: [i64; N], bytes: &[u8]) -> i64 {
+    call_into(call, numbers, bytes, &mut [])
+}
+
+/// As [`call`], and copies the bytes of the result to `reply`.
+pub(super) fn call_into<const N: usize>(
+    call: Call,
+    numbers: [i64; N],
+    bytes: &[u8],
+    reply: &mut [u8],
+) -> i64 {
+    let task = running();
+    if call != Call::Compute {
+        super::clock::end_loop();
+    }
+    give_up_turn(call, numbers, bytes);
+    wait_for_turn(task);
+    let result = shared().result.load(Relaxed);
+    shared().reply.copy_to(0, reply);
+    // The handler may make calls itself, so it runs after we have read the result.
+    if let signal @ 1.. = shared().signal.swap(0, Relaxed) {
+        system::raise(signal as i32);
+    }
+    result
+}
+
+pub(super) fn give_up_turn<const N: usize>(call: Call, numbers: [i64; N], bytes: &[u8]) {
+    const WAKE: i64 = 1;
+    push(call, numbers, bytes);
+    shared().simulator.store(1, Release);
+    futex(&shared().simulator, WAKE, 1);
+}
+
+pub(super) fn wait_for_turn(task: usize) {
+    const WAIT: i64 = 0;
+    let turn = &shared().turns[task % TASKS];
+    while turn.swap(0, Acquire) == 0 {
+        futex(turn, WAIT, 0);
+    }
+}
+
+fn push<const N: usize>(call: Call, given: [i64; N], bytes: &[u8]) {
+    let request = Request {
+        call,
+        numbers: core::array::from_fn(|index| given.get(index).copied().unwrap_or(0)),
+        bytes: &bytes[..bytes.len().min(MOST_BYTES)],
+    };
+    shared().requests.push(&request.head());
+    shared().requests.push(request.bytes);
+}
+
+fn futex(word: &AtomicU32, operation: i64, value: i64) {
+    // SAFETY: the word is valid, and there is no timeout.
+    unsafe { kernel(system::FUTEX, [word.as_ptr() as i64, operation, value]) };
+}
