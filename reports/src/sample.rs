@@ -213,6 +213,7 @@ impl Run {
             simulation: None,
             evidence: evidence(),
             expected: None,
+            servers: None,
         };
         Self {
             trace: Trace {

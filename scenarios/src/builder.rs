@@ -22,6 +22,7 @@ use crate::judge::judge;
 use crate::memory;
 use crate::old_names::Unused;
 use crate::outcome::Outcome;
+use crate::servers::RealServers;
 
 /// A valid drill with the seeds, the world and the threads to run it with.
 #[derive(Clone, Debug)]
@@ -29,6 +30,7 @@ pub struct Drill {
     /// [`Drill::set`] parses its text again with one more override.
     file: DrillFile,
     overrides: Vec<String>,
+    servers: RealServers,
     loaded: ParsedDrill,
     seeds: Range<u64>,
     world: WorldKind,
@@ -96,7 +98,19 @@ impl Drill {
         path: impl AsRef<Path>,
         overrides: &[String],
     ) -> Result<Self, InvalidDrill> {
-        Self::read(DrillFile::find(path.as_ref())?, overrides)
+        Self::from_file_on(path, overrides, RealServers::default())
+    }
+
+    /// As [`Drill::from_file_with`], for real servers. The drill may have directives that only their engine knows.
+    ///
+    /// # Errors
+    /// As [`Drill::from_file`] and [`Drill::servers`].
+    pub fn from_file_on(
+        path: impl AsRef<Path>,
+        overrides: &[String],
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        Self::read_for(DrillFile::find(path.as_ref())?, overrides, servers)
     }
 
     /// A drill of the [`LIBRARY`](crate::LIBRARY), for example `kill-master`.
@@ -125,9 +139,18 @@ impl Drill {
     }
 
     fn read(file: DrillFile, overrides: &[String]) -> Result<Self, InvalidDrill> {
-        let loaded = file.parse(overrides)?;
+        Self::read_for(file, overrides, RealServers::default())
+    }
+
+    fn read_for(
+        file: DrillFile,
+        overrides: &[String],
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        let loaded = servers.parse(&file, overrides)?;
         Ok(Self {
             file,
+            servers,
             overrides: overrides.to_vec(),
             loaded,
             seeds: 0..1,
@@ -145,7 +168,38 @@ impl Drill {
     /// [`InvalidDrill`] if the drill is not valid with this value.
     pub fn set(mut self, change: &str) -> Result<Self, InvalidDrill> {
         self.overrides.push(change.to_owned());
-        self.loaded = self.file.parse(&self.overrides)?;
+        self.parse_again()
+    }
+
+    /// Runs a real server in place of the built-in nodes, like `--server` on the command line: its path, or a name in
+    /// `PATH`. The engine of the drill becomes that of the server. This needs Linux on x86-64.
+    ///
+    /// ```no_run
+    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let drill = redrill::Drill::from_library("kill-master")?;
+    /// drill.server("redis-server")?.seeds(0..5).run()?.assert_valid();
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the file is no server, or if real servers cannot run this drill.
+    pub fn server(self, server: impl AsRef<Path>) -> Result<Self, InvalidDrill> {
+        let servers = self.servers.clone().server(server)?;
+        self.servers(servers)
+    }
+
+    /// As [`Drill::server`], with a server for each engine of the drill, or with modules.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if an engine has no server, or if real servers cannot run this drill.
+    pub fn servers(mut self, servers: RealServers) -> Result<Self, InvalidDrill> {
+        self.servers = servers;
+        self.parse_again()
+    }
+
+    fn parse_again(mut self) -> Result<Self, InvalidDrill> {
+        self.loaded = self.servers.parse(&self.file, &self.overrides)?;
         for client in &self.clients {
             client::add(&mut self.loaded.scenario, &client.name, client.zone);
         }
@@ -324,7 +378,7 @@ impl Drill {
         }
         let seeds: Vec<u64> = self.seeds.clone().collect();
         let runs = self.run_seeds(&seeds, stop, &each)?;
-        let (world, invocation) = (self.world.name(), self.invocation());
+        let (world, invocation) = (self.used_world().name(), self.invocation());
         Ok(Outcome::new(self.scenario(), world, &invocation, runs))
     }
 
@@ -359,9 +413,9 @@ impl Drill {
                 return None;
             }
             let run = || {
-                let run = redrill_sim::run_programs(scenario, seed, self.world, &programs);
+                let run = redrill_sim::run_programs(scenario, seed, self.used_world(), &programs);
                 // Only the event world repeats a run in almost no time.
-                let in_detail = seeds.len() == 1 && self.world == WorldKind::Event;
+                let in_detail = seeds.len() == 1 && self.used_world() == WorldKind::Event;
                 judge(
                     scenario,
                     seed,
@@ -378,6 +432,10 @@ impl Drill {
         })?;
         let finished = judged.into_iter().flatten();
         Ok(finished.collect::<Result<_, RunError>>()?)
+    }
+
+    const fn used_world(&self) -> WorldKind {
+        self.servers.world_instead_of(self.world)
     }
 
     /// The number of threads that get enough memory.
@@ -425,7 +483,7 @@ impl Drill {
         scenario.duration_us = 1;
         scenario.converge_within_us = 1;
         keep_few_nodes(&mut scenario.cluster);
-        redrill_sim::run(&scenario, self.seeds.start, self.world)?;
+        redrill_sim::run(&scenario, self.seeds.start, self.used_world())?;
         Ok(())
     }
 
@@ -437,9 +495,10 @@ impl Drill {
     pub(crate) fn invocation(&self) -> Invocation {
         Invocation {
             drill: self.file.shown.clone(),
-            world: self.world_is_given.then(|| self.world.name().to_owned()),
+            world: (self.world_is_given && self.servers.is_empty())
+                .then(|| self.world.name().to_owned()),
             set: self.overrides.clone(),
-            further: Vec::new(),
+            further: self.servers.arguments().to_vec(),
             test: (!self.clients.is_empty()).then(test_name),
         }
     }

@@ -41,7 +41,20 @@ pub fn compare(
     seeds: Range<u64>,
     jobs: usize,
 ) -> Result<Comparison, CalibrationError> {
-    let (simulated, broken) = simulate(cell, seeds, jobs)?;
+    compare_on(cell, seeds, jobs, &crate::RealServers::default())
+}
+
+/// As [`compare`], with real servers in the simulation.
+///
+/// # Errors
+/// As [`compare`].
+pub fn compare_on(
+    cell: &Cell,
+    seeds: Range<u64>,
+    jobs: usize,
+    servers: &crate::RealServers,
+) -> Result<Comparison, CalibrationError> {
+    let (simulated, broken) = simulate(cell, seeds, jobs, servers)?;
     Ok(Comparison {
         experiment: Some(cell.experiment.clone()),
         broken,
@@ -55,8 +68,10 @@ fn simulate(
     cell: &Cell,
     seeds: Range<u64>,
     jobs: usize,
+    servers: &crate::RealServers,
 ) -> Result<(Vec<Trial>, Option<String>), CalibrationError> {
-    let drill = Drill::parse(&drill_text(cell)).map_err(|errors| CalibrationError::Drill {
+    let drill = Drill::parse(&drill_text(cell)).and_then(|it| it.servers(servers.clone()));
+    let drill = drill.map_err(|errors| CalibrationError::Drill {
         cell: cell.name.clone(),
         errors,
     })?;

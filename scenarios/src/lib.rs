@@ -53,6 +53,7 @@ mod old_names;
 mod outcome;
 #[doc(hidden)]
 pub mod record;
+mod servers;
 mod shard;
 mod stand_ins;
 mod starter;
@@ -73,6 +74,7 @@ pub use redis;
 pub use redrill_reports as reports;
 #[doc(inline)]
 pub use redrill_sim as sim;
+pub use servers::RealServers;
 pub use shard::{BadAssignment, BadShard, Shard};
 pub use starter::STARTER_DRILL;
 pub use written::{NewDrill, NewStep};

@@ -23,11 +23,11 @@ pub use director::{fault, weather};
 pub use director::{plan, select, world};
 #[doc(inline)]
 pub use judge::{checkers, dead_ends, exam, succession};
-#[doc(hidden)]
-pub use log::recorder;
 pub use log::trace_io::TraceHash;
 #[doc(inline)]
 pub use log::{contact, state, trace, trace_io};
+#[doc(hidden)]
+pub use log::{recorder, server_lines};
 #[allow(unused_imports, reason = "an old path")]
 use machine::processor;
 #[doc(hidden)]
@@ -41,6 +41,7 @@ pub use scenario::limits;
 use scenario::samples;
 #[doc(hidden)]
 pub use scenario::words;
+pub use worlds::real::{ServerError, find_module, find_server};
 pub use worlds::run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
 #[doc(hidden)]
 pub use worlds::{live, panics, program, run};

@@ -58,6 +58,12 @@ impl ServerVersion {
         engine.line == self.line && self.patch.is_none_or(|it| Some(it) == engine.patch)
     }
 
+    /// Whether its release line is older than all that redrill knows of this server.
+    #[must_use]
+    pub fn is_before_all_engines(self) -> bool {
+        self.line < Self::from(self.engine()).line
+    }
+
     /// What results must say about this version; `None` if it is known.
     #[must_use]
     pub fn unknown(self) -> Option<UnknownServer> {

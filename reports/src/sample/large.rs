@@ -141,6 +141,7 @@ fn header(incident: Incident) -> Header {
         simulation: None,
         evidence: super::evidence(),
         expected: None,
+        servers: None,
     }
 }
 

@@ -351,7 +351,7 @@ impl Summary {
             drill: scenario.name.clone(),
             question: scenario.question.clone(),
             world: world.to_owned(),
-            engine: scenario.engine.name().to_owned(),
+            engine: scenario.nodes_in_words(),
             config: scenario.config_text.clone(),
             ..Self::of_runs(&scenario.expectations, invocation, runs)
         }
@@ -366,7 +366,7 @@ impl Summary {
             drill: header.drill.clone(),
             question: header.question.clone(),
             world: header.world.clone(),
-            engine: header.engine.name().to_owned(),
+            engine: header.nodes_in_words(),
             config: header.config.clone(),
             ..Self::of_runs(limits, invocation, vec![run])
         }

@@ -72,6 +72,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
         duration_us: 0,
         converge_within_us: 0,
         has_exam: false,
+        servers: None,
     }
 }
 

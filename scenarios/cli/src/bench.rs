@@ -24,6 +24,9 @@ const MAX_REPEATS: usize = 15;
 /// Clusters above this size are measured in the event world only, unless `--world` is given.
 const SMALL_NODES: u16 = 6;
 
+/// Larger clusters are not measured with real servers.
+const REAL_NODES: u16 = 100;
+
 /// The drill whose seeds per second are measured.
 const SEED_RATE_DRILL: &str = "kill-master";
 
@@ -124,7 +127,11 @@ fn measure_all(arguments: &BenchArguments) -> Result<Report, String> {
             ([], _) => &[WorldKind::Event],
             (worlds, _) => worlds,
         };
-        for world in worlds {
+        let real = arguments
+            .server
+            .as_ref()
+            .filter(|_| size.nodes <= REAL_NODES);
+        for world in worlds.iter().chain(real.map(|_| &WorldKind::Real)) {
             let name = format!("{world}, {} nodes", size.nodes);
             let mut measured =
                 with_spinner(&name, || measure_in_child_process(arguments, *world, *size))
@@ -177,8 +184,17 @@ fn measure_in_child_process(
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     let node_timeout = arguments.node_timeout.map(|timeout| timeout.to_string());
     let node_timeout = node_timeout.map(|timeout| ["--node-timeout".to_owned(), timeout]);
+    let nodes = match arguments
+        .server
+        .as_ref()
+        .filter(|_| world == WorldKind::Real)
+    {
+        Some(server) => ["--server".as_ref(), server.as_os_str()],
+        None => ["--world", world.name()].map(std::ffi::OsStr::new),
+    };
     let output = Command::new(program)
-        .args(["bench", "--in-process", "--world", world.name()])
+        .args(["bench", "--in-process"])
+        .args(nodes)
         .args(["--nodes", &format!("{}@{rate_per_s}", size.nodes)])
         .args(["--seconds", &arguments.seconds.to_string()])
         .args(["--patience", &arguments.patience.to_string()])
@@ -194,7 +210,9 @@ fn measure_in_child_process(
 /// The child process: measures the first world and size of the command line and prints the result
 /// as JSON.
 fn in_process(arguments: &BenchArguments) -> Exit {
-    let (Some(world), Some(size)) = (arguments.world.first(), arguments.nodes.first()) else {
+    let real = arguments.server.as_ref().map(|_| &WorldKind::Real);
+    let (Some(world), Some(size)) = (real.or(arguments.world.first()), arguments.nodes.first())
+    else {
         return Exit::Usage;
     };
     let measured = measure(arguments, *world, *size)
@@ -218,7 +236,7 @@ fn measure(
         seconds: wanted.seconds.min(TRIAL_S),
         ..wanted
     };
-    let (trial, trial_wall) = timed(short, world)?;
+    let (trial, trial_wall) = timed(arguments, short, world)?;
     // The trial includes start-up and audit, so this overestimates the cost of further seconds. The
     // run stays within `--patience`.
     let affordable = f64::from(arguments.patience.get()) / trial_wall.as_secs_f64();
@@ -228,7 +246,7 @@ fn measure(
         ..wanted
     };
     let (run, mut walls) = match seconds >= 2.0 * f64::from(TRIAL_S) && short != wanted {
-        true => timed_repeatedly(affordable, world)?,
+        true => timed_repeatedly(arguments, affordable, world)?,
         false => (trial, vec![trial_wall]),
     };
     walls.sort_unstable();
@@ -261,19 +279,29 @@ fn measure(
 
 /// Runs a drill repeatedly if it is short. The time of a single short run depends mostly on the
 /// state of the caches and the allocator before it.
-fn timed_repeatedly(bench: BenchDrill, world: WorldKind) -> Result<(Run, Vec<Duration>), String> {
-    let (mut run, wall) = timed(bench, world)?;
+fn timed_repeatedly(
+    arguments: &BenchArguments,
+    bench: BenchDrill,
+    world: WorldKind,
+) -> Result<(Run, Vec<Duration>), String> {
+    let (mut run, wall) = timed(arguments, bench, world)?;
     let mut walls = vec![wall];
     while walls.len() < MAX_REPEATS && walls.iter().sum::<Duration>() < REPEAT_FOR {
-        let again = timed(bench, world)?;
+        let again = timed(arguments, bench, world)?;
         run = again.0;
         walls.push(again.1);
     }
     Ok((run, walls))
 }
 
-fn timed(bench: BenchDrill, world: WorldKind) -> Result<(Run, Duration), String> {
-    let drill = Drill::parse(&bench.text()).map_err(|bad| bad.to_string())?;
+fn timed(
+    arguments: &BenchArguments,
+    bench: BenchDrill,
+    world: WorldKind,
+) -> Result<(Run, Duration), String> {
+    let drill = Drill::parse(&bench.text());
+    let drill = drill.and_then(|drill| arguments.server.iter().try_fold(drill, Drill::server));
+    let drill = drill.map_err(|bad| bad.to_string())?;
     let started = Instant::now();
     let run = run(drill.scenario(), 0, world).map_err(|error| error.to_string())?;
     Ok((run, started.elapsed()))
@@ -377,6 +405,7 @@ mod tests {
         let arguments = BenchArguments {
             nodes: vec![SIX],
             world: vec![WorldKind::Event],
+            server: None,
             rate: std::num::NonZeroU32::MIN,
             seconds: std::num::NonZeroU32::MIN,
             node_timeout: None,

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use redrill::calibration::compare;
+use redrill::calibration::compare_on;
 use redrill::reports::calibration::{Comparison, terminal};
 use redrill::reports::summary::DrillOutcome;
 
@@ -20,6 +20,10 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Exit {
         output::error("these files contain no measured trials");
         return Exit::NothingRan;
     }
+    let servers = match arguments.servers.find() {
+        Ok(servers) => servers,
+        Err(exit) => return exit,
+    };
     let jobs = super::threads(arguments.jobs);
     let mut comparisons = Vec::new();
     let mut all_ran = true;
@@ -30,7 +34,7 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Exit {
             all_ran = false;
             break;
         }
-        match compare(cell, 0..arguments.seeds.get(), jobs) {
+        match compare_on(cell, 0..arguments.seeds.get(), jobs, &servers) {
             Ok(comparison) => {
                 output::result(&(terminal::cell(&comparison) + "\n"));
                 comparisons.push(comparison);

@@ -30,7 +30,12 @@ pub(crate) fn read_drill(
     engine: Option<ServerVersion>,
     set: &[String],
 ) -> Result<Drill, Exit> {
-    let drill = Drill::from_file_with(path, &changes(engine, set)).map_err(|bad| {
+    checked(Drill::from_file_with(path, &changes(engine, set)))
+}
+
+/// Prints the errors or the warnings of a drill that was read.
+pub(crate) fn checked(read: Result<Drill, redrill::InvalidDrill>) -> Result<Drill, Exit> {
+    let drill = read.map_err(|bad| {
         output::invalid_drill(&bad);
         Exit::InvalidDrill
     })?;
@@ -59,6 +64,7 @@ pub(crate) fn write_run(run: &FinishedRun<'_>, folder: &Path) -> Result<(), Stri
         return Ok(());
     };
     write_log(trace, folder)?;
+    write_server_logs(trace, &folder.join("logs"))?;
     let options = timeline::Options::default();
     let svg = timeline::svg(trace, &options).map_err(|error| error.to_string())?;
     write(&folder.join("timeline.svg"), svg.as_bytes())?;
@@ -68,6 +74,32 @@ pub(crate) fn write_run(run: &FinishedRun<'_>, folder: &Path) -> Result<(), Stri
         Some(report) => write(&folder.join("report.html"), report.as_bytes()),
         None => Ok(()),
     }
+}
+
+/// Writes the log of each real server.
+fn write_server_logs(trace: &Trace, folder: &Path) -> Result<(), String> {
+    let mut logs = vec![String::new(); trace.header.nodes.len()];
+    for record in &trace.records {
+        if let redrill::sim::trace::Event::Logged { node, line } = &record.event
+            && let Some(log) = logs.get_mut(usize::from(*node))
+        {
+            log.extend([line, "\n"]);
+        }
+    }
+    for (node, log) in trace
+        .header
+        .nodes
+        .iter()
+        .zip(logs)
+        .filter(|(_, log)| !log.is_empty())
+    {
+        create_folder(folder)?;
+        write(
+            &folder.join(redrill::file_name(&node.name) + ".log"),
+            log.as_bytes(),
+        )?;
+    }
+    Ok(())
 }
 
 /// Writes the event log.

@@ -73,10 +73,8 @@ impl Page {
             [first, .., last] => format!("seeds {first} to {last}"),
             [] => "no seeds".to_owned(),
         };
-        self.line(&format!(
-            "{}, {} world, {seeds}\n",
-            summary.engine, summary.world
-        ));
+        let facts = format!("{}, {} world, {seeds}", summary.engine, summary.world);
+        self.line(&(wrapped(&facts, TERMINAL_WIDTH) + "\n"));
         let (name, color, words) = match summary.outcome {
             DrillOutcome::Pass => ("PASS", GREEN, PASSED),
             DrillOutcome::Inconclusive => ("INCONCLUSIVE", YELLOW, "not every run could be judged"),

@@ -24,6 +24,7 @@ mod replay;
 mod run;
 mod saved;
 mod serve;
+mod servers;
 mod sweep;
 mod upgrade;
 
@@ -102,6 +103,8 @@ pub(crate) struct RunArguments {
     /// The server version whose failover rules the nodes follow. Overrides the drill.
     #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
     engine: Option<ServerVersion>,
+    #[command(flatten)]
+    servers: servers::ServerArguments,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
@@ -207,6 +210,8 @@ pub(crate) struct SweepArguments {
     /// The world that simulates the run: event (fast) or turmoil (the complete server code).
     #[arg(long, value_name = "WORLD", value_parser = one_of(WorldKind::ALL, WorldKind::name))]
     world: Option<WorldKind>,
+    #[command(flatten)]
+    servers: servers::ServerArguments,
     /// Trials measured on real servers, one JSON object per line. Their medians are drawn on the
     /// trade-off chart of a sweep over cluster-node-timeout.
     #[arg(long, value_name = "MEASURED.jsonl")]
@@ -391,6 +396,9 @@ pub(crate) struct BenchArguments {
     /// The worlds to measure. By default both for 6 nodes, and only event for larger clusters.
     #[arg(long, value_delimiter = ',', value_parser = one_of(WorldKind::ALL, WorldKind::name), value_name = "WORLD,...")]
     world: Vec<WorldKind>,
+    /// Also measure this redis-server or valkey-server in the simulation, with up to 100 nodes.
+    #[arg(long, value_name = "PATH")]
+    server: Option<PathBuf>,
     /// Client operations per second, of all clients together.
     #[arg(long, default_value = "100", value_name = "PER-SECOND")]
     rate: NonZeroU32,
@@ -568,6 +576,8 @@ pub(crate) struct CalibrateArguments {
     /// Measured trials, one JSON object per line.
     #[arg(required = true, value_name = "MEASURED.jsonl")]
     measured: Vec<PathBuf>,
+    #[command(flatten)]
+    servers: servers::ServerArguments,
     /// The number of simulated trials per experiment.
     #[arg(long, default_value = "200", value_name = "N")]
     seeds: NonZeroU64,

@@ -15,7 +15,7 @@ use super::output::Styled;
 use super::{Exit, Format, RunArguments, files, human, interrupt, output};
 
 pub(crate) fn run(arguments: &RunArguments) -> Exit {
-    let drill = match files::read_drill(&arguments.drill, arguments.engine, &arguments.set) {
+    let drill = match read_drill(arguments) {
         Ok(drill) => drill,
         Err(exit) => return exit,
     };
@@ -77,12 +77,22 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
     }
 }
 
+fn read_drill(arguments: &RunArguments) -> Result<Drill, Exit> {
+    let changes = super::changes(arguments.engine, &arguments.set);
+    files::checked(Drill::from_file_on(
+        &arguments.drill,
+        &changes,
+        arguments.servers.find()?,
+    ))
+}
+
 /// The folder for the output files: `--out`, or `redrill-out/DRILL-SEED` for a single run. Runs with other values of the
 /// drill have folders of their own.
 fn folder(arguments: &RunArguments, drill: &Drill, is_single: bool) -> Option<PathBuf> {
     let default = || {
         let mut name = format!("{}-{}", drill.file_name(), arguments.seed);
-        let changes = super::changes(arguments.engine, &arguments.set);
+        let mut changes = super::changes(arguments.engine, &arguments.set);
+        changes.extend(drill.scenario().builds().map(|builds| builds.to_string()));
         if !changes.is_empty() {
             let digest = xxh3_64(changes.join("\n").as_bytes());
             name.push_str(&format!("-{:06x}", digest & 0xff_ffff));

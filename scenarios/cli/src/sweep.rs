@@ -76,7 +76,11 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
         Ok(shard) => shard,
         Err(exit) => return exit,
     };
-    let sweep = match Sweep::from_file(&arguments.drill, &options) {
+    let servers = match arguments.servers.find() {
+        Ok(servers) => servers,
+        Err(exit) => return exit,
+    };
+    let sweep = match Sweep::from_file_on(&arguments.drill, &options, servers) {
         Ok(sweep) => sweep,
         Err(bad) => {
             output::invalid_drill(&bad);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use redrill_node::{Config, Directive, DirectiveError, EndpointType, Engine};
 use redrill_sim::scenario::{Cluster, passwords};
 
-use super::diagnostic::{Diagnostics, Draft};
+use super::diagnostic::{Diagnostics, Draft, NO_EFFECT};
 use super::schema::hint_for_misplaced_key;
 use super::source::Spanned;
 use super::suggest::did_you_mean;
@@ -215,7 +215,7 @@ fn set_text(
             (!acts).then_some("accepted, but redrill does not implement it")
         };
         if let Some(why) = why {
-            let what = format!("`{name}` has no effect in a drill");
+            let what = format!("`{name}` {NO_EFFECT}");
             diagnostics.add(Draft::warning(what, entry.key.span, why));
         }
         ask_for_unit(name, &text, entry, diagnostics);

@@ -428,6 +428,7 @@ impl<'a> Writer<'a> {
                 converge_within_us: 0,
                 simulation: None,
                 expected: None,
+                servers: None,
                 evidence: Evidence::OF_LOG_FILES.iter().copied().collect(),
             },
             records: self.records,

@@ -1,13 +1,11 @@
 //! Translates lines into the facts of an event log.
 
-use redrill_node::{
-    Fact, FailoverKind, NodeId, ReplicationId, RoleChange, StateReason, VoteRefusal,
-};
+use redrill_node::{Fact, FailoverKind, NodeId, ReplicationId, RoleChange, StateReason};
 
 use super::cluster::Cluster;
 use super::members::{Members, Who};
 use super::topology::Topology;
-use super::words::{Id, Refusal, Said};
+use super::words::{Id, Said};
 
 /// What the translation remembers about a node.
 #[derive(Clone, Copy, Debug, Default)]
@@ -108,7 +106,7 @@ impl Translator<'_> {
             Said::Refuses { to, epoch, why } => Fact::VoteRefused {
                 to: self.id(to)?,
                 epoch: epoch.into(),
-                why: Box::new(refusal(why)),
+                why: Box::new(why.into()),
             },
             Said::Cannot(why) => Fact::FailoverUnable { why },
             Said::Manual(how) => Fact::ManualFailoverAccepted { how },
@@ -141,23 +139,5 @@ impl Translator<'_> {
             (false, true) => StateReason::SlotOwnerFailed,
             (false, false) => StateReason::Minority,
         }
-    }
-}
-
-const fn refusal(why: Refusal) -> VoteRefusal {
-    match why {
-        Refusal::OldEpoch => VoteRefusal::StaleEpoch { current_epoch: 0 },
-        Refusal::AlreadyVoted => VoteRefusal::AlreadyVoted,
-        Refusal::IsMaster => VoteRefusal::IsMaster,
-        Refusal::MasterUnknown => VoteRefusal::MasterUnknown,
-        Refusal::MasterIsUp => VoteRefusal::MasterIsUp,
-        Refusal::VotedForThatMaster => VoteRefusal::VotedForThatMaster { wait_ms: 0 },
-        Refusal::StaleSlots => VoteRefusal::StaleSlotEpoch {
-            slot: 0,
-            slot_epoch: 0,
-            request_epoch: 0,
-            explained: false,
-        },
-        Refusal::JustStarted => VoteRefusal::JustStarted,
     }
 }

@@ -25,19 +25,17 @@ mod following;
 mod hidden;
 mod losses;
 mod members;
-mod phrases;
 mod reader;
-mod replication;
 mod signs;
 mod statements;
 mod timeout;
 mod topology;
-mod words;
 
 use std::path::{Path, PathBuf};
 
 use redrill_reports::measures::Measures;
 use redrill_sim::checkers::check;
+use redrill_sim::server_lines::{phrases, words};
 
 use crate::import::{ImportError, NodeSettings, RealCluster};
 use analysis::Analysis;

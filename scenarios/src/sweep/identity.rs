@@ -2,6 +2,7 @@
 
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_sim::scenario::passwords::shown_override;
+use redrill_sim::scenario::servers::Builds;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -23,6 +24,8 @@ struct Header {
     /// The release that began the file. Another one may continue it if its simulation is the same.
     redrill: String,
     world: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    servers: Option<Builds>,
     /// Hash of the drill.
     drill: String,
     set: Vec<String>,
@@ -92,6 +95,7 @@ impl Header {
             kind: "sweep-runs".to_owned(),
             redrill: env!("CARGO_PKG_VERSION").to_owned(),
             world: sweep.world.name().to_owned(),
+            servers: sweep.base.builds(),
             drill: format!("{:032x}", xxh3_128(text.as_bytes())),
             set: sweep.fixed.iter().map(|set| shown_override(set)).collect(),
             axes: axes
@@ -115,6 +119,10 @@ impl Header {
             (self.kind == other.kind, "the kind of file"),
             (self.drill == other.drill, "the drill"),
             (self.world == other.world, "the world"),
+            (
+                self.servers == other.servers,
+                "the build of a server or a module",
+            ),
             (self.axes == other.axes, "the list of varied values"),
             (self.set == other.set, "an override (--set)"),
         ];

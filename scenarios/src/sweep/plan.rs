@@ -11,6 +11,7 @@ use redrill_sim::scenario::{Scenario, passwords};
 use super::grid;
 use super::journal::Finished;
 use super::weather_runs::Risks;
+use crate::RealServers;
 use crate::Shard;
 use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
 
@@ -59,6 +60,7 @@ pub struct Sweep {
     pub(super) seeds: Range<u64>,
     pub(super) failures_per_year: f64,
     pub(super) world: WorldKind,
+    pub(super) servers: RealServers,
     pub(super) jobs: usize,
     pub(super) shard: Shard,
     pub(super) base: Scenario,
@@ -100,7 +102,19 @@ impl Sweep {
     /// [`InvalidDrill`] with all errors in the drill, the options and the values, or if the file
     /// cannot be read.
     pub fn from_file(path: impl AsRef<Path>, options: &Options) -> Result<Self, InvalidDrill> {
-        Self::read(DrillFile::find(path.as_ref())?, options)
+        Self::from_file_on(path, options, RealServers::default())
+    }
+
+    /// As [`Sweep::from_file`], for real servers.
+    ///
+    /// # Errors
+    /// As [`Sweep::from_file`]; also if real servers cannot run a configuration.
+    pub fn from_file_on(
+        path: impl AsRef<Path>,
+        options: &Options,
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        Self::read(DrillFile::find(path.as_ref())?, options, servers)
     }
 
     /// Parses a drill and plans the sweep.
@@ -109,17 +123,21 @@ impl Sweep {
     /// [`InvalidDrill`] with all errors in the drill, the options and the values.
     pub fn parse(text: &str, options: &Options) -> Result<Self, InvalidDrill> {
         let file = DrillFile::new("drill.toml", "drill", text.to_owned());
-        Self::read(file, options)
+        Self::read(file, options, RealServers::default())
     }
 
-    fn read(file: DrillFile, options: &Options) -> Result<Self, InvalidDrill> {
+    fn read(
+        file: DrillFile,
+        options: &Options,
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
         let mut arguments =
             Arguments::read(&options.set, options.engines.as_deref(), &options.slo)?;
         if let Some(folder) = &options.records {
             let folder = toml::Value::from(folder.display().to_string());
             arguments.fixed.push(format!("weather.records={folder}"));
         }
-        let load = |set: &[String]| file.parse(set);
+        let load = |set: &[String]| servers.parse(&file, set);
         let base = load(&arguments.fixed)?;
         let is_varied = |axis: &Axis| axis.values.len() > 1;
         if options.records.is_some()
@@ -147,7 +165,8 @@ impl Sweep {
             goals,
             seeds: seeds.unwrap_or(DEFAULT_SEEDS),
             failures_per_year: failures_per_year.unwrap_or(FAILURES_PER_YEAR),
-            world: options.world,
+            world: servers.world_instead_of(options.world),
+            servers,
             jobs: options.jobs,
             shard: options.shard,
             base: base.scenario,

@@ -193,12 +193,12 @@ impl Sweep {
     }
 
     fn invocation(&self, planned: &PlannedConfiguration) -> Invocation {
-        let is_default = self.world == redrill_sim::WorldKind::Event;
+        let is_default = self.world == redrill_sim::WorldKind::Event || !self.servers.is_empty();
         Invocation {
             drill: self.shown.clone(),
             world: (!is_default).then(|| self.world.name().to_owned()),
             set: planned.set.clone(),
-            further: Vec::new(),
+            further: self.servers.arguments().to_vec(),
             test: None,
         }
     }
@@ -231,7 +231,7 @@ impl Sweep {
                 .map(|(planned, runs)| Configuration {
                     label: self.label(&planned.value_indexes),
                     value_indexes: planned.value_indexes.clone(),
-                    engine: planned.scenario.engine.name().to_owned(),
+                    engine: planned.scenario.nodes_in_words(),
                     config: planned.scenario.config_text.clone(),
                     runs,
                 });

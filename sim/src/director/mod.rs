@@ -129,7 +129,9 @@ enum Due {
 struct PendingTrigger {
     step: u16,
     text: String,
-    left: u32,
+    /// How often the text must still occur in facts, and in the logs of real servers. Many lines are both, so we count
+    /// them apart.
+    left: [u32; 2],
     delay_us: u64,
 }
 
@@ -398,7 +400,7 @@ impl Director<'_> {
             } => self.triggers.push(PendingTrigger {
                 step: index,
                 text: text.to_lowercase(),
-                left: (*nth).max(1),
+                left: [(*nth).max(1); 2],
                 delay_us: *delay_us,
             }),
         }
@@ -628,22 +630,36 @@ impl Director<'_> {
         let recorder = Rc::clone(&self.recorder);
         let recorder = recorder.borrow();
         for record in recorder.records_from(self.records_seen) {
-            let Event::Node { fact, .. } = &record.event else {
+            let Some((source, line)) = self.log_line(&record.event) else {
                 continue;
             };
-            let line = fact.log_line(&|id| self.id(id)).to_lowercase();
-            for waiting in &mut self.triggers {
-                if waiting.left > 0 && line.contains(&waiting.text) {
-                    waiting.left -= 1;
-                    if waiting.left == 0 {
-                        let at_us = (record.at_us + waiting.delay_us).max(now_us);
-                        self.due.insert((at_us, Due::Fire(waiting.step)));
-                    }
+            self.triggers.retain_mut(|waiting| {
+                waiting.left[source] -= u32::from(line.contains(&waiting.text));
+                if waiting.left[source] == 0 {
+                    let at_us = (record.at_us + waiting.delay_us).max(now_us);
+                    self.due.insert((at_us, Due::Fire(waiting.step)));
                 }
-            }
+                waiting.left[source] > 0
+            });
         }
         self.records_seen = recorder.len();
-        self.triggers.retain(|waiting| waiting.left > 0);
+    }
+
+    /// The line that triggers see, in lower case and with names in place of ids, and its index in [`PendingTrigger::left`].
+    fn log_line(&self, event: &Event) -> Option<(usize, String)> {
+        if let Event::Node { fact, .. } = event {
+            return Some((0, fact.log_line(&|id| self.id(id)).to_lowercase()));
+        }
+        let Event::Logged { line, .. } = event else {
+            return None;
+        };
+        let named = line
+            .split_inclusive(|it: char| !it.is_ascii_hexdigit())
+            .map(|word| {
+                let id = word.get(..40).and_then(|hex| hex.parse().ok());
+                id.map_or_else(|| word.to_owned(), |id| self.id(id) + &word[40..])
+            });
+        Some((1, named.collect::<String>().to_lowercase()))
     }
 
     fn handle_answers(&mut self, now_us: u64, world: &mut dyn World) {

@@ -24,6 +24,8 @@ pub enum WorldKind {
     Event,
     /// The whole server on turmoil's simulated network. Slower, but it runs more of the real code.
     Turmoil,
+    /// The real servers of [`crate::scenario::Scenario::servers`], as processes on the simulated network.
+    Real,
 }
 
 /// Identifies an operator's command until its answer has come.
@@ -178,6 +180,7 @@ impl Hosts {
 }
 
 impl WorldKind {
+    /// The worlds of the built-in nodes, which every scenario can run in.
     pub const ALL: &'static [Self] = &[Self::Event, Self::Turmoil];
 
     /// The name on the command line and in event logs.
@@ -186,6 +189,7 @@ impl WorldKind {
         match self {
             Self::Event => "event",
             Self::Turmoil => "turmoil",
+            Self::Real => "real",
         }
     }
 }

@@ -4,6 +4,8 @@ pub mod contact;
 pub mod evidence;
 pub(crate) mod fault_kind;
 pub mod recorder;
+#[doc(hidden)]
+pub mod server_lines;
 pub mod state;
 pub mod trace;
 pub mod trace_io;

@@ -18,6 +18,7 @@ use crate::log::state::ClusterState;
 pub use crate::old_names::Touched;
 use crate::scenario::CrashKind;
 use crate::scenario::Expected;
+use crate::scenario::servers::Builds;
 use crate::scenario::weather::WeatherKind;
 
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
@@ -26,7 +27,7 @@ pub const SCHEMA_VERSION: u32 = 3;
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
 /// different numbers must not be mixed. Raise it in each change that alters event logs: a test
 /// (`scenarios/tests/simulation.rs`) says when. 1 and 2 are the simulations of versions 0.1 and 0.2.
-pub const SIMULATION: u32 = 6;
+pub const SIMULATION: u32 = 7;
 
 /// [`Header::world`] of a log that was concluded from the logs of real servers. It is only a name: ask
 /// [`Header::has`] what a log can show.
@@ -49,7 +50,7 @@ pub struct Header {
     /// The question that the drill answers, for reports.
     pub question: Option<String>,
     pub seed: u64,
-    /// `event` or `turmoil`; [`LIVE_WORLD`] for the log of a real cluster.
+    /// `event`, `turmoil` or `real`; [`LIVE_WORLD`] for the log of a real cluster.
     pub world: String,
     pub engine: Engine,
     /// `cluster-node-timeout`, ms.
@@ -71,19 +72,29 @@ pub struct Header {
     /// What the drill expects. `None`: versions 0.1 and 0.2 did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<Expected>,
+    /// The real servers that ran; `None` for built-in nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub servers: Option<Builds>,
     /// What the log can show. Older logs do not list it, and get it when they are read.
     #[serde(default, skip_serializing_if = "std::collections::BTreeSet::is_empty")]
     pub evidence: std::collections::BTreeSet<Evidence>,
 }
 
 impl Header {
-    /// The engines with which the nodes start.
+    /// See [`crate::scenario::Scenario::nodes_in_words`].
+    #[must_use]
+    pub fn nodes_in_words(&self) -> String {
+        (self.servers.as_ref()).map_or_else(|| self.engine.name().to_owned(), ToString::to_string)
+    }
+
+    /// The engines with which the nodes start, and those of all real servers.
     pub fn engines(&self) -> impl Iterator<Item = Engine> {
         let of_nodes = self
             .nodes
             .iter()
             .map(|node| node.engine.unwrap_or(self.engine));
-        std::iter::once(self.engine).chain(of_nodes)
+        let real = self.servers.iter().flat_map(|it| &it.servers);
+        (std::iter::once(self.engine).chain(of_nodes)).chain(real.map(|it| it.engine))
     }
 }
 
@@ -310,6 +321,9 @@ pub enum Event {
     Examined(Box<Examined>),
     /// The run exceeded a limit, so it was stopped before its end. Or the cluster did not form in time.
     Stopped { why: String },
+    /// A real server wrote a line to its log. These records are not part of the trace hash, because a crash report has
+    /// registers and addresses that differ between runs.
+    Logged { node: NodeNumber, line: Box<str> },
     /// Something a reader of the log should know, such as that the cluster did not converge in
     /// time.
     Remark { text: String },

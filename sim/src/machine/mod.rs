@@ -5,4 +5,6 @@ pub mod disk;
 pub mod network;
 pub(crate) mod processor;
 pub mod rng;
+pub(crate) mod sockets;
+pub(crate) mod stream;
 pub mod tcp;

@@ -9,6 +9,7 @@ mod measure;
 pub mod passwords;
 #[cfg(test)]
 pub(crate) mod samples;
+pub mod servers;
 mod size;
 pub mod weather;
 #[doc(hidden)]
@@ -57,6 +58,8 @@ pub struct Scenario {
     pub converge_within_us: u64,
     /// Whether the cluster must prove at the end that it works, see [`crate::exam`].
     pub has_exam: bool,
+    /// The real servers that run in place of the built-in nodes.
+    pub servers: Option<std::sync::Arc<servers::Servers>>,
 }
 
 #[derive(Clone, PartialEq, Debug)]

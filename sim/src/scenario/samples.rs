@@ -104,6 +104,7 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
         duration_us: 10 * SECOND,
         converge_within_us: 20 * SECOND,
         has_exam: false,
+        servers: None,
     }
 }
 

@@ -1,9 +1,10 @@
-//! The worlds in which a scenario can run. Both implement [`crate::world::World`].
+//! The worlds in which a scenario can run. Each implements [`crate::world::World`].
 
 mod built_in;
 pub(crate) mod event;
 pub mod live;
 pub mod panics;
 pub mod program;
+pub(crate) mod real;
 pub mod run;
 pub(crate) mod turmoil;

@@ -78,7 +78,10 @@ pub fn run_programs(
 ) -> Result<Run, RunError> {
     match world {
         WorldKind::Turmoil => run_turmoil(scenario, seed, programs, None),
-        WorldKind::Event if !programs.is_empty() => Err(RunError::NeedsSockets),
+        WorldKind::Event | WorldKind::Real if !programs.is_empty() => Err(RunError::NeedsSockets),
+        WorldKind::Real => run_in(scenario, seed, world, |plan, hosts| {
+            worlds::real::run(scenario, plan, hosts)
+        }),
         WorldKind::Event => run_in(scenario, seed, world, |plan, hosts| {
             Ok(worlds::event::run(scenario, plan, hosts))
         }),
@@ -256,5 +259,6 @@ fn header(
         simulation: Some(SIMULATION),
         expected: Some(scenario.expected()),
         evidence: evidence.iter().copied().collect(),
+        servers: scenario.builds().filter(|_| world == WorldKind::Real),
     }
 }

@@ -193,6 +193,7 @@ pub(super) fn scenario(
         duration_us,
         converge_within_us,
         has_exam: drill.exam.as_ref().is_some_and(|exam| exam.value),
+        servers: None,
     };
     report_newer_values(drill, &scenario.engines(), &mut checker);
     if !checker.diagnostics.any() {

@@ -181,7 +181,7 @@ fn after_trigger(
         };
         checker.add(
             Draft::warning(
-                "no node logs this text",
+                crate::drill::diagnostic::NEVER_LOGGED,
                 after.span,
                 "this step will never run",
             )

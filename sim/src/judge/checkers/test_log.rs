@@ -105,6 +105,7 @@ impl Log {
                 .filter(|it| ![Evidence::Contact, Evidence::Service].contains(it))
                 .collect(),
             expected: None,
+            servers: None,
         };
         let trace = Trace {
             header,

@@ -65,6 +65,7 @@ impl Hasher {
                     }
                 }
             }
+            None if matches!(record.event, Event::Logged { .. }) => {}
             None => {
                 self.bytes.0.push(RecordType::Other as u8);
                 self.add(record);

@@ -104,6 +104,7 @@ impl TraceHash {
             evidence: BTreeSet::new(),
             simulation: None,
             expected: None,
+            servers: None,
             ..trace.header.clone()
         });
         for record in &trace.records {
@@ -234,6 +235,7 @@ mod tests {
             evidence: [Evidence::Votes].into(),
             simulation: None,
             expected: None,
+            servers: None,
         };
         let refused = Fact::VoteRefused {
             to: NodeId([1; 20]),

@@ -21,6 +21,7 @@ use turmoil::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 
 use super::time::end_of_tick;
 use crate::machine::network::{Network, Route};
+use crate::machine::stream::ByteStream;
 use crate::machine::tcp::{Connection, ConnectionError, NEVER, Progress, Side};
 
 /// Shared by all hosts and sockets of a run, which has only one thread.
@@ -71,7 +72,7 @@ pub(super) struct PendingSocket {
 
 #[derive(Debug)]
 struct ConnectionEntry {
-    tcp: Connection,
+    stream: ByteStream,
     /// The latest time that was passed to `tcp`. It never gets an earlier one.
     polled_us: u64,
     /// By [`Side`].
@@ -86,8 +87,6 @@ struct Endpoint {
     /// Set when the application has closed its socket. We keep the read half because turmoil would
     /// end the stream without it, perhaps before the model does.
     input: Option<OwnedReadHalf>,
-    /// Bytes in the send buffer or in flight.
-    sent: VecDeque<Bytes>,
     /// Bytes that have arrived at the other end according to the model, and that turmoil has not
     /// got yet.
     arrived: VecDeque<Bytes>,
@@ -171,7 +170,7 @@ impl TcpLayer {
         }
         let segment_bytes = self.network.segment_bytes(route.opener, route.acceptor);
         let entry = ConnectionEntry {
-            tcp: Connection::new(route, segment_bytes),
+            stream: ByteStream::new(Connection::new(route, segment_bytes)),
             polled_us: 0,
             endpoints: [
                 Endpoint::new(opener, output),
@@ -207,6 +206,7 @@ impl TcpLayer {
     ) {
         self.update(handle, now_us, |entry, network| {
             entry
+                .stream
                 .tcp
                 .set_nodelay(side, nodelay, entry.polled_us, network);
         });
@@ -240,14 +240,9 @@ impl TcpLayer {
     ) -> usize {
         let mut taken = 0;
         self.update(handle, now_us, |entry, network| {
-            taken = entry
-                .tcp
-                .write(side, bytes.len() as u64, entry.polled_us, network)
-                as usize;
+            taken = entry.stream.write(side, bytes, entry.polled_us, network);
             let end = &mut entry.endpoints[side as usize];
-            if taken > 0 {
-                end.sent.push_back(Bytes::copy_from_slice(&bytes[..taken]));
-            } else if !bytes.is_empty() {
+            if taken == 0 && !bytes.is_empty() {
                 end.writer = Some(writer.clone());
             }
         });
@@ -257,7 +252,10 @@ impl TcpLayer {
     /// An application has read bytes from its socket.
     pub(super) fn read(&mut self, handle: ConnectionHandle, side: Side, bytes: usize, now_us: u64) {
         self.update(handle, now_us, |entry, network| {
-            entry.tcp.read(side, bytes as u64, entry.polled_us, network);
+            entry
+                .stream
+                .tcp
+                .read(side, bytes as u64, entry.polled_us, network);
         });
     }
 
@@ -277,7 +275,7 @@ impl TcpLayer {
         now_us: u64,
     ) {
         self.update(handle, now_us, |entry, network| {
-            entry.tcp.close(side, entry.polled_us, network);
+            entry.stream.tcp.close(side, entry.polled_us, network);
             let end = &mut entry.endpoints[side as usize];
             end.closed = true;
             end.input = Some(input);
@@ -306,7 +304,7 @@ impl TcpLayer {
                     let end = &mut entry.endpoints[side as usize];
                     if end.kernel == kernel {
                         end.arrived.clear();
-                        entry.tcp.lose_power(side, entry.polled_us, network);
+                        entry.stream.tcp.lose_power(side, entry.polled_us, network);
                     }
                 }
             });
@@ -358,7 +356,11 @@ impl TcpLayer {
         entry.polled_us = entry.polled_us.max(now_us);
         change(entry, &mut self.network);
         entry.polled_us = entry.polled_us.max(end_of_tick(now_us));
-        let progress = entry.tcp.poll(entry.polled_us, &mut self.network);
+        let arrive =
+            |sender: Side, bytes| entry.endpoints[sender as usize].arrived.push_back(bytes);
+        let progress = entry
+            .stream
+            .poll(entry.polled_us, &mut self.network, arrive);
         for (side, progress) in Side::BOTH.into_iter().zip(progress) {
             self.on_progress(handle, side, progress);
         }
@@ -372,7 +374,6 @@ impl TcpLayer {
         };
         let sender = &mut entry.endpoints[side.other() as usize];
         if progress.arrived_bytes > 0 || progress.eof {
-            sender.move_arrived(progress.arrived_bytes as usize);
             sender.arrived_eof |= progress.eof;
             let kernel = &mut self.kernels[sender.kernel];
             kernel.arrived.insert((handle, side.other()));
@@ -393,7 +394,7 @@ impl TcpLayer {
             return;
         };
         for side in Side::BOTH {
-            let next_us = entry.tcp.next_event_of_sender_us(side);
+            let next_us = entry.stream.tcp.next_event_of_sender_us(side);
             let end = &mut entry.endpoints[side as usize];
             if next_us == end.scheduled_us {
                 continue;
@@ -438,7 +439,7 @@ impl TcpLayer {
             .endpoints
             .iter()
             .all(|end| end.closed && end.arrived.is_empty());
-        if !handed_over || !entry.tcp.is_finished() {
+        if !handed_over || !entry.stream.tcp.is_finished() {
             return;
         }
         let Some(entry) = self.connections[handle.0].take() else {
@@ -471,7 +472,6 @@ impl Endpoint {
             kernel,
             output: Some(output),
             input: None,
-            sent: VecDeque::new(),
             arrived: VecDeque::new(),
             arrived_eof: false,
             scheduled_us: NEVER,
@@ -479,22 +479,6 @@ impl Endpoint {
             closed: false,
             reader: None,
             writer: None,
-        }
-    }
-
-    /// Moves the first `count` bytes from `sent` to `arrived`.
-    fn move_arrived(&mut self, mut count: usize) {
-        while count > 0 {
-            let Some(first) = self.sent.front_mut() else {
-                return;
-            };
-            let bytes = if first.len() <= count {
-                self.sent.pop_front().unwrap_or_default()
-            } else {
-                first.split_to(count)
-            };
-            count -= bytes.len();
-            self.arrived.push_back(bytes);
         }
     }
 }

@@ -11,16 +11,16 @@ use super::words::{Id, Refusal, Said, Text};
 
 /// Names that occur in many lines.
 #[derive(Debug, Default)]
-pub(super) struct Known {
-    pub(super) ids: IndexSet<NodeId, FxBuildHasher>,
-    pub(super) texts: IndexSet<Box<str>, FxBuildHasher>,
+pub struct Known {
+    pub ids: IndexSet<NodeId, FxBuildHasher>,
+    pub texts: IndexSet<Box<str>, FxBuildHasher>,
     /// The names that nodes have given themselves (`cluster-announce-human-nodename`).
-    pub(super) names: BTreeMap<Id, Box<str>>,
+    pub names: BTreeMap<Id, Box<str>>,
 }
 
 impl Known {
     /// The node id at the start of a text, and what follows it: a space and the node's own name in parentheses.
-    pub(super) fn id<'a>(&mut self, text: &'a [u8]) -> Option<(Id, &'a [u8])> {
+    pub fn id<'a>(&mut self, text: &'a [u8]) -> Option<(Id, &'a [u8])> {
         let id = NodeId::from_hex(text.get(..40)?).ok()?;
         let index = match self.ids.get_index_of(&id) {
             Some(index) => index,
@@ -37,7 +37,7 @@ impl Known {
         Some((index, rest))
     }
 
-    pub(super) fn text(&mut self, text: &[u8]) -> Option<Text> {
+    pub fn text(&mut self, text: &[u8]) -> Option<Text> {
         let text = std::str::from_utf8(text).ok()?;
         let index = match self.texts.get_index_of(text) {
             Some(index) => index,
@@ -47,7 +47,7 @@ impl Known {
     }
 
     /// What a line means; `None` if it says nothing about failures.
-    pub(super) fn read(&mut self, line: &[u8]) -> Option<Said> {
+    pub fn read(&mut self, line: &[u8]) -> Option<Said> {
         self.life(line)
             .or_else(|| self.failure(line))
             .or_else(|| self.election(line))
@@ -291,14 +291,14 @@ impl Known {
     }
 
     /// The node id at the start of a text, if `mark` follows soon, and the text after `mark`.
-    pub(super) fn id_if<'a>(&mut self, text: &'a [u8], mark: &[u8]) -> Option<(Id, &'a [u8])> {
+    pub fn id_if<'a>(&mut self, text: &'a [u8], mark: &[u8]) -> Option<(Id, &'a [u8])> {
         let rest = between(text.get(40..)?, mark)?;
         Some((self.id(text)?.0, rest))
     }
 }
 
 /// The port in `Running mode=cluster, port=7000.`
-pub(super) fn port(line: &[u8]) -> Option<u16> {
+pub fn port(line: &[u8]) -> Option<u16> {
     u16::try_from(number(between(line, b", port=")?)?).ok()
 }
 
@@ -325,22 +325,22 @@ fn epoch_of(text: &[u8]) -> Option<u32> {
 }
 
 /// The meaning of the first list that has a start of the line.
-pub(super) fn said(line: &[u8], meanings: &[(&[&str], Said)]) -> Option<Said> {
+pub fn said(line: &[u8], meanings: &[(&[&str], Said)]) -> Option<Said> {
     let mut meanings = meanings.iter();
     meanings.find_map(|(starts, said)| after(line, starts).map(|_| *said))
 }
 
-pub(super) fn after<'a>(line: &'a [u8], starts: &[&str]) -> Option<&'a [u8]> {
+pub fn after<'a>(line: &'a [u8], starts: &[&str]) -> Option<&'a [u8]> {
     starts
         .iter()
         .find_map(|start| line.strip_prefix(start.as_bytes()))
 }
 
-pub(super) fn between<'a>(line: &'a [u8], mark: &[u8]) -> Option<&'a [u8]> {
+pub fn between<'a>(line: &'a [u8], mark: &[u8]) -> Option<&'a [u8]> {
     Some(&line[find(line, mark)? + mark.len()..])
 }
 
-pub(super) fn number(text: &[u8]) -> Option<u64> {
+pub fn number(text: &[u8]) -> Option<u64> {
     let length = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
     std::str::from_utf8(&text[..length]).ok()?.parse().ok()
 }

@@ -6,7 +6,7 @@ use super::phrases::{Known, after, between, number, said};
 use super::words::{History, Said};
 
 impl Known {
-    pub(super) fn replication(&mut self, line: &[u8]) -> Option<Said> {
+    pub fn replication(&mut self, line: &[u8]) -> Option<Said> {
         if let Some(rest) = after(
             line,
             &[

@@ -1,19 +1,19 @@
 //! What a line of a log means.
 
-use redrill_node::{FailCleared, FailoverKind, FailoverObstacle};
+use redrill_node::{FailCleared, FailoverKind, FailoverObstacle, VoteRefusal};
 
 /// The index of a node id in [`super::phrases::Known::ids`].
-pub(super) type Id = u16;
+pub type Id = u16;
 
 /// The index of an address in [`super::phrases::Known::texts`].
-pub(super) type Text = u16;
+pub type Text = u16;
 
 /// The first digits of a replication id.
-pub(super) type History = u32;
+pub type History = u32;
 
 /// The meaning of a line. It is small, because a long log has millions of them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Said {
+pub enum Said {
     // -- life
     Starts,
     /// `redis 7.4.7`
@@ -143,7 +143,7 @@ pub(super) enum Said {
 
 impl Said {
     /// Whether the line says that a single node failed or restarted, in contrast to the state of the cluster.
-    pub(super) const fn is_about_failed_node(self) -> bool {
+    pub const fn is_about_failed_node(self) -> bool {
         matches!(
             self,
             Self::MarksFailed(_) | Self::HearsFailed { .. } | Self::Starts
@@ -151,7 +151,7 @@ impl Said {
     }
 
     /// The other nodes that the line is about.
-    pub(super) const fn mentions(self) -> [Option<Id>; 2] {
+    pub const fn mentions(self) -> [Option<Id>; 2] {
         match self {
             Self::Reports { id, by } | Self::Withdraws { id, by } => [Some(id), Some(by)],
             Self::HearsFailed { id, from } => [Some(id), Some(from)],
@@ -168,7 +168,7 @@ impl Said {
     }
 
     /// Whether only a node of a cluster says this.
-    pub(super) const fn is_about_cluster(self) -> bool {
+    pub const fn is_about_cluster(self) -> bool {
         matches!(
             self,
             Self::State { .. }
@@ -180,7 +180,7 @@ impl Said {
     }
 
     /// Whether the line helps to find outages or to say who is who. Only these are kept of a whole log.
-    pub(super) const fn is_landmark(self) -> bool {
+    pub const fn is_landmark(self) -> bool {
         !matches!(
             self,
             Self::Version(_)
@@ -200,7 +200,7 @@ impl Said {
 
 /// Why a master did not vote, as far as the log says it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Refusal {
+pub enum Refusal {
     OldEpoch,
     AlreadyVoted,
     IsMaster,
@@ -209,4 +209,24 @@ pub(super) enum Refusal {
     VotedForThatMaster,
     StaleSlots,
     JustStarted,
+}
+
+impl From<Refusal> for VoteRefusal {
+    fn from(why: Refusal) -> Self {
+        match why {
+            Refusal::OldEpoch => Self::StaleEpoch { current_epoch: 0 },
+            Refusal::AlreadyVoted => Self::AlreadyVoted,
+            Refusal::IsMaster => Self::IsMaster,
+            Refusal::MasterUnknown => Self::MasterUnknown,
+            Refusal::MasterIsUp => Self::MasterIsUp,
+            Refusal::VotedForThatMaster => Self::VotedForThatMaster { wait_ms: 0 },
+            Refusal::StaleSlots => Self::StaleSlotEpoch {
+                slot: 0,
+                slot_epoch: 0,
+                request_epoch: 0,
+                explained: false,
+            },
+            Refusal::JustStarted => Self::JustStarted,
+        }
+    }
 }

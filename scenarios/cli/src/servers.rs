@@ -1,0 +1,33 @@
+//! `--server` and `--load-module`, which several commands have.
+
+use std::path::PathBuf;
+
+use redrill::{InvalidDrill, RealServers};
+
+use super::{Exit, output};
+
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct ServerArguments {
+    /// Run this redis-server or valkey-server in the simulation, in place of the built-in nodes: a path, or a name in PATH.
+    /// If the drill has several engines, give ENGINE=PATH for each.
+    #[arg(long, value_name = "[ENGINE=]PATH")]
+    server: Vec<PathBuf>,
+    /// Let every server load this module.
+    #[arg(long, value_name = "FILE", requires = "server")]
+    load_module: Vec<PathBuf>,
+}
+
+impl ServerArguments {
+    /// Prints the error if a file cannot be used.
+    pub(crate) fn find(&self) -> Result<RealServers, Exit> {
+        self.try_find().map_err(|bad| {
+            output::invalid_drill(&bad);
+            Exit::Usage
+        })
+    }
+
+    fn try_find(&self) -> Result<RealServers, InvalidDrill> {
+        let servers = (self.server.iter()).try_fold(RealServers::default(), RealServers::server)?;
+        (self.load_module.iter()).try_fold(servers, RealServers::load_module)
+    }
+}

@@ -1,0 +1,67 @@
+//! Which host has which address, now.
+
+use std::net::{IpAddr, SocketAddr};
+
+use crate::director::plan::Plan;
+use crate::director::world::Hosts;
+use crate::log::trace::NodeNumber;
+use crate::machine::network::{HostNumber, Port, Route};
+
+pub(super) struct AddressBook {
+    /// The client address and the bus port of each node.
+    nodes: Vec<(SocketAddr, u16)>,
+    hostnames: Vec<Option<Box<str>>>,
+    /// See [`crate::client::Setup::addresses`].
+    of_clients: Vec<SocketAddr>,
+    nowhere: HostNumber,
+}
+
+impl AddressBook {
+    pub(super) fn new(plan: &Plan, hosts: Hosts) -> Self {
+        Self {
+            nodes: (plan.nodes.iter().map(|it| (it.address, it.config.bus_port))).collect(),
+            hostnames: plan.hostnames(),
+            of_clients: plan.addresses(),
+            nowhere: hosts.nowhere(),
+        }
+    }
+
+    /// The client address of a node.
+    pub(super) fn of(&self, node: NodeNumber) -> SocketAddr {
+        self.nodes[usize::from(node)].0
+    }
+
+    pub(super) fn change(&mut self, node: NodeNumber, address: SocketAddr) {
+        self.nodes[usize::from(node)].0 = address;
+    }
+
+    /// The address behind a client's index. A host name leads to the present address of its node.
+    pub(super) fn of_client(&self, index: usize) -> SocketAddr {
+        match index.checked_sub(self.of_clients.len()) {
+            Some(node) => self.nodes[node].0,
+            None => self.of_clients[index],
+        }
+    }
+
+    pub(super) fn route(&self, opener: HostNumber, to: SocketAddr) -> Route {
+        let is_at = |(client, bus): &(SocketAddr, u16)| {
+            client.ip() == to.ip() && [client.port(), *bus].contains(&to.port())
+        };
+        let node = self.nodes.iter().position(is_at);
+        let is_bus = node.is_some_and(|node| self.nodes[node].1 == to.port());
+        Route {
+            opener,
+            acceptor: node.map_or(self.nowhere, |node| node as HostNumber),
+            port: if is_bus { Port::Bus } else { Port::Client },
+        }
+    }
+
+    /// The simulated DNS knows only the names that nodes announce.
+    pub(super) fn resolve(&self, name: &str) -> Option<IpAddr> {
+        let node = self
+            .hostnames
+            .iter()
+            .position(|it| it.as_deref() == Some(name))?;
+        Some(self.nodes[node].0.ip())
+    }
+}

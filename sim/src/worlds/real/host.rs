@@ -1,0 +1,417 @@
+//! The host of a node: its disk, clock and processor, and the servers that run on it one after the other.
+
+use redrill_node::{Config, Fact, KeyspaceChange, SavedState};
+use redrill_process::{Start, Turn};
+
+use super::folder::{Folder, STATE_FILE};
+use super::kernel::{Activity, Boot, Kernel, Outside};
+use super::observer::{Observer, Traffic};
+use super::questions::{Connections, NoStatus, Questions};
+use super::server_log::ServerLog;
+use super::{Shared, config};
+use crate::director::status::ServerStatus;
+use crate::log::recorder::MIN_PAUSE_US;
+use crate::log::trace::{Event, NodeNumber, PauseKind, ProcessChange};
+use crate::machine::clock::HostClock;
+use crate::machine::processor::Processor;
+use crate::machine::tcp::NEVER;
+use crate::scenario::CrashKind;
+
+pub(super) struct Host {
+    node: NodeNumber,
+    pub(super) config: Config,
+    pub(super) folder: Folder,
+    pub(super) clock: HostClock,
+    pub(super) processor: Processor,
+    pub(super) server: Option<Running>,
+    starts: u32,
+}
+
+/// A process, and what we know about it.
+pub(super) struct Running {
+    pub(super) kernel: Kernel,
+    pub(super) traffic: Traffic,
+    pub(super) observer: Observer,
+    connections: Connections,
+    log: ServerLog,
+    /// Its last answer.
+    pub(super) status: Option<ServerStatus>,
+    pub(super) is_frozen: bool,
+    /// Since when its event loop has not waited for events, µs.
+    busy_since_us: Option<u64>,
+    /// Why it is paused, if we have recorded that.
+    pub(super) pause: Option<PauseKind>,
+}
+
+impl Running {
+    /// Adds what we know, and what its answers do not say.
+    pub(super) fn complete_status(&mut self) {
+        if let Some(ServerStatus { info, .. }) = &mut self.status {
+            info.is_out_of_memory = Some(self.observer.refusals.out_of_memory);
+            info.lacks_replicas = Some(self.observer.refusals.too_few_replicas);
+            info.is_busy = Some(self.pause == Some(PauseKind::Script));
+            info.unfinished_copies = Some(self.observer.copies);
+            info.bus_bytes_sent = Some(self.traffic.bus_bytes);
+        }
+    }
+}
+
+impl Host {
+    pub(super) fn new(node: NodeNumber, config: Config, folder: Folder, clock: HostClock) -> Self {
+        let (processor, server, starts) = (Processor::default(), None, 0);
+        Self {
+            node,
+            config,
+            folder,
+            clock,
+            processor,
+            server,
+            starts,
+        }
+    }
+
+    pub(super) fn start(&mut self, run: &mut Shared<'_>) -> Result<(), String> {
+        let server = run
+            .servers
+            .of(self.config.engine)
+            .ok_or("an engine has no server")?;
+        let mut config = self.config.clone();
+        config.set_engine(server.build.engine);
+        let text = config::text(&config, &run.scenario.config_text, &run.servers.modules);
+        let start = Start {
+            program: &server.path,
+            arguments: &["-"],
+            input: text.as_bytes(),
+            folder: &self.folder.path,
+        };
+        let seed = run.plan.node_seed(self.node, self.starts).0;
+        let boot = Boot {
+            now_us: run.now_us,
+            wall_ms: self.clock.at(0).wall.0,
+            seed: xxhash_rust::xxh3::xxh3_64(&seed),
+        };
+        let kernel = Kernel::start(self.node, start, boot);
+        let kernel =
+            kernel.map_err(|error| format!("cannot start {}: {error}", server.path.display()))?;
+        let content = self.folder.disk.read(STATE_FILE);
+        run.recorder
+            .borrow_mut()
+            .state_loaded(run.now_us, self.node, content);
+        let state = content.and_then(|it| SavedState::parse(it).ok()?);
+        self.starts += 1;
+        self.server = Some(Running {
+            kernel,
+            traffic: Traffic::default(),
+            observer: Observer::new(self.node, &config, state),
+            connections: Connections::default(),
+            log: ServerLog::default(),
+            status: None,
+            is_frozen: false,
+            busy_since_us: None,
+            pause: None,
+        });
+        self.run(run)
+    }
+
+    /// When to call [`Self::run`].
+    pub(super) fn next_us(&self, now_us: u64) -> u64 {
+        let Some(server) = self.server.as_ref().filter(|it| !it.is_frozen) else {
+            return NEVER;
+        };
+        let unrecorded = server.busy_since_us.filter(|_| server.pause.is_none());
+        let next_us = unrecorded.map_or(NEVER, |since_us| since_us + MIN_PAUSE_US);
+        match next_us.min(server.kernel.next_us()) {
+            NEVER => NEVER,
+            next_us => self.processor.after_work_us(next_us.max(now_us), 0),
+        }
+    }
+
+    /// Lets the server run until it waits, and records what it has done.
+    pub(super) fn run(&mut self, run: &mut Shared<'_>) -> Result<(), String> {
+        if let Some(Err(turn)) = self.with_kernel(run, Kernel::run) {
+            return Err(self.stuck(turn, run));
+        }
+        self.observe(false, run)
+    }
+
+    /// Records what has changed. `must_ask`: the status must be that of this moment.
+    pub(super) fn observe(&mut self, must_ask: bool, run: &mut Shared<'_>) -> Result<(), String> {
+        let Some(server) = &mut self.server else {
+            return Ok(());
+        };
+        if must_ask || server.kernel.has_logged || server.connections.has_news(&mut server.kernel) {
+            server.observer.ask_soon();
+        }
+        server.observer.listen(&mut server.traffic, run.now_us);
+        let should_ask =
+            server.kernel.can_be_asked() && server.observer.should_ask(server.kernel.take_timers());
+        self.record_log(run);
+        let answer = self.ask(run, |questions, observer, history| {
+            let answer = should_ask.then(|| questions.status());
+            match &answer {
+                Some(Ok(status)) => observer.conclude_from(status, history, questions),
+                Some(Err(_)) | None => observer.conclude(history, questions),
+            }
+            answer
+        })?;
+        let no_status = self.keep_status(answer.flatten());
+        if let Some(NoStatus::Unreadable(why)) = &no_status {
+            return Err(self.problem(
+                &format!("gives an answer that redrill cannot read: {why}"),
+                "",
+                run,
+            ));
+        }
+        self.record_pause(no_status, run);
+        self.record(run);
+        self.check_life(run)
+    }
+
+    fn keep_status(&mut self, answer: Option<Result<ServerStatus, NoStatus>>) -> Option<NoStatus> {
+        let server = self.server.as_mut()?;
+        let mut status = match answer? {
+            Ok(status) => status,
+            Err(why) => return Some(why),
+        };
+        // The digest takes long, and the keys change only with the offset.
+        let position = |it: &ServerStatus| {
+            (
+                it.info.replication_id,
+                it.info.replication_offset,
+                it.info.keys,
+            )
+        };
+        let unchanged = server
+            .status
+            .take()
+            .filter(|old| position(old) == position(&status));
+        status.keyspace_digest = unchanged.and_then(|old| old.keyspace_digest);
+        server.status = Some(status);
+        None
+    }
+
+    pub(super) fn add_digest(&mut self, run: &mut Shared<'_>) -> Result<(), String> {
+        let is_missing = |it: &Running| {
+            it.status
+                .as_ref()
+                .is_some_and(|it| it.keyspace_digest.is_none())
+        };
+        if self.server.as_ref().is_some_and(is_missing) {
+            let digest = self.ask(run, |questions, _, _| questions.keyspace_digest())?;
+            if let Some(status) = self.server.as_mut().and_then(|it| it.status.as_mut()) {
+                status.keyspace_digest = digest.flatten();
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends the process from outside.
+    pub(super) fn kill(&mut self, how: CrashKind, run: &mut Shared<'_>) -> Result<(), String> {
+        self.record_last_data(run)?;
+        self.with_kernel(run, Kernel::kill);
+        self.folder.read_state();
+        self.record(run);
+        self.server = None;
+        match how {
+            CrashKind::PowerOff => self
+                .folder
+                .lose_power(run.now_us)
+                .map_err(super::folder_error),
+            CrashKind::Kill | CrashKind::Shutdown => Ok(()),
+        }
+    }
+
+    /// The log has the writes of a master, but not how far a replica has come.
+    pub(super) fn record_last_data(&mut self, run: &mut Shared<'_>) -> Result<(), String> {
+        self.ask(run, |questions, observer, history| {
+            if observer.is_replica() {
+                observer.record_version(KeyspaceChange::Ended, history, questions);
+            }
+        })?;
+        self.record(run);
+        Ok(())
+    }
+
+    pub(super) fn with_kernel<T>(
+        &mut self,
+        run: &mut Shared<'_>,
+        work: impl FnOnce(&mut Kernel, &mut Outside<'_>) -> T,
+    ) -> Option<T> {
+        let server = self.server.as_mut()?;
+        let (now_us, sockets, addresses) = (run.now_us, &mut run.sockets, &run.addresses);
+        let (folder, traffic) = (&mut self.folder, &mut server.traffic);
+        Some(work(
+            &mut server.kernel,
+            &mut Outside {
+                now_us,
+                sockets,
+                addresses,
+                folder,
+                traffic,
+            },
+        ))
+    }
+
+    pub(super) fn ask<T>(
+        &mut self,
+        run: &mut Shared<'_>,
+        work: impl FnOnce(&mut Questions<'_, '_>, &mut Observer, &mut super::History) -> T,
+    ) -> Result<Option<T>, String> {
+        let Some(server) = &mut self.server else {
+            return Ok(None);
+        };
+        let (now_us, sockets, addresses) = (run.now_us, &mut run.sockets, &run.addresses);
+        let (folder, traffic) = (&mut self.folder, &mut server.traffic);
+        let mut questions = Questions {
+            kernel: &mut server.kernel,
+            outside: &mut Outside {
+                now_us,
+                sockets,
+                addresses,
+                folder,
+                traffic,
+            },
+            connections: &mut server.connections,
+            port: self.config.port,
+            failure: None,
+        };
+        let result = work(&mut questions, &mut server.observer, &mut run.history);
+        match questions.failure {
+            Some(turn) => Err(self.stuck(turn, run)),
+            None => Ok(Some(result)),
+        }
+    }
+}
+
+/// What goes into the event log.
+impl Host {
+    fn record(&mut self, run: &Shared<'_>) {
+        self.record_log(run);
+        let (mut recorder, node) = (run.recorder.borrow_mut(), self.node);
+        for fact in self
+            .server
+            .iter_mut()
+            .flat_map(|it| it.observer.facts.drain(..))
+        {
+            recorder.fact(run.now_us, node, fact);
+        }
+        for (state, is_synced) in self.folder.saves.drain(..) {
+            recorder.state_saving(node, state.current_epoch, state.last_vote_epoch);
+            recorder.state_saved(run.now_us, node, is_synced);
+        }
+    }
+
+    fn record_log(&mut self, run: &Shared<'_>) {
+        let Some(server) = self.server.as_mut().filter(|it| it.kernel.has_logged) else {
+            return;
+        };
+        server.kernel.read_output(&mut server.log.unread);
+        for line in server.log.take_lines(&run.passwords) {
+            server.observer.explain(super::server_log::message(&line));
+            let (node, line) = (self.node, line.into());
+            run.recorder
+                .borrow_mut()
+                .record(run.now_us, Event::Logged { node, line });
+        }
+    }
+
+    /// A pause is a time in which the event loop does not wait for events.
+    fn record_pause(&mut self, no_status: Option<NoStatus>, run: &Shared<'_>) {
+        let Some(server) = self.server.as_mut().filter(|it| it.kernel.ended.is_none()) else {
+            return;
+        };
+        let (mut recorder, now_us, node) = (run.recorder.borrow_mut(), run.now_us, self.node);
+        let is_refusing = matches!(no_status, Some(NoStatus::Busy | NoStatus::Loading));
+        let (kind, will_take_us) = match server.kernel.activity() {
+            Activity::Waits | Activity::Polls if !is_refusing => {
+                match server.pause.take() {
+                    Some(PauseKind::Script) => recorder.fact(now_us, node, Fact::ScriptEnded),
+                    Some(_) => recorder.continues(now_us, node),
+                    None => {}
+                }
+                return server.busy_since_us = None;
+            }
+            Activity::Sleeps(us) => (PauseKind::DebugSleep, us),
+            Activity::Syncs(us) => (PauseKind::Disk, us),
+            Activity::Exchanges => (PauseKind::Migrate, 0),
+            _ if matches!(no_status, Some(NoStatus::Loading)) || server.status.is_none() => {
+                (PauseKind::Loading, 0)
+            }
+            Activity::Waits | Activity::Polls | Activity::Computes => (PauseKind::Script, 0),
+        };
+        let since_us = *server.busy_since_us.get_or_insert(now_us);
+        if server.pause.is_none() && now_us - since_us + will_take_us >= MIN_PAUSE_US {
+            server.pause = Some(kind);
+            match kind {
+                PauseKind::Script => recorder.fact(now_us, node, Fact::ScriptBlocks),
+                _ => recorder.process(now_us, node, ProcessChange::Stalled(kind)),
+            }
+        }
+    }
+
+    /// Records the end of a process that has ended itself. If it never answered in its first life, the run cannot begin.
+    fn check_life(&mut self, run: &Shared<'_>) -> Result<(), String> {
+        let Some(server) = &self.server else {
+            return Ok(());
+        };
+        if server.log.reads_processor_counter {
+            return Err(self.problem(
+                "reads the counter of the processor, which cannot be simulated",
+                "Build it without USE_PROCESSOR_CLOCK.",
+                run,
+            ));
+        }
+        let Some(ended) = server.kernel.ended else {
+            return Ok(());
+        };
+        if self.starts == 1 && !server.observer.has_answered() {
+            return Err(self.problem(
+                "ended at its start",
+                "Check [config] of the drill and the modules.",
+                run,
+            ));
+        }
+        let mut recorder = run.recorder.borrow_mut();
+        if let Some(fatal) = server.log.fatal(ended) {
+            recorder.fact(run.now_us, self.node, fatal);
+        }
+        recorder.process(
+            run.now_us,
+            self.node,
+            ProcessChange::Crashed(CrashKind::Shutdown),
+        );
+        self.server = None;
+        Ok(())
+    }
+
+    fn stuck(&mut self, turn: Turn, run: &Shared<'_>) -> String {
+        if let Some(server) = &mut self.server {
+            server.kernel.has_logged = true;
+        }
+        self.record_log(run);
+        let (what, way_out) = match turn {
+            Turn::Spins => (
+                "computes for seconds without a look at the clock",
+                "Its work takes no simulated time, so the run cannot continue. Remove the command or the module that does this.",
+            ),
+            Turn::Hangs | Turn::Called | Turn::Died => (
+                "waits for something that redrill does not simulate",
+                "Try it without modules, or with an unchanged server.",
+            ),
+        };
+        self.problem(what, way_out, run)
+    }
+
+    fn problem(&self, what: &str, way_out: &str, run: &Shared<'_>) -> String {
+        let name = &run.scenario.cluster.nodes[usize::from(self.node)].name;
+        let lines = self
+            .server
+            .as_ref()
+            .map(|it| it.log.last_lines())
+            .unwrap_or_default();
+        let seconds = run.now_us as f64 / 1e6;
+        format!("the server of {name} {what} (at {seconds:.3} s). {lines}\n{way_out}")
+            .trim_end()
+            .to_owned()
+    }
+}

@@ -1,0 +1,141 @@
+//! Passes each call of the shim to the code that answers it.
+
+use redrill_process::shim::{Call, NO_DEADLINE, Request};
+
+use super::errno::{EAGAIN, EINTR, EINVAL, ETIMEDOUT};
+use super::{Kernel, Outside, ns};
+
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "each method is about one kind of call"
+)]
+impl Kernel {
+    /// Carries out a call without a result, or lets the task wait for the result.
+    pub(super) fn carry_out(
+        &mut self,
+        task: usize,
+        request: Request<'_>,
+        outside: &mut Outside<'_>,
+    ) {
+        let Request {
+            call,
+            numbers: [first, second, third, fourth],
+            bytes,
+        } = request;
+        let (Some(pid), object) = (self.tasks.get(task).map(|it| it.pid), first as usize) else {
+            return;
+        };
+        match call {
+            Call::Bind => self.bind(object, bytes),
+            Call::NoDelay => self.set_nodelay(object, second != 0, outside),
+            Call::Shutdown => self.shut_down(object, outside),
+            Call::Close => self.close(pid, object, outside),
+            Call::DidRead => self.consume(object, second as usize, outside),
+            Call::DidWrite => _ = self.write(object, bytes, true, outside),
+            Call::Watch => self.watch(object, second as usize, u32::try_from(third).ok(), fourth),
+            Call::Wake => self.wake(pid, first),
+            Call::EndThread => self.end_thread(task, first as u32),
+            Call::Cancel => self.cancel(pid, first as usize),
+            Call::Forked => self.forked(first as usize, second, outside),
+            Call::Exit => self.end_member(pid, outside),
+            Call::StateClosed => outside.folder.read_state(),
+            Call::Logged => self.has_logged = true,
+            _ => self.begin_waiting(task, request, outside),
+        }
+    }
+
+    fn begin_waiting(&mut self, task: usize, request: Request<'_>, outside: &mut Outside<'_>) {
+        let [first, second, ..] = request.numbers;
+        let deadline_ns = match request.call {
+            Call::Sleep | Call::Poll => first,
+            Call::Wait => second,
+            Call::EpollWait => self.deadline_of_epoll(second, request.numbers[3] != 0),
+            Call::Sync => self.now_ns() + ns(outside.folder.disk.sync_time_us(outside.now_us)),
+            Call::AwaitSync => {
+                let mut tasks = self.tasks.iter();
+                let sync =
+                    tasks.find(|(_, it)| it.call == Some(Call::Sync) && it.numbers[0] == first);
+                sync.map_or(0, |(_, sync)| sync.deadline_ns)
+            }
+            _ => NO_DEADLINE,
+        };
+        self.progress += u64::from(request.call != Call::Contend);
+        self.tasks[task].wait_for(request, deadline_ns, self.progress);
+    }
+
+    /// The result of the call that a task waits for; `None` if it must wait longer.
+    pub(super) fn attempt(&mut self, task: usize, outside: &mut Outside<'_>) -> Option<i64> {
+        let waiting = &self.tasks[task];
+        let Some(call) = waiting.call else {
+            return Some(0);
+        };
+        let [first, second, third, _] = waiting.numbers;
+        let (pid, object, blocks) = (waiting.pid, first as usize, second != 0);
+        let is_due = waiting.deadline_ns <= self.now_ns();
+        let is_interrupted = waiting.signal != 0 && !self.is_asking;
+        let result = match call {
+            Call::Compute => 0,
+            Call::Contend => return (self.progress > waiting.progress).then_some(0),
+            Call::Wait => return is_due.then_some(ETIMEDOUT),
+            Call::AwaitSync => return is_due.then_some(0),
+            Call::Sync => return is_due.then(|| self.end_sync(pid, first as i32, outside)),
+            Call::Sleep => {
+                if is_due {
+                    0
+                } else {
+                    EAGAIN
+                }
+            }
+            Call::EpollWait => self.epoll_wait(task, is_due, outside),
+            Call::Thread => return Some(self.add_thread(pid)),
+            Call::Fork => return Some(self.fork(pid)),
+            Call::WaitChild => self.wait_for_child(first, blocks),
+            Call::Kill => self.kill_child(first as u32, second as u32, outside),
+            Call::Read => self.read(object, third as usize, outside),
+            Call::Accept => self.accept(pid, object, outside),
+            _ => {
+                let bytes = std::mem::take(&mut self.tasks[task].bytes);
+                let result = self.attempt_with(call, (pid, first, second), &bytes, is_due, outside);
+                self.tasks[task].bytes = bytes;
+                result
+            }
+        };
+        let may_block = blocks || matches!(call, Call::Sleep | Call::EpollWait | Call::Poll);
+        match result == EAGAIN && may_block {
+            true => is_interrupted.then_some(EINTR),
+            false => Some(result),
+        }
+    }
+
+    fn attempt_with(
+        &mut self,
+        call: Call,
+        (pid, first, second): (u32, i64, i64),
+        bytes: &[u8],
+        is_due: bool,
+        outside: &mut Outside<'_>,
+    ) -> i64 {
+        let object = first as usize;
+        match call {
+            Call::Socket => self.socket(pid),
+            Call::Listen => self.listen(object, outside),
+            Call::Connect => self.connect(object, bytes, second != 0, outside),
+            Call::Address => self.address(object, second != 0, outside),
+            Call::TakeError => self.error(object, outside),
+            Call::Resolve => self.resolve(bytes, outside),
+            Call::Pipe => self.pipe(pid),
+            Call::Counter => self.counter(pid, first as u64),
+            Call::Epoll => self.epoll(pid),
+            Call::Write => self.write(object, bytes, false, outside),
+            Call::Poll => self.poll(bytes, is_due, outside),
+            _ => EINVAL,
+        }
+    }
+
+    fn end_sync(&mut self, pid: u32, fd: i32, outside: &mut Outside<'_>) -> i64 {
+        outside
+            .folder
+            .synced(&self.process.file_of(self.real_pid(pid), fd));
+        0
+    }
+}

@@ -1,0 +1,283 @@
+//! The kernel of a host with a real server: it answers the calls of the shim.
+//!
+//! Each thread and each forked child is a task, which always waits for the result of one call. We try that call again
+//! whenever something has changed, and give the task the turn as soon as it has a result. So the order in which tasks run
+//! depends only on the simulation.
+
+mod calls;
+mod errno;
+mod network;
+mod objects;
+mod private;
+mod readiness;
+mod tasks;
+
+use std::io;
+use std::sync::atomic::Ordering::Relaxed;
+
+use redrill_process::shim::{Call, NO_DEADLINE, Requests};
+use redrill_process::{Ended, Process, Start, Turn};
+use slab::Slab;
+
+use super::Owner;
+use super::addresses::AddressBook;
+use super::folder::Folder;
+use super::observer::Traffic;
+use crate::log::trace::NodeNumber;
+use crate::machine::sockets::Sockets;
+use crate::machine::tcp::NEVER;
+pub(super) use objects::ObjectId;
+use objects::Objects;
+pub(super) use private::PrivateConnection;
+use tasks::{MAIN, Member, Task};
+
+/// A host's clock may run this far ahead of the others before they must catch up.
+const AHEAD_NS: i64 = 1_000_000;
+
+pub(super) struct Kernel {
+    process: Process,
+    node: NodeNumber,
+    tasks: Slab<Task>,
+    /// The server and its children.
+    members: Vec<Member>,
+    objects: Objects,
+    /// The task that ran last. It continues if it can, as on a real core.
+    last: usize,
+    /// Counts the turns after which a lock may be free.
+    progress: u64,
+    next_pid: u32,
+    waits: readiness::Waits,
+    /// Whether we ask the server a question. Then only its main thread runs, and sees only our connections.
+    is_asking: bool,
+    /// Whether the main thread has been blocked since it last waited for events.
+    was_blocked: bool,
+    pub(super) has_logged: bool,
+    pub(super) ended: Option<Ended>,
+    /// Buffers that each turn reuses.
+    requests: Vec<u8>,
+    reply: Vec<u8>,
+}
+
+/// The parts of the simulation that the calls of a process reach.
+pub(super) struct Outside<'a> {
+    pub(super) now_us: u64,
+    pub(super) sockets: &'a mut Sockets<Owner>,
+    pub(super) addresses: &'a AddressBook,
+    pub(super) folder: &'a mut Folder,
+    pub(super) traffic: &'a mut Traffic,
+}
+
+/// What the main thread does while the host waits.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Activity {
+    /// It waits for events, so it can answer a question.
+    Waits,
+    /// It only looks for events, and has more work to do.
+    Polls,
+    /// With the duration, µs.
+    Sleeps(u64),
+    Syncs(u64),
+    /// It waits for another server.
+    Exchanges,
+    Computes,
+}
+
+/// The clocks and the random numbers with which a process starts.
+#[derive(Clone, Copy)]
+pub(super) struct Boot {
+    pub(super) now_us: u64,
+    pub(super) wall_ms: i64,
+    pub(super) seed: u64,
+}
+
+impl Kernel {
+    /// Starts a process, and lets it run until the shim has made its first call.
+    pub(super) fn start(node: NodeNumber, start: Start<'_>, boot: Boot) -> io::Result<Self> {
+        let pid = 100 + (boot.seed % 30_000) as u32;
+        let process = Process::start(start, |shared| {
+            shared.pid.store(pid, Relaxed);
+            shared.random.store(boot.seed, Relaxed);
+            shared.now_ns.store(ns(boot.now_us), Relaxed);
+            shared.turn_ends_ns.store(NO_DEADLINE, Relaxed);
+            shared
+                .wall_ns
+                .store(boot.wall_ms.saturating_mul(1_000_000), Relaxed);
+        })?;
+        Ok(Self {
+            node,
+            tasks: Slab::from_iter([(MAIN, Task::running(pid))]),
+            members: vec![Member::new(pid, process.id())],
+            objects: Objects::default(),
+            last: MAIN,
+            progress: 0,
+            next_pid: pid + 1,
+            waits: readiness::Waits::default(),
+            is_asking: false,
+            was_blocked: false,
+            has_logged: false,
+            ended: None,
+            requests: Vec::new(),
+            reply: Vec::new(),
+            process,
+        })
+    }
+
+    /// Runs tasks until all of them wait. It also stops when the main thread looks for events after it was blocked, so that
+    /// a server which is never idle can be asked.
+    ///
+    /// # Errors
+    /// If a task spins or hangs.
+    pub(super) fn run(&mut self, outside: &mut Outside<'_>) -> Result<(), Turn> {
+        let (shared, now_ns) = (self.process.shared(), ns(outside.now_us));
+        shared
+            .disk_is_full
+            .store(outside.folder.disk.is_full().into(), Relaxed);
+        if !self.is_asking {
+            shared.now_ns.fetch_max(now_ns, Relaxed);
+            shared.turn_ends_ns.store(now_ns + AHEAD_NS, Relaxed);
+        }
+        while self.ended.is_none() && (self.is_asking || self.now_ns() < now_ns + AHEAD_NS) {
+            let Some(task) = self.resume_one(outside) else {
+                break;
+            };
+            self.finish_turn(task, outside)?;
+            if self.was_blocked && self.can_be_asked() && !self.has_packets_to_write(outside) {
+                break;
+            }
+        }
+        if !self.is_asking {
+            self.was_blocked = !self.can_be_asked();
+        }
+        Ok(())
+    }
+
+    /// When to call [`Self::run`] next, if nothing arrives before.
+    pub(super) fn next_us(&self) -> u64 {
+        let deadline_ns = match self.waits.may_continue {
+            true => 0,
+            false => self
+                .tasks
+                .iter()
+                .map(|(_, task)| task.deadline_ns)
+                .min()
+                .unwrap_or(NO_DEADLINE),
+        };
+        match deadline_ns {
+            NO_DEADLINE => NEVER,
+            _ => (deadline_ns.max(self.now_ns() - AHEAD_NS + 1).max(0) as u64).div_ceil(1_000),
+        }
+    }
+
+    pub(super) fn activity(&self) -> Activity {
+        let Some(main) = self.tasks.get(MAIN) else {
+            return Activity::Computes;
+        };
+        let left_us = main.deadline_ns.saturating_sub(self.now_ns()).max(0) as u64 / 1_000;
+        match main.call {
+            Some(Call::EpollWait) if main.numbers[3] == 0 => Activity::Waits,
+            Some(Call::EpollWait) => Activity::Polls,
+            Some(Call::Sleep) => Activity::Sleeps(left_us),
+            Some(Call::Sync | Call::AwaitSync) => Activity::Syncs(left_us),
+            Some(Call::Poll | Call::Read | Call::Write | Call::Connect) => Activity::Exchanges,
+            _ => Activity::Computes,
+        }
+    }
+
+    pub(super) fn can_be_asked(&self) -> bool {
+        self.ended.is_none() && matches!(self.activity(), Activity::Waits | Activity::Polls)
+    }
+
+    pub(super) fn jump_clock(&self, by_ms: i64) {
+        let wall_ns = &self.process.shared().wall_ns;
+        let jumped = wall_ns
+            .load(Relaxed)
+            .saturating_add(by_ms.saturating_mul(1_000_000));
+        wall_ns.store(jumped, Relaxed);
+    }
+
+    pub(super) fn read_output(&mut self, to: &mut Vec<u8>) {
+        self.has_logged = false;
+        self.process.read_output(to);
+    }
+
+    fn now_ns(&self) -> i64 {
+        self.process.shared().now_ns.load(Relaxed)
+    }
+
+    /// Gives the turn to the first task whose call has a result.
+    fn resume_one(&mut self, outside: &mut Outside<'_>) -> Option<usize> {
+        let (first, others) = match self.is_asking {
+            true => (MAIN, 0..0),
+            false => (self.last, 0..self.tasks.capacity()),
+        };
+        let mut tasks = [first]
+            .into_iter()
+            .chain(others.filter(|task| *task != first));
+        let resumed = tasks.find(|task| self.resume(*task, outside));
+        if !self.is_asking {
+            self.waits.may_continue = resumed.is_some();
+        }
+        resumed
+    }
+
+    fn resume(&mut self, task: usize, outside: &mut Outside<'_>) -> bool {
+        let Some(waiting) = self.tasks.get(task) else {
+            return false;
+        };
+        if waiting.is_running {
+            return true;
+        }
+        self.reply.clear();
+        let Some(result) = self.attempt(task, outside) else {
+            return false;
+        };
+        self.tasks[task].call = None;
+        let syncs = self
+            .tasks
+            .iter()
+            .filter(|(_, it)| it.call == Some(Call::Sync));
+        let (syncs, shared) = (syncs.count(), self.process.shared());
+        let resumed = &mut self.tasks[task];
+        shared.syncs.store(syncs as u32, Relaxed);
+        shared.result.store(result, Relaxed);
+        shared.pid.store(resumed.pid, Relaxed);
+        if !self.is_asking {
+            shared
+                .signal
+                .store(std::mem::take(&mut resumed.signal), Relaxed);
+            self.last = task;
+        }
+        shared.reply.clear();
+        shared.reply.push(&self.reply);
+        self.process.give_turn(task);
+        true
+    }
+
+    /// Waits for the end of a task's turn, and carries out what it has requested.
+    fn finish_turn(&mut self, task: usize, outside: &mut Outside<'_>) -> Result<(), Turn> {
+        let pid = self.tasks[task].pid;
+        self.tasks[task].is_running = false;
+        let turn = self.process.wait_for_turn(self.real_pid(pid));
+        if matches!(turn, Turn::Spins | Turn::Hangs) {
+            return Err(turn);
+        }
+        let mut requests = std::mem::take(&mut self.requests);
+        let queued = &self.process.shared().requests;
+        requests.resize(queued.length(), 0);
+        queued.copy_to(0, &mut requests);
+        queued.clear();
+        self.withdraw_offers();
+        for request in Requests(&requests) {
+            self.carry_out(task, request, outside);
+        }
+        self.requests = requests;
+        if turn == Turn::Died {
+            self.end_member(pid, outside);
+        }
+        Ok(())
+    }
+}
+
+const fn ns(us: u64) -> i64 {
+    (us as i64).saturating_mul(1_000)
+}

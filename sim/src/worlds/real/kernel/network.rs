@@ -1,0 +1,241 @@
+//! The calls for TCP sockets.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use super::errno::{self, EAGAIN, EALREADY, EINPROGRESS, EINVAL, EISCONN, ENOTCONN};
+use super::objects::{Object, PipeEnd};
+use super::{Kernel, ObjectId, Outside};
+use crate::machine::sockets::SocketId;
+use crate::worlds::real::Owner;
+
+const AF_INET: u16 = 2;
+const AF_INET6: u16 = 10;
+
+impl Kernel {
+    /// A socket of the host has changed.
+    pub(in crate::worlds::real) fn notice(&mut self, object: ObjectId, outside: &mut Outside<'_>) {
+        if let Some(Object::Stream(socket)) = self.objects.get(object) {
+            self.allow_shortcut(object, *socket, outside);
+            self.touch(object);
+        }
+    }
+
+    /// A listener has a new connection.
+    pub(in crate::worlds::real) fn enqueue(
+        &mut self,
+        listener: ObjectId,
+        socket: SocketId,
+        outside: &mut Outside<'_>,
+    ) {
+        let Some(object) = self.objects.insert(Object::Stream(socket)) else {
+            return outside.sockets.close(socket, outside.now_us);
+        };
+        outside
+            .sockets
+            .adopt(socket, Owner::Node(self.node, object));
+        let (route, peer) = (
+            outside.sockets.route(socket),
+            outside.sockets.get(socket).peer,
+        );
+        outside.traffic.opened(object, route.port, peer, false);
+        self.allow_shortcut(object, socket, outside);
+        match self.objects.get_mut(listener) {
+            Some(Object::Listener { waiting, .. }) => waiting.push_back(object),
+            _ => self.destroy(object, outside),
+        }
+        self.touch(listener);
+    }
+
+    pub(super) fn socket(&mut self, pid: u32) -> i64 {
+        let (port, nodelay) = (0, false);
+        let socket = self.objects.insert(Object::Fresh { port, nodelay });
+        self.give(pid, socket)
+    }
+
+    pub(super) fn bind(&mut self, object: ObjectId, address: &[u8]) {
+        if let Some(Object::Fresh { port, .. }) = self.objects.get_mut(object) {
+            *port = decode(address).map_or(0, |address| address.port());
+        }
+    }
+
+    pub(super) fn listen(&mut self, object: ObjectId, outside: &mut Outside<'_>) -> i64 {
+        let Some(socket @ &mut Object::Fresh { port, .. }) = self.objects.get_mut(object) else {
+            return EINVAL;
+        };
+        let waiting = Default::default();
+        *socket = Object::Listener { port, waiting };
+        outside
+            .sockets
+            .listen(self.node, port, Owner::Node(self.node, object));
+        0
+    }
+
+    pub(super) fn accept(&mut self, pid: u32, listener: ObjectId, outside: &Outside<'_>) -> i64 {
+        let Some(Object::Listener { waiting, .. }) = self.objects.get(listener) else {
+            return EINVAL;
+        };
+        let index = waiting.iter().position(|it| self.is_visible(*it));
+        let accepted = match self.objects.get_mut(listener) {
+            Some(Object::Listener { waiting, .. }) => index.and_then(|it| waiting.remove(it)),
+            _ => None,
+        };
+        accepted.map_or(EAGAIN, |object| {
+            self.address(object, true, outside);
+            self.give(pid, accepted)
+        })
+    }
+
+    pub(super) fn connect(
+        &mut self,
+        object: ObjectId,
+        address: &[u8],
+        blocks: bool,
+        outside: &mut Outside<'_>,
+    ) -> i64 {
+        match (self.objects.get_mut(object), decode(address)) {
+            (Some(fresh @ &mut Object::Fresh { nodelay, .. }), Some(to)) => {
+                let (route, from) = (
+                    outside.addresses.route(self.node, to),
+                    outside.addresses.of(self.node).ip(),
+                );
+                let owner = Owner::Node(self.node, object);
+                let socket = outside
+                    .sockets
+                    .connect(owner, route, (from, to), outside.now_us);
+                outside.sockets.set_nodelay(socket, nodelay, outside.now_us);
+                outside.traffic.opened(object, route.port, to, true);
+                *fresh = Object::Stream(socket);
+                if blocks { EAGAIN } else { EINPROGRESS }
+            }
+            (Some(Object::Stream(socket)), _) => {
+                let socket = outside.sockets.get(*socket);
+                match (socket.error, socket.is_connected, blocks) {
+                    (Some(error), ..) => errno::of(error),
+                    (None, true, true) => 0,
+                    (None, true, false) => EISCONN,
+                    (None, false, true) => EAGAIN,
+                    (None, false, false) => EALREADY,
+                }
+            }
+            _ => EINVAL,
+        }
+    }
+
+    pub(super) fn send(
+        &mut self,
+        object: ObjectId,
+        socket: SocketId,
+        bytes: &[u8],
+        must_take: bool,
+        outside: &mut Outside<'_>,
+    ) -> i64 {
+        let error = outside.sockets.get(socket).error.map(errno::of);
+        let sent = outside.traffic.rewritten(bytes);
+        let taken = match (error, must_take) {
+            (Some(_), _) => bytes.len(),
+            (None, false) => outside.sockets.write(socket, &sent, outside.now_us),
+            (None, true) => {
+                outside.sockets.write_all(socket, &sent, outside.now_us);
+                bytes.len()
+            }
+        };
+        // A reply that nobody gets still shows what the server has done.
+        outside.traffic.wrote(object, &bytes[..taken]);
+        self.allow_shortcut(object, socket, outside);
+        error.unwrap_or(if taken == 0 && !bytes.is_empty() {
+            EAGAIN
+        } else {
+            taken as i64
+        })
+    }
+
+    pub(super) fn set_nodelay(&mut self, object: ObjectId, is_on: bool, outside: &mut Outside<'_>) {
+        match self.objects.get_mut(object) {
+            Some(Object::Fresh { nodelay, .. }) => *nodelay = is_on,
+            Some(Object::Stream(socket)) => {
+                outside.sockets.set_nodelay(*socket, is_on, outside.now_us)
+            }
+            _ => {}
+        }
+    }
+
+    /// Closes the connection for all processes. What remains is like a pipe without a writer.
+    pub(super) fn shut_down(&mut self, object: ObjectId, outside: &mut Outside<'_>) {
+        if let Some(stream @ &mut Object::Stream(socket)) = self.objects.get_mut(object) {
+            *stream = Object::Pipe(PipeEnd::default());
+            outside.sockets.close(socket, outside.now_us);
+            outside.traffic.closed(object);
+            self.set_writable(object, false);
+            self.touch(object);
+        }
+    }
+
+    pub(super) fn address(
+        &mut self,
+        object: ObjectId,
+        of_peer: bool,
+        outside: &Outside<'_>,
+    ) -> i64 {
+        let address = match self.objects.get(object) {
+            Some(Object::Stream(socket)) => match outside.sockets.get(*socket) {
+                socket if !of_peer => socket.local,
+                socket if socket.is_connected => socket.peer,
+                _ => return ENOTCONN,
+            },
+            Some(Object::Listener { port, .. }) => {
+                SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), *port)
+            }
+            _ => SocketAddr::new(Ipv4Addr::LOCALHOST.into(), 1),
+        };
+        encode(address, &mut self.reply);
+        0
+    }
+
+    /// `SO_ERROR`.
+    pub(super) fn error(&self, object: ObjectId, outside: &Outside<'_>) -> i64 {
+        match self.objects.get(object) {
+            Some(Object::Stream(socket)) => {
+                -outside.sockets.get(*socket).error.map_or(0, errno::of)
+            }
+            _ => 0,
+        }
+    }
+
+    pub(super) fn resolve(&mut self, name: &[u8], outside: &Outside<'_>) -> i64 {
+        let ip = outside.addresses.resolve(&String::from_utf8_lossy(name));
+        ip.map_or(EINVAL, |ip| {
+            self.reply.extend(ip.to_string().bytes());
+            0
+        })
+    }
+
+    fn allow_shortcut(&self, object: ObjectId, socket: SocketId, outside: &Outside<'_>) {
+        let socket = outside.sockets.get(socket);
+        self.set_writable(
+            object,
+            socket.is_connected && !socket.is_full && socket.error.is_none(),
+        );
+    }
+}
+
+/// Reads a `sockaddr_in` or a `sockaddr_in6`.
+fn decode(bytes: &[u8]) -> Option<SocketAddr> {
+    let ip = match u16::from_ne_bytes(*bytes.first_chunk()?) {
+        AF_INET => IpAddr::from(*bytes.get(4..)?.first_chunk::<4>()?),
+        AF_INET6 => IpAddr::from(*bytes.get(8..)?.first_chunk::<16>()?),
+        _ => return None,
+    };
+    Some(SocketAddr::new(
+        ip,
+        u16::from_be_bytes([bytes[2], bytes[3]]),
+    ))
+}
+
+fn encode(address: SocketAddr, to: &mut Vec<u8>) {
+    to.extend(if address.is_ipv4() { AF_INET } else { AF_INET6 }.to_ne_bytes());
+    to.extend(address.port().to_be_bytes());
+    match address.ip() {
+        IpAddr::V4(ip) => to.extend(ip.octets().into_iter().chain([0; 8])),
+        IpAddr::V6(ip) => to.extend([0; 4].into_iter().chain(ip.octets()).chain([0; 4])),
+    }
+}

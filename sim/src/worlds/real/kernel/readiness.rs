@@ -1,0 +1,218 @@
+//! `epoll` and `poll`. Two details of Linux decide elections, so we keep them:
+//!
+//! - `epoll_wait` reports descriptors in the order in which they became ready. After a pause, that is the order in which
+//!   the node reads what its peers have sent.
+//! - It fails with `EINTR` after `SIGSTOP` and `SIGCONT`. So a server runs its cron before it reads anything.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use redrill_process::shim::NO_DEADLINE;
+
+use super::errno::{EAGAIN, EBADF, EINTR};
+use super::objects::{Object, PIPE_BYTES};
+use super::tasks::MAIN;
+use super::{AHEAD_NS, Kernel, ObjectId, Outside};
+use crate::machine::network::Port;
+
+const IN: u32 = 0x1;
+const OUT: u32 = 0x4;
+const ERROR: u32 = 0x8;
+const HANGUP: u32 = 0x10;
+
+/// A timeout ends this much later, plus a thousandth of its length: the slack of Linux's timers and the time to wake up.
+/// Then two runs of a server's cron are as far apart as on real hosts.
+const LATE_NS: i64 = 60_000;
+
+#[derive(Default)]
+pub(super) struct Epoll {
+    /// The events that are asked for, and the user data.
+    watches: BTreeMap<ObjectId, (u32, i64)>,
+    /// Those that may be ready.
+    ready: VecDeque<ObjectId>,
+}
+
+#[derive(Default)]
+pub(super) struct Waits {
+    /// Whether a task may be able to continue before its deadline.
+    pub(super) may_continue: bool,
+    /// The clock when the main thread last got events. All timers up to then have run.
+    pub(super) last_events_ns: i64,
+    was_continued: bool,
+    has_run_timers: bool,
+    /// How long the last `epoll_wait` without a timeout took.
+    poll_ns: i64,
+}
+
+impl Kernel {
+    /// The process got `SIGCONT`.
+    pub(in crate::worlds::real) fn continued(&mut self) {
+        self.waits.was_continued = self.can_be_asked();
+        self.waits.may_continue = true;
+    }
+
+    /// Whether the event loop may have run a timer since the last call.
+    pub(in crate::worlds::real) fn take_timers(&mut self) -> bool {
+        std::mem::take(&mut self.waits.has_run_timers)
+    }
+
+    pub(super) fn epoll(&mut self, pid: u32) -> i64 {
+        let epoll = self.objects.insert(Object::Epoll(Epoll::default()));
+        self.objects.epolls.extend(epoll);
+        self.give(pid, epoll)
+    }
+
+    pub(super) fn watch(
+        &mut self,
+        epoll: ObjectId,
+        object: ObjectId,
+        events: Option<u32>,
+        data: i64,
+    ) {
+        if let Some(Object::Epoll(epoll)) = self.objects.get_mut(epoll) {
+            match events {
+                Some(events) => epoll.watches.insert(object, (events, data)),
+                None => epoll.watches.remove(&object),
+            };
+            self.touch(object);
+        }
+    }
+
+    pub(super) fn forget_watches(&mut self, object: ObjectId) {
+        self.for_each_epoll(|epoll| {
+            epoll.watches.remove(&object);
+            epoll.ready.retain(|other| *other != object);
+        });
+    }
+
+    /// An object may have become ready.
+    pub(super) fn touch(&mut self, object: ObjectId) {
+        self.waits.may_continue |= !self.is_private(object);
+        self.for_each_epoll(|epoll| {
+            if epoll.watches.contains_key(&object) && !epoll.ready.contains(&object) {
+                epoll.ready.push_back(object);
+            }
+        });
+    }
+
+    fn for_each_epoll(&mut self, mut change: impl FnMut(&mut Epoll)) {
+        let epolls = std::mem::take(&mut self.objects.epolls);
+        for epoll in &epolls {
+            if let Some(Object::Epoll(epoll)) = self.objects.get_mut(*epoll) {
+                change(epoll);
+            }
+        }
+        self.objects.epolls = epolls;
+    }
+
+    /// A server that looks for events again and again without waiting does some work in between: it loads its data or runs
+    /// a script. So each look takes longer than the last one, up to a limit.
+    pub(super) fn deadline_of_epoll(&mut self, deadline_ns: i64, is_poll: bool) -> i64 {
+        if self.is_asking {
+            return deadline_ns;
+        }
+        self.waits.poll_ns = match is_poll {
+            true => (2 * self.waits.poll_ns).clamp(1_000, AHEAD_NS),
+            false => 0,
+        };
+        match deadline_ns {
+            NO_DEADLINE => NO_DEADLINE,
+            _ if is_poll => deadline_ns + self.waits.poll_ns,
+            _ => deadline_ns + (deadline_ns - self.now_ns()) / 1_000 + LATE_NS,
+        }
+    }
+
+    pub(super) fn epoll_wait(&mut self, task: usize, is_due: bool, outside: &Outside<'_>) -> i64 {
+        let [epoll, asked_ns, most, _] = self.tasks[task].numbers;
+        let is_loop = task == MAIN && !self.is_asking;
+        let result = match is_loop && std::mem::take(&mut self.waits.was_continued) {
+            true => EINTR,
+            false => self.take_events(epoll as ObjectId, most, outside),
+        };
+        if result == 0 && (self.is_asking || !is_due) {
+            return EAGAIN;
+        }
+        if is_loop {
+            // The server has rounded its timeout up to a whole ms.
+            self.waits.has_run_timers |= self.now_ns() >= asked_ns - 2_000_000;
+            self.waits.last_events_ns = self.now_ns();
+        }
+        result
+    }
+
+    /// Puts `epoll_event`s into the reply. What was reported goes to the end of the queue, as in Linux.
+    fn take_events(&mut self, id: ObjectId, most: i64, outside: &Outside<'_>) -> i64 {
+        let Some(Object::Epoll(epoll)) = self.objects.get_mut(id) else {
+            return EBADF;
+        };
+        let (mut epoll, mut reported) = (std::mem::take(epoll), Vec::new());
+        epoll.ready.retain(|&object| {
+            let Some(&(wanted, data)) = epoll.watches.get(&object) else {
+                return false;
+            };
+            if reported.len() as i64 >= most || !self.is_visible(object) {
+                return true;
+            }
+            let events = self.events(object, outside) & (wanted | ERROR | HANGUP);
+            if events != 0 {
+                self.reply
+                    .extend(events.to_ne_bytes().into_iter().chain(data.to_ne_bytes()));
+                self.offer(object, outside);
+                reported.push(object);
+            }
+            false
+        });
+        epoll.ready.extend(&reported);
+        if let Some(object) = self.objects.get_mut(id) {
+            *object = Object::Epoll(epoll);
+        }
+        reported.len() as i64
+    }
+
+    pub(super) fn poll(&mut self, asked: &[u8], is_due: bool, outside: &Outside<'_>) -> i64 {
+        let mut ready = 0;
+        for &[a, b, c, d, low, high, _, _] in asked.as_chunks().0 {
+            let object = i32::from_ne_bytes([a, b, c, d]) as ObjectId;
+            let wanted = u32::from(u16::from_ne_bytes([low, high])) | ERROR | HANGUP;
+            let events = (self.events(object, outside) & wanted) as u16;
+            self.reply
+                .extend([0; 6].into_iter().chain(events.to_ne_bytes()));
+            ready += i64::from(events != 0);
+        }
+        if ready == 0 && !is_due { EAGAIN } else { ready }
+    }
+
+    /// Whether the server is about to write packets to the cluster bus. They belong to what it has just decided.
+    pub(super) fn has_packets_to_write(&self, outside: &Outside<'_>) -> bool {
+        let epoll = self.tasks.get(MAIN).map(|main| main.numbers[0] as ObjectId);
+        let Some(Object::Epoll(epoll)) = epoll.and_then(|it| self.objects.get(it)) else {
+            return false;
+        };
+        epoll.ready.iter().any(|&object| {
+            let wanted = epoll.watches.get(&object).map_or(0, |watch| watch.0);
+            let is_bus = matches!(self.objects.get(object), Some(Object::Stream(it)) if outside.sockets.route(*it).port == Port::Bus);
+            is_bus && self.events(object, outside) & wanted & OUT != 0
+        })
+    }
+
+    fn events(&self, object: ObjectId, outside: &Outside<'_>) -> u32 {
+        let when = |is_true: bool, events: u32| if is_true { events } else { 0 };
+        match self.objects.get(object) {
+            Some(Object::Stream(socket)) => {
+                let socket = outside.sockets.get(*socket);
+                when(!socket.received.is_empty() || socket.is_at_end, IN)
+                    | when(socket.is_connected && !socket.is_full, OUT)
+                    | when(socket.error.is_some(), IN | OUT | ERROR | HANGUP)
+            }
+            Some(Object::Pipe(end)) => {
+                let other = end.other.and_then(|other| self.objects.get(other));
+                let is_full = matches!(other, Some(Object::Pipe(it)) if !it.is_private && it.received.len() + 4096 > PIPE_BYTES);
+                when(!end.received.is_empty(), IN)
+                    | when(!is_full, OUT)
+                    | when(other.is_none(), HANGUP)
+            }
+            Some(Object::Listener { waiting, .. }) => when(!waiting.is_empty(), IN),
+            Some(Object::Counter(value)) => when(*value > 0, IN) | OUT,
+            Some(Object::Fresh { .. } | Object::Epoll(_)) | None => 0,
+        }
+    }
+}

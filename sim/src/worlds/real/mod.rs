@@ -1,0 +1,306 @@
+//! The world of real servers: each node is the user's own `redis-server` or `valkey-server`, unmodified.
+//!
+//! A library that is preloaded into the server (`redrill-shim`) passes its calls for time, sockets, threads and
+//! randomness to our [`kernel`]. Only one thread of the whole cluster runs at a time. When all of them wait, we jump to the
+//! next event, as the event world does. The [`observer`] finds out from outside what the servers do.
+//!
+//! The trade-off: the code is the real one, but its work takes no time, and we cannot see why it decides something.
+
+mod addresses;
+mod binary;
+mod clients;
+mod config;
+mod folder;
+mod host;
+mod kernel;
+mod observer;
+mod questions;
+mod server_log;
+mod world;
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::io;
+use std::rc::Rc;
+
+use redrill_node::{Quirk, SavedState};
+use redrill_process::OneCore;
+
+use super::run::Ended;
+use crate::client::{ClientInput, ConnectionId};
+use crate::director::Director;
+use crate::director::plan::Plan;
+use crate::director::world::{CommandId, Hosts};
+use crate::log::evidence::Evidence;
+use crate::log::recorder::Recorder;
+use crate::log::trace::{NodeNumber, Phase};
+use crate::machine::clock::HostClock;
+use crate::machine::disk::HostDisk;
+use crate::machine::network::Network;
+use crate::machine::sockets::{News, Sockets};
+use crate::scenario::Scenario;
+use crate::scenario::servers::Servers;
+use addresses::AddressBook;
+pub use binary::{ServerError, find_module, find_server};
+use clients::{ClientHost, Operator};
+use folder::{Folder, RunFolder};
+use host::Host;
+use kernel::ObjectId;
+use observer::History;
+
+/// Who has a socket.
+#[derive(Clone, Copy, Debug)]
+enum Owner {
+    Node(NodeNumber, ObjectId),
+    Client(usize, ConnectionId),
+    Operator(CommandId),
+}
+
+/// What all hosts of a run use.
+struct Shared<'a> {
+    scenario: &'a Scenario,
+    plan: &'a Plan,
+    servers: &'a Servers,
+    now_us: u64,
+    sockets: Sockets<Owner>,
+    addresses: AddressBook,
+    history: History,
+    passwords: Vec<String>,
+    recorder: Rc<RefCell<Recorder>>,
+}
+
+struct RealWorld<'a> {
+    run: Shared<'a>,
+    numbers: Hosts,
+    hosts: Vec<Host>,
+    /// When each host has to run.
+    wakes_us: Vec<u64>,
+    clients: Vec<ClientHost>,
+    operator: Operator,
+    /// Why the run cannot continue.
+    failure: Option<String>,
+}
+
+/// What the log of this world can show.
+fn evidence(scenario: &Scenario) -> Vec<Evidence> {
+    // We recognize the data of a node by their latest write, which must still exist.
+    let mut configs = (0..scenario.cluster.nodes.len()).map(|node| scenario.config_of(node));
+    let evicts = configs.any(|it| {
+        it.maxmemory_bytes > 0 && it.get("maxmemory-policy").as_deref() != Some("noeviction")
+    });
+    let keys_vanish = evicts || scenario.workload.ttl_ms.is_some();
+    let all = Evidence::ALL.iter().copied();
+    all.filter(|it| *it != Evidence::Reasons && !(keys_vanish && *it == Evidence::DataVersions))
+        .collect()
+}
+
+/// Runs a scenario to its end.
+///
+/// # Errors
+/// A message that says which server cannot run, and the way out.
+pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Result<Ended, String> {
+    let servers = scenario
+        .servers
+        .as_deref()
+        .ok_or("it needs a server: add --server PATH")?;
+    servers.check(scenario)?;
+    let (_core, folder) = (OneCore::take(), RunFolder::new().map_err(folder_error)?);
+    let recorder = Rc::new(RefCell::new(Recorder::new()));
+    let mut director = Director::new(scenario, plan, hosts, Rc::clone(&recorder));
+    let notes: BTreeSet<String> = plan
+        .nodes
+        .iter()
+        .flat_map(|it| config::notes(&it.config))
+        .collect();
+    notes
+        .into_iter()
+        .for_each(|note| recorder.borrow_mut().remark(0, note));
+    let shared = Shared::new(scenario, plan, servers, hosts, Rc::clone(&recorder));
+    let mut world = RealWorld::new(shared, hosts, &folder).map_err(folder_error)?;
+    while !director.is_done() {
+        world.run_until(director.next_wake_us());
+        if director.is_due(world.run.now_us) {
+            world.prepare_statuses(director.phase());
+            director.wake(world.run.now_us, &mut world);
+            world.plan_wakes();
+        }
+        world.failure.take().map_or(Ok(()), Err)?;
+    }
+    let records = recorder.borrow_mut().take_records();
+    let not_formed = director.not_formed().map(str::to_owned);
+    Ok(Ended {
+        records,
+        not_formed,
+        scheduled_events: None,
+        evidence: evidence(scenario),
+    })
+}
+
+fn folder_error(error: io::Error) -> String {
+    let folder = std::env::temp_dir();
+    format!(
+        "cannot write the files of the servers in {}: {error}. TMPDIR chooses another folder.",
+        folder.display()
+    )
+}
+
+impl<'a> Shared<'a> {
+    fn new(
+        scenario: &'a Scenario,
+        plan: &'a Plan,
+        servers: &'a Servers,
+        hosts: Hosts,
+        recorder: Rc<RefCell<Recorder>>,
+    ) -> Self {
+        let logins = plan
+            .logins
+            .passwords()
+            .iter()
+            .map(|it| String::from_utf8_lossy(it).into_owned());
+        let of_replicas = plan
+            .nodes
+            .iter()
+            .filter_map(|it| Some(it.config.masterauth.as_deref()?.to_owned()));
+        Self {
+            scenario,
+            plan,
+            servers,
+            now_us: 0,
+            sockets: Sockets::new(Network::of(scenario, &plan.streams)),
+            addresses: AddressBook::new(plan, hosts),
+            history: History::new(plan.nodes.iter().map(|node| node.id)),
+            passwords: logins
+                .chain(of_replicas)
+                .filter(|it| !it.is_empty())
+                .collect(),
+            recorder,
+        }
+    }
+}
+
+impl<'a> RealWorld<'a> {
+    fn new(run: Shared<'a>, numbers: Hosts, folder: &RunFolder) -> io::Result<Self> {
+        let hosts = (0..).zip(&run.plan.nodes).map(|(node, planned)| {
+            let disk = HostDisk::new(u64::from(node), run.scenario.disk.fsync, &run.plan.streams);
+            let mut state = SavedState::clone(&planned.state);
+            // The server for an engine may be older than that engine.
+            if (run.servers.of(planned.config.engine))
+                .is_some_and(|it| !it.build.engine.has(Quirk::ShardIds))
+            {
+                state.nodes.iter_mut().for_each(|it| it.shard_id = None);
+            }
+            let folder = Folder::new(folder.path().join(node.to_string()), disk, state.to_text())?;
+            Ok(Host::new(
+                node,
+                planned.config.clone(),
+                folder,
+                HostClock::new(run.plan.epoch_ms),
+            ))
+        });
+        Ok(Self {
+            hosts: hosts.collect::<io::Result<_>>()?,
+            wakes_us: vec![u64::MAX; run.plan.nodes.len()],
+            run,
+            numbers,
+            clients: Vec::new(),
+            operator: Operator::default(),
+            failure: None,
+        })
+    }
+
+    /// Jumps to the next event, but not beyond a time, and carries out what is due then.
+    fn run_until(&mut self, limit_us: u64) {
+        let of_clients = self.clients.iter().map(|it| it.client.next_wake_us());
+        let others = [
+            limit_us,
+            self.run.sockets.next_us(),
+            self.operator.next_us(),
+        ];
+        let next_us = (self
+            .wakes_us
+            .iter()
+            .copied()
+            .chain(of_clients)
+            .chain(others))
+        .min();
+        let now_us = next_us.unwrap_or(limit_us).max(self.run.now_us);
+        self.run.now_us = now_us;
+        self.run.sockets.run_due(now_us);
+        self.pass_news();
+        for client in self
+            .clients
+            .iter_mut()
+            .filter(|it| it.client.next_wake_us() <= now_us)
+        {
+            client.handle(ClientInput::Wake, &mut self.run);
+        }
+        self.operator.give_up_late_commands(&mut self.run);
+        for node in 0..self.numbers.nodes {
+            if self.wakes_us[usize::from(node)] <= now_us {
+                self.on_host(node, Host::run);
+            }
+        }
+    }
+
+    /// Tells the owners of sockets what has happened to them.
+    fn pass_news(&mut self) {
+        while let Some(news) = self.run.sockets.take_news() {
+            match news {
+                News::Changed(Owner::Client(index, id)) => {
+                    self.clients[index].notice(id, &mut self.run)
+                }
+                News::Changed(Owner::Operator(id)) => self.operator.notice(id, &mut self.run),
+                News::Changed(Owner::Node(node, object))
+                | News::Accepted(Owner::Node(node, object), _) => {
+                    let host = &mut self.hosts[usize::from(node)];
+                    host.with_kernel(&mut self.run, |kernel, outside| match news {
+                        News::Changed(_) => kernel.notice(object, outside),
+                        News::Accepted(_, socket) => kernel.enqueue(object, socket, outside),
+                    });
+                    self.wakes_us[usize::from(node)] = host.next_us(self.run.now_us);
+                }
+                News::Accepted(..) => {}
+            }
+        }
+    }
+
+    /// Works with a host, unless the run has failed.
+    fn on_host<T>(
+        &mut self,
+        node: NodeNumber,
+        work: impl FnOnce(&mut Host, &mut Shared<'a>) -> Result<T, String>,
+    ) -> Option<T> {
+        let host = self
+            .hosts
+            .get_mut(usize::from(node))
+            .filter(|_| self.failure.is_none())?;
+        let result = work(host, &mut self.run);
+        self.wakes_us[usize::from(node)] = host.next_us(self.run.now_us);
+        self.pass_news();
+        result.map_err(|why| self.failure = Some(why)).ok()
+    }
+
+    fn plan_wakes(&mut self) {
+        for (wake_us, host) in self.wakes_us.iter_mut().zip(&self.hosts) {
+            *wake_us = host.next_us(self.run.now_us);
+        }
+    }
+
+    /// The last answer of a server has its present table. Only the exam and the audit also need its pings, offsets and keys.
+    fn prepare_statuses(&mut self, phase: Phase) {
+        let needs_more =
+            phase == Phase::Audit || phase == Phase::Converge && self.run.scenario.has_exam;
+        let needs_keys = phase == Phase::Audit && self.clients.iter().all(|it| it.client.is_idle());
+        for node in 0..self.numbers.nodes {
+            if needs_more {
+                self.on_host(node, |host, run| host.observe(true, run));
+            }
+            if needs_keys {
+                self.on_host(node, Host::add_digest);
+            }
+            if let Some(server) = &mut self.hosts[usize::from(node)].server {
+                server.complete_status();
+            }
+        }
+    }
+}

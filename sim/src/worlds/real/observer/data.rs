@@ -1,0 +1,116 @@
+//! The writes that a node executes, its replication, and which data it has when these change.
+
+use redrill_node::{CommandLine, Fact, KeyspaceChange, Reply};
+
+use super::table::{Table, is_master};
+use super::traffic::is;
+use super::{History, Observer};
+use crate::director::status::Info;
+use crate::worlds::real::questions::Questions;
+
+impl Observer {
+    /// Records the writes whose replies the node has written.
+    pub(super) fn record_writes(
+        &mut self,
+        history: &mut History,
+        questions: &mut Questions<'_, '_>,
+    ) {
+        for (command, reply) in std::mem::take(&mut self.executed) {
+            let fact = match (&command[..], reply) {
+                ([_, key, value, options @ ..], Reply::Simple(_)) if is(&command, &["SET"]) => {
+                    Some(history.set(self.node, key, value, !options.is_empty()))
+                }
+                ([_, key, ..], Reply::Simple(_)) if is(&command, &["RESTORE-ASKING"]) => {
+                    let digest = questions
+                        .value_digests([key].into_iter())
+                        .and_then(|mut it| it.pop());
+                    digest.and_then(|digest| history.restored(self.node, key, digest))
+                }
+                (_, Reply::Simple(_)) if is_flush(&command) => {
+                    self.facts.push(Fact::Flushed { keys: self.keys });
+                    Some(history.flushed(self.node))
+                }
+                (_, Reply::Integer(replicas)) if is(&command, &["WAIT"]) => {
+                    Some(Fact::WaitAnswered {
+                        offset: history.offset(),
+                        replicas: replicas as u16,
+                    })
+                }
+                _ => None,
+            };
+            self.facts.extend(fact);
+        }
+    }
+
+    /// `old` is `None` for the first answer of a process.
+    pub(super) fn compare_data(
+        &mut self,
+        (old, new): (Option<&Table>, &Table),
+        info: &Info,
+        history: &mut History,
+        questions: &mut Questions<'_, '_>,
+    ) {
+        let (before, myself) = (old.map(Table::myself), new.myself());
+        history.numbers.insert(myself.id, self.node);
+        let has_new_master = before.is_none_or(|it| it.replica_of != myself.replica_of);
+        if let Some(master) = myself.replica_of.filter(|_| has_new_master) {
+            history.replicates(self.node, master);
+        }
+        let is_released = is_master(myself) && before.is_some_and(|it| !is_master(it));
+        let (id, offset, keys) = (info.replication_id, info.replication_offset, info.keys);
+        let why = match (self.in_sync, info.in_sync) {
+            _ if before.is_none() => Some(KeyspaceChange::Loaded),
+            _ if is_released => Some(KeyspaceChange::Released),
+            (false, true) if self.copies > 0 => {
+                self.facts.push(Fact::FullResyncDone { id, offset, keys });
+                Some(KeyspaceChange::Copied)
+            }
+            (false, true) => {
+                self.facts.push(Fact::PartialResyncDone { id, offset });
+                Some(KeyspaceChange::Continued)
+            }
+            (true, false) if !has_new_master => {
+                self.facts.push(Fact::MasterLinkLost);
+                None
+            }
+            _ => None,
+        };
+        if is_released && keys == 0 && (self.copies > 0 || myself.slots.is_empty()) {
+            self.record_deletion(myself.slots.is_empty());
+        }
+        let has_lost_slots = before.is_some_and(|it| it.slots.len() > myself.slots.len());
+        if has_lost_slots && is_master(myself) && keys < self.keys && self.commands.is_empty() {
+            self.facts.push(Fact::DirtySlotsDeleted {
+                keys: self.keys - keys,
+            });
+        }
+        if let Some(why) = why {
+            self.record_version(why, history, questions);
+            self.copies = 0;
+        }
+        (self.in_sync, self.keys) = (info.in_sync && before.is_some(), keys);
+    }
+
+    /// A replica has deleted its data, for a full copy or because an operator has reset it.
+    fn record_deletion(&mut self, by_operator: bool) {
+        let (version, why) = (0, KeyspaceChange::Emptied);
+        self.facts.push(Fact::Keyspace { version, why });
+        self.facts
+            .extend(by_operator.then_some(Fact::Flushed { keys: self.keys }));
+    }
+
+    pub(in crate::worlds::real) fn record_version(
+        &mut self,
+        why: KeyspaceChange,
+        history: &History,
+        questions: &mut Questions<'_, '_>,
+    ) {
+        let version = history.version_of(self.node, questions);
+        self.facts
+            .extend(version.map(|version| Fact::Keyspace { version, why }));
+    }
+}
+
+fn is_flush(command: &CommandLine) -> bool {
+    is(command, &["FLUSHALL"]) || is(command, &["FLUSHDB"])
+}

@@ -1,0 +1,42 @@
+//! What only the log of a server says: why it waits, refuses or gives up.
+
+use redrill_node::Fact;
+
+use super::Observer;
+use crate::log::server_lines::words::Said;
+
+impl Observer {
+    pub(in crate::worlds::real) fn explain(&mut self, message: &str) {
+        let master = self.table.as_ref().and_then(|it| it.myself().replica_of);
+        let fact = match self.known.read(message.as_bytes()) {
+            Some(Said::WillAsk {
+                delay_ms,
+                rank,
+                offset,
+            }) => master.map(|master| Fact::ElectionScheduled {
+                master,
+                delay_ms: delay_ms.into(),
+                rank,
+                offset,
+                manual: self.elections.is_asked_for(),
+            }),
+            Some(Said::Refuses { to, epoch, why }) => {
+                self.known
+                    .ids
+                    .get_index(to.into())
+                    .map(|to| Fact::VoteRefused {
+                        to: *to,
+                        epoch: epoch.into(),
+                        why: Box::new(why.into()),
+                    })
+            }
+            Some(Said::Cannot(why)) => Some(Fact::FailoverUnable { why }),
+            Some(Said::ManualTimedOut) => {
+                self.elections.ask_for(None);
+                Some(Fact::ManualFailoverTimedOut)
+            }
+            _ => None,
+        };
+        self.facts.extend(fact);
+    }
+}

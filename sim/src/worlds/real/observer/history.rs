@@ -1,0 +1,137 @@
+//! All writes that servers have executed, and which of them a server has.
+//!
+//! A real server has no version of its data, and its replication offset is only a claim. But its data are the result of
+//! the writes of its shard up to some point, and each write has its own value. So we ask for the keys of the latest
+//! writes, going back until it has one. The version of that write is the version of its data.
+
+use std::collections::BTreeMap;
+
+use redrill_node::{Fact, NodeId, Word, key_digest, write_digest};
+use rustc_hash::FxHashMap;
+use sha1::{Digest, Sha1};
+
+use crate::log::trace::NodeNumber;
+use crate::worlds::real::questions::Questions;
+
+pub(in crate::worlds::real) struct History {
+    /// The version after each is its index plus one.
+    executions: Vec<Execution>,
+    /// The digests of writes, by those of their key and their value.
+    writes: FxHashMap<(u64, u64), u64>,
+    /// The same number for nodes that have ever replicated from each other.
+    shards: Vec<NodeNumber>,
+    pub(super) numbers: BTreeMap<NodeId, NodeNumber>,
+}
+
+struct Execution {
+    node: NodeNumber,
+    /// The key, and the digest of its value; `None` if all keys were deleted.
+    set: Option<(Word, u64)>,
+}
+
+impl History {
+    pub(in crate::worlds::real) fn new(ids: impl Iterator<Item = NodeId>) -> Self {
+        let numbers: BTreeMap<NodeId, NodeNumber> = ids.zip(0..).collect();
+        Self {
+            executions: Vec::new(),
+            writes: FxHashMap::default(),
+            shards: (0..numbers.len() as NodeNumber).collect(),
+            numbers,
+        }
+    }
+
+    /// The offset of the last write. It only says in which order writes were executed.
+    pub(super) const fn offset(&self) -> u64 {
+        self.executions.len() as u64
+    }
+
+    pub(super) fn replicates(&mut self, node: NodeNumber, master: NodeId) {
+        if let Some(master) = self.numbers.get(&master) {
+            let [old, new] = [node, *master].map(|it| self.shards[usize::from(it)]);
+            self.shards
+                .iter_mut()
+                .filter(|it| **it == old)
+                .for_each(|it| *it = new);
+        }
+    }
+
+    pub(super) fn set(
+        &mut self,
+        node: NodeNumber,
+        key: &Word,
+        value: &[u8],
+        expires: bool,
+    ) -> Fact {
+        let (write, digest) = (write_digest(key, value), value_digest(value, expires));
+        self.writes.insert((key_digest(key), digest), write);
+        self.executed(node, write, Some((Word::copy_from_slice(key), digest)))
+    }
+
+    /// A key with this digest of its value has moved to a node.
+    pub(super) fn restored(&mut self, node: NodeNumber, key: &Word, digest: u64) -> Option<Fact> {
+        let write = self.write_of(key, digest)?;
+        Some(self.executed(node, write, Some((Word::copy_from_slice(key), digest))))
+    }
+
+    pub(super) fn flushed(&mut self, node: NodeNumber) -> Fact {
+        self.executed(node, 0, None)
+    }
+
+    /// The write that gave a key a value.
+    pub(in crate::worlds::real) fn write_of(&self, key: &[u8], value_digest: u64) -> Option<u64> {
+        self.writes.get(&(key_digest(key), value_digest)).copied()
+    }
+
+    fn executed(&mut self, node: NodeNumber, write: u64, set: Option<(Word, u64)>) -> Fact {
+        self.executions.push(Execution { node, set });
+        let (offset, version) = (self.offset(), self.offset());
+        Fact::Wrote {
+            write,
+            offset,
+            version,
+        }
+    }
+
+    /// The version of the data of a node; `None` if it does not answer.
+    pub(super) fn version_of(
+        &self,
+        node: NodeNumber,
+        questions: &mut Questions<'_, '_>,
+    ) -> Option<u64> {
+        let shard = |node: NodeNumber| self.shards[usize::from(node)];
+        let of_shard = || {
+            let all = self.executions.iter().enumerate().rev();
+            all.filter(|(_, it)| shard(it.node) == shard(node))
+        };
+        let mut sets = of_shard().filter_map(|(index, it)| Some((index, it.set.as_ref()?)));
+        let mut count = 8;
+        loop {
+            let asked: Vec<_> = sets.by_ref().take(count).collect();
+            if asked.is_empty() {
+                let flush = of_shard().find(|(_, it)| it.set.is_none());
+                return Some(flush.map_or(0, |(index, _)| index as u64 + 1));
+            }
+            let found = questions.value_digests(asked.iter().map(|(_, (key, _))| key))?;
+            let mut asked = asked.iter().zip(found);
+            if let Some(((index, _), _)) = asked.find(|((_, (_, digest)), found)| digest == found) {
+                return Some(*index as u64 + 1);
+            }
+            count = (4 * count).min(2048);
+        }
+    }
+}
+
+/// The start of what `DEBUG DIGEST-VALUE` says about a string (`xorObjectDigest`).
+fn value_digest(value: &[u8], expires: bool) -> u64 {
+    let xor = |digest: [u8; 20], bytes: &[u8]| {
+        let hash = Sha1::digest(bytes);
+        std::array::from_fn(|index| digest[index] ^ hash[index])
+    };
+    let mix = |digest, bytes| Sha1::digest(xor(digest, bytes)).into();
+    let type_of_strings = [0; 4];
+    let mut digest: [u8; 20] = mix(mix([0; 20], &type_of_strings), value);
+    if expires {
+        digest = xor(digest, b"!!expire!!");
+    }
+    u64::from_be_bytes(std::array::from_fn(|index| digest[index]))
+}

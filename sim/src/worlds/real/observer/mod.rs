@@ -1,0 +1,307 @@
+//! Finds out from outside what a real server does, and says it in the facts of the event log.
+//!
+//! The evidence is what the server reads and writes, and its answers to our questions. An answer costs as much as several
+//! turns, so we ask only if something may have changed: after a log line, an operator's command, or a packet that the last
+//! table does not explain, and while a peer is silent for so long that it may be suspected.
+//!
+//! Between two answers a server may do several things, in an order that we cannot see. We record them in the order in
+//! which they are legal. So the checkers can miss a broken rule within one turn, but they raise no false alarm.
+
+mod changes;
+mod data;
+mod elections;
+mod explanations;
+mod failures;
+mod history;
+mod table;
+mod traffic;
+
+use std::collections::BTreeMap;
+
+use redrill_node::{
+    Body, CommandLine, Config, Fact, Header, Message, NodeId, Reply, SavedState, StateReason,
+    WriteRefusals,
+};
+
+use super::questions::Questions;
+use crate::director::status::ServerStatus;
+use crate::log::server_lines::phrases::Known;
+use crate::log::trace::NodeNumber;
+use elections::{Elections, failover_of};
+use failures::{Failures, mark_of};
+pub(super) use history::History;
+use table::{Table, is_master};
+use traffic::Heard;
+pub(super) use traffic::{Traffic, is};
+
+/// We ask at least this often, in case something has changed without any sign.
+const SEEN_WITHIN_US: u64 = 1_000_000;
+
+/// The commands of clients, which change nothing that we ask for.
+const ORDINARY: [&[&str]; 7] = [
+    &["SET"],
+    &["GET"],
+    &["WAIT"],
+    &["ASKING"],
+    &["AUTH"],
+    &["READONLY"],
+    &["CLUSTER", "SLOTS"],
+];
+
+/// What we know about one process.
+#[derive(Default)]
+pub(super) struct Observer {
+    node: NodeNumber,
+    /// What is not recorded yet.
+    pub(super) facts: Vec<Fact>,
+    now_us: u64,
+    /// `cluster-node-timeout`.
+    timeout_us: u64,
+    /// Whether its timers can change something without a sign, because of its settings or a jump of its clock.
+    pub(super) is_unpredictable: bool,
+    must_ask: bool,
+    answered_us: Option<u64>,
+
+    /// From its last answer, and before that from its state file.
+    table: Option<Table>,
+    /// The config epochs of masters, as we have recorded them.
+    epochs: BTreeMap<NodeId, u64>,
+    state_ok: bool,
+    pub(super) refusals: WriteRefusals,
+    in_sync: bool,
+    keys: u64,
+    /// Full copies that it has begun since it was last in sync.
+    pub(super) copies: u16,
+    failures: Failures,
+    elections: Elections,
+    /// The ids in its log.
+    known: Known,
+    /// The header of each peer's last packet, and when the node read it, µs.
+    last_packets: BTreeMap<NodeId, (Header, u64)>,
+
+    // Since its last answer:
+    commands: Vec<CommandLine>,
+    executed: Vec<(CommandLine, Reply)>,
+    requests_for_votes: Vec<Header>,
+    /// The owners that UPDATE packets were about.
+    updates: Vec<NodeId>,
+}
+
+impl Observer {
+    /// A process starts, with its state file if it has one.
+    pub(super) fn new(node: NodeNumber, config: &Config, state: Option<SavedState>) -> Self {
+        let mut observer = Self {
+            node,
+            timeout_us: config
+                .cluster_node_timeout_ms
+                .unsigned_abs()
+                .saturating_mul(1_000),
+            is_unpredictable: config.maxmemory_bytes > 0 || config.min_replicas_to_write > 0,
+            ..Self::default()
+        };
+        if let Some(state) = state {
+            observer.start_with(
+                Table::new(&state.nodes, state.current_epoch),
+                Some(state.last_vote_epoch),
+            );
+        }
+        observer
+    }
+
+    fn start_with(&mut self, table: Option<Table>, last_vote_epoch: Option<u64>) {
+        let Some(table) = table else { return };
+        self.facts.push(Fact::Started {
+            id: table.myself().id,
+            restored: last_vote_epoch.is_some(),
+            current_epoch: table.current_epoch,
+            last_vote_epoch: last_vote_epoch.unwrap_or(0),
+        });
+        table.restored(&mut self.facts);
+        table.peers().for_each(|peer| self.failures.adopt(peer));
+        let masters = table.nodes.values().filter(|it| is_master(it));
+        self.epochs = masters.map(|it| (it.id, it.config_epoch)).collect();
+        self.table = Some(table);
+    }
+
+    pub(super) fn is_replica(&self) -> bool {
+        self.table
+            .as_ref()
+            .is_some_and(|it| !is_master(it.myself()))
+    }
+
+    pub(super) const fn has_answered(&self) -> bool {
+        self.answered_us.is_some()
+    }
+
+    pub(super) const fn ask_soon(&mut self) {
+        self.must_ask = true;
+    }
+
+    /// Whether the server may have changed. `has_run_timers`: its cron may have run.
+    pub(super) fn should_ask(&self, has_run_timers: bool) -> bool {
+        let (Some(table), Some(answered_us)) = (&self.table, self.answered_us) else {
+            return true;
+        };
+        let may_be_suspected = |id| {
+            let heard_us = self.last_packets.get(&id).map_or(0, |it| it.1);
+            self.now_us + 1_000 >= heard_us + self.timeout_us
+        };
+        let mut trusted = table.peers().filter(|it| mark_of(it).is_none());
+        self.must_ask
+            || has_run_timers
+                && (self.is_unpredictable
+                    || self.now_us >= answered_us + SEEN_WITHIN_US
+                    || trusted.any(|it| may_be_suspected(it.id)))
+    }
+
+    /// Takes what the server has read and written.
+    pub(super) fn listen(&mut self, traffic: &mut Traffic, now_us: u64) {
+        self.now_us = now_us;
+        // Without a state file, we know the node only from its first answer.
+        let Some(table) = self.table.take() else {
+            return;
+        };
+        for heard in traffic.heard.drain(..) {
+            match heard {
+                Heard::Read(message, at_us) => self.read(message, at_us, &table),
+                Heard::Sent(message, to) => self.sent(message, to, &table),
+                Heard::Undecodable(error) => self.facts.push(Fact::BadPacket {
+                    error: error.into(),
+                }),
+                Heard::Asked(command) if ORDINARY.iter().any(|it| is(&command, it)) => {}
+                Heard::Asked(command) => self.asked(command),
+                Heard::Answered(command, reply) => self.answered(command, reply),
+                Heard::Sync { is_full } => {
+                    self.copies += u16::from(is_full && self.copies < u16::MAX);
+                    self.in_sync = false;
+                    self.facts.push(Fact::SyncStarted { from: None });
+                }
+            }
+        }
+        self.table = Some(table);
+    }
+
+    fn read(&mut self, message: Message, at_us: u64, table: &Table) {
+        self.must_ask |= !table.agrees_with(&message);
+        self.failures.read(&message, at_us, &mut self.facts);
+        self.elections.read(&message, &mut self.facts);
+        if let Body::Update { node, .. } = message.body {
+            self.updates.push(node);
+        }
+        self.last_packets
+            .insert(message.header.sender, (message.header, at_us));
+    }
+
+    fn sent(&mut self, message: Message, to: std::net::SocketAddr, table: &Table) {
+        self.must_ask = true;
+        if let Body::Fail(failed) = message.body {
+            (self.failures).marks(
+                failed,
+                table,
+                (self.now_us, self.timeout_us),
+                &mut self.facts,
+            );
+        } else if message.body == Body::FailoverAuthAck {
+            self.facts
+                .extend(self.elections.voted(&message.header, to, table));
+        } else if message.body == Body::FailoverAuthRequest {
+            self.requests_for_votes.push(message.header);
+        }
+    }
+
+    fn asked(&mut self, command: CommandLine) {
+        self.must_ask = true;
+        if let how @ Some(_) = failover_of(&command) {
+            self.elections.ask_for(how);
+        }
+        if is(&command, &["CONFIG", "SET"]) {
+            self.is_unpredictable = true;
+            let mut pairs = command.chunks_exact(2);
+            let timeout = pairs.find(|it| it[0].eq_ignore_ascii_case(b"cluster-node-timeout"));
+            let timeout_ms =
+                timeout.and_then(|it| String::from_utf8_lossy(&it[1]).parse::<u64>().ok());
+            self.timeout_us = timeout_ms.map_or(self.timeout_us, |ms| ms.saturating_mul(1_000));
+        }
+        self.commands.push(command);
+    }
+
+    fn answered(&mut self, command: CommandLine, reply: Reply) {
+        match (failover_of(&command), &reply) {
+            (Some(_), Reply::Error(_)) => self.elections.ask_for(None),
+            (Some(how), _) => self.facts.push(Fact::ManualFailoverAccepted { how }),
+            (None, Reply::Error(error)) => {
+                let is_refusal = ["OOM", "MISCONF", "NOREPLICAS"]
+                    .iter()
+                    .any(|it| error.starts_with(it));
+                self.must_ask |= is_refusal && !self.refusals.any();
+            }
+            (None, _) => {
+                self.must_ask |= self.refusals.any() && is(&command, &["SET"]);
+                self.executed.push((command, reply));
+            }
+        }
+    }
+
+    /// Records what can be said without a new answer.
+    pub(super) fn conclude(&mut self, history: &mut History, questions: &mut Questions<'_, '_>) {
+        if self.state_ok && !self.is_replica() {
+            self.record_writes(history, questions);
+        }
+        self.record_requests_for_votes();
+    }
+
+    fn record_requests_for_votes(&mut self) {
+        if let Some(table) = &self.table {
+            for header in self.requests_for_votes.drain(..) {
+                self.elections.requested(&header, table, &mut self.facts);
+            }
+        }
+    }
+
+    /// Records everything up to a new answer.
+    pub(super) fn conclude_from(
+        &mut self,
+        status: &ServerStatus,
+        history: &mut History,
+        questions: &mut Questions<'_, '_>,
+    ) {
+        let read = || Table::new(status.nodes(), status.info.current_epoch);
+        if self.table.is_none() {
+            self.start_with(read(), None);
+        }
+        if self.state_ok && !self.is_replica() {
+            self.record_writes(history, questions);
+        }
+        let (Some(old), Some(new)) = (self.table.take(), read()) else {
+            return;
+        };
+        self.compare_tables(&old, &new, status.info.replication_offset);
+        let answered = self.answered_us.map(|_| &old);
+        self.compare_data((answered, &new), &status.info, history, questions);
+        self.compare_service(&new, status.info.state_ok, questions);
+        self.table = Some(new);
+        self.record_writes(history, questions);
+        self.record_requests_for_votes();
+        self.commands.clear();
+        self.updates.clear();
+        (self.must_ask, self.answered_us) = (false, Some(self.now_us));
+    }
+
+    fn compare_service(&mut self, table: &Table, ok: bool, questions: &mut Questions<'_, '_>) {
+        if std::mem::replace(&mut self.state_ok, ok) != ok {
+            let why = if ok {
+                StateReason::AllGood
+            } else {
+                table.why_down()
+            };
+            self.facts.push(Fact::ClusterState { ok, why });
+        }
+        let refusals = match table.myself().slots.is_empty() {
+            true => WriteRefusals::default(),
+            false => questions.refusals(table.myself()).unwrap_or(self.refusals),
+        };
+        if std::mem::replace(&mut self.refusals, refusals) != refusals {
+            self.facts.push(Fact::Service { refusals });
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! Decodes what a server reads from its sockets and writes to them.
+//!
+//! We listen at the server's side of the kernel's buffers. So we hear a packet when the server gets it, which after a
+//! pause is long after it arrived.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddr;
+
+use bytes::{Buf, BytesMut};
+use memchr::memmem::find;
+use redrill_node::formats::resp::{RequestDecoder, decode_reply};
+use redrill_node::{CommandLine, Message, MessageKind, Reply, bus};
+
+use crate::machine::network::Port;
+use crate::worlds::real::kernel::ObjectId;
+
+#[derive(Default)]
+pub(in crate::worlds::real) struct Traffic {
+    links: BTreeMap<ObjectId, Link>,
+    pub(super) heard: Vec<Heard>,
+    pub(in crate::worlds::real) bus_bytes: u64,
+    /// Whether to change the replication id in the next `PSYNC`, so that the master does not know it.
+    pub(in crate::worlds::real) forgets_history: bool,
+}
+
+pub(super) enum Heard {
+    /// With the time, µs.
+    Read(Message, u64),
+    /// A packet that is not a ping, and where it goes.
+    Sent(Message, SocketAddr),
+    Undecodable(String),
+    Asked(CommandLine),
+    Answered(CommandLine, Reply),
+    /// A master has answered the `PSYNC` of this node.
+    Sync {
+        is_full: bool,
+    },
+}
+
+struct Link {
+    kind: Kind,
+    peer: SocketAddr,
+    /// Bytes that are no whole packet, command or reply yet.
+    read: BytesMut,
+    written: BytesMut,
+}
+
+enum Kind {
+    Bus,
+    /// With the commands that have no reply yet.
+    Client(RequestDecoder, VecDeque<CommandLine>),
+    /// The node has opened it to another server, and may ask for its data.
+    Outgoing {
+        has_asked: bool,
+    },
+}
+
+impl Traffic {
+    pub(in crate::worlds::real) fn opened(
+        &mut self,
+        object: ObjectId,
+        port: Port,
+        peer: SocketAddr,
+        is_own: bool,
+    ) {
+        let kind = match (port, is_own) {
+            (Port::Bus, _) => Kind::Bus,
+            (Port::Client, true) => Kind::Outgoing { has_asked: false },
+            (Port::Client, false) => Kind::Client(RequestDecoder::new(), VecDeque::new()),
+        };
+        let (read, written) = Default::default();
+        self.links.insert(
+            object,
+            Link {
+                kind,
+                peer,
+                read,
+                written,
+            },
+        );
+    }
+
+    pub(in crate::worlds::real) fn closed(&mut self, object: ObjectId) {
+        self.links.remove(&object);
+    }
+
+    pub(in crate::worlds::real) fn read(&mut self, object: ObjectId, bytes: &[u8], now_us: u64) {
+        let Some(link) = self.links.get_mut(&object) else {
+            return;
+        };
+        link.read.extend_from_slice(bytes);
+        let is_over = match &mut link.kind {
+            Kind::Bus => {
+                let packets = std::iter::from_fn(|| next_packet(&mut link.read, |_| true));
+                self.heard
+                    .extend(packets.map(|it| {
+                        it.map_or_else(Heard::Undecodable, |it| Heard::Read(it, now_us))
+                    }));
+                false
+            }
+            Kind::Client(decoder, open) => {
+                read_commands(decoder, &mut link.read, open, &mut self.heard)
+            }
+            Kind::Outgoing { has_asked } => {
+                let read = std::mem::take(&mut link.read);
+                let answer = read.trim_ascii_start();
+                let is_answer = *has_asked && answer.starts_with(b"+");
+                let is_full = !answer.starts_with(b"+CONTINUE");
+                self.heard
+                    .extend(is_answer.then_some(Heard::Sync { is_full }));
+                is_answer
+            }
+        };
+        if is_over {
+            self.links.remove(&object);
+        }
+    }
+
+    pub(in crate::worlds::real) fn wrote(&mut self, object: ObjectId, bytes: &[u8]) {
+        let Some(link) = self.links.get_mut(&object) else {
+            return;
+        };
+        match &mut link.kind {
+            Kind::Bus => {
+                self.bus_bytes += bytes.len() as u64;
+                link.written.extend_from_slice(bytes);
+                let is_decision = |kind| !matches!(kind, MessageKind::Ping | MessageKind::Pong);
+                let packets = std::iter::from_fn(|| next_packet(&mut link.written, is_decision));
+                self.heard.extend(
+                    packets.map(|it| {
+                        it.map_or_else(Heard::Undecodable, |it| Heard::Sent(it, link.peer))
+                    }),
+                );
+            }
+            Kind::Client(_, open) => {
+                link.written.extend_from_slice(bytes);
+                while let Ok(Some((reply, length))) = decode_reply(&link.written) {
+                    link.written.advance(length);
+                    self.heard.extend(
+                        open.pop_front()
+                            .map(|command| Heard::Answered(command, reply)),
+                    );
+                }
+            }
+            Kind::Outgoing { has_asked } => *has_asked |= bytes.starts_with(PSYNC),
+        }
+    }
+
+    /// The bytes that are sent for those that the server writes. They have the same length.
+    pub(in crate::worlds::real) fn rewritten<'b>(&mut self, bytes: &'b [u8]) -> Cow<'b, [u8]> {
+        const ID: &[u8] = b"$40\r\n";
+        let mut bytes = Cow::Borrowed(bytes);
+        if bytes.starts_with(PSYNC) && std::mem::take(&mut self.forgets_history) {
+            let id = find(&bytes, ID).and_then(|at| {
+                bytes
+                    .to_mut()
+                    .get_mut(at + ID.len()..)?
+                    .first_chunk_mut::<40>()
+            });
+            id.into_iter().for_each(|id| id.fill(b'f'));
+        }
+        bytes
+    }
+}
+
+const PSYNC: &[u8] = b"*3\r\n$5\r\nPSYNC\r\n";
+
+/// Returns whether the client is a replica. What follows on its connection are no replies.
+fn read_commands(
+    decoder: &mut RequestDecoder,
+    bytes: &mut BytesMut,
+    open: &mut VecDeque<CommandLine>,
+    heard: &mut Vec<Heard>,
+) -> bool {
+    loop {
+        let command = match decoder.next(bytes) {
+            Ok(Some(request)) => request.command,
+            Ok(None) => return false,
+            Err(_) => return true,
+        };
+        if ["REPLCONF", "PSYNC", "SYNC"]
+            .iter()
+            .any(|name| is(&command, &[name]))
+            || is(&command, &["CLUSTER", "SYNCSLOTS"])
+        {
+            return true;
+        }
+        heard.push(Heard::Asked(command.clone()));
+        open.push_back(command);
+    }
+}
+
+/// Whether a command begins with these words.
+pub(in crate::worlds::real) fn is(command: &CommandLine, start: &[&str]) -> bool {
+    let mut words = command.iter();
+    start.iter().all(|wanted| {
+        words
+            .next()
+            .is_some_and(|word| word.eq_ignore_ascii_case(wanted.as_bytes()))
+    })
+}
+
+/// Decodes the next whole packet that is about the cluster itself. Newer servers have shorter packets for messages of
+/// clients and modules, so we find the packets ourselves.
+fn next_packet(
+    bytes: &mut BytesMut,
+    is_wanted: impl Fn(MessageKind) -> bool,
+) -> Option<Result<Message, String>> {
+    loop {
+        let &[_, _, _, _, a, b, c, d, _, _, _, _, high, low] = bytes.first_chunk()?;
+        let length = (u32::from_be_bytes([a, b, c, d]) as usize).max(1);
+        let packet = bytes.get(..length)?;
+        let kind = MessageKind::from_wire(u16::from_be_bytes([high, low]));
+        let kind = kind.filter(|it| {
+            !matches!(
+                it,
+                MessageKind::Publish | MessageKind::PublishShard | MessageKind::Module
+            )
+        });
+        let message = kind.is_some_and(&is_wanted).then(|| bus::decode(packet));
+        bytes.advance(length);
+        if let Some(message) = message {
+            return Some(message.map_err(|error| error.to_string()));
+        }
+    }
+}

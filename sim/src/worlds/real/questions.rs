@@ -1,0 +1,202 @@
+//! What we ask a server, on private connections and in no simulated time.
+
+use bytes::{Buf, BytesMut};
+use redrill_node::formats::resp::{decode_reply, encode_command};
+use redrill_node::{Reply, SavedNode, Word, WriteRefusals, key_slot};
+use redrill_process::Turn;
+
+use super::config::USER;
+use super::kernel::{Kernel, Outside, PrivateConnection};
+use crate::client::operator::show;
+use crate::director::status::ServerStatus;
+
+/// Our connections to one process.
+#[derive(Default)]
+pub(super) struct Connections {
+    for_reads: Connection,
+    /// A write waits while writes are paused, and so does everything after it on its connection.
+    for_writes: Connection,
+    /// A key in the slots of the node.
+    own_key: u32,
+}
+
+#[derive(Default)]
+struct Connection {
+    open: Option<PrivateConnection>,
+    /// Replies that are still to come, and that we no longer need.
+    late: usize,
+}
+
+pub(super) struct Questions<'a, 'o> {
+    pub(super) kernel: &'a mut Kernel,
+    pub(super) outside: &'a mut Outside<'o>,
+    pub(super) connections: &'a mut Connections,
+    pub(super) port: u16,
+    /// Set if the process spins or hangs.
+    pub(super) failure: Option<Turn>,
+}
+
+/// Why there is no status.
+pub(super) enum NoStatus {
+    Silent,
+    Loading,
+    Busy,
+    /// The answers are not those of a cluster node.
+    Unreadable(String),
+}
+
+impl Connections {
+    /// Whether the write that waited for the end of a pause has been answered.
+    pub(super) fn has_news(&self, kernel: &mut Kernel) -> bool {
+        let waiting = self.for_writes.open.filter(|_| self.for_writes.late > 0);
+        waiting
+            .and_then(|it| kernel.received_privately(it))
+            .is_some_and(|it| !it.is_empty())
+    }
+}
+
+impl Questions<'_, '_> {
+    pub(super) fn status(&mut self) -> Result<ServerStatus, NoStatus> {
+        // Redis 6.2 takes one section at a time.
+        let commands = [
+            ["CLUSTER", "NODES"],
+            ["CLUSTER", "INFO"],
+            ["INFO", "replication"],
+            ["INFO", "memory"],
+            ["INFO", "keyspace"],
+        ];
+        let replies = self.ask(&commands).ok_or(NoStatus::Silent)?;
+        let texts: Vec<String> = replies.iter().map(show).collect();
+        let is_error = |start| {
+            texts.iter().any(|it| {
+                it.strip_prefix("(error) ")
+                    .is_some_and(|it| it.starts_with(start))
+            })
+        };
+        if is_error("LOADING") {
+            return Err(NoStatus::Loading);
+        } else if is_error("BUSY") {
+            return Err(NoStatus::Busy);
+        } else if let Some(error) = replies.iter().find(|it| matches!(it, Reply::Error(_))) {
+            return Err(NoStatus::Unreadable(show(error)));
+        }
+        let status = ServerStatus::parse(&texts[0], &texts[1], &texts[2..].concat());
+        status.map_err(|error| NoStatus::Unreadable(error.to_string()))
+    }
+
+    /// Why a master would refuse a write now; `None` if that cannot be seen, because its cluster is down. We send a write
+    /// with a wrong argument: the server checks everything else first, and changes nothing.
+    pub(super) fn refusals(&mut self, myself: &SavedNode) -> Option<WriteRefusals> {
+        let is_stable =
+            |slot| myself.slots.contains(slot) && myself.migrating.iter().all(|it| it.0 != slot);
+        myself.slots.iter().find(|slot| is_stable(*slot))?;
+        let key = (self.connections.own_key..)
+            .find(|key| is_stable(key_slot(key.to_string().as_bytes())))?;
+        self.connections.own_key = key;
+        let mut connection = std::mem::take(&mut self.connections.for_writes);
+        let replies = self.ask_on(
+            &mut connection,
+            &[["SETRANGE", &key.to_string(), "-1", "x"]],
+        );
+        self.connections.for_writes = connection;
+        let mut refusals = WriteRefusals::default();
+        match replies.as_deref() {
+            None => refusals.paused = true,
+            Some([Reply::Error(error)]) => match error.split(' ').next()? {
+                "ERR" => {}
+                "OOM" => refusals.out_of_memory = true,
+                "MISCONF" => refusals.disk_failed = true,
+                "NOREPLICAS" => refusals.too_few_replicas = true,
+                _ => return None,
+            },
+            Some(_) => return None,
+        }
+        Some(refusals)
+    }
+
+    /// The start of `DEBUG DIGEST-VALUE` for each key, which is 0 if it does not exist. Unlike `GET`, it works in any role
+    /// and cluster state.
+    pub(super) fn value_digests<'k>(
+        &mut self,
+        keys: impl Iterator<Item = &'k Word>,
+    ) -> Option<Vec<u64>> {
+        let start: [&[u8]; 2] = [b"DEBUG", b"DIGEST-VALUE"];
+        let command: Vec<&[u8]> = start.into_iter().chain(keys.map(AsRef::as_ref)).collect();
+        match self.ask(&[command])?.pop()? {
+            Reply::Array(digests) => digests.iter().map(digest_in).collect(),
+            _ => None,
+        }
+    }
+
+    pub(super) fn keyspace_digest(&mut self) -> Option<u64> {
+        digest_in(self.ask(&[["DEBUG", "DIGEST"]])?.first()?)
+    }
+
+    /// The replies to some commands; `None` if the server cannot answer now.
+    pub(super) fn ask<C: AsRef<[W]>, W: AsRef<[u8]>>(
+        &mut self,
+        commands: &[C],
+    ) -> Option<Vec<Reply>> {
+        let mut connection = std::mem::take(&mut self.connections.for_reads);
+        let replies = self.ask_on(&mut connection, commands);
+        self.connections.for_reads = connection;
+        replies
+    }
+
+    fn ask_on<C: AsRef<[W]>, W: AsRef<[u8]>>(
+        &mut self,
+        connection: &mut Connection,
+        commands: &[C],
+    ) -> Option<Vec<Reply>> {
+        if !self.kernel.can_be_asked() || self.failure.is_some() {
+            return None;
+        }
+        let mut bytes = BytesMut::new();
+        // A server closes idle connections (`timeout`), and so may an operator.
+        connection.open = connection
+            .open
+            .filter(|it| self.kernel.keep_private(*it, self.outside));
+        let open = match connection.open {
+            Some(open) => {
+                self.skip_late(open, &mut connection.late);
+                Some(open).filter(|_| connection.late == 0)?
+            }
+            None => {
+                encode_command(&["AUTH", USER, USER], &mut bytes);
+                connection.late = 1;
+                *connection
+                    .open
+                    .insert(self.kernel.connect_privately(self.port)?)
+            }
+        };
+        for command in commands {
+            encode_command(command.as_ref(), &mut bytes);
+        }
+        self.kernel.send_privately(open, &bytes);
+        self.failure = self.kernel.ask(self.outside).err();
+        self.skip_late(open, &mut connection.late);
+        let replies: Vec<Reply> = std::iter::from_fn(|| self.next_reply(open)).collect();
+        connection.late += commands.len().saturating_sub(replies.len());
+        Some(replies).filter(|replies| replies.len() == commands.len())
+    }
+
+    fn skip_late(&mut self, open: PrivateConnection, late: &mut usize) {
+        while *late > 0 && self.next_reply(open).is_some() {
+            *late -= 1;
+        }
+    }
+
+    fn next_reply(&mut self, open: PrivateConnection) -> Option<Reply> {
+        let received = self.kernel.received_privately(open)?;
+        let (reply, length) = decode_reply(received).ok()??;
+        received.advance(length);
+        Some(reply)
+    }
+}
+
+fn digest_in(reply: &Reply) -> Option<u64> {
+    match reply {
+        Reply::Simple(hex) => u64::from_str_radix(hex.get(..16)?, 16).ok(),
+        _ => None,
+    }
+}

@@ -1,0 +1,99 @@
+//! The log of a server. It explains what the server did and why it ended, and no verdict rests on its wording.
+
+use std::collections::VecDeque;
+
+use redrill_node::Fact;
+use redrill_process::Ended;
+
+use crate::scenario::passwords::HIDDEN;
+
+/// How many lines a message about a server shows.
+const LAST_LINES: usize = 6;
+
+#[derive(Default)]
+pub(super) struct ServerLog {
+    /// What the server has printed, and what is not a whole line yet.
+    pub(super) unread: Vec<u8>,
+    last: VecDeque<String>,
+    /// The condition of a failed assertion, or the message of a panic.
+    assertion: Option<String>,
+    pub(super) reads_processor_counter: bool,
+}
+
+impl ServerLog {
+    /// Takes the whole lines. A server repeats a line of its configuration that it refuses, and the command during which
+    /// it crashes, so we remove the passwords.
+    pub(super) fn take_lines(&mut self, passwords: &[String]) -> Vec<String> {
+        let end = memchr::memrchr(b'\n', &self.unread).map_or(0, |last| last + 1);
+        let text: Vec<u8> = self.unread.drain(..end).collect();
+        let hide = |line: &str| match message(line) == line || line.contains("argv") {
+            true => passwords
+                .iter()
+                .fold(line.to_owned(), |line, it| line.replace(it, HIDDEN)),
+            false => line.to_owned(),
+        };
+        let lines: Vec<String> = String::from_utf8_lossy(&text).lines().map(hide).collect();
+        lines.iter().for_each(|line| self.note(line));
+        lines
+    }
+
+    fn note(&mut self, line: &str) {
+        let message = message(line);
+        let condition = message
+            .strip_prefix("==> ")
+            .and_then(|it| it.split_once(" '")?.1.strip_suffix("' is not true"));
+        let found = condition.or_else(|| message.strip_prefix("Guru Meditation: "));
+        self.assertion = self.assertion.take().or(found.map(str::to_owned));
+        self.reads_processor_counter |= message.starts_with("monotonic clock: X86 TSC");
+        if !line.trim().is_empty() {
+            self.last.push_back(line.to_owned());
+            self.last
+                .drain(..self.last.len().saturating_sub(LAST_LINES));
+        }
+    }
+
+    /// Why a process ended itself; `None` after an orderly shutdown.
+    pub(super) fn fatal(&self, ended: Ended) -> Option<Fact> {
+        match (ended, &self.assertion) {
+            (Ended::Exit(0), _) => None,
+            (_, Some(condition)) => Some(Fact::assertion_failed(condition)),
+            (Ended::Signal(signal), None) => {
+                Some(Fact::crashed_in(&format!("the server (signal {signal})")))
+            }
+            (Ended::Exit(code), None) => {
+                let last = self.last.back().map_or("", |line| message(line));
+                Some(Fact::Fatal {
+                    error: format!("exit code {code}: {last}").into(),
+                })
+            }
+        }
+    }
+
+    /// The end of a message about a server.
+    pub(super) fn last_lines(&self) -> String {
+        let printable = |line: &String| {
+            line.chars()
+                .filter(|it| !it.is_control())
+                .take(200)
+                .collect::<String>()
+        };
+        let lines: String = self
+            .last
+            .iter()
+            .map(|line| format!("\n  {}", printable(line)))
+            .collect();
+        match lines.is_empty() {
+            true => "It printed nothing.".to_owned(),
+            false => format!("Its last lines:{lines}"),
+        }
+    }
+}
+
+/// A line without the process id, the time and the level: `7:M 14 Nov 2023 22:13:20.000 * message`.
+pub(super) fn message(line: &str) -> &str {
+    let mut words = line.splitn(7, ' ');
+    match (words.nth(5), words.next()) {
+        (Some("." | "-" | "*" | "#"), Some(message)) => message,
+        _ => line,
+    }
+}

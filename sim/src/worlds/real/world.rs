@@ -1,0 +1,223 @@
+//! What the director can do to real servers.
+
+use std::net::SocketAddr;
+
+use redrill_node::{CommandLine, Reply, Word, write_digest_of};
+
+use super::clients::ClientHost;
+use super::host::{Host, Running};
+use super::observer::is;
+use super::{RealWorld, folder_error};
+use crate::client::{Client, Setup, WrittenKey};
+use crate::director::status::NodeStatus;
+use crate::director::world::{CommandId, KeyReply, KeyRequest, World};
+use crate::log::trace::NodeNumber;
+use crate::machine::disk::HostDisk;
+use crate::machine::network::{FaultNumber, Network};
+use crate::scenario::{CrashKind, NodeChange};
+
+impl RealWorld<'_> {
+    fn server(&self, node: NodeNumber) -> Option<&Running> {
+        self.hosts[usize::from(node)].server.as_ref()
+    }
+
+    fn host(&mut self, node: NodeNumber) -> &mut Host {
+        &mut self.hosts[usize::from(node)]
+    }
+
+    fn on_server(&mut self, node: NodeNumber, work: impl FnOnce(&mut Running)) {
+        self.host(node).server.as_mut().map(work);
+    }
+
+    /// The director uses two commands that not every server has.
+    fn translate(&mut self, node: NodeNumber, command: CommandLine) -> CommandLine {
+        let words = |text: &str| {
+            text.split(' ')
+                .map(|it| Word::copy_from_slice(it.as_bytes()))
+                .collect::<Vec<_>>()
+        };
+        if is(&command, &["DEBUG", "RESYNC"]) {
+            self.on_server(node, |server| {
+                server.traffic.forgets_history = server.observer.is_replica()
+            });
+            return words("CLIENT KILL TYPE master").into();
+        }
+        let engine = self.host(node).config.engine;
+        let is_redis_6 = self
+            .run
+            .servers
+            .of(engine)
+            .is_some_and(|it| super::config::is_redis_6(it.build.engine));
+        if !is_redis_6 || !is(&command, &["CLUSTER", "ADDSLOTSRANGE"]) {
+            return command;
+        }
+        let number = |word: &Word| String::from_utf8_lossy(word).parse::<u16>().unwrap_or(0);
+        let slots = command[2..]
+            .chunks_exact(2)
+            .flat_map(|it| number(&it[0])..=number(&it[1]));
+        let slots = slots.map(|slot| Word::from(slot.to_string().into_bytes()));
+        words("CLUSTER ADDSLOTS").into_iter().chain(slots).collect()
+    }
+}
+
+impl World for RealWorld<'_> {
+    fn look(&self, node: NodeNumber, look: &mut dyn FnMut(&dyn NodeStatus)) -> bool {
+        let status = self.server(node).and_then(|it| it.status.as_ref());
+        status.map(|status| look(status)).is_some()
+    }
+
+    fn read(&mut self, node: NodeNumber, key: &WrittenKey, request: KeyRequest) -> KeyReply {
+        if !self.answers(node) {
+            return KeyReply::Silent;
+        }
+        let get: &[&[u8]] = &[b"GET", &key.key];
+        let reply = self.on_host(node, |host, run| {
+            host.ask(run, |questions, _, history| {
+                let mut replies = match request {
+                    KeyRequest::Get => questions.ask(&[get])?,
+                    KeyRequest::Asking => questions.ask(&[&[&b"ASKING"[..]], get])?,
+                    KeyRequest::Stored => match questions
+                        .value_digests([&key.key].into_iter())?
+                        .pop()?
+                    {
+                        0 => return Some(KeyReply::Found(None)),
+                        digest => {
+                            return Some(KeyReply::Found(Some(history.write_of(&key.key, digest)?)));
+                        }
+                    },
+                };
+                Some(match replies.pop()? {
+                    Reply::Bulk(value) => {
+                        KeyReply::Found(Some(write_digest_of(key.digest, &value)))
+                    }
+                    Reply::Error(text) => KeyReply::Error(text.into_owned()),
+                    _ => KeyReply::Found(None),
+                })
+            })
+        });
+        reply.flatten().flatten().unwrap_or(KeyReply::Silent)
+    }
+
+    fn answers(&self, node: NodeNumber) -> bool {
+        self.server(node)
+            .is_some_and(|it| !it.is_frozen && it.status.is_some() && it.kernel.can_be_asked())
+    }
+
+    fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr) {
+        self.on_host(node, |host, run| {
+            if let Some(engine) = change.engine {
+                host.config.set_engine(engine);
+            }
+            if change.new_address {
+                host.config.announce_ip = Some(address.ip());
+                run.addresses.change(node, address);
+            }
+            match change.empty_disk {
+                true => host.folder.erase().map_err(folder_error),
+                false => Ok(()),
+            }
+        });
+    }
+
+    fn start(&mut self, node: NodeNumber) {
+        self.run.sockets.network.set_powered_off(node, false);
+        self.on_host(node, Host::start);
+    }
+
+    fn crash(&mut self, node: NodeNumber, how: CrashKind) {
+        match how {
+            CrashKind::Shutdown => {
+                self.on_host(node, Host::record_last_data);
+                return self.on_server(node, |server| server.kernel.terminate());
+            }
+            CrashKind::PowerOff => self.run.sockets.lose_power(node, self.run.now_us),
+            CrashKind::Kill => {}
+        }
+        self.on_host(node, |host, run| host.kill(how, run));
+    }
+
+    fn runs(&self, node: NodeNumber) -> bool {
+        self.server(node).is_some()
+    }
+
+    fn freeze(&mut self, node: NodeNumber) {
+        self.on_server(node, |server| server.is_frozen = true);
+    }
+
+    fn thaw(&mut self, node: NodeNumber) {
+        self.on_server(node, |server| {
+            if std::mem::take(&mut server.is_frozen) {
+                server.kernel.continued();
+            }
+        });
+    }
+
+    fn change_network(&mut self, change: &mut dyn FnMut(&mut Network)) {
+        let (sockets, now_us) = (&mut self.run.sockets, self.run.now_us);
+        sockets.update_all(now_us);
+        change(&mut sockets.network);
+        (self.run.recorder.borrow_mut()).contact(now_us, &sockets.network, self.numbers.nodes);
+        self.pass_news();
+    }
+
+    fn jump_clock(&mut self, node: NodeNumber, by_ms: i64) {
+        self.host(node).clock.jump(by_ms);
+        self.on_server(node, |server| {
+            server.kernel.jump_clock(by_ms);
+            server.observer.is_unpredictable = true;
+        });
+    }
+
+    fn change_disk(&mut self, node: NodeNumber, change: &dyn Fn(&mut HostDisk)) {
+        change(&mut self.host(node).folder.disk);
+    }
+
+    fn take_processor(&mut self, node: NodeNumber, fault: FaultNumber, share: Option<f64>) {
+        self.host(node).processor.take(fault, share);
+    }
+
+    fn operate(&mut self, id: CommandId, node: NodeNumber, command: CommandLine, timeout_us: u64) {
+        let command = self.translate(node, command);
+        let route = (self.numbers.operator(), self.run.addresses.of(node));
+        self.operator
+            .send(id, route, command, timeout_us, &mut self.run);
+    }
+
+    fn start_clients(&mut self) {
+        let (scenario, plan) = (self.run.scenario, self.run.plan);
+        let (addresses, hostnames) = (plan.addresses(), plan.hostnames());
+        for (number, spec) in (0..).zip(&scenario.workload.clients) {
+            let mut client = Client::new(Setup {
+                number,
+                spec,
+                workload: &scenario.workload,
+                nodes: &scenario.cluster.nodes,
+                addresses: &addresses,
+                hostnames: &hostnames,
+                streams: &plan.streams,
+                start_us: self.run.now_us,
+            });
+            client.log_in_with(plan.logins.clone());
+            self.clients.push(ClientHost::new(
+                client,
+                number.into(),
+                self.numbers.client(number),
+            ));
+        }
+    }
+
+    fn set_load(&mut self, factor: f64) {
+        for host in &mut self.clients {
+            host.client.set_rate_factor(self.run.now_us, factor);
+        }
+    }
+
+    fn clients_are_idle(&self) -> bool {
+        self.clients.iter().all(|it| it.client.is_idle())
+    }
+
+    fn take_written(&mut self) -> Vec<WrittenKey> {
+        let clients = self.clients.iter_mut();
+        clients.flat_map(|it| it.client.take_written()).collect()
+    }
+}
