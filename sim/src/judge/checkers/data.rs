@@ -10,7 +10,7 @@
 use redrill_node::{Fact, KeyspaceChange};
 
 use super::keyspaces::{Execution, Keyspaces};
-use super::loss_ledger::{LedgerBuilder, TurningPoints};
+use super::loss_ledger::{LedgerBuilder, OldVersions, TurningPoints};
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{DataEvent, Event, NodeNumber, Record, Trace};
 
@@ -18,6 +18,7 @@ pub(super) struct Data {
     keyspaces: Keyspaces,
     turning_points: TurningPoints,
     ledger: LedgerBuilder,
+    old_versions: Option<OldVersions>,
 }
 
 impl Data {
@@ -26,6 +27,7 @@ impl Data {
             keyspaces: Keyspaces::new(trace.header.nodes.len()),
             turning_points: TurningPoints::default(),
             ledger: LedgerBuilder::with_capacity_for(trace.records.len()),
+            old_versions: OldVersions::are_needed(&trace.header).then(OldVersions::default),
         }
     }
 }
@@ -45,7 +47,7 @@ impl Checker for Data {
             Some(DataEvent::Audited(key, found, node)) => {
                 self.ledger.audited(key, found, node, index);
             }
-            Some(DataEvent::Stream(..)) => {}
+            Some(DataEvent::Stream(..)) => self.derive_change(cluster, index, record),
             Some(DataEvent::Wrote(..)) => self.executed(index, record),
             None => self.observe_change(cluster, index, record, findings),
         }
@@ -53,8 +55,10 @@ impl Checker for Data {
 
     fn finish(mut self, cluster: &ClusterModel<'_>, findings: &mut Findings) {
         self.keyspaces.connect(self.ledger.executions());
-        self.report_foreign_data(cluster, findings);
-        self.report_wrong_continuations(cluster, findings);
+        if self.old_versions.is_none() {
+            self.report_foreign_data(cluster, findings);
+            self.report_wrong_continuations(cluster, findings);
+        }
         self.ledger
             .finish(cluster, &self.keyspaces, &self.turning_points, findings);
     }
@@ -72,15 +76,26 @@ impl Data {
                 },
         } = &record.event
         {
+            let old = self.old_versions.as_mut();
             self.ledger.executed(Execution {
                 write: *write,
                 node: *node,
                 offset: *offset,
-                version: *version,
+                version: old.map_or(*version, |old| old.wrote(*node, *offset, index)),
                 at_us: record.at_us,
                 index,
                 keyspace: self.keyspaces.present(*node),
             });
+        }
+    }
+
+    fn derive_change(&mut self, cluster: &ClusterModel<'_>, index: usize, record: &Record) {
+        if let Some(old) = &mut self.old_versions
+            && let Some((node, version, why)) = old.change(cluster, &record.event)
+        {
+            let nodes = (node, source_of_data(cluster, node));
+            self.keyspaces
+                .begin(nodes, (version, why), (record.at_us, index));
         }
     }
 
@@ -93,6 +108,7 @@ impl Data {
     ) {
         self.turning_points
             .observe(cluster, &self.keyspaces, index, record);
+        self.derive_change(cluster, index, record);
         if let Event::Node {
             node,
             fact: Fact::Keyspace { version, why },

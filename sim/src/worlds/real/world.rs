@@ -76,15 +76,16 @@ impl World for RealWorld<'_> {
                 let mut replies = match request {
                     KeyRequest::Get => questions.ask(&[get])?,
                     KeyRequest::Asking => questions.ask(&[&[&b"ASKING"[..]], get])?,
-                    KeyRequest::Stored => match questions
-                        .value_digests([&key.key].into_iter())?
-                        .pop()?
-                    {
-                        0 => return Some(KeyReply::Found(None)),
-                        digest => {
-                            return Some(KeyReply::Found(Some(history.write_of(&key.key, digest)?)));
+                    KeyRequest::Stored => {
+                        match questions.value_digests([&key.key].into_iter())?.pop()? {
+                            0 => return Some(KeyReply::Found(None)),
+                            digest => {
+                                return Some(KeyReply::Found(Some(
+                                    history.write_of(&key.key, digest)?,
+                                )));
+                            }
                         }
-                    },
+                    }
                 };
                 Some(match replies.pop()? {
                     Reply::Bulk(value) => {

@@ -6,8 +6,8 @@
 
 use redrill_node::KeyspaceChange;
 
-use super::LossCause;
 use super::turning_points::{Crash, TurningPoints};
+use super::{LossCause, OldVersions};
 use crate::judge::checkers::ClusterModel;
 use crate::judge::checkers::keyspaces::{Data, Execution, Keyspace, Keyspaces};
 
@@ -55,6 +55,11 @@ impl Causes<'_, '_> {
         if explanation.cause == LossCause::Unexplained && edited_us >= Some(last.at_us) {
             // The servers need not be the reason. The log does not say which keys were edited.
             return open("an operator changed or deleted keys");
+        }
+        if explanation.cause == LossCause::Unexplained
+            && OldVersions::are_needed(self.cluster.header())
+        {
+            return open("event logs of 0.1 and 0.2 do not say which data the nodes had");
         }
         explanation
     }

@@ -7,6 +7,7 @@ mod causes;
 mod key_index;
 mod lost_writes;
 mod moved_keys;
+mod old_versions;
 mod promotions;
 mod turning_points;
 
@@ -15,6 +16,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::lost_writes::LedgerBuilder;
+pub(super) use self::old_versions::OldVersions;
 pub(super) use self::turning_points::TurningPoints;
 use crate::log::trace::{ClientNumber, NodeNumber};
 
