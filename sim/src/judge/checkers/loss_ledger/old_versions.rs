@@ -6,7 +6,7 @@
 use redrill_node::{Fact, KeyspaceChange, ReplicationId, RoleChange};
 use rustc_hash::FxHashMap;
 
-use crate::checkers::ClusterModel;
+use crate::judge::checkers::ClusterModel;
 use crate::log::trace::{Event, Header, NodeNumber, ProcessChange};
 
 /// A version is the index of the record with the last write that the data contain.
