@@ -18,6 +18,7 @@ use crate::log::state::ClusterState;
 pub use crate::old_names::Touched;
 use crate::scenario::CrashKind;
 use crate::scenario::Expected;
+pub use crate::scenario::hosts::{ClientNumber, NodeNumber};
 use crate::scenario::servers::Builds;
 use crate::scenario::weather::WeatherKind;
 
@@ -97,12 +98,6 @@ impl Header {
         (std::iter::once(self.engine).chain(of_nodes)).chain(real.map(|it| it.engine))
     }
 }
-
-/// Index into [`Header::nodes`].
-pub type NodeNumber = u16;
-
-/// Index into [`Header::clients`].
-pub type ClientNumber = u16;
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

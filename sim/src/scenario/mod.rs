@@ -3,6 +3,9 @@
 //! The drill language (crate `redrill`) builds a [`Scenario`], and worlds run it. Durations are in
 //! microseconds, as the names say (`_us`).
 
+mod action;
+pub(crate) mod hosts;
+pub(crate) mod latency;
 pub mod limits;
 mod measure;
 #[doc(hidden)]
@@ -11,6 +14,7 @@ pub mod passwords;
 pub(crate) mod samples;
 pub mod servers;
 mod size;
+#[doc(hidden)]
 pub mod weather;
 #[doc(hidden)]
 pub mod words;
@@ -23,8 +27,9 @@ use redrill_node::{Config, Engine, NodeId, SlotRange};
 use serde::{Deserialize, Serialize};
 
 pub use self::measure::{Measure, Per, Unit};
-pub use crate::director::fault::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
 use crate::scenario::weather::Weather;
+pub(crate) use action::faults;
+pub use action::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Scenario {

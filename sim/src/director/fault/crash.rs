@@ -1,22 +1,8 @@
 //! `crash`: ends processes. They start again when the fault ends.
 
-use serde::{Deserialize, Serialize};
-
 use super::prelude::*;
-use super::restart::{ADDRESS, ENGINE, NodeChange};
-
-/// How a process ends.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum CrashKind {
-    /// `SIGKILL`: connections are reset. Files keep everything that was written.
-    #[default]
-    Kill,
-    /// The host loses power: it answers nothing, and files lose what was not synced.
-    PowerOff,
-    /// `SHUTDOWN`: the node saves its state, then connections are closed.
-    Shutdown,
-}
+use super::restart::{ADDRESS, ENGINE};
+use super::{CrashKind, NodeChange};
 
 pub(super) struct Crash {
     pub(super) target: Selector,

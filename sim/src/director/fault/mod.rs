@@ -1,4 +1,4 @@
-//! The faults. Each is one type in one file, and `faults!` below lists them.
+//! The faults. Each is one type in one file, and `faults!` in `scenario/action.rs` lists them.
 //!
 //! The file says how a drill writes the fault (`Declared`), and what it does (`Fault`). The drill
 //! language, `redrill check`, random drills, steps and the weather all get that from the list.
@@ -25,17 +25,14 @@ mod stall;
 #[doc(hidden)]
 pub mod syntax;
 
-pub use crash::CrashKind;
-use redrill_node::SlotRange;
-pub use restart::{NodeChange, RESTART_TAKES_US};
-pub use stall::StallKind;
 use syntax::{Syntax, Values};
 
 use crate::director::{Begun, Stage};
 pub use crate::log::fault_kind::FaultKind;
 use crate::machine::network::Port;
 use crate::scenario::words::Wording;
-use crate::scenario::{Latency, Selector};
+pub use crate::scenario::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
+use crate::scenario::{Selector, faults};
 
 /// What the file of a fault needs.
 mod prelude {
@@ -46,16 +43,9 @@ mod prelude {
     pub(super) use crate::scenario::words::Wording;
 }
 
-/// Defines [`StepAction`] and [`FAULTS`]. The list repeats the fields of each type, because programs
-/// of users build and match the cases of `StepAction` by their fields.
-macro_rules! faults {
+/// Connects each case of [`StepAction`] with the type in its file.
+macro_rules! connect_files {
     ($($file:ident::$name:ident { $($field:ident: $type:ty),* })*) => {
-        /// What a step of a drill does. The fields are the keys of the action in `docs/drills.md`.
-        #[derive(Clone, PartialEq, Debug)]
-        pub enum StepAction {
-            $($name { $($field: $type),* },)*
-        }
-
         /// All faults, in the order of `docs/drills.md`.
         #[doc(hidden)]
         pub const FAULTS: &[Listed] = &[$(Listed {
@@ -76,25 +66,7 @@ macro_rules! faults {
     };
 }
 
-faults! {
-    partition::Partition { groups: Vec<Vec<Selector>>, port: Option<Port> }
-    isolate::Isolate { targets: Vec<Selector>, port: Option<Port> }
-    block::Block { from: Selector, to: Selector, port: Option<Port> }
-    degrade::Degrade { from: Selector, to: Selector, both_ways: bool, loss: f64, delay_us: u64, port: Option<Port> }
-    mtu::Mtu { ends: [Selector; 2], both_ways: bool, bytes: u32 }
-    stall::Stall { target: Selector, how: StallKind }
-    overload::Overload { target: Selector, steal: f64 }
-    crash::Crash { target: Selector, how: CrashKind, restart_after_us: Option<u64>, change: NodeChange }
-    restart::Restart { target: Selector, change: NodeChange }
-    clock::Clock { target: Selector, jump_ms: i64 }
-    slow_disk::SlowDisk { target: Selector, fsync: Latency }
-    full_disk::FullDisk { target: Selector }
-    hang_disk::HangDisk { target: Selector }
-    resync::Resync { target: Selector }
-    run::Run { command: String, on: Selector }
-    move_slots::MoveSlots { slots: Vec<SlotRange>, from: Selector, to: Selector }
-    load::Load { factor: f64 }
-}
+faults!(connect_files);
 
 /// An entry of [`FAULTS`].
 #[doc(hidden)]
@@ -179,27 +151,6 @@ impl Effect {
 }
 
 impl StepAction {
-    /// How nodes differ after this step, if it restarts any.
-    #[must_use]
-    pub const fn change(&self) -> Option<NodeChange> {
-        let (Self::Crash { change, .. } | Self::Restart { change, .. }) = self else {
-            return None;
-        };
-        Some(*change)
-    }
-
-    /// How long the fault lasts, if a key of its own says that instead of `for`.
-    #[must_use]
-    pub const fn lasts_us(&self) -> Option<u64> {
-        let Self::Crash {
-            restart_after_us, ..
-        } = self
-        else {
-            return None;
-        };
-        *restart_after_us
-    }
-
     #[doc(hidden)]
     #[must_use]
     pub fn effect(&self) -> Effect {

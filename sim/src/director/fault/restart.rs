@@ -1,26 +1,10 @@
 //! `restart`: starts crashed processes. Running ones are shut down first.
 
-use redrill_node::Engine;
-
-use super::CrashKind;
 use super::prelude::*;
+use super::{CrashKind, NodeChange, RESTART_TAKES_US};
 
 pub(super) const ADDRESS: Key = Key::optional("address", Type::Word(&["new"]));
 pub(super) const ENGINE: Key = Key::optional("engine", Type::Engine);
-
-/// How long a node is down if an operator restarts it.
-pub const RESTART_TAKES_US: u64 = 1_000_000;
-
-/// How a node differs from before when its process starts again.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct NodeChange {
-    /// The server version that it runs from now on.
-    pub engine: Option<Engine>,
-    /// It has another IP address, as a pod that was scheduled again.
-    pub new_address: bool,
-    /// All its files are gone, `nodes.conf` too. So it is a new node with a new id.
-    pub empty_disk: bool,
-}
 
 impl NodeChange {
     pub(super) fn read(values: &Values) -> Self {

@@ -1,20 +1,8 @@
 //! `stall`: pauses processes.
 
-use serde::{Deserialize, Serialize};
-
+use super::StallKind;
 use super::prelude::*;
 use crate::director::Command;
-
-/// How a process is paused.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum StallKind {
-    /// `DEBUG SLEEP`: the event loop blocks inside a command.
-    #[default]
-    DebugSleep,
-    /// `SIGSTOP` and `SIGCONT`: the process stops wherever it is, in practice while it polls.
-    Sigstop,
-}
 
 const HOW: &[&str] = &["debug-sleep", "sigstop"];
 

@@ -11,26 +11,10 @@ mod reach;
 use std::collections::BTreeMap;
 
 pub use distribution::Distribution;
-pub(crate) use distribution::quantile_us;
-
-use serde::{Deserialize, Serialize};
 
 use crate::machine::rng::{Purpose, Streams, draw, unit};
+pub use crate::scenario::hosts::{HostNumber, Port};
 use crate::scenario::{Latency, Network as Links, Scenario};
-
-/// Index of a host: nodes in the order of the drill, then clients, then the operator, and last a host
-/// that never answers.
-pub type HostNumber = u16;
-
-/// The port of a node that a connection leads to.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Port {
-    /// For clients, replicas and `MIGRATE`.
-    Client,
-    /// For the cluster bus.
-    Bus,
-}
 
 /// Who opened a connection, and where it leads.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

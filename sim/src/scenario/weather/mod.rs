@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 pub use single::{Extra, WeatherAction, WeatherFault};
 
-use crate::log::trace::NodeNumber;
+use crate::scenario::hosts::NodeNumber;
 use crate::scenario::{CrashKind, Latency, Selector, StepAction};
 
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Single faults of the weather, each with its time and place.
 
 use super::PauseCause;
-use crate::log::trace::NodeNumber;
+use crate::scenario::hosts::NodeNumber;
 
 /// Faults in addition to the random weather.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

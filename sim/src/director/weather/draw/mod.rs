@@ -11,8 +11,8 @@ use super::entries::Entry;
 use super::replay::Segment;
 use super::{Weather, WeatherAction, WeatherFault};
 use crate::log::trace::NodeNumber;
-use crate::machine::network::quantile_us;
 use crate::machine::rng::{Stream, Streams};
+use crate::scenario::latency::quantile_us;
 use crate::scenario::{Cluster, Latency, Selector};
 
 /// The most weather faults in a run. The plan refuses a drill with more.
