@@ -9,6 +9,7 @@ use redrill_node::CommandLine;
 
 use super::status::NodeStatus;
 use crate::client::WrittenKey;
+pub use crate::log::recorder::CommandId;
 use crate::log::trace::{ClientNumber, NodeNumber};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, HostNumber, Network};
@@ -27,10 +28,6 @@ pub enum WorldKind {
     /// The real servers of [`crate::scenario::Scenario::servers`], as processes on the simulated network.
     Real,
 }
-
-/// Identifies an operator's command until its answer has come.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct CommandId(pub u32);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum KeyRequest {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::log::trace::{Event, Evidence, FaultEvent, FaultSource, Header, Phase, Record};
-use crate::machine::network::{HostNumber, Network, Port};
+use crate::scenario::hosts::{HostNumber, Port};
 
 /// A host, and a node that it needs. Client `c` has the number `nodes.len() + c`.
 pub type Pair = (HostNumber, HostNumber);
@@ -24,6 +24,13 @@ pub struct ContactChange {
     pub regained: Vec<Pair>,
 }
 
+/// A network, as the recorder sees it.
+#[doc(hidden)]
+pub trait Reach {
+    /// See [`ContactChange::port`].
+    fn without_contact(&self, port: Port) -> BTreeSet<Pair>;
+}
+
 /// The pairs without contact, as recorded so far.
 #[derive(Debug, Default)]
 pub(crate) struct RecordedContact(BTreeMap<Port, BTreeSet<Pair>>);
@@ -32,7 +39,7 @@ impl RecordedContact {
     /// What has changed on a port since the last call. The first `nodes` hosts are nodes.
     pub(crate) fn update(
         &mut self,
-        network: &Network,
+        network: &dyn Reach,
         nodes: u16,
         port: Port,
     ) -> Option<ContactChange> {

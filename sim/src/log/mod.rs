@@ -2,6 +2,7 @@
 
 pub mod contact;
 pub mod evidence;
+pub(crate) mod exam;
 pub(crate) mod fault_kind;
 pub mod recorder;
 #[doc(hidden)]

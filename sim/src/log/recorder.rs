@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use redrill_node::{Fact, SavedState, SleepReason};
 
-use crate::director::world::CommandId;
-use crate::log::contact::RecordedContact;
+use crate::log::contact::{Reach, RecordedContact};
 use crate::log::trace::{
     Event, NodeNumber, Operation, PauseKind, ProcessChange, Record, StateLoad,
 };
-use crate::machine::network::{Network, Port};
 use crate::scenario::Scenario;
+use crate::scenario::hosts::Port;
 
 #[derive(Debug, Default)]
 pub struct Recorder {
@@ -41,6 +40,10 @@ const RECORDS_PER_OPERATION: f64 = 3.0;
 
 /// We do not reserve memory for more records than this.
 const MAX_RESERVED: usize = 1 << 22;
+
+/// Identifies an operator's command until its answer has come.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct CommandId(pub u32);
 
 /// The reply to an operator's command.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -231,7 +234,7 @@ impl Recorder {
     }
 
     /// Records who has lost or regained contact, after the network was changed. Its first `nodes` hosts are nodes.
-    pub fn contact(&mut self, at_us: u64, network: &Network, nodes: u16) {
+    pub fn contact(&mut self, at_us: u64, network: &dyn Reach, nodes: u16) {
         for port in [Port::Bus, Port::Client] {
             if let Some(change) = self.contact.update(network, nodes, port) {
                 self.record(at_us, Event::Contact(Box::new(change)));

@@ -9,8 +9,8 @@ use redrill_node::{Engine, Fact, NodeId, ReplicationId, SlotRange};
 use serde::{Deserialize, Serialize};
 
 pub use super::evidence::Evidence;
-use crate::judge::exam::Examined;
 use crate::log::contact::ContactChange;
+use crate::log::exam::Examined;
 pub use crate::log::fault_kind::FaultKind;
 use crate::log::state::ClusterState;
 #[allow(deprecated)]

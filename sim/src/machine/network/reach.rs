@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::{BUS_HEADER_BYTES, Network, Port, Route, sum};
-use crate::log::contact::Pair;
+use crate::log::contact::{Pair, Reach};
 
-impl Network {
-    /// See [`crate::contact::ContactChange::port`]. This looks only at links with a fault.
-    pub(crate) fn without_contact(&self, port: Port) -> BTreeSet<Pair> {
+impl Reach for Network {
+    /// This looks only at links with a fault.
+    fn without_contact(&self, port: Port) -> BTreeSet<Pair> {
         let routes = self.routes.keys().map(|it| (it.opener, it.acceptor));
         let faulty = self
             .cuts
@@ -21,7 +21,9 @@ impl Network {
             .filter(|&pair| !self.has_contact(pair, port))
             .collect()
     }
+}
 
+impl Network {
     fn has_contact(&self, (from, to): Pair, port: Port) -> bool {
         let delivers = |from, to| !self.is_cut(from, to) && self.degradation(from, to).loss < 1.0;
         let is_open = |opener, acceptor| {
