@@ -5,7 +5,7 @@ use redrill_node::{Engine, Fact, NodeId, Quirk, ReplicationId, VoteRefusal, Wall
 use super::formation::Command;
 use super::health::NodeNames;
 use super::status::Peer;
-use super::{Director, Sender};
+use super::{Director, Sender, node_infos};
 use crate::director::world::World;
 use crate::judge::dead_ends::needs_operator;
 use crate::judge::exam::{Examined, Limits, Task};
@@ -14,7 +14,6 @@ use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::machine::rng::Purpose;
 use crate::scenario::CrashKind;
 use crate::scenario::words::list;
-use crate::worlds::run::node_infos;
 
 /// The source of the one crash in an exam.
 const SOURCE: FaultSource = FaultSource::Weather(u32::MAX);

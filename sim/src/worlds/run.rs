@@ -1,15 +1,11 @@
 //! Runs a scenario, once or with many seeds.
 
-use std::collections::BTreeMap;
-
 use rayon::prelude::*;
-use redrill_node::Config;
 
+use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
-use crate::log::trace::{
-    ClientInfo, Evidence, Header, NodeInfo, NodeNumber, Record, SCHEMA_VERSION, SIMULATION, Trace,
-};
+use crate::log::trace::{ClientInfo, Evidence, Header, Record, SCHEMA_VERSION, SIMULATION, Trace};
 use crate::log::trace_io::TraceHash;
 use crate::scenario::Scenario;
 use crate::scenario::limits::{CLIENTS, THREADS};
@@ -198,34 +194,6 @@ pub(crate) struct Ended {
     pub(crate) not_formed: Option<String>,
     /// See [`Run::scheduled_events`].
     pub(crate) scheduled_events: Option<u64>,
-}
-
-/// The directives in which a node differs from the others.
-fn own_directives(common: &Config, own: &Config) -> BTreeMap<String, String> {
-    let all = Config::directives().iter().map(|directive| directive.name);
-    let differs = all.filter(|name| common.get(name) != own.get(name));
-    differs
-        .filter_map(|name| Some((name.to_owned(), shown_value(name, own.get(name)?))))
-        .collect()
-}
-
-/// The nodes at the start of a run.
-pub(crate) fn node_infos(scenario: &Scenario, plan: &Plan) -> Vec<NodeInfo> {
-    let specs = scenario.cluster.nodes.iter().zip(&plan.nodes);
-    let nodes = specs.map(|(spec, node)| NodeInfo {
-        name: spec.name.clone(),
-        id: node.id,
-        zone: spec.zone,
-        address: node.shown_address(),
-        replica_of: spec.replica_of.map(|master| master as NodeNumber),
-        slots: spec.slots.clone(),
-        persistent: node.config.appendonly,
-        engine: spec.engine,
-        config: (spec.config.as_ref())
-            .map_or_else(BTreeMap::new, |own| own_directives(&scenario.config, own)),
-        is_spare: spec.is_spare,
-    });
-    nodes.collect()
 }
 
 fn header(
