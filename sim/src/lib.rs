@@ -10,12 +10,14 @@ pub mod judge;
 pub mod log;
 #[doc(hidden)]
 pub mod machine;
-mod old_names;
 pub mod scenario;
 mod worlds;
 
 #[doc(hidden)]
 pub use client::operator;
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use director::old_names::Capabilities;
 pub use director::world::{UnknownWorld, WorldKind};
 #[doc(inline)]
 pub use director::{fault, weather};
@@ -32,9 +34,6 @@ pub use log::{recorder, server_lines};
 use machine::processor;
 #[doc(hidden)]
 pub use machine::{clock, disk, network, rng, tcp};
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use old_names::Capabilities;
 pub use scenario::limits;
 #[cfg(test)]
 #[allow(unused_imports, reason = "an old path")]

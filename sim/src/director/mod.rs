@@ -13,6 +13,7 @@ pub mod fault;
 mod formation;
 mod health;
 mod node_infos;
+pub(crate) mod old_names;
 pub mod plan;
 mod processes;
 pub mod select;

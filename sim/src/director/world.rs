@@ -9,13 +9,13 @@ use redrill_node::CommandLine;
 
 use super::status::NodeStatus;
 use crate::client::WrittenKey;
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use crate::director::old_names::Capabilities;
 pub use crate::log::recorder::CommandId;
 use crate::log::trace::{ClientNumber, NodeNumber};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, HostNumber, Network};
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use crate::old_names::Capabilities;
 use crate::scenario::{CrashKind, NodeChange};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -4,6 +4,7 @@ pub mod contact;
 pub mod evidence;
 pub(crate) mod exam;
 pub(crate) mod fault_kind;
+mod old_names;
 pub mod recorder;
 #[doc(hidden)]
 pub mod server_lines;

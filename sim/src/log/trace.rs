@@ -12,10 +12,10 @@ pub use super::evidence::Evidence;
 use crate::log::contact::ContactChange;
 use crate::log::exam::Examined;
 pub use crate::log::fault_kind::FaultKind;
-use crate::log::state::ClusterState;
 #[allow(deprecated)]
 #[doc(hidden)]
-pub use crate::old_names::Touched;
+pub use crate::log::old_names::Touched;
+use crate::log::state::ClusterState;
 use crate::scenario::CrashKind;
 use crate::scenario::Expected;
 pub use crate::scenario::hosts::{ClientNumber, NodeNumber};

@@ -37,6 +37,7 @@ mod loss_ledger;
 mod lost_elections;
 mod membership;
 mod occasions;
+mod old_names;
 mod one_vote;
 mod operation_groups;
 mod operator_commands;
@@ -57,15 +58,15 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use crate::old_names::{Code, Exposure, Ledger};
 pub use checks::{Check, NotChecked};
 #[doc(hidden)]
 pub use cluster_model::ClusterModel;
 pub use dual_masters::DualMaster;
 pub use loss_ledger::{LossCause, LossGroup, LossLedger, LostWrite};
 pub use occasions::RuleResult;
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use old_names::{Code, Exposure, Ledger};
 pub use slot_coverage::{SlotCoverage, UnservedSlots};
 pub(crate) use slot_map::describe_slots;
 

@@ -1,20 +1,9 @@
-//! Names that the event log and the checkers had in earlier versions. Programs that use them still compile.
+//! Names that the event log had in earlier versions. Programs that use them still compile.
 
 #![allow(deprecated, reason = "this file keeps the old names")]
 
-use crate::WorldKind;
-use crate::judge::checkers::{Findings, Invariant, LossLedger, SlotCoverage};
 use crate::log::trace::{Event, Evidence, FaultKind, FaultTargets, Header};
 use crate::scenario::weather::WeatherKind;
-
-#[deprecated(since = "0.2.0", note = "is now called `Invariant`")]
-pub type Code = Invariant;
-
-#[deprecated(since = "0.2.0", note = "is now called `LossLedger`")]
-pub type Ledger = LossLedger;
-
-#[deprecated(since = "0.2.0", note = "is now called `SlotCoverage`")]
-pub type Exposure = SlotCoverage;
 
 #[deprecated(since = "0.2.0", note = "is now called `FaultTargets`")]
 pub type Touched = FaultTargets;
@@ -73,13 +62,6 @@ impl Event {
     }
 }
 
-impl Findings {
-    pub(crate) fn set_coverage(&mut self, coverage: SlotCoverage) {
-        self.exposure = coverage.clone();
-        self.coverage = coverage;
-    }
-}
-
 impl Header {
     #[doc(hidden)]
     #[deprecated(since = "0.4.0", note = "ask `has` for the evidence that you need")]
@@ -93,39 +75,5 @@ impl Header {
     #[must_use]
     pub fn records_service_and_contact(&self) -> bool {
         self.has(Evidence::Service) && self.has(Evidence::Contact)
-    }
-}
-
-#[deprecated(since = "0.4.0", note = "`Header::evidence` says what a run can show")]
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Capabilities {
-    pub deterministic: bool,
-    pub power_off: bool,
-    pub clock_jumps: bool,
-    pub slow_disks: bool,
-    pub degraded_links: bool,
-    pub planted_bugs: bool,
-    /// The largest cluster that runs in reasonable time.
-    pub nodes: usize,
-}
-
-impl WorldKind {
-    #[doc(hidden)]
-    #[deprecated(since = "0.4.0", note = "`Header::evidence` says what a run can show")]
-    #[must_use]
-    pub const fn capabilities(self) -> Capabilities {
-        Capabilities {
-            deterministic: true,
-            power_off: true,
-            clock_jumps: true,
-            slow_disks: true,
-            degraded_links: true,
-            planted_bugs: matches!(self, Self::Event | Self::Turmoil),
-            nodes: if matches!(self, Self::Event) {
-                1000
-            } else {
-                100
-            },
-        }
     }
 }
