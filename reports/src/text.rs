@@ -3,8 +3,6 @@
 use console::measure_text_width;
 use redrill_sim::scenario::Unit;
 
-use crate::model::Model;
-
 /// Maximum width of text that is not adapted to the size of the terminal.
 pub const TERMINAL_WIDTH: usize = 80;
 
@@ -39,18 +37,6 @@ pub(crate) fn length(length_us: u64) -> String {
     } else {
         format!("{ms:.1} ms")
     }
-}
-
-/// Formats an instant as seconds since the first fault: `+2.108 s`.
-pub(crate) fn seconds_since(model: &Model, at_us: u64) -> String {
-    let ms = model.relative_ms(at_us).round() as i64;
-    let sign = match ms {
-        0 => "",
-        1.. => "+",
-        _ => "−",
-    };
-    let ms = ms.unsigned_abs();
-    format!("{sign}{}.{:03} s", ms / 1000, ms % 1000)
 }
 
 /// Formats a duration in ms like [`length`].

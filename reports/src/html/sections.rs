@@ -12,7 +12,7 @@ use crate::expectations::ExpectationOutcome;
 use crate::measures::{FailoverHow, Value};
 use crate::model::{EventKind, Failover, Importance, Model, Problem, WeatherGroup};
 use crate::summary::{DrillOutcome, by_result, measured};
-use crate::text::{grouped, length, length_ms, seconds_since};
+use crate::text::{grouped, length, length_ms};
 use crate::theme::{INK, Shape, mark};
 use Column::{Number, Words};
 
@@ -627,4 +627,16 @@ fn marker(kind: EventKind) -> Markup {
 
 fn path(data: &str, fill: &str, edge: &str) -> String {
     format!("<path d=\"{data}\" fill=\"{fill}\" fill-rule=\"evenodd\" {edge}/>")
+}
+
+/// Formats an instant as seconds since the first fault: `+2.108 s`.
+fn seconds_since(model: &Model, at_us: u64) -> String {
+    let ms = model.relative_ms(at_us).round() as i64;
+    let sign = match ms {
+        0 => "",
+        1.. => "+",
+        _ => "−",
+    };
+    let ms = ms.unsigned_abs();
+    format!("{sign}{}.{:03} s", ms / 1000, ms % 1000)
 }
