@@ -30,14 +30,9 @@ pub use log::trace_io::TraceHash;
 pub use log::{contact, state, trace, trace_io};
 #[doc(hidden)]
 pub use log::{recorder, server_lines};
-#[allow(unused_imports, reason = "an old path")]
-use machine::processor;
 #[doc(hidden)]
 pub use machine::{clock, disk, network, rng, tcp};
 pub use scenario::limits;
-#[cfg(test)]
-#[allow(unused_imports, reason = "an old path")]
-use scenario::samples;
 #[doc(hidden)]
 pub use scenario::words;
 pub use worlds::real::{ServerError, find_module, find_server};
