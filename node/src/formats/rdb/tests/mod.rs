@@ -15,7 +15,7 @@ use crate::data::store::{Hash, List, Set, SortedSet, Value};
 
 /// From a replica of Redis 7.0.15 with `maxmemory-policy allkeys-lru`. That is why each key has an
 /// idle time.
-const DUMP: &[u8] = include_bytes!("../../../tests/fixtures/dump.rdb");
+const DUMP: &[u8] = include_bytes!("../../../../tests/fixtures/dump.rdb");
 
 fn entry(key: impl Into<Word>, value: impl Into<Word>) -> SnapshotEntry {
     SnapshotEntry {
