@@ -30,6 +30,7 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
     worst.sort_by(|one, other| other.0.total_cmp(&one.0));
     worst.truncate(MAX_EXPLANATIONS);
     let mut sentences: Vec<String> = worst.into_iter().map(|(_, text)| text).collect();
+    sentences.extend(super::unknown_servers(runs).iter().map(ToString::to_string));
     for assumed in runs.iter().flat_map(|run| &run.assumed) {
         if !sentences.contains(assumed) {
             sentences.push(assumed.clone());

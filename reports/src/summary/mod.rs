@@ -11,6 +11,7 @@ pub(crate) mod tests;
 
 use std::collections::BTreeMap;
 
+use redrill_node::UnknownServer;
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::{Findings, Invariant, NotChecked, RuleResult, Verdict};
 use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Statistic, Unit};
@@ -44,6 +45,9 @@ pub struct Summary {
     pub question: Option<String>,
     pub world: String,
     pub engine: String,
+    /// The servers that the drill is about, if redrill does not know them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_servers: Vec<UnknownServer>,
     /// The configuration as written in the drill, including overrides.
     pub config: BTreeMap<String, String>,
     /// The worst result of all runs and expectations.
@@ -104,6 +108,9 @@ pub struct RunSummary {
     /// Settings that the drill does not have, if the result depends on them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub assumed: Vec<String>,
+    /// See [`Summary::unknown_servers`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_servers: Vec<UnknownServer>,
     /// In a sweep: short runs with the same seed, which count what the weather does.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub weather_runs: Vec<WeatherRun>,
@@ -250,6 +257,7 @@ impl RunSummary {
             error: None,
             measures: Some(measures),
             assumed: Vec::new(),
+            unknown_servers: expected.map_or_else(Vec::new, |it| it.unknown_servers.clone()),
             weather_runs: Vec::new(),
         }
     }
@@ -273,6 +281,7 @@ impl RunSummary {
             client_errors: Vec::new(),
             error: Some(error),
             assumed: Vec::new(),
+            unknown_servers: Vec::new(),
             weather_runs: Vec::new(),
         }
     }
@@ -416,6 +425,7 @@ impl Summary {
             question: None,
             world: String::new(),
             engine: String::new(),
+            unknown_servers: unknown_servers(&runs),
             config: BTreeMap::new(),
             outcome,
             verdict,
@@ -442,6 +452,19 @@ fn with_aborted<T>(runs: &[RunSummary], look: impl FnOnce(&[&Measures]) -> T) ->
         .iter()
         .map(|run| run.measures.as_ref().unwrap_or(&unknown));
     look(&all.collect::<Vec<_>>())
+}
+
+/// The unknown servers of these runs, each once.
+pub(crate) fn unknown_servers<'a>(
+    runs: impl IntoIterator<Item = &'a RunSummary>,
+) -> Vec<UnknownServer> {
+    let mut servers = Vec::new();
+    for server in runs.into_iter().flat_map(|run| &run.unknown_servers) {
+        if !servers.contains(server) {
+            servers.push(server.clone());
+        }
+    }
+    servers
 }
 
 fn quantiles(runs: &[&Measures]) -> BTreeMap<String, Quantiles> {

@@ -27,6 +27,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
         question: Some("How long do clients wait?".into()),
         engine: Engine::default(),
         assumes_engine: false,
+        unknown_servers: Vec::new(),
         cluster: Cluster {
             zones: vec!["a".into()],
             nodes: Vec::new(),

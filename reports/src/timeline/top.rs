@@ -45,8 +45,17 @@ pub(crate) fn facts(model: &Model) -> String {
         ]
         .join(" · ");
     }
+    let unknown = header.expected.iter().flat_map(|it| &it.unknown_servers);
+    let unknown: Vec<&str> = unknown.map(|it| it.server.as_str()).collect();
     [
-        header.engine.name().to_owned(),
+        match unknown.is_empty() {
+            true => header.engine.name().to_owned(),
+            false => format!(
+                "{} in place of {}",
+                header.engine.name(),
+                unknown.join(", ")
+            ),
+        },
         format!("world {}", header.world),
         format!("seed {}", header.seed),
         format!("cluster-node-timeout {} ms", header.node_timeout_ms),

@@ -123,6 +123,9 @@ fn compare(
         from.name(),
         to.name()
     );
+    for unknown in &before.scenario().unknown_servers {
+        let _ = writeln!(text, "{}\n", wrapped(&unknown.to_string(), TERMINAL_WIDTH));
+    }
     text += &this_drill(&summaries, [from, to], arguments.seeds.get());
     text += &paragraph("The upgrade", &rollouts.each_ref().map(sentence));
     text += &paragraph("The way back", &[sentence(&way_back)]);

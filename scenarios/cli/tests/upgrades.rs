@@ -108,14 +108,73 @@ fn a_setting_that_the_new_version_lacks_has_to_go_first() {
     }
 }
 
-#[test]
-fn a_server_that_redrill_does_not_know_causes_a_warning() {
+/// A short drill that begins with these lines, and the commands to try on it.
+fn with_short_drill(top: &str, check: impl Fn(&dyn Fn(&str) -> String, &std::path::Path)) {
     let folder = tempfile::tempdir().unwrap();
-    for (option, value, said) in [
-        ("--engine", "redis-8.10", "redis-8.10 is newer"),
-        ("--set", "runs-on=MemoryDB", "MemoryDB fails over"),
+    let drill = format!("{top}\nduration = \"2s\"\n[config]\ncluster-node-timeout = 1000\n");
+    std::fs::write(folder.path().join("d.toml"), drill).unwrap();
+    let printed = |command: &str| {
+        let done = redrill(folder.path(), &Vec::from_iter(command.split(' ')));
+        assert!(!done.out.is_empty(), "{command}: {}", done.err);
+        Vec::from_iter(done.out.split_whitespace()).join(" ")
+    };
+    check(&printed, folder.path());
+}
+
+#[test]
+fn every_result_names_a_server_that_redrill_does_not_know() {
+    for (top, said) in [
+        ("engine = \"redis-8.10\"", "redis-8.10 is newer than"),
+        (
+            "cluster.engines.r1 = \"valkey-9.2\"",
+            "valkey-9.2 is newer than",
+        ),
+        (
+            "runs-on = \"MemoryDB\"",
+            "MemoryDB fails over in another way",
+        ),
     ] {
-        let done = redrill(folder.path(), &["check", "kill-master", option, value]);
-        assert!(done.code == 0 && done.err.contains(said), "{}", done.err);
+        with_short_drill(top, |printed, folder| {
+            for command in [
+                "check d.toml",
+                "run d.toml --out one",
+                "run d.toml --seeds 2 --out many --markdown r.md",
+                "run d.toml --format json",
+                "replay one/events.ndjson",
+                "sweep d.toml --set config.hz=10,20 --seeds 1 --out sweep",
+                "hunt d.toml --seeds 1 --out hunt",
+            ] {
+                let text = printed(command);
+                assert!(text.contains(said), "{command}: {text}");
+            }
+            let read = |file: &str| std::fs::read_to_string(folder.join(file)).unwrap();
+            for page in ["one/report.html", "many/report.html", "sweep/report.html"] {
+                assert!(read(page).contains(said), "{page}");
+            }
+            let name = said.split(' ').next().unwrap();
+            for file in [
+                "r.md",
+                "one/timeline.svg",
+                "sweep/sweep.json",
+                "hunt/hunt.json",
+            ] {
+                assert!(read(file).contains(name), "{file}");
+            }
+        });
     }
+}
+
+#[test]
+fn a_newer_version_runs_as_the_newest_engine() {
+    with_short_drill("", |printed, _| {
+        let summary = |engine: &str| -> serde_json::Value {
+            let command = format!("run d.toml --format json --engine {engine}");
+            serde_json::from_str(&printed(&command)).unwrap()
+        };
+        let (newer, known) = (summary("redis-8.10"), summary("redis-8.8"));
+        let named = serde_json::json!([{"server": "redis-8.10", "engine": "redis-8.8"}]);
+        assert_eq!(newer["unknown_servers"], named);
+        assert_eq!(newer["runs"][0]["events"], known["runs"][0]["events"]);
+        assert!(known.get("unknown_servers").is_none());
+    });
 }

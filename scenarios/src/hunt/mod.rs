@@ -21,7 +21,7 @@ mod tests;
 
 use std::path::Path;
 
-use redrill_node::Engine;
+use redrill_node::{Engine, UnknownServer};
 use redrill_reports::parts::{self, Part};
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_sim::{RunError, WorldKind, in_parallel};
@@ -58,6 +58,7 @@ pub struct Hunt {
     style: Style,
     servers: Servers,
     base: Option<(Table, Shape)>,
+    unknown_servers: Vec<UnknownServer>,
 }
 
 /// In which servers a hunt searches.
@@ -155,6 +156,9 @@ pub struct HuntReport {
     /// Whether the hunt ended early.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
+    /// See [`Hunt::unknown_servers`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_servers: Vec<UnknownServer>,
 }
 
 /// Version of the format of `hunt.json`.
@@ -181,6 +185,9 @@ impl HuntReport {
         self.parts.extend(other.parts);
         self.parts.sort_by_key(|part| (part.of, part.number));
         self.interrupted |= other.interrupted;
+        if self.unknown_servers.is_empty() {
+            self.unknown_servers = other.unknown_servers;
+        }
     }
 
     /// A sentence that names the parts that other machines have; `None` for a whole hunt.
@@ -209,6 +216,7 @@ impl Default for HuntReport {
             still_broken: Vec::new(),
             parts: Vec::new(),
             interrupted: false,
+            unknown_servers: Vec::new(),
         }
     }
 }
@@ -222,6 +230,7 @@ impl Hunt {
             style: Style::default(),
             servers: Servers::default(),
             base: None,
+            unknown_servers: Vec::new(),
         }
     }
 
@@ -241,7 +250,14 @@ impl Hunt {
             style: Style::default(),
             servers: Servers::default(),
             base: Some((drill, shape)),
+            unknown_servers: scenario.unknown_servers,
         })
+    }
+
+    /// The servers that the drill of this hunt names, but that redrill does not know.
+    #[must_use]
+    pub fn unknown_servers(&self) -> &[UnknownServer] {
+        &self.unknown_servers
     }
 
     #[must_use]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use redrill_node::Fact;
+use redrill_node::{Engine, Fact};
 use redrill_reports::measures::{Measures, OutageReason, ShardOutage};
 use redrill_reports::text::{rough_time, wrapped};
 use redrill_sim::trace::{Event, NodeInfo};
@@ -75,7 +75,7 @@ impl Incidents {
                 "question",
                 format!("What would have helped on {}?", incident.day()),
             )
-            .set("engine", header.engine.name());
+            .set("engine", self.version_name(header.engine));
         let nodes = header.nodes.iter().filter(|node| !node.is_spare);
         let nodes = nodes
             .enumerate()
@@ -135,9 +135,17 @@ impl Incidents {
             }
         }
         if let Some(engine) = node.engine.filter(|engine| *engine != header.engine) {
-            table.insert("engine".into(), engine.name().into());
+            table.insert("engine".into(), self.version_name(engine).into());
         }
         table
+    }
+
+    /// The version in the logs, if this engine only stands in for it. The results of the drill then say so.
+    fn version_name(&self, engine: Engine) -> String {
+        let members = self.analysis.members.all.iter();
+        let mut unknown = members.filter_map(|member| member.version()?.unknown());
+        let meant = unknown.find(|it| it.engine == engine);
+        meant.map_or_else(|| engine.name().to_owned(), |it| it.server)
     }
 
     /// The settings that decide the course: those that the user has given, and those that the logs show.

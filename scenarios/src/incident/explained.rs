@@ -204,6 +204,13 @@ impl Incidents {
                     .to_owned(),
             );
         }
+        let versions = analysis.members.all.iter().filter_map(|it| it.version());
+        for version in versions.filter(|it| !it.is_known()) {
+            let sentence = format!("{}. redrill assumes its rules.", version.relation());
+            if !unknown.contains(&sentence) {
+                unknown.push(sentence);
+            }
+        }
         let missing = analysis
             .members
             .all

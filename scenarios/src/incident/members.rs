@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{NodeId, SavedNode};
+use redrill_node::{NodeId, SavedNode, ServerVersion};
 
 use super::reader::{Line, Logs, Run, RunNumber};
 use super::words::{Id, Said};
@@ -273,6 +273,11 @@ impl Members {
 }
 
 impl Member {
+    pub(super) fn version(&self) -> Option<ServerVersion> {
+        let (server, version) = self.version.as_ref()?.split_once(' ')?;
+        ServerVersion::new(server, version)
+    }
+
     fn add(&mut self, number: RunNumber, run: &Run) {
         self.runs.push(number);
         if let Some(id) = run.id

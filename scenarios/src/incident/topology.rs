@@ -1,6 +1,6 @@
 //! The nodes of an event log: their names, roles and slots when it begins.
 
-use redrill_node::{Engine, NodeId, SLOT_COUNT, ServerVersion, SlotRange};
+use redrill_node::{NodeId, SLOT_COUNT, ServerVersion, SlotRange};
 use redrill_sim::trace::{NodeInfo, NodeNumber};
 
 use super::cluster::Cluster;
@@ -58,7 +58,7 @@ impl Topology {
             let master =
                 (!cluster.is_master(*who)).then(|| cluster.master_of(*who, following, from_ms));
             NodeInfo {
-                engine: engine(member),
+                engine: member.version().map(ServerVersion::engine),
                 replica_of: master.map(|master| {
                     let number = master.and_then(|master| numbers[usize::from(master)]);
                     number.unwrap_or(NodeNumber::MAX)
@@ -137,11 +137,6 @@ impl Topology {
             }];
         }
     }
-}
-
-fn engine(member: &Member) -> Option<Engine> {
-    let (server, version) = member.version.as_ref()?.split_once(' ')?;
-    ServerVersion::new(server, version).map(ServerVersion::engine)
 }
 
 fn address(member: &Member) -> String {

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::IpAddr;
 
-use redrill_node::{Config, Engine, NodeId, SlotRange};
+use redrill_node::{Config, Engine, NodeId, SlotRange, UnknownServer};
 use serde::{Deserialize, Serialize};
 
 pub use self::measure::{Measure, Per, Unit};
@@ -40,6 +40,8 @@ pub struct Scenario {
     pub engine: Engine,
     /// Whether the drill does not name the engine.
     pub assumes_engine: bool,
+    /// The servers that the drill names, but that redrill does not know.
+    pub unknown_servers: Vec<UnknownServer>,
     pub cluster: Cluster,
     pub network: Network,
     pub disk: Disk,
@@ -301,6 +303,9 @@ pub struct Expected {
     pub limits: Vec<Expectation>,
     #[serde(default)]
     pub assumed: Assumed,
+    /// See [`Scenario::unknown_servers`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_servers: Vec<UnknownServer>,
 }
 
 /// What a drill does not say about the servers, so that the simulation assumes it.
@@ -359,6 +364,7 @@ impl Scenario {
             steps: steps.collect(),
             limits: self.expectations.clone(),
             assumed: self.assumed(),
+            unknown_servers: self.unknown_servers.clone(),
         }
     }
 

@@ -63,6 +63,7 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
         question: None,
         engine: Engine::Redis70,
         assumes_engine: true,
+        unknown_servers: Vec::new(),
         cluster: Cluster {
             zones,
             nodes,

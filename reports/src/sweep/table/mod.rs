@@ -502,6 +502,10 @@ impl Page<'_> {
             .flat_map(|it| it.measures.values())
             .any(|it| it.censored > 0);
         let before = self.parts.len();
+        let runs = (self.sweep.data.configurations.iter()).flat_map(|it| &it.runs);
+        for server in crate::summary::unknown_servers(runs) {
+            self.line(&server.to_string());
+        }
         if self.sweep.data.current.is_some() {
             self.line("*  current configuration, as written in the drill");
         }

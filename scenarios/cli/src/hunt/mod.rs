@@ -182,6 +182,9 @@ fn summary(report: &HuntReport) -> String {
     if report.interrupted {
         text.push_str("interrupted: these are the results of the drills that had finished\n");
     }
+    for unknown in &report.unknown_servers {
+        let _ = writeln!(text, "{}", wrapped(&unknown.to_string(), TERMINAL_WIDTH));
+    }
     let alarmed: usize = hunted.groups.iter().map(|group| group.seeds.len()).sum();
     let _ = writeln!(
         text,

@@ -46,6 +46,7 @@ impl Search<'_> {
             still_broken,
             parts: self.shard.part(self.seeds(1)).into_iter().collect(),
             interrupted: self.is_stopped(),
+            unknown_servers: fixed.unknown_servers().to_vec(),
             ..HuntReport::default()
         })
     }

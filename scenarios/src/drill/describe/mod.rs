@@ -95,6 +95,9 @@ fn cluster(scenario: &Scenario) -> String {
     if let Some(assumed) = assumed::listed(scenario) {
         let _ = writeln!(text, "  {assumed}");
     }
+    for unknown in &scenario.unknown_servers {
+        let _ = writeln!(text, "  {unknown}");
+    }
     text.push_str(&engines(scenario));
     for (index, zone) in cluster.zones.iter().enumerate() {
         let nodes = cluster.nodes.iter().filter(|node| node.zone == index);

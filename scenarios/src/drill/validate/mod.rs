@@ -50,6 +50,8 @@ pub(super) struct Checker<'a, 'b> {
     cluster_is_invalid: bool,
     /// The first range of slots without an owner, and the position for the message.
     unowned: Option<(SlotRange, Span)>,
+    /// The values of `engine` that no engine has, wherever they are.
+    unknown_servers: Vec<UnknownServer>,
 }
 
 impl Checker<'_, '_> {
@@ -85,10 +87,6 @@ impl Checker<'_, '_> {
         found.map_or(words[0].1, |(_, value)| *value)
     }
 
-    fn warn_of_unknown(&mut self, server: &UnknownServer, span: Span) {
-        self.add(Draft::warning(server.to_string(), span, "not simulated"));
-    }
-
     fn engine(&mut self, written: &Spanned<String>) -> Engine {
         let found = ServerVersion::from_name(written.value.trim());
         if found.is_none() {
@@ -102,9 +100,9 @@ impl Checker<'_, '_> {
                 .help_if(did_you_mean(&written.value, known)),
             );
         }
-        if let Some(unknown) = found.and_then(ServerVersion::unknown) {
-            self.warn_of_unknown(&unknown, written.span);
-        }
+        let unknown = found.and_then(ServerVersion::unknown);
+        let new = unknown.filter(|it| !self.unknown_servers.contains(it));
+        self.unknown_servers.extend(new);
         found.map_or_else(Engine::default, ServerVersion::engine)
     }
 }
@@ -131,13 +129,10 @@ pub(super) fn scenario(
         sources,
         cluster_is_invalid: false,
         unowned: None,
+        unknown_servers: Vec::new(),
     };
     check_schema(drill, &mut checker);
     let engine = engine(drill, &mut checker);
-    if let Some(service) = &drill.runs_on {
-        let server = service.value.replace(char::is_control, " ");
-        checker.warn_of_unknown(&UnknownServer { server, engine }, service.span);
-    }
     let mut cluster = cluster::cluster(drill.cluster.as_ref(), &mut checker);
     cluster::set_engines(drill.cluster.as_ref(), &mut cluster, &mut checker);
     let directives = config(drill, engine, &mut cluster, &mut checker);
@@ -177,6 +172,7 @@ pub(super) fn scenario(
         question: text(&drill.question),
         engine,
         assumes_engine: drill.engine.is_none(),
+        unknown_servers: unknown_servers(drill, engine, &mut checker),
         cluster,
         network,
         disk,
@@ -247,16 +243,30 @@ fn name(drill: &schema::Drill, default: &str, checker: &mut Checker<'_, '_>) -> 
     let Some(name) = &drill.name else {
         return default.to_owned();
     };
-    checker.check_name(name);
-    let value = &name.value;
+    one_line(name, "invalid drill name", checker)
+}
+
+fn one_line(text: &Spanned<String>, error: &str, checker: &mut Checker<'_, '_>) -> String {
+    checker.check_name(text);
+    let value = &text.value;
     if value.trim().is_empty() || value.chars().any(char::is_control) {
-        checker.add(Draft::error(
-            "invalid drill name",
-            name.span,
-            "expected text in one line",
-        ));
+        checker.add(Draft::error(error, text.span, "expected text in one line"));
     }
     value.clone()
+}
+
+/// The service of `runs-on`, and the unknown versions that the checker has read.
+fn unknown_servers(
+    drill: &schema::Drill,
+    engine: Engine,
+    checker: &mut Checker<'_, '_>,
+) -> Vec<UnknownServer> {
+    let service = drill.runs_on.as_ref().map(|name| UnknownServer {
+        server: one_line(name, "invalid name of a service", checker),
+        engine,
+    });
+    let versions = checker.unknown_servers.drain(..);
+    service.into_iter().chain(versions).collect()
 }
 
 fn engine(drill: &schema::Drill, checker: &mut Checker<'_, '_>) -> Engine {
