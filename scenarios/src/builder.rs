@@ -4,25 +4,22 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use redrill_reports::expectations::EvaluatedExpectation;
-use redrill_reports::html::{self, RunReport};
-use redrill_reports::summary::{DrillOutcome, Invocation, RunSummary, SEED_VARIABLE, explanations};
-use redrill_sim::checkers::Findings;
+use redrill_reports::summary::{Invocation, RunSummary, SEED_VARIABLE};
 use redrill_sim::limits::RUNS;
 use redrill_sim::program::Program;
 use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
-use redrill_sim::trace::Trace;
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind, in_parallel};
 
 use crate::client::{self, ClientResult, Cluster};
 use crate::drill::node_patterns::ZoneRule;
 use crate::drill::{self, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
+pub(crate) use crate::finished_run::FinishedRun;
 use crate::judge::judge;
 use crate::memory;
-use crate::old_names::Unused;
 use crate::outcome::Outcome;
 use crate::servers::RealServers;
+use crate::unused::Unused;
 
 /// A valid drill with the seeds, the world and the threads to run it with.
 #[derive(Clone, Debug)]
@@ -46,22 +43,6 @@ struct TestClient {
     name: String,
     zone: usize,
     program: Program,
-}
-
-/// The result of one run. It is passed to the callback of [`Drill::run_with`] on the thread that
-/// did the run.
-#[derive(Clone, Copy, Debug)]
-pub struct FinishedRun<'a> {
-    /// Verdict and measurements.
-    pub summary: &'a RunSummary,
-    /// The event log. If the cluster did not form, the log up to that point.
-    pub trace: Option<&'a Trace>,
-    /// Results of the invariant checkers; `None` if the run did not finish.
-    pub findings: Option<&'a Findings>,
-    /// The drill's expectations, evaluated for this run only.
-    pub expectations: &'a [EvaluatedExpectation],
-    /// The command that reproduces this run.
-    pub command: &'a str,
 }
 
 /// An error that prevented a drill from running.
@@ -501,32 +482,6 @@ impl Drill {
             further: self.servers.arguments().to_vec(),
             test: (!self.clients.is_empty()).then(test_name),
         }
-    }
-}
-
-impl FinishedRun<'_> {
-    /// The report of this run as an HTML page; `None` if the run was aborted.
-    #[must_use]
-    pub fn report(&self) -> Option<String> {
-        let explanations = explanations(std::slice::from_ref(self.summary));
-        self.report_data(&explanations)
-            .map(|report| html::report(&report))
-    }
-
-    /// What its report contains; `None` if the run was aborted.
-    #[must_use]
-    pub fn report_data<'b>(&'b self, explanations: &'b [String]) -> Option<RunReport<'b>> {
-        let missed = self.expectations.iter().map(|it| it.outcome.into());
-        Some(RunReport {
-            outcome: missed.fold(self.summary.outcome(), DrillOutcome::max),
-            explanations,
-            trace: self.trace?,
-            findings: self.findings?,
-            measures: self.summary.measures.as_ref()?,
-            expectations: self.expectations,
-            steps: &self.summary.steps_expected,
-            command: self.command,
-        })
     }
 }
 

@@ -11,9 +11,9 @@ use redrill_reports::calibration::{Comparison, Trial};
 use crate::{Drill, InvalidDrill, RunDrillError};
 use redrill_reports::summary::DrillOutcome;
 
-#[allow(deprecated)]
 #[doc(hidden)]
-pub use crate::old_names::NotSimulated;
+#[deprecated(since = "0.2.0", note = "is now called `CalibrationError`")]
+pub type NotSimulated = CalibrationError;
 
 /// An error that prevented the simulation of a measured cell.
 #[derive(Debug, thiserror::Error)]

@@ -41,6 +41,7 @@ pub mod calibration;
 pub mod client;
 mod culprit;
 mod drill;
+mod finished_run;
 pub mod hunt;
 pub mod import;
 #[doc(hidden)]
@@ -59,12 +60,14 @@ mod stand_ins;
 mod starter;
 pub mod sweep;
 mod text_file;
+mod unused;
 pub mod upgrade;
 mod written;
 
-pub use builder::{Drill, FinishedRun, RunDrillError};
+pub use builder::{Drill, RunDrillError};
 pub use client::Cluster;
 pub use drill::{Diagnostic, InvalidDrill, TextStyle};
+pub use finished_run::FinishedRun;
 pub use judge::replay;
 pub use library::{LIBRARY, LibraryDrill};
 pub use outcome::Outcome;

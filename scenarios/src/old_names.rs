@@ -2,14 +2,11 @@
 
 #![allow(deprecated, reason = "this file keeps the old names")]
 
-use std::convert::Infallible;
-use std::fmt;
-use std::marker::PhantomData;
-use std::ops::Deref;
-
 use redrill_reports::summary::RunSummary;
 
+pub use crate::calibration::NotSimulated;
 use crate::sweep::{Journal, JournalError};
+pub use crate::unused::Unused;
 use crate::{
     BenchDrill, Diagnostic, FinishedRun, InvalidDrill, ParsedDrill, RunDrillError, TextStyle,
 };
@@ -35,20 +32,6 @@ pub type NothingRan = RunDrillError;
 #[deprecated(since = "0.2.0", note = "is now called `STARTER_DRILL`")]
 pub const STARTER: &str = crate::STARTER_DRILL;
 
-#[deprecated(since = "0.2.0", note = "is now called `CalibrationError`")]
-pub type NotSimulated = crate::calibration::CalibrationError;
-
-impl InvalidDrill {
-    /// At least one error.
-    pub(crate) fn new(errors: Vec<Diagnostic>, warnings: Vec<Diagnostic>) -> Self {
-        Self {
-            mistakes: errors.clone(),
-            errors,
-            warnings,
-        }
-    }
-}
-
 impl Journal {
     #[doc(hidden)]
     #[deprecated(since = "0.2.0", note = "is now called `append`")]
@@ -64,28 +47,5 @@ impl BenchDrill {
     #[must_use]
     pub const fn usual_node_timeout_ms(nodes: u16) -> u32 {
         Self::default_node_timeout_ms(nodes)
-    }
-}
-
-/// The content of an error's variant with an old name. redrill returns the new variant, so there is no value of this
-/// type, and a `match` can omit the old variant.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Unused<T> {
-    #[doc(hidden)]
-    Never(Infallible, PhantomData<T>),
-}
-
-impl<T> Deref for Unused<T> {
-    type Target = T;
-
-    fn deref(&self) -> &T {
-        let Self::Never(never, _) = self;
-        match *never {}
-    }
-}
-
-impl<T: fmt::Display> fmt::Display for Unused<T> {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        (**self).fmt(formatter)
     }
 }

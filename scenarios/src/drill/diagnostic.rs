@@ -304,6 +304,16 @@ impl Diagnostic {
 }
 
 impl InvalidDrill {
+    /// At least one error.
+    #[allow(deprecated, reason = "the old field keeps its content")]
+    pub(crate) fn new(errors: Vec<Diagnostic>, warnings: Vec<Diagnostic>) -> Self {
+        Self {
+            mistakes: errors.clone(),
+            errors,
+            warnings,
+        }
+    }
+
     pub(crate) fn one(diagnostic: Diagnostic) -> Self {
         Self::new(vec![diagnostic], Vec::new())
     }

@@ -8,6 +8,7 @@ mod distributions;
 pub(crate) mod expectations;
 pub(crate) mod feasibility;
 mod file;
+pub(crate) mod grid;
 mod log_lines;
 pub(crate) mod node_patterns;
 mod objectives;

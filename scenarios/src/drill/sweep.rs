@@ -7,13 +7,13 @@ use redrill_reports::sweep::Goal;
 use redrill_sim::scenario::passwords;
 
 use super::diagnostic::{Diagnostics, Draft};
+use super::grid;
 use super::read::Context;
 use super::schema;
 use super::source::{Sources, Spanned};
 use super::tree::{Node, Table, Value};
 use super::units::ParseError;
 use super::{InvalidDrill, objectives};
-use crate::sweep::grid;
 
 /// The `[sweep]` table of a drill.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -146,7 +146,7 @@ fn read_seeds(
         return Some(0..count.unsigned_abs());
     }
     if let Value::Text(text) = value {
-        let seeds = crate::sweep::seeds(text);
+        let seeds = grid::seeds(text);
         if seeds.is_none() {
             let error = ParseError::new(format!("`{text}` names no seeds"), "expected seeds");
             let help = "write 500 for the seeds 0 to 499, or a range such as 100..600";

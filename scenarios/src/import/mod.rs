@@ -25,7 +25,7 @@ mod zones;
 use std::collections::BTreeMap;
 
 use crate::drill::{Diagnostic, Diagnostics, Draft, InvalidDrill, Sources, non_empty_range};
-use crate::old_names::Unused;
+use crate::unused::Unused;
 use names::{address, assign_addresses, names, order};
 use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion};

@@ -19,26 +19,13 @@
 //! # }
 //! ```
 
-pub(crate) mod grid;
 mod identity;
 mod journal;
 mod plan;
 mod runner;
 mod weather_runs;
 
-use std::ops::Range;
-
+pub use crate::drill::grid::seeds;
 pub use journal::{Finished, Journal, JournalError};
 pub use plan::{Options, Sweep};
 pub use runner::SweepError;
-
-/// Parses the seeds of a sweep: `500` means 0 to 499, `100..600` is a range. Returns `None` if the
-/// text is invalid.
-#[must_use]
-pub fn seeds(text: &str) -> Option<Range<u64>> {
-    let (first, end) = match text.split_once("..") {
-        Some((first, end)) => (first.trim().parse().ok()?, end.trim().parse().ok()?),
-        None => (0, text.trim().parse().ok()?),
-    };
-    (first < end).then_some(first..end)
-}

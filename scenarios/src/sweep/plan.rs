@@ -8,12 +8,11 @@ use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
 use redrill_sim::scenario::{Scenario, passwords};
 
-use super::grid;
 use super::journal::Finished;
 use super::weather_runs::Risks;
 use crate::RealServers;
 use crate::Shard;
-use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
+use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill, grid};
 
 /// Default seeds of each configuration.
 const DEFAULT_SEEDS: Range<u64> = 0..100;

@@ -15,7 +15,7 @@ use super::journal::{Finished, JournalError};
 use super::plan::{PlannedConfiguration, Sweep};
 use crate::drill::ENDLESS_RECORDING_US;
 use crate::judge::judge;
-use crate::old_names::Unused;
+use crate::unused::Unused;
 
 /// Older simulations had no [`Risks`](super::weather_runs::Risks). What the weather did is in their runs themselves.
 const FIRST_WITH_WEATHER_RUNS: u32 = 3;

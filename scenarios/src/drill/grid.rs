@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::drill::units::{ParseError, duration_us};
+use super::units::{ParseError, duration_us};
 
 const MAX_VALUES: usize = 200;
 
@@ -314,6 +314,17 @@ fn number_text(number: f64, unit: &str) -> String {
     let text = format!("{number:.9}");
     let text = text.trim_end_matches('0').trim_end_matches('.');
     format!("{text}{unit}")
+}
+
+/// Parses the seeds of a sweep: `500` means 0 to 499, `100..600` is a range. Returns `None` if the
+/// text is invalid.
+#[must_use]
+pub fn seeds(text: &str) -> Option<Range<u64>> {
+    let (first, end) = match text.split_once("..") {
+        Some((first, end)) => (first.trim().parse().ok()?, end.trim().parse().ok()?),
+        None => (0, text.trim().parse().ok()?),
+    };
+    (first < end).then_some(first..end)
 }
 
 #[cfg(test)]

@@ -1,0 +1,49 @@
+//! One run that has ended, and its report.
+
+use redrill_reports::expectations::EvaluatedExpectation;
+use redrill_reports::html::{self, RunReport};
+use redrill_reports::summary::{DrillOutcome, RunSummary, explanations};
+use redrill_sim::checkers::Findings;
+use redrill_sim::trace::Trace;
+
+/// The result of one run. It is passed to the callback of [`Drill::run_with`](crate::Drill::run_with) on the thread that
+/// did the run.
+#[derive(Clone, Copy, Debug)]
+pub struct FinishedRun<'a> {
+    /// Verdict and measurements.
+    pub summary: &'a RunSummary,
+    /// The event log. If the cluster did not form, the log up to that point.
+    pub trace: Option<&'a Trace>,
+    /// Results of the invariant checkers; `None` if the run did not finish.
+    pub findings: Option<&'a Findings>,
+    /// The drill's expectations, evaluated for this run only.
+    pub expectations: &'a [EvaluatedExpectation],
+    /// The command that reproduces this run.
+    pub command: &'a str,
+}
+
+impl FinishedRun<'_> {
+    /// The report of this run as an HTML page; `None` if the run was aborted.
+    #[must_use]
+    pub fn report(&self) -> Option<String> {
+        let explanations = explanations(std::slice::from_ref(self.summary));
+        self.report_data(&explanations)
+            .map(|report| html::report(&report))
+    }
+
+    /// What its report contains; `None` if the run was aborted.
+    #[must_use]
+    pub fn report_data<'b>(&'b self, explanations: &'b [String]) -> Option<RunReport<'b>> {
+        let missed = self.expectations.iter().map(|it| it.outcome.into());
+        Some(RunReport {
+            outcome: missed.fold(self.summary.outcome(), DrillOutcome::max),
+            explanations,
+            trace: self.trace?,
+            findings: self.findings?,
+            measures: self.summary.measures.as_ref()?,
+            expectations: self.expectations,
+            steps: &self.summary.steps_expected,
+            command: self.command,
+        })
+    }
+}
