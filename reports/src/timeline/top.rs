@@ -49,7 +49,7 @@ pub(crate) fn facts(model: &Model) -> String {
     let unknown: Vec<&str> = unknown.map(|it| it.server.as_str()).collect();
     [
         match unknown.is_empty() {
-            true => header.engine.name().to_owned(),
+            true => header.nodes_in_words(),
             false => format!(
                 "{} in place of {}",
                 header.engine.name(),

@@ -220,18 +220,3 @@ impl Deed {
         }
     }
 }
-
-impl Refusal {
-    const fn words(self) -> &'static str {
-        match self {
-            Self::OldEpoch => "the request was of an old epoch",
-            Self::AlreadyVoted => "it had voted in that epoch",
-            Self::IsMaster => "the candidate was a master",
-            Self::MasterUnknown => "it did not know the candidate's master",
-            Self::MasterIsUp => "the candidate's master was up",
-            Self::VotedForThatMaster => "it had just voted for another replica of that master",
-            Self::StaleSlots => "the candidate claimed slots with an old config epoch",
-            Self::JustStarted => "it had just started",
-        }
-    }
-}

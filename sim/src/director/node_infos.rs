@@ -7,6 +7,7 @@ use redrill_node::Config;
 use super::plan::Plan;
 use crate::log::trace::{NodeInfo, NodeNumber};
 use crate::scenario::Scenario;
+use crate::scenario::passwords::shown_value;
 
 /// The directives in which a node differs from the others.
 fn own_directives(common: &Config, own: &Config) -> BTreeMap<String, String> {

@@ -9,7 +9,6 @@ use crate::log::trace::{ClientInfo, Evidence, Header, Record, SCHEMA_VERSION, SI
 use crate::log::trace_io::TraceHash;
 use crate::scenario::Scenario;
 use crate::scenario::limits::{CLIENTS, THREADS};
-use crate::scenario::passwords::shown_value;
 use crate::worlds;
 use crate::worlds::live::Conductor;
 use crate::worlds::program::Program;

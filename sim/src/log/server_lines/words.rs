@@ -151,6 +151,10 @@ impl Said {
     }
 
     /// The other nodes that the line is about.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "most lines name no other node"
+    )]
     pub const fn mentions(self) -> [Option<Id>; 2] {
         match self {
             Self::Reports { id, by } | Self::Withdraws { id, by } => [Some(id), Some(by)],
@@ -227,6 +231,22 @@ impl From<Refusal> for VoteRefusal {
                 explained: false,
             },
             Refusal::JustStarted => Self::JustStarted,
+        }
+    }
+}
+
+impl Refusal {
+    #[must_use]
+    pub const fn words(self) -> &'static str {
+        match self {
+            Self::OldEpoch => "the request was of an old epoch",
+            Self::AlreadyVoted => "it had voted in that epoch",
+            Self::IsMaster => "the candidate was a master",
+            Self::MasterUnknown => "it did not know the candidate's master",
+            Self::MasterIsUp => "the candidate's master was up",
+            Self::VotedForThatMaster => "it had just voted for another replica of that master",
+            Self::StaleSlots => "the candidate claimed slots with an old config epoch",
+            Self::JustStarted => "it had just started",
         }
     }
 }

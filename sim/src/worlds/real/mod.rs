@@ -6,6 +6,11 @@
 //!
 //! The trade-off: the code is the real one, but its work takes no time, and we cannot see why it decides something.
 
+#![expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "a question has few useful kinds of reply"
+)]
+
 mod addresses;
 mod binary;
 mod clients;

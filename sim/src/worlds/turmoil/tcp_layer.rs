@@ -262,7 +262,7 @@ impl TcpLayer {
     /// An application will write no more, but still reads.
     pub(super) fn shut_down(&mut self, handle: ConnectionHandle, side: Side, now_us: u64) {
         self.update(handle, now_us, |entry, network| {
-            entry.tcp.shut_down(side, entry.polled_us, network);
+            entry.stream.tcp.shut_down(side, entry.polled_us, network);
         });
     }
 

@@ -11,7 +11,7 @@ use crate::log::trace::{Event, Header, NodeNumber, ProcessChange};
 
 /// A version is the index of the record with the last write that the data contain.
 #[derive(Default)]
-pub(in crate::checkers) struct OldVersions {
+pub(in crate::judge::checkers) struct OldVersions {
     nodes: FxHashMap<NodeNumber, Position>,
     /// Each time in which a node could execute writes: offsets in ascending order, with the version from there on.
     histories: Vec<Vec<(u64, u64)>>,
@@ -27,12 +27,12 @@ struct Position {
 }
 
 impl OldVersions {
-    pub(in crate::checkers) const fn are_needed(header: &Header) -> bool {
+    pub(in crate::judge::checkers) const fn are_needed(header: &Header) -> bool {
         header.schema_version == 1
     }
 
     /// A node executed a write. Returns the version after it.
-    pub(in crate::checkers) fn wrote(
+    pub(in crate::judge::checkers) fn wrote(
         &mut self,
         node: NodeNumber,
         offset: u64,
@@ -47,7 +47,7 @@ impl OldVersions {
     }
 
     /// The [`Fact::Keyspace`] that a node would record today after this event.
-    pub(in crate::checkers) fn change(
+    pub(in crate::judge::checkers) fn change(
         &mut self,
         cluster: &ClusterModel<'_>,
         event: &Event,
