@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use redrill_node::Engine;
 use redrill_sim::scenario::servers::{Module, Server, Servers};
-use redrill_sim::{WorldKind, find_module, find_server};
+use redrill_sim::{WorldKind, find_module, find_server, ignored_settings};
 
 use crate::drill::{Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
 
@@ -103,6 +103,13 @@ impl RealServers {
         parsed
             .warnings
             .retain(|warning| !warning.is_about_built_in_nodes());
+        let ignored = ignored_settings(&parsed.scenario).into_iter();
+        parsed.warnings.extend(ignored.map(|(name, why)| {
+            Diagnostic::warning_without_position(
+                format!("`{name}` is not passed to the server"),
+                why,
+            )
+        }));
         let by_engine = main.chain(self.named.iter().cloned()).collect();
         let servers = Servers {
             by_engine,

@@ -280,7 +280,7 @@ fn the_library_explains_itself() {
         ("minority-partition", "step 1: the network was split"),
         (
             "third-of-masters",
-            "Shards m1, m2, m3, m4 and 6 more were down",
+            "Shards m1, m2, m4, m5 and 5 more were down",
         ),
         (
             "timeout-too-low",

@@ -40,32 +40,32 @@ length = "uniform(20ms, 300ms)"
 
 /// The number of the simulation, and a few event logs that it writes.
 const RECORDED: (u32, [(&str, WorldKind, &str); 5]) = (
-    6,
+    7,
     [
         (
             "redis-7.0",
             WorldKind::Event,
-            "3adfaa98f94f757737987961567eb24a",
+            "c4bbca41eb5b949bda8bd356a68efe7b",
         ),
         (
             "redis-8",
             WorldKind::Event,
-            "d5c21def1a4ecbd97c2a3261bd2f1155",
+            "732648970c125ad659692e4a0990c674",
         ),
         (
             "valkey-8.0",
             WorldKind::Event,
-            "107d3220b65a0e8796903d174c871d6a",
+            "86cf7dfce5102040268c82ebb1faa227",
         ),
         (
             "valkey-9.1",
             WorldKind::Event,
-            "3b144ead47dd06978b96d2f37d56dc9f",
+            "2eba6b2bf92bf1c58fe3cbf15c2750c2",
         ),
         (
             "valkey-9.1",
             WorldKind::Turmoil,
-            "9b25d11e940ab522cdab7a81efa0715a",
+            "55fd1232e0da0b816ccaef17e1e9147b",
         ),
     ],
 );

@@ -151,7 +151,7 @@ fn head(page: &mut Page, model: &Model) {
         &format!(
             "{}: {}, world {}, seed {}, cluster-node-timeout {} ms",
             header.drill,
-            header.engine.name(),
+            header.nodes_in_words(),
             header.world,
             header.seed,
             header.node_timeout_ms

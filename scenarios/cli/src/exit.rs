@@ -13,8 +13,7 @@ Exit codes:
   4    nothing ran
   100  an expectation was missed
   102  an invariant was violated
-  103  inconclusive: a scripted fault hit nothing, a run could not be judged,
-       or the results are incomplete
+  103  inconclusive: a fault hit nothing, or a result is unknown or missing
 
 Results go to standard output, messages and progress to standard error.";
 

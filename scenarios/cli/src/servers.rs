@@ -26,6 +26,12 @@ impl ServerArguments {
         })
     }
 
+    /// As they were given.
+    pub(crate) fn options(&self) -> impl Iterator<Item = (&'static str, &PathBuf)> {
+        let modules = self.load_module.iter().map(|path| ("--load-module", path));
+        (self.server.iter().map(|path| ("--server", path))).chain(modules)
+    }
+
     fn try_find(&self) -> Result<RealServers, InvalidDrill> {
         let servers = (self.server.iter()).try_fold(RealServers::default(), RealServers::server)?;
         (self.load_module.iter()).try_fold(servers, RealServers::load_module)

@@ -373,6 +373,9 @@ fn command(arguments: &SweepArguments) -> String {
     if let Some(world) = arguments.world {
         option("--world", world.name().to_owned());
     }
+    for (name, path) in arguments.servers.options() {
+        option(name, path.display().to_string());
+    }
     for path in &arguments.measured {
         option("--measured", path.display().to_string());
     }

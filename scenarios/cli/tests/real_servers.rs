@@ -130,7 +130,7 @@ fn writes_that_a_cut_off_master_took_are_lost_with_their_cause() {
 #[test]
 fn a_power_loss_takes_the_writes_that_were_not_synced() {
     let lost = |policy: &str| {
-        let steps = "[[step]]\nat = \"2s\"\ncrash = \"m1\"\nhow = \"power-off\"\nrestart-after = \"100ms\"\n";
+        let steps = "[[step]]\nat = \"2s\"\ncrash = \"m1\"\nhow = \"power-off\"\nrestart-after = \"100ms\"\nexpect = \"no-failover\"\n";
         let config = format!(
             "cluster-replica-no-failover = \"yes\"\nappendonly = \"yes\"\nappendfsync = \"{policy}\"\n"
         );
@@ -215,7 +215,11 @@ fn a_command_reaches_no_real_listener_and_no_other_folder_and_loads_no_module() 
     let config =
         format!("dir = \"{folder}\"\nlogfile = \"{folder}/log\"\npidfile = \"{folder}/pid\"\n");
     let drill = Drill::new(&(config + &steps));
-    drill.ends_with(0, &[]);
+    assert!(
+        drill
+            .ends_with(0, &[])
+            .contains("`dir` is not passed to the server")
+    );
     let log = drill.read("o/logs/m1.log");
     assert!(
         log.contains("DB saved on disk") && !log.contains("module was loaded"),

@@ -267,6 +267,12 @@ fn an_event_log_gives_the_same_measures_but_no_verdict_on_unknown_expectations()
 }
 
 #[test]
+fn an_event_log_of_0_2_still_gives_the_causes_of_its_lost_writes() {
+    let done = run(&saved_by("7bddc28"), "replay lost-writes --out again");
+    assert!(done.out.contains("14 A4: m1 came back"), "{}", done.out);
+}
+
+#[test]
 fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
     let folder = saved_by("43ba541");
     let done = run(&folder, "replay run --out again");

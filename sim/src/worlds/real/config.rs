@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::{Config, Engine, LogLevel, quoted};
 
+use crate::scenario::Scenario;
 use crate::scenario::servers::Module;
 
 /// The user of [`super::questions`]. It works whatever a drill does with the default user.
@@ -99,16 +100,22 @@ pub(super) fn text(
     lines.join("\n") + "\n"
 }
 
-/// One sentence for each setting of a node that has no effect.
-pub(super) fn notes(config: &Config) -> impl Iterator<Item = String> {
-    let usual = Config::of_engine(config.engine);
+/// The directives of a drill that real servers do not get, each with the reason.
+#[must_use]
+pub fn ignored_settings(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
+    let own = scenario
+        .cluster
+        .nodes
+        .iter()
+        .filter_map(|node| node.config.as_ref());
+    let is_set = |name: &str| {
+        let mut own = own.clone();
+        scenario.config_text.contains_key(name)
+            || own.any(|it| it.get(name) != scenario.config.get(name))
+    };
     let names = Config::directives().iter().map(|directive| directive.name);
-    let changed =
-        names.filter(move |name| *name != "protected-mode" && config.get(name) != usual.get(name));
-    changed.filter_map(|name| {
-        Some(format!(
-            "`{name}` is not passed to the server: {}",
-            why_owned(name)?
-        ))
-    })
+    let owned = names.filter_map(|name| Some((name, why_owned(name)?)));
+    owned
+        .filter(|(name, _)| *name != "engine" && is_set(name))
+        .collect()
 }

@@ -24,7 +24,6 @@ mod server_log;
 mod world;
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::io;
 use std::rc::Rc;
 
@@ -48,6 +47,7 @@ use crate::scenario::servers::Servers;
 use addresses::AddressBook;
 pub use binary::{ServerError, find_module, find_server};
 use clients::{ClientHost, Operator};
+pub use config::ignored_settings;
 use folder::{Folder, RunFolder};
 use host::Host;
 use kernel::ObjectId;
@@ -112,14 +112,11 @@ pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Result<Ende
     let (_core, folder) = (OneCore::take(), RunFolder::new().map_err(folder_error)?);
     let recorder = Rc::new(RefCell::new(Recorder::new()));
     let mut director = Director::new(scenario, plan, hosts, Rc::clone(&recorder));
-    let notes: BTreeSet<String> = plan
-        .nodes
-        .iter()
-        .flat_map(|it| config::notes(&it.config))
-        .collect();
-    notes
-        .into_iter()
-        .for_each(|note| recorder.borrow_mut().remark(0, note));
+    for (name, why) in ignored_settings(scenario) {
+        recorder
+            .borrow_mut()
+            .remark(0, format!("`{name}` is not passed to the server: {why}"));
+    }
     let shared = Shared::new(scenario, plan, servers, hosts, Rc::clone(&recorder));
     let mut world = RealWorld::new(shared, hosts, &folder).map_err(folder_error)?;
     while !director.is_done() {

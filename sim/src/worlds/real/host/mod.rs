@@ -1,17 +1,19 @@
 //! The host of a node: its disk, clock and processor, and the servers that run on it one after the other.
 
-use redrill_node::{Config, Fact, KeyspaceChange, SavedState};
-use redrill_process::{Start, Turn};
+mod records;
+
+use redrill_node::{Config, KeyspaceChange, SavedState};
+use redrill_process::Start;
 
 use super::folder::{Folder, STATE_FILE};
-use super::kernel::{Activity, Boot, Kernel, Outside};
+use super::kernel::{Boot, Kernel, Outside};
 use super::observer::{Observer, Traffic};
 use super::questions::{Connections, NoStatus, Questions};
 use super::server_log::ServerLog;
 use super::{Shared, config};
 use crate::director::status::ServerStatus;
 use crate::log::recorder::MIN_PAUSE_US;
-use crate::log::trace::{Event, NodeNumber, PauseKind, ProcessChange};
+use crate::log::trace::{NodeNumber, PauseKind};
 use crate::machine::clock::HostClock;
 use crate::machine::processor::Processor;
 use crate::machine::tcp::NEVER;
@@ -280,138 +282,5 @@ impl Host {
             Some(turn) => Err(self.stuck(turn, run)),
             None => Ok(Some(result)),
         }
-    }
-}
-
-/// What goes into the event log.
-impl Host {
-    fn record(&mut self, run: &Shared<'_>) {
-        self.record_log(run);
-        let (mut recorder, node) = (run.recorder.borrow_mut(), self.node);
-        for fact in self
-            .server
-            .iter_mut()
-            .flat_map(|it| it.observer.facts.drain(..))
-        {
-            recorder.fact(run.now_us, node, fact);
-        }
-        for (state, is_synced) in self.folder.saves.drain(..) {
-            recorder.state_saving(node, state.current_epoch, state.last_vote_epoch);
-            recorder.state_saved(run.now_us, node, is_synced);
-        }
-    }
-
-    fn record_log(&mut self, run: &Shared<'_>) {
-        let Some(server) = self.server.as_mut().filter(|it| it.kernel.has_logged) else {
-            return;
-        };
-        server.kernel.read_output(&mut server.log.unread);
-        for line in server.log.take_lines(&run.passwords) {
-            server.observer.explain(super::server_log::message(&line));
-            let (node, line) = (self.node, line.into());
-            run.recorder
-                .borrow_mut()
-                .record(run.now_us, Event::Logged { node, line });
-        }
-    }
-
-    /// A pause is a time in which the event loop does not wait for events.
-    fn record_pause(&mut self, no_status: Option<NoStatus>, run: &Shared<'_>) {
-        let Some(server) = self.server.as_mut().filter(|it| it.kernel.ended.is_none()) else {
-            return;
-        };
-        let (mut recorder, now_us, node) = (run.recorder.borrow_mut(), run.now_us, self.node);
-        let is_refusing = matches!(no_status, Some(NoStatus::Busy | NoStatus::Loading));
-        let (kind, will_take_us) = match server.kernel.activity() {
-            Activity::Waits | Activity::Polls if !is_refusing => {
-                match server.pause.take() {
-                    Some(PauseKind::Script) => recorder.fact(now_us, node, Fact::ScriptEnded),
-                    Some(_) => recorder.continues(now_us, node),
-                    None => {}
-                }
-                return server.busy_since_us = None;
-            }
-            Activity::Sleeps(us) => (PauseKind::DebugSleep, us),
-            Activity::Syncs(us) => (PauseKind::Disk, us),
-            Activity::Exchanges => (PauseKind::Migrate, 0),
-            _ if matches!(no_status, Some(NoStatus::Loading)) || server.status.is_none() => {
-                (PauseKind::Loading, 0)
-            }
-            Activity::Waits | Activity::Polls | Activity::Computes => (PauseKind::Script, 0),
-        };
-        let since_us = *server.busy_since_us.get_or_insert(now_us);
-        if server.pause.is_none() && now_us - since_us + will_take_us >= MIN_PAUSE_US {
-            server.pause = Some(kind);
-            match kind {
-                PauseKind::Script => recorder.fact(now_us, node, Fact::ScriptBlocks),
-                _ => recorder.process(now_us, node, ProcessChange::Stalled(kind)),
-            }
-        }
-    }
-
-    /// Records the end of a process that has ended itself. If it never answered in its first life, the run cannot begin.
-    fn check_life(&mut self, run: &Shared<'_>) -> Result<(), String> {
-        let Some(server) = &self.server else {
-            return Ok(());
-        };
-        if server.log.reads_processor_counter {
-            return Err(self.problem(
-                "reads the counter of the processor, which cannot be simulated",
-                "Build it without USE_PROCESSOR_CLOCK.",
-                run,
-            ));
-        }
-        let Some(ended) = server.kernel.ended else {
-            return Ok(());
-        };
-        if self.starts == 1 && !server.observer.has_answered() {
-            return Err(self.problem(
-                "ended at its start",
-                "Check [config] of the drill and the modules.",
-                run,
-            ));
-        }
-        let mut recorder = run.recorder.borrow_mut();
-        if let Some(fatal) = server.log.fatal(ended) {
-            recorder.fact(run.now_us, self.node, fatal);
-        }
-        recorder.process(
-            run.now_us,
-            self.node,
-            ProcessChange::Crashed(CrashKind::Shutdown),
-        );
-        self.server = None;
-        Ok(())
-    }
-
-    fn stuck(&mut self, turn: Turn, run: &Shared<'_>) -> String {
-        if let Some(server) = &mut self.server {
-            server.kernel.has_logged = true;
-        }
-        self.record_log(run);
-        let (what, way_out) = match turn {
-            Turn::Spins => (
-                "computes for seconds without a look at the clock",
-                "Its work takes no simulated time, so the run cannot continue. Remove the command or the module that does this.",
-            ),
-            Turn::Hangs | Turn::Called | Turn::Died => (
-                "waits for something that redrill does not simulate",
-                "Try it without modules, or with an unchanged server.",
-            ),
-        };
-        self.problem(what, way_out, run)
-    }
-
-    fn problem(&self, what: &str, way_out: &str, run: &Shared<'_>) -> String {
-        let name = &run.scenario.cluster.nodes[usize::from(self.node)].name;
-        let lines = self
-            .server
-            .as_ref()
-            .map(|it| it.log.last_lines())
-            .unwrap_or_default();
-        let seconds = run.now_us as f64 / 1e6;
-        format!("the server of {name} {what} (at {seconds:.3} s). {lines}\n{way_out}")
-            .trim_end()
-            .to_owned()
     }
 }
