@@ -40,7 +40,7 @@ fn from_redis_7_4_to_8_8_the_order_matters_and_there_is_no_way_back() {
         "mine: from redis-7.4 to redis-8.8",
         "The upgrade Replicas first: safe.",
         "Masters first: not safe. r1, r2, r3 could not load the snapshot of their master.",
-        "r1, r2, r3 did not start, because redis-7.4 cannot read the files of redis-8.8.",
+        "r1, m1, r2, m2, r3, m3 did not start, because redis-7.4 cannot read the files of redis-8.8; some acknowledged writes could not be checked",
         "Known bugs that end pause-after-promotion:",
     ] {
         assert!(said.contains(sentence), "{sentence}\n{}", done.out);
@@ -71,7 +71,10 @@ fn from_redis_7_2_to_valkey_9_the_report_has_the_same_facts_as_json() {
         done.out
     );
     let refuse = &report["way_back"]["not_started"];
-    assert_eq!(*refuse, serde_json::json!(["r1", "r2", "r3"]));
+    assert_eq!(
+        *refuse,
+        serde_json::json!(["r1", "m1", "r2", "m2", "r3", "m3"])
+    );
     let begins = report["differences"]["new_bugs"].as_array().unwrap();
     assert!(begins.contains(&"valkey-2154".into()), "{begins:?}");
 }
