@@ -113,6 +113,7 @@ fn a_write_that_timed_out_is_not_acknowledged() -> Result<(), Box<dyn Error>> {
     use redis::AsyncCommands;
     let drill = Drill::parse(
         "duration = '4s'
+         workload.clients = { count = 0 }
          step = [{ at = '1s', stall = 'master-of:key:order', for = '1s' }]",
     )?;
     let drill = drill.client("shop", |cluster| async move {
