@@ -109,6 +109,8 @@ impl Elections {
             true => self.asked.unwrap_or(by_itself),
             false => FailoverKind::Automatic,
         };
+        let by_master = how == FailoverKind::Force && self.asked.is_none();
+        facts.extend(by_master.then_some(Fact::ManualFailoverAccepted { how }));
         facts.extend((how == FailoverKind::Manual).then_some(Fact::ManualFailoverReady));
         facts.push(Fact::ElectionStarted {
             epoch,
