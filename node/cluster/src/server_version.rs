@@ -1,4 +1,4 @@
-//! Versions of real servers, also those that no engine has, and the engine that stands in for them.
+//! Versions of real servers, also those that no engine has, and the engine that runs in their place.
 
 use std::fmt;
 

@@ -16,7 +16,7 @@ config.cluster-node-timeout = 1000
 workload.clients = { per-master = 1, rate = "20/s" }
 "#;
 
-/// A shard loses both disks, so nobody can read its keys at the end.
+/// A shard loses both disks, so the audit cannot read its keys at the end.
 const BOTH_DISKS: &str = r#"
 expect.lost-acked-writes = "max == 0"
 [[step]]

@@ -68,7 +68,7 @@ struct Facts<'a> {
     config: ConfigSection<'a>,
 }
 
-/// Where a version is from if nobody has named it.
+/// The origin of a version that neither the user nor a server has named.
 const GUESSED: &str = "the first one that has these settings";
 
 impl<'a> Facts<'a> {

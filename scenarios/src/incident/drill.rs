@@ -140,7 +140,7 @@ impl Incidents {
         table
     }
 
-    /// The version in the logs, if this engine only stands in for it. The results of the drill then say so.
+    /// The version in the logs, if this engine only approximates it. The results of the drill then say so.
     fn version_name(&self, engine: Engine) -> String {
         let members = self.analysis.members.all.iter();
         let mut unknown = members.filter_map(|member| member.version()?.unknown());

@@ -1,7 +1,7 @@
 //! How clients and the operator authenticate.
 //!
 //! A new connection begins with an `AUTH` for each password of the drill, usually one, and the replies are ignored. A
-//! wrong password does not undo a right one. So nobody has to know which password a node has at the moment, although
+//! wrong password does not undo a right one. So a client need not know which password a node has at the moment, although
 //! nodes can have their own, a step can change it, and a restart changes it back.
 
 use std::sync::Arc;

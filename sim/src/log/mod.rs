@@ -1,4 +1,4 @@
-//! The event log, its files, and the recorder. It knows nobody who writes it.
+//! The event log, its files, and the recorder. It does not depend on the code that writes to it.
 
 pub mod contact;
 pub mod evidence;

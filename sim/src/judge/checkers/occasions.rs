@@ -1,4 +1,4 @@
-//! Which invariants a run has tested. A rule about votes cannot break if nobody votes, so it does not "hold" either.
+//! Which invariants a run has tested. A rule about votes cannot break if no master votes, so it does not "hold" either.
 
 use std::collections::BTreeSet;
 

@@ -13,7 +13,7 @@ use crate::scenario::servers::Module;
 /// The user of [`super::questions`]. It works whatever a drill does with the default user.
 pub(super) const USER: &str = "redrill";
 
-/// What a drill cannot set, and why. A name that ends with `*` stands for all that begin with it.
+/// What a drill cannot set, and why. A name that ends with `*` is a prefix.
 const OWNED: &[(&str, &str)] = &[
     (
         "dir dbfilename appendfilename appenddirname cluster-config-file logfile pidfile aclfile unixsocket* syslog-*",

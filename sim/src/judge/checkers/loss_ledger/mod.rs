@@ -32,7 +32,7 @@ pub struct LossLedger {
     pub audited: usize,
     /// Number of written keys that the audit could not read.
     pub unread: usize,
-    /// Number of acknowledged writes of which nobody knows whether they survived. If there are any, more writes may be
+    /// Number of acknowledged writes that could not be checked. If there are any, more writes may be
     /// lost than `lost` has.
     #[serde(default)]
     pub unchecked: usize,

@@ -139,7 +139,7 @@ impl Kernel {
                 bytes.len()
             }
         };
-        // A reply that nobody gets still shows what the server has done.
+        // A reply that never reaches its client still shows what the server has done.
         outside.traffic.wrote(object, &bytes[..taken]);
         self.allow_shortcut(object, socket, outside);
         error.unwrap_or(if taken == 0 && !bytes.is_empty() {

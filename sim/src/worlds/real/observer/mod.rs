@@ -5,7 +5,7 @@
 //! table does not explain, and while a peer is silent for so long that it may be suspected.
 //!
 //! Between two answers a server may do several things, in an order that we cannot see. We record them in the order in
-//! which they are legal. So the checkers can miss a broken rule within one turn, but they raise no false alarm.
+//! which they are legal. That avoids false alarms, but the checkers can miss a broken rule within one turn.
 
 mod changes;
 mod data;
