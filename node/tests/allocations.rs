@@ -1,12 +1,6 @@
 //! No decoder reserves much more memory than its input justifies, even if the input states wrong
 //! lengths.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "what must hold is checked by panics"
-)]
-
 use bytes::BytesMut;
 use proptest::prelude::*;
 use redrill_node::bus;

@@ -8,10 +8,8 @@
     reason = "a test names what it looks for and fails loudly"
 )]
 
-mod support;
-
+use crate::support::Cluster;
 use redrill_node::{Config, Engine, Fact, Quirk, Reply};
-use support::Cluster;
 
 fn set(config: &mut Config, name: &str, value: &str) {
     config.set(name, value).expect("a valid value");

@@ -9,12 +9,10 @@
     reason = "a test names what it looks for and fails loudly"
 )]
 
-mod support;
-
+use crate::support::{Cluster, id};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, RngSeed};
 use redrill_node::{Fact, Reply};
-use support::{Cluster, id};
 
 const MASTERS: usize = 3;
 

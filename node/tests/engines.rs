@@ -9,10 +9,8 @@
     reason = "a test names what it looks for and fails loudly"
 )]
 
-mod support;
-
+use crate::support::{Cluster, id};
 use redrill_node::{Engine, Fact, Quirk, Reply};
-use support::{Cluster, id};
 
 /// Every engine, and whether it has a quirk. Some engines must have it, and some must not.
 fn engines(quirk: Quirk) -> impl Iterator<Item = (Engine, bool)> {

@@ -8,10 +8,8 @@
     reason = "a test names what it looks for and fails loudly"
 )]
 
-mod support;
-
+use crate::support::{Cluster, id};
 use redrill_node::{Engine, Fact, FailoverKind, Quirk, Reply, VoteRefusal};
-use support::{Cluster, id};
 
 fn winners(cluster: &Cluster) -> Vec<(u64, usize)> {
     let won = cluster

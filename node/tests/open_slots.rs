@@ -9,10 +9,8 @@
     reason = "a test names what it looks for and fails loudly"
 )]
 
-mod support;
-
+use crate::support::{Cluster, id};
 use redrill_node::{Bug, Engine, Fact, JobState, NodeId, Quirk, Reply};
-use support::{Cluster, id};
 
 /// Every engine, and whether its masters replicate `CLUSTER SETSLOT`.
 fn engines() -> impl Iterator<Item = (Engine, bool)> {

@@ -1,18 +1,11 @@
 //! Runs every decoder with millions of damaged inputs. This takes minutes, so it has to be started
 //! explicitly:
 //!
-//! `cargo test --release -p redrill-node --test soak -- --ignored --nocapture`
+//! `cargo test --release -p redrill-node --test main soak -- --ignored --nocapture`
 //!
 //! `REDRILL_SOAK_INPUTS` is the number of inputs (default: 10,000,000) and `REDRILL_SOAK_SEED` the
 //! seed. The same seed creates the same inputs. A failure shows the decoder, and the number and the
 //! bytes of the input.
-
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stdout,
-    clippy::panic,
-    reason = "what must hold is checked by panics, and the counts are for a reader"
-)]
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread;
@@ -21,8 +14,7 @@ use std::time::{Duration, Instant};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-#[path = "support/properties.rs"]
-mod properties;
+use crate::support::properties;
 
 const BUS: &[u8] = redrill_cluster::fixtures::BUS_PACKETS;
 const DUMP: &[u8] = include_bytes!("fixtures/dump.rdb");

@@ -1,7 +1,5 @@
 //! Sweeps for which the right advice is known in advance.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
 use redrill::reports::sweep::{Judgement, Sweep as SweepResult, table};
 use redrill::sweep::{Finished, Options, Sweep};
 

@@ -1,7 +1,5 @@
 //! Parses arbitrary drills. The result must be a scenario or errors, never a panic.
 
-#![allow(clippy::unwrap_used)]
-
 use std::fs;
 use std::path::Path;
 

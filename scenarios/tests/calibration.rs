@@ -1,7 +1,5 @@
 //! Compares the simulation with failovers that were measured on real servers.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::path::{Path, PathBuf};
 
 use redrill::calibration::compare;

@@ -1,15 +1,8 @@
 //! Compares the two worlds: every drill of the library runs in both, and the same facts must
 //! follow. Times may differ within a tolerance.
 //!
-//! `CONFORMANCE_SEEDS=100 cargo test --release -p redrill --test conformance -- --nocapture` runs
+//! `CONFORMANCE_SEEDS=100 cargo test --release -p redrill --test main conformance -- --nocapture` runs
 //! this many seeds of each drill in each world, at full length, and prints a table of all phases.
-
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::print_stdout,
-    clippy::wildcard_enum_match_arm
-)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

@@ -1,7 +1,5 @@
 //! What nodes, clients and the operator send each other arrives as on real servers, in both worlds.
 
-#![allow(clippy::unwrap_used, clippy::wildcard_enum_match_arm)]
-
 use redrill::Drill;
 use redrill::sim::WorldKind;
 use redrill::sim::checkers::{Verdict, check};

@@ -1,7 +1,5 @@
 //! The first lines of a result say what happened, whether it is over, why, and what an operator must do.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use redrill::Drill;
 
 /// Runs a drill with seed 0 and returns its first lines as one text, and whether it passed.

@@ -1,8 +1,6 @@
 //! `redrill incident` explains failures of real servers. Their logs are in `incidents`, without the lines that say nothing
 //! about failures. What really happened is known: a client wrote all the time.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::fs;
 use std::path::{Path, PathBuf};
 

@@ -1,7 +1,5 @@
 //! Tests the drill language with folders of valid and invalid drills.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
 use std::fs;
 use std::path::{Path, PathBuf};
 

@@ -1,8 +1,6 @@
 //! A replica returns from a partition, and its master hangs before TCP sends the lost data again. On Redis 7.0.15 and
 //! Valkey 9.1.2, 721 to 737 of the last 812 writes were lost (`docs/findings/late-data.md`).
 
-#![allow(clippy::unwrap_used)]
-
 use redrill::Drill;
 
 const DRILL: &str = r#"

@@ -1,8 +1,6 @@
 //! Runs drills of the library and checks the behaviour that they demonstrate. `conformance.rs` runs
 //! all of them in both worlds.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::path::Path;
 
 use rayon::prelude::*;

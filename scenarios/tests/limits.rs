@@ -1,7 +1,5 @@
 //! Drills up to each limit are accepted, and larger ones get a message with the limit and a way out.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::time::{Duration, Instant};
 
 use redrill::Drill;

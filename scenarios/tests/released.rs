@@ -1,11 +1,5 @@
 //! Programs that users wrote for released versions still compile, and their calls still do the same.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::print_stdout,
-    clippy::wildcard_enum_match_arm
-)]
 #![allow(deprecated, reason = "the programs use names of their version")]
 
 /// The programs as they are. They are compiled, but not run: most of them need files.

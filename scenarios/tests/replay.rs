@@ -1,7 +1,5 @@
 //! A saved event log is judged as the run that wrote it.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::sync::Mutex;
 
 use rayon::prelude::*;

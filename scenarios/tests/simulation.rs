@@ -1,7 +1,5 @@
 //! Notices when the simulation changes. Then runs of before and after must not be mixed in a sweep.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use redrill::Drill;
 use redrill::sim::WorldKind;
 use redrill::sim::trace::SIMULATION;

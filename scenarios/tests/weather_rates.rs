@@ -1,7 +1,5 @@
 //! Rates that follow from one weather fault per run agree with those of weather that simply goes on.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use redrill::Drill;
 use redrill::sim::scenario::Measure;
 use redrill::sweep::{Options, Sweep};

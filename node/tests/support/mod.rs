@@ -1,9 +1,8 @@
 //! A few nodes with perfect links and a fixed latency: the smallest simulation in which the rules
 //! of the protocol can be tested.
 
-#![allow(dead_code, reason = "each test binary uses its own part")]
-
 mod formation;
+pub(crate) mod properties;
 
 use std::collections::{BTreeMap, BinaryHeap};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -23,8 +22,8 @@ const EPOCH_MS: i64 = 1_700_000_000_000;
 
 /// Nodes `0..masters` are masters with equal shares of the slots; node `masters + i` is a replica
 /// of node `i % masters`.
-pub struct Cluster {
-    pub now_us: u64,
+pub(crate) struct Cluster {
+    pub(crate) now_us: u64,
     hosts: Vec<Host>,
     queue: BinaryHeap<Event>,
     sequence: u64,
@@ -35,8 +34,8 @@ pub struct Cluster {
     replies: BTreeMap<(usize, ClientId), Vec<Reply>>,
     cut: Vec<(usize, usize)>,
     /// A host whose bus port is blocked: it receives no bus messages.
-    pub deaf: Option<usize>,
-    pub facts: Vec<(u64, usize, Fact)>,
+    pub(crate) deaf: Option<usize>,
+    pub(crate) facts: Vec<(u64, usize, Fact)>,
     next_id: u64,
     config: Config,
 }
@@ -77,7 +76,7 @@ impl Ord for Event {
     }
 }
 
-pub fn id(host: usize) -> NodeId {
+pub(crate) fn id(host: usize) -> NodeId {
     let mut bytes = [0; 20];
     bytes[0] = host as u8 + 1;
     NodeId(bytes)
@@ -95,7 +94,7 @@ fn host_of(address: SocketAddr) -> usize {
 }
 
 impl Cluster {
-    pub fn formed(masters: usize, replicas: usize, config: impl Fn(&mut Config)) -> Self {
+    pub(crate) fn formed(masters: usize, replicas: usize, config: impl Fn(&mut Config)) -> Self {
         let mut base = Config {
             repl_diskless_sync_delay_s: 0,
             cluster_node_timeout_ms: 2000,
@@ -134,11 +133,11 @@ impl Cluster {
         cluster
     }
 
-    pub fn config(&mut self) -> &mut Config {
+    pub(crate) fn config(&mut self) -> &mut Config {
         &mut self.config
     }
 
-    pub fn start(&mut self, host: usize) {
+    pub(crate) fn start(&mut self, host: usize) {
         let config = Config {
             announce_ip: Some(ip(host)),
             port: 6379,
@@ -156,7 +155,7 @@ impl Cluster {
         self.push(self.now_us, host, What::Turn);
     }
 
-    pub fn kill(&mut self, host: usize) {
+    pub(crate) fn kill(&mut self, host: usize) {
         self.hosts[host].node = None;
         let broken: Vec<_> = self
             .links
@@ -203,12 +202,12 @@ impl Cluster {
     }
 
     /// Pauses a host.
-    pub fn stall(&mut self, host: usize, for_ms: u64) {
+    pub(crate) fn stall(&mut self, host: usize, for_ms: u64) {
         self.hosts[host].stalled_until_us = self.now_us + for_ms * 1000;
     }
 
     /// Disconnects two groups of hosts from each other.
-    pub fn cut(&mut self, left: &[usize], right: &[usize]) {
+    pub(crate) fn cut(&mut self, left: &[usize], right: &[usize]) {
         for &a in left {
             for &b in right {
                 self.cut.push((a, b));
@@ -217,11 +216,11 @@ impl Cluster {
         }
     }
 
-    pub fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         self.cut.clear();
     }
 
-    pub fn run_ms(&mut self, millis: u64) {
+    pub(crate) fn run_ms(&mut self, millis: u64) {
         let end = self.now_us + millis * 1000;
         while self.queue.peek().is_some_and(|event| event.at_us <= end) {
             let Some(event) = self.queue.pop() else { break };
@@ -237,7 +236,7 @@ impl Cluster {
     }
 
     /// Runs until `done` returns true. Panics after `limit_ms`.
-    pub fn run_until(&mut self, limit_ms: u64, what: &str, done: impl Fn(&Self) -> bool) {
+    pub(crate) fn run_until(&mut self, limit_ms: u64, what: &str, done: impl Fn(&Self) -> bool) {
         for _ in 0..limit_ms / 10 {
             if done(self) {
                 return;
@@ -248,7 +247,7 @@ impl Cluster {
     }
 
     /// Runs until every node serves and every replica is in sync.
-    pub fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         self.run_until(30_000, "all nodes serve", |cluster| {
             cluster.hosts.iter().all(|host| {
                 host.node.as_ref().is_none_or(|node| {
@@ -259,29 +258,29 @@ impl Cluster {
         });
     }
 
-    pub fn node(&self, host: usize) -> &Node {
+    pub(crate) fn node(&self, host: usize) -> &Node {
         self.hosts[host].node.as_ref().expect("the node runs")
     }
 
-    pub fn is_up(&self, host: usize) -> bool {
+    pub(crate) fn is_up(&self, host: usize) -> bool {
         self.hosts[host].node.is_some()
     }
 
-    pub fn facts_of(&self, host: usize) -> impl Iterator<Item = (u64, &Fact)> {
+    pub(crate) fn facts_of(&self, host: usize) -> impl Iterator<Item = (u64, &Fact)> {
         self.facts
             .iter()
             .filter(move |(_, of, _)| *of == host)
             .map(|(at, _, fact)| (at / 1000, fact))
     }
 
-    pub fn count(&self, wanted: impl Fn(&Fact) -> bool) -> usize {
+    pub(crate) fn count(&self, wanted: impl Fn(&Fact) -> bool) -> usize {
         self.facts
             .iter()
             .filter(|(_, _, fact)| wanted(fact))
             .count()
     }
 
-    pub fn log(&self) -> String {
+    pub(crate) fn log(&self) -> String {
         let name = |id: NodeId| format!("n{}", id.0[0] - 1);
         let lines = self.facts.iter().map(|(at, host, fact)| {
             format!(
@@ -294,12 +293,12 @@ impl Cluster {
     }
 
     /// Sends a command to a node on a new connection and returns the reply.
-    pub fn command(&mut self, host: usize, line: &str) -> Reply {
+    pub(crate) fn command(&mut self, host: usize, line: &str) -> Reply {
         self.commands(host, &[line]).pop().unwrap_or(Reply::Nil)
     }
 
     /// Sends commands to a node on a new connection. Returns the replies that arrive at once.
-    pub fn commands(&mut self, host: usize, lines: &[&str]) -> Vec<Reply> {
+    pub(crate) fn commands(&mut self, host: usize, lines: &[&str]) -> Vec<Reply> {
         let client = ClientId(1_000_000 + self.take_id());
         let peer = SocketAddr::new(ip(200), 50_000);
         let local = ip(host);

@@ -1,12 +1,8 @@
 //! `redrill hunt --baseline` reports only what another build does not do.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
 use std::path::Path;
 
-use support::{Done, redrill};
+use crate::support::{Done, redrill};
 
 const DRILL: &str = r#"
 duration = "3s"

@@ -1,13 +1,9 @@
 //! Runs the `redrill` binary as a user does: all commands except `run`, `replay`, `sweep` and
 //! `compare`.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-mod support;
-
 use std::path::{Path, PathBuf};
 
-use support::redrill;
+use crate::support::redrill;
 use tempfile::TempDir;
 
 fn folder() -> TempDir {

@@ -1,15 +1,12 @@
 //! A failure of redrill is not a success, and loses no results.
 
 #![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used)]
-
-mod support;
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
-use support::redrill;
+use crate::support::redrill;
 use tempfile::TempDir;
 
 const DRILL: &str = r#"

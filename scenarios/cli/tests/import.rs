@@ -1,14 +1,8 @@
 //! `redrill import` reads what people paste, and creates drills that check and run accept.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-#[path = "support/served.rs"]
-mod served;
-mod support;
-
+use crate::support::served::Served;
+use crate::support::{Done, redrill};
 use redrill::sim::scenario::{NodeSpec, Scenario, StepExpectation};
-use served::Served;
-use support::{Done, redrill};
 
 /// A cluster of three masters and three replicas.
 const SIX_NODES: &str = "\

@@ -1,12 +1,8 @@
 //! Runs drills of the library in a folder that has none.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
 use std::process::Command;
 
-use support::redrill;
+use crate::support::redrill;
 
 #[test]
 fn every_command_takes_a_drill_of_the_library() {

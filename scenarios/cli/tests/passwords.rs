@@ -1,13 +1,9 @@
 //! No message and no file of a command shows a password of its drill.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
 use std::path::Path;
 
+use crate::support::redrill;
 use redrill::hunt::Hunt;
-use support::redrill;
 
 const DRILL: &str = r#"
 duration = "3s"

@@ -1,16 +1,13 @@
 //! `--server`: real servers in the simulation. These tests need `redis-server` in `PATH`, and a C compiler.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#![allow(clippy::unwrap_used, clippy::panic)]
-
-mod support;
 
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use crate::support::{Done, redrill};
 use serde_json::Value;
-use support::{Done, redrill};
 use tempfile::TempDir;
 
 const KILL: &str =

@@ -1,15 +1,11 @@
 //! Today's commands read everything that released versions saved. `released` has files of each of them.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
-mod support;
-
 use std::fs;
 use std::mem::discriminant;
 use std::path::Path;
 
+use crate::support::{Done, redrill};
 use serde_json::Value;
-use support::{Done, redrill};
 use tempfile::TempDir;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 

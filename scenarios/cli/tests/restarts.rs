@@ -1,11 +1,7 @@
 //! What nodes still have after a restart or a `CLUSTER FORGET`, and how redrill explains the result.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
-mod support;
-
+use crate::support::redrill;
 use serde_json::Value;
-use support::redrill;
 
 /// Runs a drill and returns its exit code and the measures of its run.
 fn run(drill: &str, world: &str) -> (i32, Value) {

@@ -1,12 +1,8 @@
 //! Runs `redrill run` and `redrill replay` as a user does.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
-mod support;
-
+use crate::support::{Done, redrill};
 use redrill::reports::summary::Summary;
 use serde_json::Value;
-use support::{Done, redrill};
 use tempfile::TempDir;
 
 /// A drill with one failover in ten simulated seconds.

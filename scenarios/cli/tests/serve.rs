@@ -1,16 +1,11 @@
 //! Clients use the cluster of `redrill serve` while a master dies. Needs `redis-cli`.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::io::BufRead;
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
-#[path = "support/served.rs"]
-mod served;
-
+use crate::support::served::{KILL, Served};
 use serde_json::{Value, json};
-use served::{KILL, Served};
 
 #[test]
 fn redis_cli_is_refused_by_a_dead_master_and_served_by_its_replica() {

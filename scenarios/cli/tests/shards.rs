@@ -1,12 +1,8 @@
 //! Several machines run the parts of a sweep or a hunt, and `redrill merge` puts them together.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-mod support;
-
 use std::path::Path;
 
-use support::redrill;
+use crate::support::redrill;
 
 const DRILL: &str = r#"
 duration = "6s"

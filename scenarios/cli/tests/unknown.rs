@@ -1,13 +1,9 @@
 //! What was not measured is never shown as 0, and never meets an expectation.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
-mod support;
-
 use std::fs;
 
+use crate::support::{Done, redrill};
 use serde_json::Value;
-use support::{Done, redrill};
 use tempfile::TempDir;
 
 const CLUSTER: &str = r#"

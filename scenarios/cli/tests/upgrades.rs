@@ -1,11 +1,7 @@
 //! Runs `redrill upgrade` as a user does.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
-mod support;
-
+use crate::support::{Done, redrill};
 use serde_json::Value;
-use support::{Done, redrill};
 
 const DRILL: &str = r#"
 duration = "10s"

@@ -10,8 +10,8 @@ use redrill_node::{
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
-use crate::support::memory::{Lan, MemoryStream};
-use crate::support::{Event, Host, Log, config, eventually, simulate};
+use crate::shell::support::memory::{Lan, MemoryStream};
+use crate::shell::support::{Event, Host, Log, config, eventually, simulate};
 
 /// A peer that can send any bytes.
 struct Peer {

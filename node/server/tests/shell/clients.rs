@@ -8,8 +8,8 @@ use redrill_node::Word;
 use redrill_node::formats::resp::encode_command;
 use tokio::time::sleep;
 
-use crate::support::memory::Lan;
-use crate::support::{Client, Event, Host, eventually, simulate, single_master};
+use crate::shell::support::memory::Lan;
+use crate::shell::support::{Client, Event, Host, eventually, simulate, single_master};
 
 async fn another_client(lan: &Lan, host: &Host) -> Client {
     Client::connect(lan, host.client_address()).await

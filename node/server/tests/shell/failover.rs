@@ -5,8 +5,8 @@ use std::time::Duration;
 use redrill_node::bus;
 use redrill_node::{Bug, Config, Fact, MessageKind, Reply};
 
-use crate::support::memory::Lan;
-use crate::support::{Client, Event, Host, config, eventually, simulate};
+use crate::shell::support::memory::Lan;
+use crate::shell::support::{Client, Event, Host, config, eventually, simulate};
 
 /// Hosts 0 to 2 are masters, hosts 3 to 5 are their replicas in the same order. Each has a client.
 struct Cluster {

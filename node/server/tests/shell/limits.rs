@@ -5,8 +5,8 @@ use std::time::Duration;
 use redrill_node::Reply;
 use tokio::time::sleep;
 
-use crate::support::memory::Lan;
-use crate::support::{Client, Host, simulate, single_master};
+use crate::shell::support::memory::Lan;
+use crate::shell::support::{Client, Host, simulate, single_master};
 
 /// Length of a value that does not fit into the kernel's buffers, bytes.
 const LARGE: usize = 4 << 20;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use redrill_node::Reply;
 use tokio::time::{Instant, sleep};
 
-use crate::support::memory::Lan;
-use crate::support::{Client, Host, config, simulate, start_master};
+use crate::shell::support::memory::Lan;
+use crate::shell::support::{Client, Host, config, simulate, start_master};
 
 fn error(text: &str) -> Reply {
     Reply::Error(text.to_owned().into())

@@ -7,8 +7,8 @@ use redrill_node::{AppendFsync, Config, Reply};
 use redrill_server::{DataFile, FileSystem, LoadError, MemoryFileSystem, OpenMode, ServeError};
 use tokio::time::sleep;
 
-use crate::support::memory::Lan;
-use crate::support::{Client, Host, config, eventually, simulate, start_master};
+use crate::shell::support::memory::Lan;
+use crate::shell::support::{Client, Host, config, eventually, simulate, start_master};
 
 const INCREMENT: &str = "./appendonlydir/appendonly.aof.1.incr.aof";
 const MANIFEST: &str = "./appendonlydir/appendonly.aof.manifest";

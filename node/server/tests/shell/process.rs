@@ -6,8 +6,8 @@ use redrill_node::{Bug, Config, Fact};
 use redrill_server::{Ended, Replace, ServeError};
 use tokio::time::{Instant, sleep};
 
-use crate::support::memory::Lan;
-use crate::support::{Event, Host, config, eventually, simulate};
+use crate::shell::support::memory::Lan;
+use crate::shell::support::{Event, Host, config, eventually, simulate};
 
 fn node_id(host: &Host) -> redrill_node::NodeId {
     host.control.with_node(|node| node.view().id()).unwrap()

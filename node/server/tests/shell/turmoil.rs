@@ -21,7 +21,7 @@ use tokio::task::spawn_local;
 use tokio::time::sleep;
 use turmoil::net::{TcpListener, TcpStream};
 
-use crate::support::{Client, eventually};
+use crate::shell::support::{Client, eventually};
 
 struct TurmoilNetwork;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use redrill_node::{Fact, Reply};
 use tokio::time::{Instant, sleep};
 
-use crate::support::memory::Lan;
-use crate::support::{Client, Event, Host, config, eventually, simulate, single_master};
+use crate::shell::support::memory::Lan;
+use crate::shell::support::{Client, Event, Host, config, eventually, simulate, single_master};
 
 #[test]
 fn debug_sleep_blocks_all_clients_while_the_kernel_still_accepts_connections() {

@@ -7,10 +7,10 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
-use crate::served::{KILL, Served};
+use crate::support::served::{KILL, Served};
 
 fn example(name: &str) -> PathBuf {
-    crate::root().join("docs/examples/clients").join(name)
+    crate::docs::root().join("docs/examples/clients").join(name)
 }
 
 /// The JSON that a client of `docs/examples/clients` prints.

@@ -1,7 +1,7 @@
 //! Checks the page about invariants: it has every letter, its examples print what it shows, and its
 //! advice helps.
 
-use crate::root;
+use crate::docs::root;
 use crate::support::redrill;
 use redrill::sim::checkers::{Invariant, LossCause};
 

@@ -2,7 +2,7 @@
 
 use redrill::sim::limits::{ALL, Limit};
 
-use crate::root;
+use crate::docs::root;
 
 #[test]
 fn the_manual_lists_all_limits() {

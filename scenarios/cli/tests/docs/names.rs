@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::root;
+use crate::docs::root;
 use crate::support::redrill;
 
 /// A text file of the manual: a page, or an example that users copy.

@@ -7,7 +7,7 @@ use redrill::sim::scenario::Measure;
 use redrill::sim::trace;
 use redrill_node::{Engine, Quirk};
 
-use crate::root;
+use crate::docs::root;
 use crate::support::redrill;
 
 /// The first `text` block of a page.

@@ -1,5 +1,7 @@
 //! Runs the `redrill` binary as a user does.
 
+pub(crate) mod served;
+
 use std::path::Path;
 use std::process::Command;
 

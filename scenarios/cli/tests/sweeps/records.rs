@@ -74,7 +74,7 @@ fn swept(own: u32, hours: u32, lines: &str, slo: &str) -> SweepResult {
     let options = Options {
         records: Some(folder.path().to_owned()),
         slo: slo.lines().map(str::to_owned).collect(),
-        ..crate::options(&["config.cluster-node-timeout=1000,20000"], 1)
+        ..super::options(&["config.cluster-node-timeout=1000,20000"], 1)
     };
     let sweep = Sweep::from_file(folder.path().join("drill.toml"), &options).unwrap();
     sweep.run(&Finished::default(), |_, _| Ok(())).unwrap()

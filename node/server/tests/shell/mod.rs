@@ -3,14 +3,6 @@
 //!
 //! They are one binary, because linking one for each file would take longer than all tests together.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    clippy::wildcard_enum_match_arm,
-    reason = "a test fails by panicking"
-)]
-
 mod bus_links;
 mod clients;
 mod failover;

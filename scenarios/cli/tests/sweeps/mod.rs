@@ -1,21 +1,17 @@
 //! Tests sweeps and comparisons, from Rust and with the binary.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
-
-#[path = "sweeps/records.rs"]
 mod records;
-mod support;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use crate::support::redrill;
 use redrill::Drill;
 use redrill::reports::sweep::Sweep as SweepResult;
 use redrill::sim::trace::{Event, FaultEvent, FaultKind, Operation, Phase, Trace};
 use redrill::sim::{Run, WorldKind, run};
 use redrill::sweep::{Finished, Journal, JournalError, Options, Sweep, SweepError};
-use support::redrill;
 
 /// A kill and a stall at random times, on a lossy network, with short random pauses of hosts.
 const DRILL: &str = r#"

@@ -1,0 +1,21 @@
+//! Tests of the command. They are one binary, because each binary costs a link and runs alone.
+
+#![allow(clippy::expect_used, clippy::panic, clippy::unwrap_used)]
+
+mod baseline;
+mod command_line;
+mod docs;
+mod failures;
+mod import;
+mod library;
+mod passwords;
+mod real_servers;
+mod released;
+mod restarts;
+mod runs;
+mod serve;
+mod shards;
+mod support;
+mod sweeps;
+mod unknown;
+mod upgrades;

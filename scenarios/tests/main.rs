@@ -1,0 +1,25 @@
+//! Tests of drills and of the library. They are one binary, because each binary costs a link and runs alone.
+
+#![allow(
+    clippy::expect_used,
+    clippy::panic,
+    clippy::print_stdout,
+    clippy::unwrap_used,
+    clippy::wildcard_enum_match_arm
+)]
+
+mod advice;
+mod arbitrary_input;
+mod calibration;
+mod conformance;
+mod connections;
+mod first_lines;
+mod incidents;
+mod language;
+mod late_data;
+mod library;
+mod limits;
+mod released;
+mod replay;
+mod simulation;
+mod weather_rates;
