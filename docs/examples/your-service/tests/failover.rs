@@ -160,7 +160,9 @@ fn a_client_knows_the_time_of_the_nodes() -> Result<(), Box<dyn Error>> {
         let mut redis = cluster.redis_client().await?;
         let now = cluster.now().duration_since(UNIX_EPOCH)?;
         let () = redis.set("order", "paid").await?;
-        let () = redis.pexpire_at("order", now.as_millis() as i64 + 1000).await?;
+        let () = redis
+            .pexpire_at("order", now.as_millis() as i64 + 1000)
+            .await?;
         assert!((980..1000).contains(&redis.pttl::<_, i64>("order").await?));
         Ok::<(), Box<dyn Error>>(())
     });
