@@ -28,7 +28,7 @@ const START_WITHIN_US: u64 = 100_000;
 /// timeout of the poll, which has whole milliseconds, and the rest is this. It matters because it
 /// decides how many runs of the cron fit into a node-timeout, and so whether a node is suspected
 /// before or after the ping that is sent every second.
-const CRON_TAKES_US: u32 = 370;
+pub(crate) const CRON_TAKES_US: u32 = 370;
 
 /// All runs start after this Unix time, in ms.
 const EPOCH_MS: i64 = 1_700_000_000_000;

@@ -4,7 +4,7 @@
 //! randomness to our [`kernel`]. Only one thread of the whole cluster runs at a time. When all of them wait, we jump to the
 //! next event, as the event world does. The [`observer`] finds out from outside what the servers do.
 //!
-//! The trade-off: the code is the real one, but its work takes no time, and we cannot see why it decides something.
+//! The trade-off: the code is the real one, but only its calls take time, and we cannot see why it decides something.
 
 #![expect(
     clippy::wildcard_enum_match_arm,

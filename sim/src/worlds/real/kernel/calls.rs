@@ -3,7 +3,18 @@
 use redrill_process::shim::{Call, NO_DEADLINE, Request};
 
 use super::errno::{EAGAIN, EINTR, EINVAL, ETIMEDOUT};
+use super::tasks::MAIN;
 use super::{Kernel, Outside, ns};
+
+/// How long a call keeps the event loop busy. Redis 7.0.15 needs 12 µs to read a request and write the reply.
+#[expect(clippy::wildcard_enum_match_arm, reason = "other calls are rare or quick")]
+const fn work_ns(call: Call) -> i64 {
+    match call {
+        Call::Read | Call::DidRead | Call::Write | Call::DidWrite => 6_000,
+        Call::Accept | Call::Connect | Call::Close | Call::Logged => 10_000,
+        _ => 0,
+    }
+}
 
 #[expect(
     clippy::wildcard_enum_match_arm,
@@ -25,6 +36,9 @@ impl Kernel {
         let (Some(pid), object) = (self.tasks.get(task).map(|it| it.pid), first as usize) else {
             return;
         };
+        if task == MAIN {
+            self.spend(work_ns(call));
+        }
         match call {
             Call::Bind => self.bind(object, bytes),
             Call::NoDelay => self.set_nodelay(object, second != 0, outside),

@@ -162,9 +162,10 @@ impl Kernel {
                 .min()
                 .unwrap_or(NO_DEADLINE),
         };
+        let earliest_ns = (self.now_ns() - AHEAD_NS + 1).max(self.waits.works_until_ns);
         match deadline_ns {
             NO_DEADLINE => NEVER,
-            _ => (deadline_ns.max(self.now_ns() - AHEAD_NS + 1).max(0) as u64).div_ceil(1_000),
+            _ => (deadline_ns.max(earliest_ns) as u64).div_ceil(1_000),
         }
     }
 
@@ -215,7 +216,7 @@ impl Kernel {
             .chain(others.filter(|task| *task != first));
         let resumed = tasks.find(|task| self.resume(*task, outside));
         if !self.is_asking {
-            self.waits.may_continue = resumed.is_some();
+            self.waits.may_continue = std::mem::take(&mut self.waits.has_deferred) || resumed.is_some();
         }
         resumed
     }

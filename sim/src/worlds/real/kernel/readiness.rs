@@ -1,17 +1,20 @@
-//! `epoll` and `poll`. Two details of Linux decide elections, so we keep them:
+//! `epoll` and `poll`. Three details of Linux decide elections, so we keep them:
 //!
 //! - `epoll_wait` reports descriptors in the order in which they became ready. After a pause, that is the order in which
 //!   the node reads what its peers have sent.
 //! - It fails with `EINTR` after `SIGSTOP` and `SIGCONT`. So a server runs its cron before it reads anything.
+//! - Calls take time. While a server works through what has piled up, its peers' answers arrive and get in between.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::Ordering::Relaxed;
 
 use redrill_process::shim::NO_DEADLINE;
 
 use super::errno::{EAGAIN, EBADF, EINTR};
 use super::objects::{Object, PIPE_BYTES};
 use super::tasks::MAIN;
-use super::{AHEAD_NS, Kernel, ObjectId, Outside};
+use super::{AHEAD_NS, Kernel, ObjectId, Outside, ns};
+use crate::director::plan::CRON_TAKES_US;
 use crate::machine::network::Port;
 
 const IN: u32 = 0x1;
@@ -19,9 +22,8 @@ const OUT: u32 = 0x4;
 const ERROR: u32 = 0x8;
 const HANGUP: u32 = 0x10;
 
-/// A timeout ends this much later, plus a thousandth of its length: the slack of Linux's timers and the time to wake up.
-/// Then two runs of a server's cron are as far apart as on real hosts.
-const LATE_NS: i64 = 60_000;
+/// A timeout ends this much later. Then two runs of a server's cron are as far apart as on real hosts.
+const LATE_NS: i64 = ns(CRON_TAKES_US as u64);
 
 #[derive(Default)]
 pub(super) struct Epoll {
@@ -37,6 +39,12 @@ pub(super) struct Waits {
     pub(super) may_continue: bool,
     /// The clock when the main thread last got events. All timers up to then have run.
     pub(super) last_events_ns: i64,
+    /// When the calls of the main thread are done. It reads nothing new before the other hosts have reached this time.
+    pub(super) works_until_ns: i64,
+    /// Whether events wait for that.
+    pub(super) has_deferred: bool,
+    /// The links that it has written meanwhile. In Linux they are part of its next events, and so go to the end of the queue.
+    flushed: Vec<ObjectId>,
     was_continued: bool,
     has_run_timers: bool,
     /// How long the last `epoll_wait` without a timeout took.
@@ -53,6 +61,14 @@ impl Kernel {
     /// Whether the event loop may have run a timer since the last call.
     pub(in crate::worlds::real) fn take_timers(&mut self) -> bool {
         std::mem::take(&mut self.waits.has_run_timers)
+    }
+
+    /// The main thread has made a call that takes some time.
+    pub(super) fn spend(&mut self, work_ns: i64) {
+        if work_ns > 0 && !self.is_asking {
+            let before_ns = self.process.shared().now_ns.fetch_add(work_ns, Relaxed);
+            self.waits.works_until_ns = before_ns + work_ns;
+        }
     }
 
     pub(super) fn epoll(&mut self, pid: u32) -> i64 {
@@ -117,7 +133,7 @@ impl Kernel {
         match deadline_ns {
             NO_DEADLINE => NO_DEADLINE,
             _ if is_poll => deadline_ns + self.waits.poll_ns,
-            _ => deadline_ns + (deadline_ns - self.now_ns()) / 1_000 + LATE_NS,
+            _ => deadline_ns + LATE_NS,
         }
     }
 
@@ -126,6 +142,9 @@ impl Kernel {
         let is_loop = task == MAIN && !self.is_asking;
         let result = match is_loop && std::mem::take(&mut self.waits.was_continued) {
             true => EINTR,
+            false if is_loop && self.waits.works_until_ns > ns(outside.now_us) => {
+                self.flush_only(most, outside)
+            }
             false => self.take_events(epoll as ObjectId, most, outside),
         };
         if result == 0 && (self.is_asking || !is_due) {
@@ -144,12 +163,12 @@ impl Kernel {
         let Some(Object::Epoll(epoll)) = self.objects.get_mut(id) else {
             return EBADF;
         };
-        let (mut epoll, mut reported) = (std::mem::take(epoll), Vec::new());
+        let (mut epoll, mut again, mut reported) = (std::mem::take(epoll), Vec::new(), 0);
         epoll.ready.retain(|&object| {
             let Some(&(wanted, data)) = epoll.watches.get(&object) else {
                 return false;
             };
-            if reported.len() as i64 >= most || !self.is_visible(object) {
+            if reported >= most || !self.is_visible(object) {
                 return true;
             }
             let events = self.events(object, outside) & (wanted | ERROR | HANGUP);
@@ -157,15 +176,19 @@ impl Kernel {
                 self.reply
                     .extend(events.to_ne_bytes().into_iter().chain(data.to_ne_bytes()));
                 self.offer(object, outside);
-                reported.push(object);
+                reported += 1;
             }
+            again.extend((events != 0 || self.waits.flushed.contains(&object)).then_some(object));
             false
         });
-        epoll.ready.extend(&reported);
+        epoll.ready.extend(again);
+        if !self.is_asking {
+            self.waits.flushed.clear();
+        }
         if let Some(object) = self.objects.get_mut(id) {
             *object = Object::Epoll(epoll);
         }
-        reported.len() as i64
+        reported
     }
 
     pub(super) fn poll(&mut self, asked: &[u8], is_due: bool, outside: &Outside<'_>) -> i64 {
@@ -181,16 +204,46 @@ impl Kernel {
         if ready == 0 && !is_due { EAGAIN } else { ready }
     }
 
-    /// Whether the server is about to write packets to the cluster bus. They belong to what it has just decided.
+    /// A server that still works may only write its packets, because they belong to what it has just decided. All other
+    /// events keep their place.
+    fn flush_only(&mut self, most: i64, outside: &Outside<'_>) -> i64 {
+        let links: Vec<_> = self.links_to_flush(outside).take(most as usize).collect();
+        for (object, data) in &links {
+            self.waits.flushed.push(*object);
+            self.reply
+                .extend(OUT.to_ne_bytes().into_iter().chain(data.to_ne_bytes()));
+        }
+        let has_events = self.pending_events(outside).next().is_some();
+        self.waits.has_deferred = has_events;
+        links.len() as i64
+    }
+
+    /// Whether the server is about to write packets to the cluster bus.
     pub(super) fn has_packets_to_write(&self, outside: &Outside<'_>) -> bool {
-        let epoll = self.tasks.get(MAIN).map(|main| main.numbers[0] as ObjectId);
-        let Some(Object::Epoll(epoll)) = epoll.and_then(|it| self.objects.get(it)) else {
-            return false;
+        self.links_to_flush(outside).next().is_some()
+    }
+
+    /// The links of the bus that the event loop can write to and wants to, with their user data.
+    fn links_to_flush(&self, outside: &Outside<'_>) -> impl Iterator<Item = (ObjectId, i64)> {
+        let is_bus = |object| matches!(self.objects.get(object), Some(Object::Stream(it)) if outside.sockets.route(*it).port == Port::Bus);
+        self.pending_events(outside)
+            .filter(move |&(object, events, _)| events & OUT != 0 && is_bus(object))
+            .map(|(object, _, data)| (object, data))
+    }
+
+    /// What the event loop would get now: each object with its events and its user data.
+    fn pending_events(&self, outside: &Outside<'_>) -> impl Iterator<Item = (ObjectId, u32, i64)> {
+        let waiting = self.tasks.get(MAIN);
+        let epoll = match waiting.and_then(|main| self.objects.get(main.numbers[0] as ObjectId)) {
+            Some(Object::Epoll(epoll)) => Some(epoll),
+            _ => None,
         };
-        epoll.ready.iter().any(|&object| {
-            let wanted = epoll.watches.get(&object).map_or(0, |watch| watch.0);
-            let is_bus = matches!(self.objects.get(object), Some(Object::Stream(it)) if outside.sockets.route(*it).port == Port::Bus);
-            is_bus && self.events(object, outside) & wanted & OUT != 0
+        epoll.into_iter().flat_map(move |epoll| {
+            epoll.ready.iter().filter_map(move |&object| {
+                let &(wanted, data) = epoll.watches.get(&object)?;
+                let events = self.events(object, outside) & (wanted | ERROR | HANGUP);
+                (events != 0).then_some((object, events, data))
+            })
         })
     }
 
