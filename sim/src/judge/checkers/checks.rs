@@ -60,7 +60,7 @@ checks! {
     W DownInTime "a master refuses writes in a minority, and soon after a restart" reads Operations, Roles, NodeTables, Executions;
     W RejoinDelay "a master refuses writes soon after a minority" reads Operations, Roles, Executions, Reasons;
     W DownIfNeeded "a node is in state fail if its table requires it" reads Operations, Roles, NodeTables, Suspicions, FailMarks;
-    S SlotMove "slots move only to a higher config epoch" reads NodeTables, Reasons;
+    S SlotMove "slots move only to a higher config epoch" reads NodeTables;
     C Recovery "the cluster recovers after the last fault" reads NodeTables, FinalState;
     C NoCrash "no server crashes" reads Crashes;
     C Invitation "no node joins without a CLUSTER MEET" reads Drill, NodeTables;
