@@ -7,7 +7,7 @@ use redrill_node::Engine;
 use redrill_sim::scenario::servers::{Module, Server, Servers};
 use redrill_sim::{WorldKind, find_module, find_server, ignored_settings};
 
-use crate::drill::{Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
+use crate::drill::{Diagnostic, DrillFile, InvalidDrill, Nodes, ParsedDrill};
 
 /// The real servers that run a drill or a sweep. Without any, the built-in nodes run.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -98,11 +98,18 @@ impl RealServers {
         let engine = main
             .clone()
             .map(|(engine, _)| format!("engine={}", engine.name()));
-        let mut parsed = file.parse(&Vec::from_iter(engine.chain(overrides.iter().cloned())))?;
-        // A real server implements all its directives.
-        parsed
-            .warnings
-            .retain(|warning| !warning.is_about_built_in_nodes());
+        let overrides = Vec::from_iter(engine.chain(overrides.iter().cloned()));
+        let mut parsed = file.parse_for(Nodes::Real, &overrides)?;
+        let by_engine = main.chain(self.named.iter().cloned()).collect();
+        let servers = Servers {
+            by_engine,
+            modules: self.modules.clone(),
+            lines: std::mem::take(&mut parsed.server_lines),
+        };
+        servers
+            .check(&parsed.scenario)
+            .map_err(|why| refused(&why))?;
+        parsed.scenario.servers = Some(Arc::new(servers));
         let ignored = ignored_settings(&parsed.scenario).into_iter();
         parsed.warnings.extend(ignored.map(|(name, why)| {
             Diagnostic::warning_without_position(
@@ -110,15 +117,6 @@ impl RealServers {
                 why,
             )
         }));
-        let by_engine = main.chain(self.named.iter().cloned()).collect();
-        let servers = Servers {
-            by_engine,
-            modules: self.modules.clone(),
-        };
-        servers
-            .check(&parsed.scenario)
-            .map_err(|why| refused(&why))?;
-        parsed.scenario.servers = Some(Arc::new(servers));
         Ok(parsed)
     }
 }

@@ -1,6 +1,11 @@
 //! Tests of the command. They are one binary, because each binary costs a link and runs alone.
 
-#![allow(clippy::expect_used, clippy::panic, clippy::unwrap_used)]
+#![allow(
+    clippy::print_stderr,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::unwrap_used
+)]
 
 mod baseline;
 mod command_line;

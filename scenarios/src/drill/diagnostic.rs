@@ -26,10 +26,6 @@ const MAX_LINE: usize = 400;
 /// Longer values are marked only at their start, bytes.
 const MAX_MARKED: usize = 200;
 
-/// The end of one warning, and all of another one, that do not apply to real servers.
-pub(super) const NO_EFFECT: &str = "has no effect in a drill";
-pub(super) const NEVER_LOGGED: &str = "no node logs this text";
-
 /// An error or a warning about a drill.
 #[derive(Clone, Debug)]
 pub struct Diagnostic {
@@ -149,6 +145,11 @@ impl Draft {
         }
     }
 
+    pub(crate) fn into_warning(self) -> Self {
+        let severity = miette::Severity::Warning;
+        Self { severity, ..self }
+    }
+
     /// Adds a label at a second position.
     pub(crate) fn also(mut self, span: Span, label: impl Into<String>) -> Self {
         self.labels.push((span, label.into()));
@@ -239,11 +240,6 @@ impl Diagnostics {
 }
 
 impl Diagnostic {
-    /// Whether it warns of something that only the built-in nodes lack: a directive, or a line in their log.
-    pub(crate) fn is_about_built_in_nodes(&self) -> bool {
-        self.message.ends_with(NO_EFFECT) || self.message == NEVER_LOGGED
-    }
-
     /// An error without a position, such as an unreadable file.
     pub(crate) fn without_position(message: impl Into<String>, help: impl Into<String>) -> Self {
         Self {

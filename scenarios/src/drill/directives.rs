@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{Config, Directive, DirectiveError, EndpointType, Engine};
+use redrill_sim::scenario::servers::ConfigLine;
 use redrill_sim::scenario::{Cluster, passwords};
 
-use super::diagnostic::{Diagnostics, Draft, NO_EFFECT};
+use super::diagnostic::{Diagnostics, Draft};
 use super::schema::hint_for_misplaced_key;
-use super::source::Spanned;
+use super::source::{Span, Spanned};
 use super::suggest::did_you_mean;
 use super::tree::{Entry, Table, Value};
+use super::{Nodes, server_directives};
 
 /// Directives that the simulation sets for each node, and what to use instead.
 const SET_BY_SIMULATION: &[(&str, &str)] = &[
@@ -40,6 +42,16 @@ const NODE_NAME: &str = "{node}";
 pub(super) struct Directives {
     pub(super) config: Config,
     pub(super) text: BTreeMap<String, String>,
+    pub(super) server_lines: Vec<ConfigLine>,
+}
+
+/// Sets directives, and keeps those that only a real server understands.
+struct Setter<'a> {
+    nodes: Nodes,
+    /// The node whose table we read.
+    node: Option<&'a str>,
+    server_lines: &'a mut Vec<ConfigLine>,
+    diagnostics: &'a mut Diagnostics,
 }
 
 impl Directives {
@@ -47,6 +59,7 @@ impl Directives {
         Self {
             config,
             text: BTreeMap::new(),
+            server_lines: Vec::new(),
         }
     }
 }
@@ -69,11 +82,18 @@ pub(super) fn read(
     config: Config,
     cluster: &mut Cluster,
     names_are_complete: bool,
+    nodes: Nodes,
     diagnostics: &mut Diagnostics,
 ) -> Directives {
     let mut directives = Directives::new(config);
     let mut of_nodes: Vec<&Entry> = Vec::new();
     let mut hostnames = None;
+    let mut setter = Setter {
+        nodes,
+        node: None,
+        server_lines: &mut directives.server_lines,
+        diagnostics,
+    };
     for entry in &table.entries {
         if let Value::Table(_) = entry.value.value {
             of_nodes.push(entry);
@@ -82,13 +102,13 @@ pub(super) fn read(
             directives
                 .text
                 .insert(entry.key.value.clone(), pattern.to_owned());
-        } else if let Some(text) = set(&mut directives.config, entry, diagnostics) {
+        } else if let Some(text) = setter.set(&mut directives.config, entry) {
             let text = passwords::shown_value(&entry.key.value, text);
             directives.text.insert(entry.key.value.clone(), text);
         }
     }
     if let Some((entry, pattern)) = hostnames {
-        name_hosts(&directives.config, entry, pattern, cluster, diagnostics);
+        name_hosts(&directives.config, entry, pattern, cluster, &mut setter);
     }
     // Per-node tables come last, because they start from the common configuration.
     for entry in of_nodes {
@@ -99,15 +119,16 @@ pub(super) fn read(
                 let named = node.config.take();
                 let mut own = named.unwrap_or_else(|| directives.config.clone());
                 if let Value::Table(table) = &entry.value.value {
+                    setter.node = Some(name);
                     for entry in &table.entries {
-                        set(&mut own, entry, diagnostics);
+                        setter.set(&mut own, entry);
                     }
                 }
                 node.config = Some(own);
             }
             None if names_are_complete => {
                 let names = names.iter().map(String::as_str);
-                diagnostics.add(
+                setter.diagnostics.add(
                     Draft::error(
                         format!("there is no node `{name}`"),
                         entry.key.span,
@@ -137,12 +158,12 @@ fn name_hosts(
     entry: &Entry,
     pattern: &str,
     cluster: &mut Cluster,
-    diagnostics: &mut Diagnostics,
+    setter: &mut Setter<'_>,
 ) {
     for node in &mut cluster.nodes {
         let mut own = common.clone();
         let hostname = pattern.replace(NODE_NAME, &node.name);
-        if set_text(&mut own, entry, hostname, diagnostics).is_none() {
+        if setter.set_text(&mut own, entry, hostname).is_none() {
             return;
         }
         node.config = Some(own);
@@ -182,47 +203,100 @@ fn warn_of_missing_hosts(
     diagnostics.add(Draft::warning(what, entry.value.span, why).help(help));
 }
 
-/// Sets one directive. Returns its value as text, or `None` if it is invalid.
-fn set(config: &mut Config, entry: &Entry, diagnostics: &mut Diagnostics) -> Option<String> {
-    let name = entry.key.value.as_str();
-    if let Some((_, why)) = SET_BY_SIMULATION.iter().find(|(known, _)| *known == name) {
-        diagnostics.add(
-            Draft::error(
-                format!("`{name}` cannot be set in [config]"),
-                entry.key.span,
-                "the simulation sets it for each node",
-            )
-            .help(*why),
-        );
-        return None;
+impl Setter<'_> {
+    /// Sets one directive. Returns its value as text, or `None` if it is invalid.
+    fn set(&mut self, config: &mut Config, entry: &Entry) -> Option<String> {
+        let name = entry.key.value.as_str();
+        let mut own = SET_BY_SIMULATION.iter();
+        if let Some((_, why)) = own.find(|(known, _)| known.eq_ignore_ascii_case(name)) {
+            self.diagnostics.add(
+                Draft::error(
+                    format!("`{name}` cannot be set in [config]"),
+                    entry.key.span,
+                    "the simulation sets it for each node",
+                )
+                .help(*why),
+            );
+            return None;
+        }
+        if server_directives::is_repeated(name) {
+            return self.repeated(entry);
+        }
+        let text = value_text(&entry.value, self.diagnostics)?;
+        self.set_text(config, entry, text)
     }
-    let text = value_text(&entry.value, diagnostics)?;
-    set_text(config, entry, text, diagnostics)
+
+    /// A directive with one line or a list of them.
+    fn repeated(&mut self, entry: &Entry) -> Option<String> {
+        if self.nodes == Nodes::BuiltIn {
+            let what = format!("`{}` needs a real server", entry.key.value);
+            let error = Draft::error(what, entry.key.span, "the built-in nodes do not have it");
+            self.diagnostics.add(error.help("run with --server PATH"));
+            return None;
+        }
+        let mut values = std::slice::from_ref(&entry.value);
+        if let Value::List(list) = &entry.value.value {
+            values = list;
+        }
+        let texts = values.iter().filter_map(|value| {
+            let text = value_text(value, self.diagnostics)?;
+            self.leave_to_server(entry, text, value.span)
+        });
+        Some(texts.collect::<Vec<_>>().join(", "))
+    }
+
+    fn leave_to_server(&mut self, entry: &Entry, text: String, span: Span) -> Option<String> {
+        let line = server_directives::line(entry, (&text, span), self.node, self.diagnostics)?;
+        self.server_lines.push(line);
+        Some(text)
+    }
+
+    fn set_text(&mut self, config: &mut Config, entry: &Entry, text: String) -> Option<String> {
+        let name = entry.key.value.as_str();
+        match (config.set(name, &text), self.nodes) {
+            (Ok(()), nodes) => {
+                if nodes == Nodes::BuiltIn {
+                    warn_without_effect(entry, self.diagnostics);
+                }
+                ask_for_unit(name, &text, entry, self.diagnostics);
+                Some(text)
+            }
+            (Err(error), Nodes::BuiltIn) => {
+                self.diagnostics.add(refusal(error, config, entry, &text));
+                None
+            }
+            (Err(error), Nodes::Real) => {
+                // A name with a dot belongs to a module.
+                if !name.contains('.') {
+                    let doubt = refusal(error, config, entry, &text).into_warning();
+                    self.diagnostics
+                        .add(doubt.also(entry.value.span, "the server decides"));
+                }
+                self.leave_to_server(entry, text, entry.value.span)
+            }
+        }
+    }
 }
 
-fn set_text(
-    config: &mut Config,
-    entry: &Entry,
-    text: String,
-    diagnostics: &mut Diagnostics,
-) -> Option<String> {
+fn warn_without_effect(entry: &Entry, diagnostics: &mut Diagnostics) {
     let name = entry.key.value.as_str();
-    let Err(error) = config.set(name, &text) else {
-        let why = if REAL_HOST_ONLY.contains(&name) {
-            Some("it only has an effect on a real host")
-        } else {
-            let acts = Config::directive(name).is_none_or(|directive| directive.acts);
-            (!acts).then_some("accepted, but redrill does not implement it")
-        };
-        if let Some(why) = why {
-            let what = format!("`{name}` {NO_EFFECT}");
-            diagnostics.add(Draft::warning(what, entry.key.span, why));
-        }
-        ask_for_unit(name, &text, entry, diagnostics);
-        return Some(text);
+    let why = if REAL_HOST_ONLY.contains(&name) {
+        Some("it only has an effect on a real host")
+    } else {
+        let acts = Config::directive(name).is_none_or(|directive| directive.acts);
+        (!acts).then_some("accepted, but redrill does not implement it")
     };
+    if let Some(why) = why {
+        let what = format!("`{name}` has no effect in a drill");
+        diagnostics.add(Draft::warning(what, entry.key.span, why));
+    }
+}
+
+/// Why the built-in nodes do not take a directive.
+fn refusal(error: DirectiveError, config: &Config, entry: &Entry, text: &str) -> Draft {
+    let name = entry.key.value.as_str();
     let having = engines_with(name);
-    diagnostics.add(match error {
+    match error {
         DirectiveError::Unknown { .. } if !having.is_empty() => Draft::error(
             format!("{} has no directive `{name}`", config.engine.name()),
             entry.key.span,
@@ -250,8 +324,7 @@ fn set_text(
         DirectiveError::NotAtRunTime { reason, .. } => {
             Draft::error(format!("`{name}` cannot be set"), entry.key.span, reason)
         }
-    });
-    None
+    }
 }
 
 /// A node-timeout of a few milliseconds is probably meant in seconds.

@@ -6,7 +6,7 @@ use redrill_sim::limits::NAME_BYTES;
 
 use super::diagnostic::{Diagnostic, InvalidDrill};
 use super::suggest::similar_names;
-use super::{ParsedDrill, parse, read_text};
+use super::{Nodes, ParsedDrill, parse_for, read_text};
 use crate::library::{LIBRARY, LibraryDrill};
 
 /// The text of a drill, and what it is called.
@@ -77,7 +77,20 @@ impl DrillFile {
     }
 
     pub(crate) fn parse(&self, overrides: &[String]) -> Result<ParsedDrill, InvalidDrill> {
-        let mut drill = parse(&self.shown, &self.default_name, &self.text, overrides)?;
+        self.parse_for(Nodes::BuiltIn, overrides)
+    }
+
+    pub(crate) fn parse_for(
+        &self,
+        nodes: Nodes,
+        overrides: &[String],
+    ) -> Result<ParsedDrill, InvalidDrill> {
+        let mut drill = parse_for(
+            nodes,
+            (&self.shown, &self.default_name),
+            &self.text,
+            overrides,
+        )?;
         drill.warnings.extend(self.warning.clone());
         Ok(drill)
     }

@@ -17,6 +17,7 @@ mod read;
 mod resolved;
 mod schema;
 mod selector;
+mod server_directives;
 mod source;
 mod suggest;
 mod sweep;
@@ -30,6 +31,7 @@ use std::path::Path;
 
 use redrill_sim::limits::{OVERRIDES, TEXT_MB};
 use redrill_sim::scenario::Scenario;
+use redrill_sim::scenario::servers::ConfigLine;
 
 pub use diagnostic::{Diagnostic, InvalidDrill, TextStyle};
 pub(crate) use diagnostic::{Diagnostics, Draft};
@@ -51,6 +53,15 @@ pub struct ParsedDrill {
     /// Settings that are valid but probably not intended.
     pub warnings: Vec<Diagnostic>,
     pub(crate) sweep: SweepTable,
+    /// What `[config]` has for real servers alone.
+    pub(crate) server_lines: Vec<ConfigLine>,
+}
+
+/// What will run a drill. Real servers have more directives and log lines.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Nodes {
+    BuiltIn,
+    Real,
 }
 
 /// All keys that a drill may have, to compare them with their documentation.
@@ -108,6 +119,15 @@ pub fn parse(
     text: &str,
     overrides: &[String],
 ) -> Result<ParsedDrill, InvalidDrill> {
+    parse_for(Nodes::BuiltIn, (shown, default_name), text, overrides)
+}
+
+fn parse_for(
+    nodes: Nodes,
+    (shown, default_name): (&str, &str),
+    text: &str,
+    overrides: &[String],
+) -> Result<ParsedDrill, InvalidDrill> {
     let mut sources = Sources::default();
     let mut diagnostics = Diagnostics::default();
     let whole = sources.add(shown, text);
@@ -144,7 +164,14 @@ pub fn parse(
             },
         )
     });
-    let checked = validate::scenario(&drill, default_name, traces, &sources, &mut diagnostics);
+    let checked = validate::scenario(
+        &drill,
+        default_name,
+        nodes,
+        traces,
+        &sources,
+        &mut diagnostics,
+    );
     if !diagnostics.any() {
         feasibility::warn_if_infeasible(&checked, &mut diagnostics);
     }
@@ -154,6 +181,7 @@ pub fn parse(
             scenario: checked.scenario,
             warnings,
             sweep,
+            server_lines: checked.server_lines,
         });
     }
     Err(InvalidDrill::new(errors, warnings))

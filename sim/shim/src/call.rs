@@ -51,6 +51,10 @@ calls! {
     Write,
     /// object, bytes: a [`crate::Shortcut`] allowed the process to write them
     DidWrite,
+    /// object, bytes: the process has read them through TLS
+    Decrypted,
+    /// object, bytes: the process has written them through TLS
+    Encrypted,
     /// -> object
     Epoll,
     /// epoll object, watched object, events or -1 for none, user data

@@ -15,7 +15,11 @@ use crate::scenario::{Scenario, StepAction};
 
 /// Every `requirepass` that a node of a drill has at some time.
 #[derive(Clone, Debug, Default)]
-pub struct Logins(Arc<[Word]>);
+pub struct Logins {
+    passwords: Arc<[Word]>,
+    /// `None` for the default user.
+    user: Option<Word>,
+}
 
 impl Logins {
     #[must_use]
@@ -24,18 +28,33 @@ impl Logins {
         let configured = configs.filter_map(|config| Some(config.requirepass.as_deref()?.into()));
         let all = configured.chain(scenario.actions().filter_map(new_password));
         let once: IndexSet<Vec<u8>, FxBuildHasher> = all.collect();
-        Self(once.into_iter().map(Word::from).collect())
+        Self {
+            passwords: once.into_iter().map(Word::from).collect(),
+            user: None,
+        }
+    }
+
+    /// As an ACL user, which only real servers have.
+    pub(crate) fn of_user(user: &str, password: &str) -> Self {
+        Self {
+            passwords: [Word::copy_from_slice(password.as_bytes())].into(),
+            user: Some(Word::copy_from_slice(user.as_bytes())),
+        }
     }
 
     #[must_use]
     pub fn passwords(&self) -> &[Word] {
-        &self.0
+        &self.passwords
     }
 
     /// What to send first on a new connection. Each command has one reply.
     pub fn commands(&self) -> impl ExactSizeIterator<Item = CommandLine> + '_ {
-        let auth = |password: &Word| [Word::from_static(b"AUTH"), password.clone()].into();
-        self.0.iter().map(auth)
+        self.passwords.iter().map(|password| {
+            let start = [Word::from_static(b"AUTH")]
+                .into_iter()
+                .chain(self.user.clone());
+            start.chain([password.clone()]).collect()
+        })
     }
 }
 

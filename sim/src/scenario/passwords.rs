@@ -9,6 +9,9 @@ use redrill_node::formats::resp::split_args;
 /// What results show instead of a password, as Redis does in its slow log.
 pub const HIDDEN: &str = "(redacted)";
 
+/// The ACL rules that contain a password or its hash begin with these.
+pub(crate) const RULES: [char; 4] = ['>', '<', '#', '!'];
+
 /// Whether a directive of this name sets a password. Only the end counts, so most misspelled names do too.
 #[must_use]
 pub fn is_directive(name: &str) -> bool {
@@ -23,6 +26,9 @@ pub fn is_directive(name: &str) -> bool {
 pub fn shown_value(name: &str, value: String) -> String {
     match is_directive(name) && !value.is_empty() {
         true => HIDDEN.to_owned(),
+        false if name == "user" => replace(&value, &in_rules(&value, 0..value.len()), |_| {
+            HIDDEN.to_owned()
+        }),
         false => value,
     }
 }
@@ -74,7 +80,7 @@ pub fn in_command(line: &str) -> Vec<Range<usize>> {
         | ["hello", .., "auth", _]
         | ["migrate", .., "auth"]
         | ["migrate", .., "auth2", _] => true,
-        ["acl", "setuser", _, ..] => words[index].starts_with(['>', '<', '#', '!']),
+        ["acl", "setuser", _, ..] => words[index].starts_with(RULES),
         // `CONFIG` can be renamed or misspelled.
         [_, "set", .., name] => is_directive(name),
         _ => false,
@@ -94,7 +100,7 @@ pub fn in_override(text: &str) -> Vec<Range<usize>> {
     // The value need not be TOML, so nothing ends it. Its own quotes stay.
     let is_quoted = text[start..].starts_with(QUOTES) && quote_end(text, start) + 1 == text.len();
     let value = start + usize::from(is_quoted)..text.len() - usize::from(is_quoted);
-    match is_directive(key) || key == "run" {
+    match is_directive(key) || key == "run" || key == "user" {
         true => in_value(text, key, value),
         false => in_toml(text),
     }
@@ -111,7 +117,7 @@ pub fn in_toml(text: &str) -> Vec<Range<usize>> {
             .find(|c| !is_in_key(c))
             .map_or(text.len(), |len| start + len);
         let key = &text[start..at];
-        if key != "run" && !is_directive(key) {
+        if key != "run" && key != "user" && !is_directive(key) {
             continue;
         }
         let after_key = text[at..]
@@ -135,7 +141,9 @@ const BLANKS: [char; 2] = [' ', '\t'];
 
 /// The passwords in the value of `run` or of a directive that sets one.
 fn in_value(text: &str, key: &str, value: Range<usize>) -> Vec<Range<usize>> {
-    if key != "run" {
+    if key == "user" {
+        return in_rules(text, value);
+    } else if key != "run" {
         return Vec::from_iter((!value.is_empty()).then_some(value));
     }
     let found = in_command(&text[value.clone()]).into_iter();
@@ -144,7 +152,26 @@ fn in_value(text: &str, key: &str, value: Range<usize>) -> Vec<Range<usize>> {
         .collect()
 }
 
-/// The content of the string at `start`. If there is none, the rest of the line.
+/// The passwords in the ACL rules of one user, or of a list of them.
+fn in_rules(text: &str, value: Range<usize>) -> Vec<Range<usize>> {
+    let mut at = value.start;
+    let words = text[value]
+        .split_inclusive(char::is_whitespace)
+        .map(|word| {
+            at += word.len();
+            (at - word.len(), word.trim_end())
+        });
+    let secret = words.filter(|(_, word)| {
+        word.trim_start_matches(['"', '\'', '\\'])
+            .starts_with(RULES)
+    });
+    let ranges = secret
+        .map(|(start, word)| start..start + word.trim_end_matches(['"', '\'', ',', ']']).len());
+    // A `#` alone begins a comment.
+    ranges.filter(|it| it.len() > 1).collect()
+}
+
+/// The content of the string or the list at `start`. If there is none, the rest of the line.
 fn toml_value(text: &str, start: usize) -> Range<usize> {
     let rest = &text[start..];
     if let Some(quotes) = ["\"\"\"", "'''"]
@@ -155,6 +182,18 @@ fn toml_value(text: &str, start: usize) -> Range<usize> {
             ..rest[3..]
                 .find(quotes)
                 .map_or(text.len(), |len| start + 3 + len);
+    }
+    if rest.starts_with('[') {
+        let mut lines = rest.split_inclusive('\n');
+        let open: usize = lines
+            .clone()
+            .take_while(|it| !it.trim_end().ends_with(']'))
+            .map(str::len)
+            .sum();
+        let last = lines.find(|it| it.trim_end().ends_with(']'));
+        if let Some(last) = last {
+            return start..start + open + last.trim_end().len();
+        }
     }
     let line = &text[..rest
         .find(['\r', '\n'])

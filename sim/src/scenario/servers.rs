@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use redrill_node::Engine;
 use serde::{Deserialize, Serialize};
 
-use super::Scenario;
+use super::{Scenario, StepAction, passwords};
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Servers {
@@ -15,6 +15,35 @@ pub struct Servers {
     pub by_engine: Vec<(Engine, Server)>,
     /// Every server loads these.
     pub modules: Vec<Module>,
+    /// What `[config]` has for them alone.
+    pub lines: Vec<ConfigLine>,
+}
+
+/// A line of `redis.conf` that the built-in nodes do not know.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ConfigLine {
+    /// The name of the node that has it; `None` for all.
+    pub node: Option<String>,
+    /// In lower case.
+    pub name: String,
+    /// At least one.
+    pub values: Vec<String>,
+}
+
+impl ConfigLine {
+    pub(crate) fn is_about_access(&self) -> bool {
+        ["user", "rename-command"].contains(&self.name.as_str())
+    }
+
+    pub(crate) fn passwords(&self) -> impl Iterator<Item = &str> {
+        let is_secret = passwords::is_directive(&self.name);
+        self.values.iter().filter_map(move |value| {
+            let of_user = value
+                .strip_prefix(passwords::RULES)
+                .filter(|_| self.name == "user");
+            of_user.or(is_secret.then_some(value))
+        })
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -98,6 +127,8 @@ impl Servers {
     /// Why real servers cannot run this scenario, and the way out.
     pub fn check(&self, scenario: &Scenario) -> Result<(), String> {
         let mut configs = (0..scenario.cluster.nodes.len()).map(|node| scenario.config_of(node));
+        let encrypts_copies =
+            (configs.clone()).any(|it| it.get("tls-replication").as_deref() == Some("yes"));
         let missing = scenario
             .engines()
             .into_iter()
@@ -109,7 +140,13 @@ impl Servers {
         } else if configs.any(|it| !it.bugs.is_empty() || !it.fixes.is_empty()) {
             Err("`bugs` and `fixes` change the code of the built-in nodes, and a real server has its own. Remove them, or give a patched server".to_owned())
         } else if scenario.cold_bytes > 0 {
-            Err("[data] says how long built-in nodes take to save and load, and the work of a real server takes no simulated time. Remove it, or run without --server".to_owned())
+            Err("[data] says how long built-in nodes take to save and load, and a real server computes in no simulated time. Remove it, or run without --server".to_owned())
+        } else if encrypts_copies
+            && scenario
+                .actions()
+                .any(|it| matches!(it, StepAction::Resync { .. }))
+        {
+            Err("`resync` changes what a replica says to its master, and `tls-replication` encrypts that. Remove one of them".to_owned())
         } else if scenario.workload.clients.iter().any(|it| it.is_program) {
             Err("clients with their own code run only with the built-in nodes. Remove the clients or the server".to_owned())
         } else {

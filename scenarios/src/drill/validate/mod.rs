@@ -14,6 +14,7 @@ mod workload;
 use redrill_node::{Bug, Config, Engine, Quirk, ServerVersion, SlotRange, UnknownServer};
 use redrill_sim::fault::Effect;
 use redrill_sim::run::{RunError, check_limits};
+use redrill_sim::scenario::servers::ConfigLine;
 use redrill_sim::scenario::{Cluster, Scenario, Step, Trigger};
 use redrill_sim::weather::Weather;
 
@@ -21,6 +22,7 @@ pub(crate) use self::cluster::even_slots;
 pub(crate) use self::recording::ENDLESS_RECORDING_US;
 pub(super) use self::sizes::has_long_lists;
 use self::steps::SpannedStep;
+use super::Nodes;
 use super::diagnostic::{Diagnostics, Draft};
 use super::directives::{self, Directives};
 use super::expectations;
@@ -46,6 +48,7 @@ const AFTER_LAST_STEP_US: u64 = 30 * SECOND_US;
 pub(super) struct Checker<'a, 'b> {
     diagnostics: &'a mut Diagnostics,
     sources: &'b Sources,
+    nodes: Nodes,
     /// The cluster definition has errors, so unknown names and zones are not reported.
     cluster_is_invalid: bool,
     /// The first range of slots without an owner, and the position for the message.
@@ -114,12 +117,14 @@ pub(super) struct Checked {
     pub(super) expectation_spans: Vec<Span>,
     /// The position of the action of each step.
     pub(super) action_spans: Vec<Span>,
+    pub(super) server_lines: Vec<ConfigLine>,
 }
 
 /// Turns a parsed drill into a scenario. It is only usable if `diagnostics` has no errors.
 pub(super) fn scenario(
     drill: &schema::Drill,
     default_name: &str,
+    nodes: Nodes,
     traces: WeatherTraces,
     sources: &Sources,
     diagnostics: &mut Diagnostics,
@@ -127,6 +132,7 @@ pub(super) fn scenario(
     let mut checker = Checker {
         diagnostics,
         sources,
+        nodes,
         cluster_is_invalid: false,
         unowned: None,
         unknown_servers: Vec::new(),
@@ -200,6 +206,7 @@ pub(super) fn scenario(
         scenario,
         expectation_spans,
         action_spans,
+        server_lines: directives.server_lines,
     }
 }
 
@@ -317,7 +324,14 @@ fn config(
         None => Directives::new(config),
         Some(table) => {
             let complete = !checker.cluster_is_invalid;
-            directives::read(&table.value, config, cluster, complete, checker.diagnostics)
+            directives::read(
+                &table.value,
+                config,
+                cluster,
+                complete,
+                checker.nodes,
+                checker.diagnostics,
+            )
         }
     }
 }

@@ -6,6 +6,7 @@ use redrill_sim::scenario::{Step, StepExpectation, Trigger};
 use super::Checker;
 use super::actions::action;
 use super::values::above_zero;
+use crate::drill::Nodes;
 use crate::drill::diagnostic::Draft;
 use crate::drill::log_lines;
 use crate::drill::schema;
@@ -173,7 +174,7 @@ fn after_trigger(
         ));
         return None;
     }
-    if !log_lines::is_ever_logged(text, names) {
+    if checker.nodes == Nodes::BuiltIn && !log_lines::is_ever_logged(text, names) {
         let help = match log_lines::nearest_phrase(text) {
             Some(phrase) => format!("did you mean \"{phrase}\"?"),
             None => "write a part of a node's log line, for example \"failover election won\""
@@ -181,7 +182,7 @@ fn after_trigger(
         };
         checker.add(
             Draft::warning(
-                crate::drill::diagnostic::NEVER_LOGGED,
+                "no node logs this text",
                 after.span,
                 "this step will never run",
             )

@@ -33,6 +33,7 @@ mod machine;
 mod sockets;
 mod system;
 mod threads;
+mod tls;
 mod turn;
 
 #[cfg(preloaded)]

@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use super::config::plain_port;
 use crate::director::plan::Plan;
 use crate::director::world::Hosts;
 use crate::log::trace::NodeNumber;
@@ -10,6 +11,8 @@ use crate::machine::network::{HostNumber, Port, Route};
 pub(super) struct AddressBook {
     /// The client address and the bus port of each node.
     nodes: Vec<(SocketAddr, u16)>,
+    /// Where each node takes clients without TLS.
+    plain_ports: Vec<u16>,
     hostnames: Vec<Option<Box<str>>>,
     /// See [`crate::client::Setup::addresses`].
     of_clients: Vec<SocketAddr>,
@@ -20,6 +23,7 @@ impl AddressBook {
     pub(super) fn new(plan: &Plan, hosts: Hosts) -> Self {
         Self {
             nodes: (plan.nodes.iter().map(|it| (it.address, it.config.bus_port))).collect(),
+            plain_ports: (plan.nodes.iter().map(|it| plain_port(&it.config))).collect(),
             hostnames: plan.hostnames(),
             of_clients: plan.addresses(),
             nowhere: hosts.nowhere(),
@@ -54,6 +58,12 @@ impl AddressBook {
             acceptor: node.map_or(self.nowhere, |node| node as HostNumber),
             port: if is_bus { Port::Bus } else { Port::Client },
         }
+    }
+
+    /// Where our clients connect if they want to reach an address.
+    pub(super) fn without_tls(&self, route: Route, to: SocketAddr) -> SocketAddr {
+        let port = self.plain_ports.get(usize::from(route.acceptor));
+        SocketAddr::new(to.ip(), port.copied().unwrap_or(to.port()))
     }
 
     /// The simulated DNS knows only the names that nodes announce.

@@ -25,6 +25,7 @@ struct Connection {
 impl Connection {
     fn open(owner: Owner, host: HostNumber, to: SocketAddr, run: &mut Shared<'_>) -> Self {
         let (route, from) = (run.addresses.route(host, to), Ipv4Addr::LOCALHOST.into());
+        let to = run.addresses.without_tls(route, to);
         let socket = run.sockets.connect(owner, route, (from, to), run.now_us);
         run.sockets.set_nodelay(socket, true, run.now_us);
         let (is_open, input) = (false, BytesMut::new());
@@ -37,7 +38,7 @@ impl Connection {
 
     fn send(&self, command: &CommandLine, run: &mut Shared<'_>) {
         let mut bytes = BytesMut::new();
-        encode_command(command, &mut bytes);
+        encode_command(&run.access.renamed(command), &mut bytes);
         run.sockets.write_all(self.socket, &bytes, run.now_us);
     }
 
@@ -162,7 +163,7 @@ impl Operator {
     ) {
         let request = Request {
             connection: Connection::open(Owner::Operator(id), host, to, run),
-            commands: run.plan.logins.commands().chain([command]).collect(),
+            commands: run.access.of_operator.commands().chain([command]).collect(),
             replies: 0,
             until_us: run.now_us.saturating_add(timeout_us),
         };

@@ -11,6 +11,7 @@
     reason = "a question has few useful kinds of reply"
 )]
 
+mod access;
 mod addresses;
 mod binary;
 mod clients;
@@ -43,7 +44,8 @@ use crate::machine::disk::HostDisk;
 use crate::machine::network::Network;
 use crate::machine::sockets::{News, Sockets};
 use crate::scenario::Scenario;
-use crate::scenario::servers::Servers;
+use crate::scenario::servers::{ConfigLine, Servers};
+use access::Access;
 use addresses::AddressBook;
 pub use binary::{ServerError, find_module, find_server};
 use clients::{ClientHost, Operator};
@@ -69,6 +71,7 @@ struct Shared<'a> {
     now_us: u64,
     sockets: Sockets<Owner>,
     addresses: AddressBook,
+    access: Access,
     history: History,
     passwords: Vec<String>,
     recorder: Rc<RefCell<Recorder>>,
@@ -170,9 +173,17 @@ impl<'a> Shared<'a> {
             now_us: 0,
             sockets: Sockets::new(Network::of(scenario, &plan.streams)),
             addresses: AddressBook::new(plan, hosts),
+            access: Access::new(&servers.lines, &plan.logins),
             history: History::new(plan.nodes.iter().map(|node| node.id)),
             passwords: logins
                 .chain(of_replicas)
+                .chain(
+                    servers
+                        .lines
+                        .iter()
+                        .flat_map(ConfigLine::passwords)
+                        .map(str::to_owned),
+                )
                 .filter(|it| !it.is_empty())
                 .collect(),
             recorder,
@@ -182,6 +193,7 @@ impl<'a> Shared<'a> {
 
 impl<'a> RealWorld<'a> {
     fn new(run: Shared<'a>, numbers: Hosts, folder: &RunFolder) -> io::Result<Self> {
+        config::write_certificate(folder.path())?;
         let hosts = (0..).zip(&run.plan.nodes).map(|(node, planned)| {
             let disk = HostDisk::new(u64::from(node), run.scenario.disk.fsync, &run.plan.streams);
             let mut state = SavedState::clone(&planned.state);

@@ -5,7 +5,7 @@ use redrill_node::formats::resp::{decode_reply, encode_command};
 use redrill_node::{Reply, SavedNode, Word, WriteRefusals, key_slot};
 use redrill_process::Turn;
 
-use super::config::USER;
+use super::access::{Access, USER};
 use super::kernel::{Kernel, Outside, PrivateConnection};
 use crate::client::operator::show;
 use crate::director::status::ServerStatus;
@@ -31,6 +31,7 @@ pub(super) struct Questions<'a, 'o> {
     pub(super) kernel: &'a mut Kernel,
     pub(super) outside: &'a mut Outside<'o>,
     pub(super) connections: &'a mut Connections,
+    pub(super) access: &'a Access,
     pub(super) port: u16,
     /// Set if the process spins or hangs.
     pub(super) failure: Option<Turn>,
@@ -162,7 +163,7 @@ impl Questions<'_, '_> {
                 Some(open).filter(|_| connection.late == 0)?
             }
             None => {
-                encode_command(&["AUTH", USER, USER], &mut bytes);
+                encode_command(&self.access.renamed(&["AUTH", USER, USER]), &mut bytes);
                 connection.late = 1;
                 *connection
                     .open
@@ -170,7 +171,7 @@ impl Questions<'_, '_> {
             }
         };
         for command in commands {
-            encode_command(command.as_ref(), &mut bytes);
+            encode_command(&self.access.renamed(command.as_ref()), &mut bytes);
         }
         self.kernel.send_privately(open, &bytes);
         self.failure = self.kernel.ask(self.outside).err();

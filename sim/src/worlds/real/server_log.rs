@@ -15,6 +15,8 @@ pub(super) struct ServerLog {
     /// What the server has printed, and what is not a whole line yet.
     pub(super) unread: Vec<u8>,
     last: VecDeque<String>,
+    /// How many lines of a crash report it has. Only the first ones say what happened.
+    of_report: usize,
     /// The condition of a failed assertion, or the message of a panic.
     assertion: Option<String>,
     pub(super) reads_processor_counter: bool,
@@ -45,7 +47,8 @@ impl ServerLog {
         let found = condition.or_else(|| message.strip_prefix("Guru Meditation: "));
         self.assertion = self.assertion.take().or(found.map(str::to_owned));
         self.reads_processor_counter |= message.starts_with("monotonic clock: X86 TSC");
-        if !line.trim().is_empty() {
+        if !line.trim().is_empty() && self.of_report < LAST_LINES - 1 {
+            self.of_report += usize::from(self.of_report > 0 || line.contains("BUG REPORT START"));
             self.last.push_back(line.to_owned());
             self.last
                 .drain(..self.last.len().saturating_sub(LAST_LINES));

@@ -198,7 +198,7 @@ impl World for RealWorld<'_> {
                 streams: &plan.streams,
                 start_us: self.run.now_us,
             });
-            client.log_in_with(plan.logins.clone());
+            client.log_in_with(self.run.access.of_clients.clone());
             self.clients.push(ClientHost::new(
                 client,
                 number.into(),

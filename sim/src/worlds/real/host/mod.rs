@@ -79,7 +79,7 @@ impl Host {
             .ok_or("an engine has no server")?;
         let mut config = self.config.clone();
         config.set_engine(server.build.engine);
-        let text = config::text(&config, &run.scenario.config_text, &run.servers.modules);
+        let text = config::text(&config, self.node, run);
         let start = Start {
             program: &server.path,
             arguments: &["-"],
@@ -104,7 +104,7 @@ impl Host {
         self.server = Some(Running {
             kernel,
             traffic: Traffic::default(),
-            observer: Observer::new(self.node, &config, state),
+            observer: Observer::new(self.node, &config, boot.wall_ms, state),
             connections: Connections::default(),
             log: ServerLog::default(),
             status: None,
@@ -144,7 +144,9 @@ impl Host {
         if must_ask || server.kernel.has_logged || server.connections.has_news(&mut server.kernel) {
             server.observer.ask_soon();
         }
-        server.observer.listen(&mut server.traffic, run.now_us);
+        server
+            .observer
+            .listen(&mut server.traffic, &run.access, run.now_us);
         let should_ask =
             server.kernel.can_be_asked() && server.observer.should_ask(server.kernel.take_timers());
         self.record_log(run);
@@ -274,7 +276,8 @@ impl Host {
                 traffic,
             },
             connections: &mut server.connections,
-            port: self.config.port,
+            access: &run.access,
+            port: config::plain_port(&self.config),
             failure: None,
         };
         let result = work(&mut questions, &mut server.observer, &mut run.history);

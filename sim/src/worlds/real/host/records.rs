@@ -89,6 +89,13 @@ impl Host {
                 run,
             ));
         }
+        if server.traffic.is_unreadable() {
+            return Err(self.problem(
+                "has its own copy of OpenSSL, so redrill cannot read its packets",
+                "Link OpenSSL dynamically, or remove the `tls-` directives.",
+                run,
+            ));
+        }
         let Some(ended) = server.kernel.ended else {
             return Ok(());
         };
@@ -120,7 +127,7 @@ impl Host {
         let (what, way_out) = match turn {
             Turn::Spins => (
                 "computes for seconds without a look at the clock",
-                "Its work takes no simulated time, so the run cannot continue. Remove the command or the module that does this.",
+                "Computing takes no simulated time, so the run cannot continue. Remove the command or the module that does this.",
             ),
             Turn::Hangs | Turn::Called | Turn::Died => (
                 "waits for something that redrill does not simulate",

@@ -5,13 +5,20 @@ use redrill_process::shim::{Call, NO_DEADLINE, Request};
 use super::errno::{EAGAIN, EINTR, EINVAL, ETIMEDOUT};
 use super::tasks::MAIN;
 use super::{Kernel, Outside, ns};
+use crate::worlds::real::observer::Layer;
 
-/// How long a call keeps the event loop busy. Redis 7.0.15 needs 12 µs to read a request and write the reply.
-#[expect(clippy::wildcard_enum_match_arm, reason = "other calls are rare or quick")]
+/// How long a call keeps the event loop busy. Redis 7.0.15 needs 12 µs to read a request and write the reply, and 50 µs
+/// to accept a connection and close it.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "other calls are rare or quick"
+)]
 const fn work_ns(call: Call) -> i64 {
     match call {
         Call::Read | Call::DidRead | Call::Write | Call::DidWrite => 6_000,
-        Call::Accept | Call::Connect | Call::Close | Call::Logged => 10_000,
+        Call::Accept | Call::Connect => 30_000,
+        Call::Close => 20_000,
+        Call::Logged => 10_000,
         _ => 0,
     }
 }
@@ -46,6 +53,10 @@ impl Kernel {
             Call::Close => self.close(pid, object, outside),
             Call::DidRead => self.consume(object, second as usize, outside),
             Call::DidWrite => _ = self.write(object, bytes, true, outside),
+            Call::Decrypted => outside
+                .traffic
+                .read(object, Layer::Tls, bytes, outside.now_us),
+            Call::Encrypted => outside.traffic.wrote(object, Layer::Tls, bytes),
             Call::Watch => self.watch(object, second as usize, u32::try_from(third).ok(), fourth),
             Call::Wake => self.wake(pid, first),
             Call::EndThread => self.end_thread(task, first as u32),

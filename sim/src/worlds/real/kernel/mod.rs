@@ -216,7 +216,8 @@ impl Kernel {
             .chain(others.filter(|task| *task != first));
         let resumed = tasks.find(|task| self.resume(*task, outside));
         if !self.is_asking {
-            self.waits.may_continue = std::mem::take(&mut self.waits.has_deferred) || resumed.is_some();
+            self.waits.may_continue =
+                std::mem::take(&mut self.waits.has_deferred) || resumed.is_some();
         }
         resumed
     }

@@ -7,6 +7,7 @@ use super::objects::{Object, PipeEnd};
 use super::{Kernel, ObjectId, Outside};
 use crate::machine::sockets::SocketId;
 use crate::worlds::real::Owner;
+use crate::worlds::real::observer::Layer;
 
 const AF_INET: u16 = 2;
 const AF_INET6: u16 = 10;
@@ -140,7 +141,9 @@ impl Kernel {
             }
         };
         // A reply that never reaches its client still shows what the server has done.
-        outside.traffic.wrote(object, &bytes[..taken]);
+        outside
+            .traffic
+            .wrote(object, Layer::Socket, &bytes[..taken]);
         self.allow_shortcut(object, socket, outside);
         error.unwrap_or(if taken == 0 && !bytes.is_empty() {
             EAGAIN

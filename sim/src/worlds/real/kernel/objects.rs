@@ -11,6 +11,7 @@ use super::errno::{self, EAGAIN, EBADF, EMFILE, EPIPE};
 use super::readiness::Epoll;
 use super::{Kernel, Outside};
 use crate::machine::sockets::SocketId;
+use crate::worlds::real::observer::Layer;
 
 pub(in crate::worlds::real) type ObjectId = usize;
 
@@ -202,7 +203,7 @@ impl Kernel {
                 let count = count.min(received.len());
                 outside
                     .traffic
-                    .read(object, &received[..count], outside.now_us);
+                    .read(object, Layer::Socket, &received[..count], outside.now_us);
                 outside.sockets.consume(*socket, count, outside.now_us);
             }
             Some(Object::Pipe(end)) => {

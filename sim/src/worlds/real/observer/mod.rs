@@ -19,10 +19,11 @@ mod traffic;
 use std::collections::BTreeMap;
 
 use redrill_node::{
-    Body, CommandLine, Config, Fact, Header, Message, NodeId, Reply, SavedState, StateReason,
-    WriteRefusals,
+    Body, CommandLine, Config, Fact, Header, Message, NodeId, Reply, SavedNode, SavedState,
+    StateReason, WriteRefusals,
 };
 
+use super::access::Access;
 use super::questions::Questions;
 use crate::director::status::ServerStatus;
 use crate::log::server_lines::phrases::Known;
@@ -32,10 +33,10 @@ use failures::{Failures, mark_of};
 pub(super) use history::History;
 use table::{Table, is_master};
 use traffic::Heard;
-pub(super) use traffic::{Traffic, is};
+pub(super) use traffic::{Layer, Traffic, is};
 
 /// We ask at least this often, in case something has changed without any sign.
-const SEEN_WITHIN_US: u64 = 1_000_000;
+const SEEN_WITHIN_US: u64 = 5_000_000;
 
 /// The commands of clients, which change nothing that we ask for.
 const ORDINARY: [&[&str]; 7] = [
@@ -55,6 +56,8 @@ pub(super) struct Observer {
     /// What is not recorded yet.
     pub(super) facts: Vec<Fact>,
     now_us: u64,
+    /// What its wall clock showed at time 0.
+    epoch_ms: i64,
     /// `cluster-node-timeout`.
     timeout_us: u64,
     /// Whether its timers can change something without a sign, because of its settings or a jump of its clock.
@@ -89,9 +92,15 @@ pub(super) struct Observer {
 
 impl Observer {
     /// A process starts, with its state file if it has one.
-    pub(super) fn new(node: NodeNumber, config: &Config, state: Option<SavedState>) -> Self {
+    pub(super) fn new(
+        node: NodeNumber,
+        config: &Config,
+        epoch_ms: i64,
+        state: Option<SavedState>,
+    ) -> Self {
         let mut observer = Self {
             node,
+            epoch_ms,
             timeout_us: config
                 .cluster_node_timeout_ms
                 .unsigned_abs()
@@ -142,20 +151,25 @@ impl Observer {
         let (Some(table), Some(answered_us)) = (&self.table, self.answered_us) else {
             return true;
         };
-        let may_be_suspected = |id| {
-            let heard_us = self.last_packets.get(&id).map_or(0, |it| it.1);
-            self.now_us + 1_000 >= heard_us + self.timeout_us
+        // That needs a node-timeout since its last packet, and since a ping that it has not answered.
+        let may_be_suspected = |peer: &SavedNode| {
+            let is_old = |since_us| self.now_us + 2_000 >= since_us + self.timeout_us;
+            let pinged_us = match peer.ping_sent_ms {
+                0 => answered_us,
+                ms => ms.saturating_sub(self.epoch_ms).max(0) as u64 * 1_000,
+            };
+            is_old(pinged_us) && is_old(self.last_packets.get(&peer.id).map_or(0, |it| it.1))
         };
         let mut trusted = table.peers().filter(|it| mark_of(it).is_none());
         self.must_ask
             || has_run_timers
                 && (self.is_unpredictable
                     || self.now_us >= answered_us + SEEN_WITHIN_US
-                    || trusted.any(|it| may_be_suspected(it.id)))
+                    || trusted.any(may_be_suspected))
     }
 
     /// Takes what the server has read and written.
-    pub(super) fn listen(&mut self, traffic: &mut Traffic, now_us: u64) {
+    pub(super) fn listen(&mut self, traffic: &mut Traffic, access: &Access, now_us: u64) {
         self.now_us = now_us;
         // Without a state file, we know the node only from its first answer.
         let Some(table) = self.table.take() else {
@@ -168,9 +182,8 @@ impl Observer {
                 Heard::Undecodable(error) => self.facts.push(Fact::BadPacket {
                     error: error.into(),
                 }),
-                Heard::Asked(command) if ORDINARY.iter().any(|it| is(&command, it)) => {}
-                Heard::Asked(command) => self.asked(command),
-                Heard::Answered(command, reply) => self.answered(command, reply),
+                Heard::Asked(command) => self.asked(access.original(command)),
+                Heard::Answered(command, reply) => self.answered(access.original(command), reply),
                 Heard::Sync { is_full } => {
                     self.copies += u16::from(is_full && self.copies < u16::MAX);
                     self.in_sync = false;
@@ -210,18 +223,14 @@ impl Observer {
     }
 
     fn asked(&mut self, command: CommandLine) {
+        if ORDINARY.iter().any(|it| is(&command, it)) {
+            return;
+        }
         self.must_ask = true;
         if let how @ Some(_) = failover_of(&command) {
             self.elections.ask_for(how);
         }
-        if is(&command, &["CONFIG", "SET"]) {
-            self.is_unpredictable = true;
-            let mut pairs = command.chunks_exact(2);
-            let timeout = pairs.find(|it| it[0].eq_ignore_ascii_case(b"cluster-node-timeout"));
-            let timeout_ms =
-                timeout.and_then(|it| String::from_utf8_lossy(&it[1]).parse::<u64>().ok());
-            self.timeout_us = timeout_ms.map_or(self.timeout_us, |ms| ms.saturating_mul(1_000));
-        }
+        self.is_unpredictable |= is(&command, &["CONFIG", "SET"]);
         self.commands.push(command);
     }
 
@@ -236,6 +245,7 @@ impl Observer {
                 self.must_ask |= is_refusal && !self.refusals.any();
             }
             (None, _) => {
+                self.timeout_us = new_timeout_us(&command).unwrap_or(self.timeout_us);
                 self.must_ask |= self.refusals.any() && is(&command, &["SET"]);
                 self.executed.push((command, reply));
             }
@@ -304,4 +314,12 @@ impl Observer {
             self.facts.push(Fact::Service { refusals });
         }
     }
+}
+
+/// The value of a `CONFIG SET cluster-node-timeout`.
+fn new_timeout_us(command: &CommandLine) -> Option<u64> {
+    let mut pairs = is(command, &["CONFIG", "SET"]).then(|| command.chunks_exact(2))?;
+    let pair = pairs.find(|it| it[0].eq_ignore_ascii_case(b"cluster-node-timeout"))?;
+    let ms: u64 = String::from_utf8_lossy(&pair[1]).parse().ok()?;
+    Some(ms.saturating_mul(1_000))
 }

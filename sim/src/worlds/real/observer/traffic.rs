@@ -22,6 +22,16 @@ pub(in crate::worlds::real) struct Traffic {
     pub(in crate::worlds::real) bus_bytes: u64,
     /// Whether to change the replication id in the next `PSYNC`, so that the master does not know it.
     pub(in crate::worlds::real) forgets_history: bool,
+    /// How much the server has sent and received through TLS, by [`Layer`].
+    tls_bytes: [usize; 2],
+}
+
+/// Where we have heard some bytes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::worlds::real) enum Layer {
+    Socket,
+    /// Above OpenSSL.
+    Tls,
 }
 
 pub(super) enum Heard {
@@ -41,6 +51,8 @@ pub(super) enum Heard {
 struct Link {
     kind: Kind,
     peer: SocketAddr,
+    /// Its first byte decides this.
+    is_encrypted: Option<bool>,
     /// Bytes that are no whole packet, command or reply yet.
     read: BytesMut,
     written: BytesMut,
@@ -75,6 +87,7 @@ impl Traffic {
             Link {
                 kind,
                 peer,
+                is_encrypted: None,
                 read,
                 written,
             },
@@ -85,8 +98,33 @@ impl Traffic {
         self.links.remove(&object);
     }
 
-    pub(in crate::worlds::real) fn read(&mut self, object: ObjectId, bytes: &[u8], now_us: u64) {
-        let Some(link) = self.links.get_mut(&object) else {
+    /// Whether the server uses TLS in a way that the shim does not see.
+    pub(in crate::worlds::real) fn is_unreadable(&self) -> bool {
+        // The first handshakes of a node with many peers come before any packet.
+        let [encrypted, plain] = self.tls_bytes;
+        plain == 0 && encrypted > 20_000 * (self.links.len() + 1)
+    }
+
+    /// Whether these bytes of a link are plain text that we want to hear.
+    fn is_plain(&mut self, object: ObjectId, layer: Layer, bytes: &[u8]) -> bool {
+        const HANDSHAKE: u8 = 0x16;
+        let Some((link, first)) = self.links.get_mut(&object).zip(bytes.first()) else {
+            return false;
+        };
+        let is_encrypted = *link.is_encrypted.get_or_insert(*first == HANDSHAKE);
+        self.tls_bytes[layer as usize] += usize::from(is_encrypted) * bytes.len();
+        is_encrypted == (layer == Layer::Tls)
+    }
+
+    pub(in crate::worlds::real) fn read(
+        &mut self,
+        object: ObjectId,
+        layer: Layer,
+        bytes: &[u8],
+        now_us: u64,
+    ) {
+        let is_plain = self.is_plain(object, layer, bytes);
+        let Some(link) = self.links.get_mut(&object).filter(|_| is_plain) else {
             return;
         };
         link.read.extend_from_slice(bytes);
@@ -117,8 +155,9 @@ impl Traffic {
         }
     }
 
-    pub(in crate::worlds::real) fn wrote(&mut self, object: ObjectId, bytes: &[u8]) {
-        let Some(link) = self.links.get_mut(&object) else {
+    pub(in crate::worlds::real) fn wrote(&mut self, object: ObjectId, layer: Layer, bytes: &[u8]) {
+        let is_plain = self.is_plain(object, layer, bytes);
+        let Some(link) = self.links.get_mut(&object).filter(|_| is_plain) else {
             return;
         };
         match &mut link.kind {

@@ -1,0 +1,129 @@
+//! Faults, results and seeds.
+
+use serde_json::Value;
+
+use super::{Drill, KILL, command, other_server};
+
+#[test]
+fn a_killed_master_is_replaced_and_the_result_names_the_server_and_has_its_log() {
+    let drill = Drill::new(KILL);
+    let printed = drill.ends_with(0, &[]);
+    for wanted in [
+        "(build ",
+        "real world",
+        "r1 took over",
+        "held: V1, V2, V3, V4",
+    ] {
+        assert!(printed.contains(wanted), "{wanted}: {printed}");
+    }
+    assert!(
+        drill
+            .read("o/logs/r1.log")
+            .contains("Failover election won")
+    );
+}
+
+#[test]
+fn a_seed_has_the_same_trace_hash_on_any_number_of_threads() {
+    let drill = Drill::new(KILL);
+    let [one, two] = ["1", "2"].map(|jobs| {
+        let done = drill.run(
+            "redis-server",
+            &["--seeds", "2", "--jobs", jobs, "--format", "json"],
+        );
+        let summary: Value = serde_json::from_str(&done.out).unwrap();
+        [0, 1].map(|run| {
+            summary["runs"][run]["trace_hash"]
+                .as_str()
+                .unwrap()
+                .to_owned()
+        })
+    });
+    assert_eq!(one, two);
+    assert_ne!(one[0], one[1]);
+}
+
+#[test]
+fn writes_that_a_cut_off_master_took_are_lost_with_their_cause() {
+    let drill = Drill::new(
+        "[[step]]\nat = \"1s\"\npartition = [[\"m1\", \"c1\"], \"rest\"]\nfor = \"5s\"\n",
+    );
+    let printed = drill.ends_with(0, &[]);
+    assert!(
+        printed.contains("m1 could not replicate to r1, which was elected"),
+        "{printed}"
+    );
+}
+
+#[test]
+fn a_power_loss_takes_the_writes_that_were_not_synced() {
+    let lost = |policy: &str| {
+        let steps = "[[step]]\nat = \"2s\"\ncrash = \"m1\"\nhow = \"power-off\"\nrestart-after = \"100ms\"\nexpect = \"no-failover\"\n";
+        let config = format!(
+            "cluster-replica-no-failover = \"yes\"\nappendonly = \"yes\"\nappendfsync = \"{policy}\"\n"
+        );
+        Drill::new(&(config + steps))
+            .ends_with(0, &[])
+            .contains("came back without its last writes")
+    };
+    assert_eq!([lost("no"), lost("always")], [true, false]);
+}
+
+#[test]
+fn a_crash_of_a_server_is_a_violation_and_its_report_is_in_its_log() {
+    let drill = Drill::new(&command("r1", "DEBUG ASSERT"));
+    let printed = drill.ends_with(102, &[]);
+    assert!(printed.contains("r1 crashed: assertion"), "{printed}");
+    assert!(drill.read("o/logs/r1.log").contains("BUG REPORT END"));
+}
+
+#[test]
+fn a_step_can_wait_for_a_line_that_only_the_real_server_logs() {
+    let after = "[[step]]\nafter = \"Background saving terminated with success\"\ncrash = \"r2\"\n";
+    let drill = Drill::new(&(command("m1", "BGSAVE") + after));
+    drill.ends_with(0, &[]);
+    assert!(
+        drill
+            .read("o/events.ndjson")
+            .contains(r#""crashed":"kill""#)
+    );
+}
+
+/// In real time this happened in 14 of 22 trials. It needs a pong to overtake a FAIL message that has waited for seconds.
+#[test]
+fn a_master_that_wakes_up_as_a_replica_is_mostly_elected_again() {
+    let Some(server) = other_server("v=9.1.") else {
+        return;
+    };
+    let stall = |at, node, ms| {
+        format!(
+            "[[step]]\nat = \"{at}ms\"\nstall = \"{node}\"\nhow = \"sigstop\"\nfor = \"{ms}ms\"\n"
+        )
+    };
+    let steps = [
+        command("r1", "CLUSTER FAILOVER"),
+        stall(3500, "r1", 11000),
+        stall(4200, "m1", 7000),
+        stall(4900, "m3", 1500),
+    ];
+    let drill = Drill::new(&steps.concat());
+    let sets = [
+        "--set",
+        "duration=16s",
+        "--set",
+        "config.cluster-node-timeout=2000",
+    ];
+    let done = drill.run(
+        &server,
+        &[&sets[..], &["--seeds", "6", "--format", "json"]].concat(),
+    );
+    let summary: Value = serde_json::from_str(&done.out).unwrap();
+    let runs = summary["runs"].as_array().unwrap().iter();
+    let promotions: Vec<usize> = runs
+        .map(|it| it["failovers"].as_array().unwrap().len())
+        .collect();
+    assert!(
+        promotions.iter().filter(|it| **it == 3).count() >= 3,
+        "{promotions:?}"
+    );
+}
