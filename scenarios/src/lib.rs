@@ -62,6 +62,8 @@ pub mod sweep;
 mod text_file;
 mod unused;
 pub mod upgrade;
+#[doc(hidden)]
+pub mod verify;
 mod written;
 
 pub use builder::{Drill, RunDrillError};

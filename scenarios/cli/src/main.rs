@@ -27,6 +27,7 @@ mod serve;
 mod servers;
 mod sweep;
 mod upgrade;
+mod verify;
 
 use std::num::{NonZeroU32, NonZeroU64, NonZeroUsize};
 use std::path::PathBuf;
@@ -77,6 +78,7 @@ enum Command {
     Import(ImportArguments),
     Incident(IncidentArguments),
     Calibrate(CalibrateArguments),
+    Verify(verify::VerifyArguments),
     Upgrade(UpgradeArguments),
     Completions(CompletionsArguments),
 }
@@ -277,14 +279,19 @@ pub(crate) struct HuntArguments {
     #[arg(long, value_name = "N", default_value_t = 0)]
     from: u64,
     /// Server versions for the random clusters, separated by commas; all by default.
-    #[arg(long, value_delimiter = ',', value_name = "ENGINE,...", value_parser = engines::ByName, conflicts_with = "drill")]
+    #[arg(long, value_delimiter = ',', value_name = "ENGINE,...", value_parser = engines::ByName, conflicts_with_all = ["drill", "server"])]
     engine: Vec<Engine>,
+    #[command(flatten)]
+    servers: servers::ServerArguments,
+    /// Report only what --server does more often than this one: the same server without your patch.
+    #[arg(long, value_name = "PATH", requires = "server")]
+    baseline_server: Option<PathBuf>,
     /// Run only a part, for example 2/8 for the second of eight; `redrill merge` combines them. Slurm
     /// array jobs, GitLab and indexed Kubernetes jobs need no option.
     #[arg(long, value_name = "K/N")]
     shard: Option<Shard>,
     /// Report only what another build does not do with the same seeds: an earlier `redrill`, or its hunt.json.
-    #[arg(long, value_name = "FILE", conflicts_with = "shard")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["shard", "server"])]
     baseline: Option<PathBuf>,
     /// The folder for the drills that show a problem.
     #[arg(long, default_value = "redrill-hunt", value_name = "DIR")]
@@ -656,6 +663,7 @@ fn main() -> Exit {
         Command::Import(arguments) => import::import(&arguments),
         Command::Incident(arguments) => incident::incident(&arguments),
         Command::Calibrate(arguments) => calibrate::calibrate(&arguments),
+        Command::Verify(arguments) => verify::verify(&arguments),
         Command::Upgrade(arguments) => upgrade::upgrade(&arguments),
         Command::Drills(arguments) => drills::drills(&arguments),
         Command::Completions(arguments) => {

@@ -69,6 +69,10 @@ fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Exit {
 }
 
 fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Exit {
+    if !parts.windows(2).all(|it| it[0].has_same_servers(&it[1])) {
+        output::error("these parts searched in different servers; merge only those of one build");
+        return Exit::Usage;
+    }
     let mut whole = HuntReport::default();
     let mut digests = BTreeSet::new();
     for (part, folder) in parts.into_iter().zip(&arguments.parts) {

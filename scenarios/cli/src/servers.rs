@@ -1,6 +1,6 @@
 //! `--server` and `--load-module`, which several commands have.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use redrill::{InvalidDrill, RealServers};
 
@@ -24,6 +24,14 @@ impl ServerArguments {
             output::invalid_drill(&bad);
             Exit::Usage
         })
+    }
+
+    /// Another server with the same modules.
+    pub(crate) fn with_server(&self, server: &Path) -> Self {
+        Self {
+            server: vec![server.to_owned()],
+            load_module: self.load_module.clone(),
+        }
     }
 
     /// As they were given.

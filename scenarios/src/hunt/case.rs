@@ -8,7 +8,8 @@ use redrill_sim::{RunError, WorldKind, panics};
 use toml::{Table, Value};
 
 use super::alarm::{Alarm, AlarmKind};
-use crate::drill;
+use crate::RealServers;
+use crate::drill::{DrillFile, InvalidDrill, ParsedDrill};
 
 /// A drill as a table, so that it can be changed, and the seed with which it runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -75,8 +76,11 @@ impl Case {
 
     /// `None` if the drill is invalid.
     pub(super) fn scenario(&self) -> Option<Scenario> {
-        let parsed = drill::parse("drill.toml", "drill", &self.text(), &[]);
-        Some(parsed.ok()?.scenario)
+        Some(self.parse_for(&RealServers::default()).ok()?.scenario)
+    }
+
+    pub(crate) fn parse_for(&self, servers: &RealServers) -> Result<ParsedDrill, InvalidDrill> {
+        servers.parse(&DrillFile::new("drill.toml", "drill", self.text()), &[])
     }
 
     /// Whether the drill runs and raises no alarm of this kind.
@@ -95,7 +99,11 @@ impl Case {
     /// Runs the drill and judges the run. A panic becomes an alarm.
     #[must_use]
     pub fn run(&self, world: WorldKind) -> CaseResult {
-        match panics::catch(|| self.judge(world)) {
+        self.run_on(&RealServers::default(), world)
+    }
+
+    pub(super) fn run_on(&self, servers: &RealServers, world: WorldKind) -> CaseResult {
+        match panics::catch(|| self.judge(servers, world)) {
             Ok(result) => result,
             Err(message) => CaseResult {
                 alarms: vec![Alarm::panic(message)],
@@ -104,13 +112,13 @@ impl Case {
         }
     }
 
-    fn judge(&self, world: WorldKind) -> CaseResult {
+    fn judge(&self, servers: &RealServers, world: WorldKind) -> CaseResult {
         let inconclusive = |why: String, trace| CaseResult {
             alarms: Vec::new(),
             inconclusive: Some(why),
             trace,
         };
-        let parsed = match drill::parse("drill.toml", "drill", &self.text(), &[]) {
+        let parsed = match self.parse_for(servers) {
             Ok(parsed) => parsed,
             Err(invalid) => return inconclusive(format!("the drill is invalid: {invalid}"), None),
         };

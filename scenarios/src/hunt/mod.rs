@@ -3,7 +3,7 @@
 //! From each seed, we generate one drill (`generate`, `faults`) and run it once. A run that breaks an invariant, panics
 //! or does not end raises an alarm. Alarms about the same problem are grouped (`alarm`), and the first drill of
 //! each group is made as small as possible (`shrink`). Findings are kept in a file, so that tests and later hunts
-//! run them first (`regressions`).
+//! run them first (`regressions`). Real servers need more than that (`real`).
 
 mod alarm;
 mod case;
@@ -14,6 +14,7 @@ mod generate;
 mod incidents;
 mod known;
 mod museum;
+mod real;
 mod regressions;
 mod shrink;
 #[cfg(test)]
@@ -24,6 +25,7 @@ use std::path::Path;
 use redrill_node::{Engine, UnknownServer};
 use redrill_reports::parts::{self, Part};
 use redrill_reports::saved::{BadResults, check_version};
+use redrill_sim::scenario::servers::Builds;
 use redrill_sim::{RunError, WorldKind, in_parallel};
 use serde::{Deserialize, Serialize};
 use toml::Table;
@@ -41,9 +43,12 @@ pub use difference::{Difference, first_difference};
 pub use known::Known;
 #[doc(hidden)]
 pub use museum::Exhibit;
-pub use regressions::assert_regressions_pass;
+#[doc(hidden)]
+pub use real::{Baseline, BaselineReport, Counts, Origin, Real};
 #[doc(hidden)]
 pub use regressions::{Regression, RegressionsError, append, read};
+pub use regressions::{assert_regressions_pass, assert_regressions_pass_on};
+pub(crate) use shrink::smallest;
 #[doc(hidden)]
 pub use shrink::{Shrunk, shrink};
 
@@ -59,6 +64,7 @@ pub struct Hunt {
     servers: Servers,
     base: Option<(Table, Shape)>,
     unknown_servers: Vec<UnknownServer>,
+    real: Option<Real>,
 }
 
 /// In which servers a hunt searches.
@@ -142,7 +148,7 @@ pub struct HuntReport {
     pub schema_version: u32,
     /// Time of all machines together, s.
     pub took_s: f64,
-    /// In servers without the known bugs.
+    /// In real servers, or else in built-in nodes without the known bugs.
     pub hunted: Hunted,
     /// In servers as they were released. Older versions searched only there, and wrote it as `hunted`.
     #[serde(default)]
@@ -159,6 +165,14 @@ pub struct HuntReport {
     /// See [`Hunt::unknown_servers`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_servers: Vec<UnknownServer>,
+    /// The real servers; `None` for the built-in nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub servers: Option<Builds>,
+    /// The arguments of the command that chose them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub server_arguments: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<BaselineReport>,
 }
 
 /// Version of the format of `hunt.json`.
@@ -188,6 +202,18 @@ impl HuntReport {
         if self.unknown_servers.is_empty() {
             self.unknown_servers = other.unknown_servers;
         }
+        if self.servers.is_none() {
+            (self.servers, self.server_arguments) = (other.servers, other.server_arguments);
+        }
+        let baselines = self.baseline.take().into_iter().chain(other.baseline);
+        self.baseline = baselines.reduce(BaselineReport::merged);
+    }
+
+    /// Whether both searched in the same builds, against the same baseline.
+    #[must_use]
+    pub fn has_same_servers(&self, other: &Self) -> bool {
+        let baseline = |report: &Self| report.baseline.clone().map(|it| it.servers);
+        self.servers == other.servers && baseline(self) == baseline(other)
     }
 
     /// A sentence that names the parts that other machines have; `None` for a whole hunt.
@@ -216,6 +242,9 @@ impl Default for HuntReport {
             still_broken: Vec::new(),
             parts: Vec::new(),
             interrupted: false,
+            servers: None,
+            server_arguments: Vec::new(),
+            baseline: None,
             unknown_servers: Vec::new(),
         }
     }
@@ -230,6 +259,7 @@ impl Hunt {
             style: Style::default(),
             servers: Servers::default(),
             base: None,
+            real: None,
             unknown_servers: Vec::new(),
         }
     }
@@ -250,6 +280,7 @@ impl Hunt {
             style: Style::default(),
             servers: Servers::default(),
             base: Some((drill, shape)),
+            real: None,
             unknown_servers: scenario.unknown_servers,
         })
     }
@@ -283,6 +314,9 @@ impl Hunt {
         if seed.is_multiple_of(2) {
             drill.insert("exam".into(), true.into());
         }
+        if let Some(real) = &self.real {
+            real.fit(&mut drill);
+        }
         let case = Case { drill, seed };
         match self.servers {
             Servers::Fixed => case.without_known_bugs(),
@@ -297,7 +331,10 @@ impl Hunt {
     pub fn run(&self, seeds: &[u64], jobs: usize) -> Result<Hunted, RunError> {
         let results = in_parallel(seeds.len(), jobs, |index| {
             let case = self.case(seeds[index]);
-            let mut hunted = Hunted::of(case.seed, case.run(WorldKind::Event));
+            let mut hunted = match &self.real {
+                Some(real) => real.hunted(&case),
+                None => Hunted::of(case.seed, case.run(WorldKind::Event)),
+            };
             hunted.drills = xxh3_64_with_seed(case.text().as_bytes(), case.seed);
             hunted
         })?;

@@ -8,8 +8,13 @@ use redrill_sim::WorldKind;
 use redrill_sim::limits::TEXT_MB;
 use serde::Deserialize;
 
-use super::case::Case;
+use super::case::{Case, CaseResult};
 use super::shrink::Shrunk;
+use super::{Hunt, Known, Real};
+use crate::RealServers;
+
+/// Another build of a real server takes another path with the same seed, so its drill runs with this many.
+const REAL_SEEDS: u64 = 8;
 
 /// A drill that once broke an invariant.
 #[derive(Clone, PartialEq, Debug)]
@@ -17,13 +22,38 @@ pub struct Regression {
     /// The invariant, and what had happened.
     pub found: String,
     pub case: Case,
+    /// The real server in which it was found; `None` for the built-in nodes.
+    pub server: Option<String>,
 }
 
 impl Regression {
     /// Runs the drill, and says what it still breaks. A drill that cannot run does not show that the problem is gone.
     #[must_use]
     pub fn problem(&self) -> Option<String> {
-        let result = self.case.run(WorldKind::Event);
+        match &self.server {
+            None => self.problem_in(self.case.run(WorldKind::Event)),
+            Some(server) => Some(format!(
+                "{} (found in {server}: use assert_regressions_pass_on)",
+                self.found
+            )),
+        }
+    }
+
+    /// The same on real servers. They keep their known bugs, so only the alarm that was found counts, and only if none of
+    /// those is its cause.
+    #[must_use]
+    pub fn problem_on(&self, real: &Real) -> Option<String> {
+        self.case.with_next_seeds(0..REAL_SEEDS).find_map(|case| {
+            let mut result = real.run(&case);
+            result.alarms.retain(|alarm| {
+                self.found.starts_with(&format!("{}:", alarm.kind))
+                    && Known::behind_real(&case, alarm).is_none()
+            });
+            self.problem_in(result)
+        })
+    }
+
+    fn problem_in(&self, result: CaseResult) -> Option<String> {
         let not_run = result.inconclusive.filter(|_| result.trace.is_none());
         let not_run = not_run.map(|why| format!("{} (cannot be repeated: {why})", self.found));
         result.alarms.first().map(ToString::to_string).or(not_run)
@@ -48,6 +78,7 @@ struct Written {
 #[serde(deny_unknown_fields)]
 struct WrittenCase {
     found: String,
+    server: Option<String>,
     seed: u64,
     drill: String,
 }
@@ -77,6 +108,7 @@ pub fn read(file: &Path) -> Result<Vec<Regression>, RegressionsError> {
         let drill = drill.map_err(|invalid| error(format!("{}: {invalid}", written.found)))?;
         Ok(Regression {
             found: written.found,
+            server: written.server,
             case: Case {
                 drill,
                 seed: written.seed,
@@ -86,16 +118,15 @@ pub fn read(file: &Path) -> Result<Vec<Regression>, RegressionsError> {
     regressions.collect()
 }
 
-/// Appends a finding to a file of regressions, unless it is already there.
+/// Appends a finding to a file of regressions, unless it is already there. `server` is the real one that has it.
 ///
 /// # Errors
 /// [`RegressionsError`] if the file cannot be read or written.
-pub fn append(file: &Path, finding: &Shrunk) -> Result<(), RegressionsError> {
+pub fn append(file: &Path, finding: &Shrunk, server: Option<&str>) -> Result<(), RegressionsError> {
     let known = read(file)?;
-    if known
-        .iter()
-        .any(|regression| regression.case == finding.case)
-    {
+    if known.iter().any(|regression| {
+        regression.case == finding.case && regression.server.is_some() == server.is_some()
+    }) {
         return Ok(());
     }
     let mut text = if known.is_empty() {
@@ -104,10 +135,12 @@ pub fn append(file: &Path, finding: &Shrunk) -> Result<(), RegressionsError> {
         String::new()
     };
     let found = finding.alarm.to_string();
+    let server = server.map(|name| format!("server = {}\n", toml::Value::from(name)));
     let _ = write!(
         text,
-        "\n[[regression]]\nfound = {}\nseed = {}\ndrill = {}\n",
+        "\n[[regression]]\nfound = {}\n{}seed = {}\ndrill = {}\n",
         toml::Value::from(found),
+        server.unwrap_or_default(),
         finding.case.seed,
         toml::Value::from(finding.case.text())
     );
@@ -135,9 +168,34 @@ pub fn append(file: &Path, finding: &Shrunk) -> Result<(), RegressionsError> {
 /// # Panics
 /// With the invariants and the drills, or if the file is missing or cannot be read.
 #[track_caller]
-#[allow(clippy::panic, reason = "a test fails by panicking")]
 pub fn assert_regressions_pass(file: impl AsRef<Path>) {
-    let file = file.as_ref();
+    assert_no_problem(file.as_ref(), Regression::problem);
+}
+
+/// The same for a file with drills that `redrill hunt --server` has found. These run on `server`: a path, or a name in
+/// `PATH`.
+///
+/// # Panics
+/// As [`assert_regressions_pass`], and if the server cannot be simulated.
+#[track_caller]
+#[allow(clippy::panic, reason = "a test fails by panicking")]
+pub fn assert_regressions_pass_on(file: impl AsRef<Path>, server: impl AsRef<Path>) {
+    let servers = RealServers::default().server(server);
+    let hunt = match servers.and_then(|servers| Hunt::new(&[]).on(servers)) {
+        Ok(hunt) => hunt,
+        Err(error) => panic!("{error}"),
+    };
+    assert_no_problem(file.as_ref(), |regression| {
+        match hunt.real().filter(|_| regression.server.is_some()) {
+            Some(real) => regression.problem_on(real),
+            None => regression.problem(),
+        }
+    });
+}
+
+#[track_caller]
+#[allow(clippy::panic, reason = "a test fails by panicking")]
+fn assert_no_problem(file: &Path, problem: impl Fn(&Regression) -> Option<String>) {
     assert!(
         file.exists(),
         "{} does not exist. Correct the path, or create an empty file if no hunt has found anything yet",
@@ -151,7 +209,7 @@ pub fn assert_regressions_pass(file: impl AsRef<Path>) {
         Err(error) => panic!("{error}"),
     };
     let failed = regressions.iter().filter_map(|regression| {
-        let problem = regression.problem()?;
+        let problem = problem(regression)?;
         let Case { seed, .. } = regression.case;
         Some(format!(
             "{problem}\nwith seed {seed} and this drill:\n{}",

@@ -7,7 +7,7 @@
 use redrill_sim::WorldKind;
 use toml::{Table, Value};
 
-use super::alarm::{Alarm, AlarmKind};
+use super::alarm::Alarm;
 use super::case::Case;
 
 /// How many seeds are tried for a smaller cluster.
@@ -31,71 +31,72 @@ pub fn shrink(case: Case, alarm: Alarm, most: usize) -> Shrunk {
 /// As [`shrink`], but the smaller drills must also have a property.
 pub(super) fn shrink_while(
     case: Case,
-    alarm: Alarm,
+    mut alarm: Alarm,
     most: usize,
     keeps: impl Fn(&Case) -> bool,
 ) -> Shrunk {
+    let (case, tried) = smallest(case, most, |smaller| {
+        let mut alarms = smaller.run(WorldKind::Event).alarms.into_iter();
+        let again = alarms.find(|it| it.kind == alarm.kind && keeps(smaller));
+        again.map(|again| alarm = again).is_some()
+    });
+    Shrunk { case, alarm, tried }
+}
+
+/// The smallest drill for which `shows` is true, and how many were tried: at most `most`.
+pub(crate) fn smallest(case: Case, most: usize, shows: impl FnMut(&Case) -> bool) -> (Case, usize) {
     let mut shrinker = Shrinker {
-        kind: alarm.kind,
-        best: Shrunk {
-            case,
-            alarm,
-            tried: 0,
-        },
+        best: case,
+        tried: 0,
         most,
-        keeps,
+        shows,
     };
-    while shrinker.best.tried < most {
-        let before = shrinker.best.case.clone();
+    while shrinker.tried < most {
+        let before = shrinker.best.clone();
         shrinker.remove_steps();
         shrinker.remove_entries();
         shrinker.reduce_cluster();
         shrinker.round_times();
-        if shrinker.best.case == before {
+        if shrinker.best == before {
             break;
         }
     }
-    shrinker.best
+    (shrinker.best, shrinker.tried)
 }
 
-struct Shrinker<K> {
-    kind: AlarmKind,
-    best: Shrunk,
+struct Shrinker<S> {
+    best: Case,
+    tried: usize,
     most: usize,
-    keeps: K,
+    shows: S,
 }
 
-impl<K: Fn(&Case) -> bool> Shrinker<K> {
-    /// Runs a smaller drill, and keeps it if it breaks the same invariant.
+impl<S: FnMut(&Case) -> bool> Shrinker<S> {
+    /// Runs a smaller drill, and keeps it if it shows the same problem.
     fn attempt(&mut self, change: impl FnOnce(&mut Table)) -> bool {
-        self.attempt_with_seed(self.best.case.seed, change)
+        self.attempt_with_seed(self.best.seed, change)
     }
 
     fn attempt_with_seed(&mut self, seed: u64, change: impl FnOnce(&mut Table)) -> bool {
-        let mut smaller = self.best.case.clone();
+        let mut smaller = self.best.clone();
         change(&mut smaller.drill);
         smaller.seed = seed;
-        if smaller == self.best.case || self.best.tried >= self.most {
+        if smaller == self.best || self.tried >= self.most {
             return false;
         }
-        self.best.tried += 1;
-        let alarms = smaller.run(WorldKind::Event).alarms;
-        let Some(alarm) = alarms.into_iter().find(|alarm| alarm.kind == self.kind) else {
-            return false;
-        };
-        if !(self.keeps)(&smaller) {
-            return false;
+        self.tried += 1;
+        let shows = (self.shows)(&smaller);
+        if shows {
+            self.best = smaller;
         }
-        self.best.case = smaller;
-        self.best.alarm = alarm;
-        true
+        shows
     }
 
     fn remove_steps(&mut self) {
-        let mut size = self.best.case.steps().len();
+        let mut size = self.best.steps().len();
         while size > 0 {
             let mut from = 0;
-            while from < self.best.case.steps().len() {
+            while from < self.best.steps().len() {
                 let removed = self.attempt(|drill| {
                     if let Some(Value::Array(steps)) = drill.get_mut("step") {
                         let to = steps.len().min(from + size);
@@ -120,8 +121,8 @@ impl<K: Fn(&Case) -> bool> Shrinker<K> {
             }
         }
         self.remove_keys(&["workload", "clients"]);
-        for step in 0..self.best.case.steps().len() {
-            let keys = self.best.case.steps().get(step).and_then(Value::as_table);
+        for step in 0..self.best.steps().len() {
+            let keys = self.best.steps().get(step).and_then(Value::as_table);
             let keys: Vec<String> = keys.into_iter().flat_map(Table::keys).cloned().collect();
             for key in keys {
                 self.attempt(|drill| {
@@ -134,7 +135,7 @@ impl<K: Fn(&Case) -> bool> Shrinker<K> {
     }
 
     fn remove_keys(&mut self, path: &[&str]) {
-        let table = at(&mut self.best.case.drill, path);
+        let table = at(&mut self.best.drill, path);
         let keys: Vec<String> = table
             .into_iter()
             .flat_map(|table| table.keys().cloned())
@@ -152,9 +153,9 @@ impl<K: Fn(&Case) -> bool> Shrinker<K> {
     /// latencies, so some more seeds are tried too.
     fn reduce_cluster(&mut self) {
         for key in ["replicas-per-master", "masters"] {
-            let cluster = at(&mut self.best.case.drill, &["cluster"]);
+            let cluster = at(&mut self.best.drill, &["cluster"]);
             let nodes = cluster.and_then(|table| table.get(key)?.as_integer());
-            let seed = self.best.case.seed;
+            let seed = self.best.seed;
             let smaller = (1..nodes.unwrap_or(1)).flat_map(|count| {
                 let seeds = (0..SEEDS).map(|more| seed.wrapping_add(more));
                 seeds.map(move |seed| (count, seed))
@@ -179,7 +180,7 @@ impl<K: Fn(&Case) -> bool> Shrinker<K> {
     fn round_times(&mut self) {
         for unit_ms in [1000, 500, 100, 10] {
             self.attempt(|drill| round(drill.get_mut("duration"), unit_ms));
-            for step in 0..self.best.case.steps().len() {
+            for step in 0..self.best.steps().len() {
                 for key in ["at", "for", "restart-after", "delay"] {
                     self.attempt(|drill| {
                         round(

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use redrill::hunt::{self, AlarmKind, Difference, Group, Hunt, Shrunk};
+use redrill::hunt::{self, AlarmKind, Group, Hunt, Real, Shrunk};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 use redrill::sim::WorldKind;
 
@@ -19,8 +19,9 @@ pub(super) struct Finding {
     /// All seeds whose random drills show it.
     seeds: Vec<u64>,
     shrunk: Shrunk,
-    difference: Option<Difference>,
-    in_turmoil: bool,
+    /// What other runs show, a line each.
+    notes: Vec<String>,
+    real: Option<Real>,
 }
 
 impl Finding {
@@ -41,12 +42,34 @@ impl Finding {
         let difference = bad.and_then(|bad| hunt::first_difference(&shrunk.case, &bad));
         let alarms = shrunk.case.run(WorldKind::Turmoil).alarms;
         let in_turmoil = alarms.iter().any(|alarm| alarm.kind == shrunk.alarm.kind);
+        let mut notes = Vec::from_iter(difference.map(|it| {
+            let (seed, at_s) = (it.good_seed, it.at_us as f64 / 1e6);
+            format!(
+                "first difference from seed {seed}, which passes: {at_s:.3} s, {}",
+                it.words
+            )
+        }));
+        let also = if in_turmoil { "also" } else { "not" };
+        notes.push(format!("{also} in the turmoil world"));
         Self {
             seeds: seeds.to_vec(),
             shrunk,
-            difference,
-            in_turmoil,
+            notes,
+            real: None,
         }
+    }
+
+    pub(super) fn on(real: &Real, shrunk: Shrunk, seeds: &[u64], note: String) -> Self {
+        Self {
+            seeds: seeds.to_vec(),
+            shrunk,
+            notes: vec![note],
+            real: Some(real.clone()),
+        }
+    }
+
+    fn server_arguments(&self) -> &[String] {
+        self.real.as_ref().map_or(&[], |it| it.servers.arguments())
     }
 
     fn file(&self, folder: &Path) -> PathBuf {
@@ -70,21 +93,11 @@ impl Finding {
             counted(self.seeds.len() as u64, "drill"),
             self.seeds.first().copied().unwrap_or_default()
         );
-        if let Some(Difference {
-            words,
-            at_us,
-            good_seed,
-        }) = &self.difference
-        {
-            let at_s = *at_us as f64 / 1e6;
-            let words = format!(
-                "  first difference from seed {good_seed}, which passes: {at_s:.3} s, {words}"
-            );
-            let _ = writeln!(text, "{}", line(words));
+        for note in &self.notes {
+            let _ = writeln!(text, "{}", line(format!("  {note}")));
         }
-        let also = if self.in_turmoil { "also" } else { "not" };
-        let _ = writeln!(text, "  {also} in the turmoil world");
-        let _ = writeln!(text, "  {}", repeat(&self.file(folder), case.seed));
+        let command = repeat(&self.file(folder), case.seed, self.server_arguments());
+        let _ = writeln!(text, "  {command}");
         text
     }
 
@@ -93,10 +106,15 @@ impl Finding {
         let file = self.file(&arguments.out);
         let head = wrapped(&alarm.to_string(), 98).replace('\n', "\n# ");
         let name = format!("{}_{}", alarm.kind.to_string().to_lowercase(), case.seed);
+        let servers = self
+            .server_arguments()
+            .chunks_exact(2)
+            .filter(|it| it[0] == "--server");
+        let servers = String::from_iter(servers.map(|it| format!(".server({:?})?", it[1])));
         let test = format!(
             "#[test]\n\
              fn {name}_is_fixed() -> Result<(), Box<dyn std::error::Error>> {{\n    \
-             redrill::Drill::from_file({:?})?.seed({}).run()?.assert_valid();\n    \
+             redrill::Drill::from_file({:?})?{servers}.seed({}).run()?.assert_valid();\n    \
              Ok(())\n}}\n",
             file.display().to_string(),
             case.seed
@@ -104,6 +122,8 @@ impl Finding {
         let test = test.trim_end().replace('\n', "\n# ");
         let text = format!("# {head}\n#\n# As a test:\n# {test}\n\n{}", case.text());
         files::write_text(&file, &text)?;
-        hunt::append(&arguments.regressions, &self.shrunk).map_err(|error| error.to_string())
+        let server = self.real.as_ref().map(|it| it.builds.to_string());
+        hunt::append(&arguments.regressions, &self.shrunk, server.as_deref())
+            .map_err(|error| error.to_string())
     }
 }

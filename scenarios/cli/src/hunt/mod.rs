@@ -8,17 +8,22 @@ use std::str::FromStr;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use redrill::hunt::{self, AlarmKind, Group, Hunt, HuntReport, Hunted, Known, Reason, Servers};
+use redrill::hunt::{
+    self, AlarmKind, Group, Hunt, HuntReport, Hunted, Known, Reason, Regression, Servers,
+};
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
 use redrill_node::Engine;
 
 use self::finding::Finding;
+use self::real::RealSearch;
 use self::search::Search;
+use super::servers::ServerArguments;
 use super::{Exit, HuntArguments, files, interrupt, output};
 
 mod baseline;
 mod finding;
+mod real;
 mod search;
 
 /// The value of `--for`.
@@ -38,77 +43,106 @@ impl FromStr for Time {
 }
 
 pub(crate) fn hunt(arguments: &HuntArguments) -> Exit {
-    let hunt = match &arguments.drill {
-        None if arguments.engine.is_empty() => Hunt::new(Engine::ALL),
-        None => Hunt::new(&arguments.engine),
-        Some(drill) => match Hunt::in_drill(drill) {
-            Ok(hunt) => hunt,
-            Err(bad) => {
-                output::invalid_drill(&bad);
-                return Exit::InvalidDrill;
-            }
-        },
-    };
-    let regressions = match hunt::read(&arguments.regressions) {
-        Ok(regressions) => regressions,
-        Err(error) => {
-            output::error(&error.to_string());
-            return Exit::InvalidDrill;
-        }
-    };
-    let shard = match super::sweep::shard(arguments.shard) {
-        Ok(shard) => shard,
-        Err(exit) => return exit,
-    };
+    try_hunt(arguments).unwrap_or_else(|exit| exit)
+}
+
+/// An error has been printed when this returns it.
+fn try_hunt(arguments: &HuntArguments) -> Result<Exit, Exit> {
+    let hunt = choose(arguments, &arguments.servers)?;
+    let old = arguments.baseline_server.as_deref();
+    let old = old
+        .map(|old| choose(arguments, &arguments.servers.with_server(old)))
+        .transpose()?;
+    let regressions = hunt::read(&arguments.regressions).map_err(failed(Exit::InvalidDrill))?;
+    let shard = super::sweep::shard(arguments.shard)?;
     let stop = interrupt::flag();
     let search = Search {
         arguments,
         shard,
         stop: &stop,
     };
+    let (report, compared, news) = match hunt.real() {
+        None => in_built_in_nodes(&search, &hunt, &regressions)?,
+        Some(new) => {
+            let search = RealSearch {
+                search: &search,
+                hunt: &hunt,
+                new,
+                old: old.as_ref().and_then(Hunt::real),
+            };
+            let mut report = search
+                .report(&regressions)
+                .map_err(failed(Exit::NothingRan))?;
+            save_early(&report, &arguments.out);
+            let news = search.news(&mut report).map_err(failed(Exit::NothingRan))?;
+            (report, String::new(), news)
+        }
+    };
+    let mut page = summary(&report) + &compared + &known_findings(&report);
+    page.extend(news.iter().map(|finding| finding.text(&arguments.out)));
+    output::result(&(page + &unseen(&report)));
+    let errors = save(arguments, &hunt, &report, &news);
+    errors.iter().for_each(|error| output::error(error));
+    let saved = errors.first().map_or(Exit::Pass, |_| Exit::Usage);
+    Ok(exit(&report, !news.is_empty()).max(saved))
+}
+
+fn choose(arguments: &HuntArguments, servers: &ServerArguments) -> Result<Hunt, Exit> {
+    let servers = servers.find()?;
+    let hunt = match &arguments.drill {
+        None if arguments.engine.is_empty() => Ok(Hunt::new(Engine::ALL)),
+        None => Ok(Hunt::new(&arguments.engine)),
+        Some(drill) => Hunt::in_drill(drill),
+    };
+    let hunt = match servers.is_empty() {
+        true => hunt,
+        false => hunt.and_then(|hunt| hunt.on(servers)),
+    };
+    hunt.map_err(|bad| {
+        output::invalid_drill(&bad);
+        Exit::InvalidDrill
+    })
+}
+
+/// Prints an error, and turns it into an exit code.
+fn failed<E: ToString>(exit: Exit) -> impl Fn(E) -> Exit {
+    move |error| {
+        output::error(&error.to_string());
+        exit
+    }
+}
+
+/// Returns the results, the lines about `--baseline`, and the new problems.
+fn in_built_in_nodes(
+    search: &Search<'_>,
+    hunt: &Hunt,
+    regressions: &[Regression],
+) -> Result<(HuntReport, String, Vec<Finding>), Exit> {
     let released = hunt.clone().in_servers(Servers::Released);
-    let mut report = match search.all(&hunt, &released, &regressions) {
-        Ok(report) => report,
-        Err(error) => {
-            output::error(&error.to_string());
-            return Exit::NothingRan;
-        }
-    };
-    // The next steps can take minutes, and a second Ctrl-C must not lose the seeds. The last save reports errors.
-    let _ = save_report(
-        &HuntReport {
-            interrupted: true,
-            ..report.clone()
-        },
-        &arguments.out,
-    );
+    let report = search.all(hunt, &released, regressions);
+    let mut report = report.map_err(failed(Exit::NothingRan))?;
+    save_early(&report, &search.arguments.out);
     let mut new = report.hunted.clone();
-    let compared = match search.compare_with_baseline(&mut new, report.interrupted) {
-        Ok(compared) => compared,
-        Err(error) => {
-            output::error(&error);
-            return Exit::Usage;
-        }
-    };
-    let mut news = name_new(&hunt, &mut new, &stop);
+    let compared = search.compare_with_baseline(&mut new, report.interrupted);
+    let compared = compared.map_err(failed(Exit::Usage))?;
+    let mut news = name_new(hunt, &mut new, search.stop);
     report.hunted.name_causes(&new);
     news.extend(name_known(
         &released,
         &mut report.released,
         &report.hunted,
-        &stop,
+        search.stop,
     ));
-    let mut page = summary(&report) + &compared + &known_findings(&report);
-    page.extend(news.iter().map(|finding| finding.text(&arguments.out)));
-    output::result(&(page + &unseen(&report.hunted)));
-    let errors = save(arguments, &hunt, &report, &news);
-    errors.iter().for_each(|error| output::error(error));
-    let exit = exit(&report, !news.is_empty());
-    exit.max(if errors.is_empty() {
-        Exit::Pass
-    } else {
-        Exit::Usage
-    })
+    Ok((report, compared, news))
+}
+
+/// The next steps can take minutes, and a second Ctrl-C must not lose the seeds. The last save reports errors.
+fn save_early(report: &HuntReport, folder: &Path) {
+    let report = HuntReport {
+        interrupted: true,
+        ..report.clone()
+    };
+    let _ = save_report(&report, folder);
 }
 
 pub(super) fn exit(report: &HuntReport, has_news: bool) -> Exit {
@@ -133,7 +167,8 @@ fn save(
     for reason in main_reasons(&report.hunted) {
         let seed = reason.first_seed;
         let file = arguments.out.join(format!("inconclusive-{seed}.toml"));
-        let text = format!("# {}\n\n{}", repeat(&file, seed), hunt.case(seed).text());
+        let command = repeat(&file, seed, &report.server_arguments);
+        let text = format!("# {command}\n\n{}", hunt.case(seed).text());
         errors.extend(files::write_text(&file, &text).err());
     }
     errors.extend(news.iter().filter_map(|it| it.save(arguments).err()));
@@ -193,6 +228,7 @@ fn summary(report: &HuntReport) -> String {
         counted(hunted.groups.len() as u64, "group"),
         percent(hunted.inconclusive as f64 / hunted.runs.max(1) as f64)
     );
+    text.push_str(&real::summary(report));
     let _ = writeln!(text, "digest of all event logs: {:016x}", hunted.digest);
     for reason in main_reasons(hunted) {
         let (drills, first) = (counted(reason.runs, "drill"), reason.first_seed);
@@ -240,8 +276,10 @@ fn known_findings(report: &HuntReport) -> String {
     text
 }
 
-fn unseen(hunted: &Hunted) -> String {
-    match &hunted.coverage.missing()[..] {
+fn unseen(report: &HuntReport) -> String {
+    match &report.hunted.coverage.missing()[..] {
+        // Most situations are decisions that a real server does not show.
+        _ if report.servers.is_some() => String::new(),
         [] => String::new(),
         missing => {
             let text = format!("Situations that never occurred: {}.", missing.join(", "));
@@ -281,10 +319,10 @@ pub(super) fn merged_page(report: &HuntReport, parts: &[PathBuf]) -> String {
             .map(|part| part.join(&name))
             .find(|file| file.exists());
         if let Some(file) = file {
-            let _ = writeln!(page, "  {}", repeat(&file, first));
+            let _ = writeln!(page, "  {}", repeat(&file, first, &report.server_arguments));
         }
     }
-    page.push_str(&unseen(hunted));
+    page.push_str(&unseen(report));
     page
 }
 
@@ -293,7 +331,7 @@ fn file_name(kind: AlarmKind, seed: u64) -> String {
 }
 
 /// The command that runs a saved drill.
-fn repeat(file: &Path, seed: u64) -> String {
+fn repeat(file: &Path, seed: u64, servers: &[String]) -> String {
     let words = [
         "redrill",
         "run",
@@ -301,5 +339,5 @@ fn repeat(file: &Path, seed: u64) -> String {
         "--seed",
         &seed.to_string(),
     ];
-    command_line(&words.map(str::to_owned))
+    command_line(&[&words.map(str::to_owned), servers].concat())
 }

@@ -17,8 +17,9 @@ use crate::sweep::Seeds;
 /// The search for known bugs takes this part of the time of the search for new ones.
 const RELEASED_SHARE: u32 = 5;
 
-/// Drills that each thread runs before we look at the clock.
+/// Drills that each thread runs before we look at the clock: on built-in nodes, and on real servers.
 const RUNS_PER_LOOK: usize = 8;
+const REAL_RUNS_PER_LOOK: usize = 3;
 
 pub(super) struct Search<'a> {
     pub(super) arguments: &'a HuntArguments,
@@ -34,19 +35,33 @@ impl Search<'_> {
         released: &Hunt,
         regressions: &[Regression],
     ) -> Result<HuntReport, RunError> {
-        let regressions = regressions.iter().take_while(|_| !self.is_stopped());
-        let mut still_broken: Vec<String> = regressions.filter_map(Regression::problem).collect();
+        let own = regressions.iter().filter(|it| it.server.is_none());
+        self.report(fixed, Some(released), own.map(Regression::problem))
+    }
+
+    /// `regressions` runs those drills, and has the problem of each.
+    pub(super) fn report(
+        &self,
+        hunt: &Hunt,
+        released: Option<&Hunt>,
+        regressions: impl Iterator<Item = Option<String>>,
+    ) -> Result<HuntReport, RunError> {
+        let regressions = regressions.take_while(|_| !self.is_stopped());
+        let mut still_broken: Vec<String> = regressions.flatten().collect();
         still_broken.sort();
         let began = Instant::now();
-        let (hunted, released) = (self.run(fixed, 1)?, self.run(released, RELEASED_SHARE)?);
+        let hunted = self.run(hunt, 1)?;
+        let released = released
+            .map(|it| self.run(it, RELEASED_SHARE))
+            .transpose()?;
         Ok(HuntReport {
             took_s: began.elapsed().as_secs_f64(),
             hunted,
-            released,
+            released: released.unwrap_or_default(),
             still_broken,
             parts: self.shard.part(self.seeds(1)).into_iter().collect(),
             interrupted: self.is_stopped(),
-            unknown_servers: fixed.unknown_servers().to_vec(),
+            unknown_servers: hunt.unknown_servers().to_vec(),
             ..HuntReport::default()
         })
     }
@@ -88,9 +103,10 @@ impl Search<'_> {
             progress.set_style(style);
         }
         let mut hunted = Hunted::default();
+        let per_look = hunt.real().map_or(RUNS_PER_LOOK, |_| REAL_RUNS_PER_LOOK);
         let mut own = self.shard.seeds(self.seeds(share));
         while !self.is_stopped() && end.is_none_or(|end| Instant::now() < end) {
-            let next: Vec<u64> = own.by_ref().take(jobs * RUNS_PER_LOOK).collect();
+            let next: Vec<u64> = own.by_ref().take(jobs * per_look).collect();
             if next.is_empty() {
                 break;
             }

@@ -1,0 +1,143 @@
+//! `redrill hunt --server`: which alarms of a real server are news, and their smallest drills.
+
+use std::sync::atomic::Ordering;
+
+use redrill::hunt::{
+    Baseline, BaselineReport, Case, Counts, Group, Hunt, HuntReport, Known, Origin, Real,
+    Regression,
+};
+use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill::sim::RunError;
+
+use super::finding::Finding;
+use super::search::Search;
+use crate::output;
+
+/// Most drills that are tried to make one smaller. Each takes up to a second.
+const SHRINK_TRIES: usize = 40;
+
+/// A search in real servers. `old` is the baseline.
+pub(super) struct RealSearch<'a> {
+    pub(super) search: &'a Search<'a>,
+    pub(super) hunt: &'a Hunt,
+    pub(super) new: &'a Real,
+    pub(super) old: Option<&'a Real>,
+}
+
+impl RealSearch<'_> {
+    pub(super) fn report(&self, regressions: &[Regression]) -> Result<HuntReport, RunError> {
+        let is_shared = |it: &Regression| self.old.is_some_and(|old| it.problem_on(old).is_some());
+        let problem = |it: &Regression| it.problem_on(self.new).filter(|_| !is_shared(it));
+        let own = regressions.iter().filter(|it| it.server.is_some());
+        Ok(HuntReport {
+            servers: Some(self.new.builds.clone()),
+            server_arguments: self.new.servers.arguments().to_vec(),
+            ..self.search.report(self.hunt, None, own.map(problem))?
+        })
+    }
+
+    /// With a baseline, only the alarms that come from the patch stay in the report.
+    pub(super) fn news(&self, report: &mut HuntReport) -> Result<Vec<Finding>, RunError> {
+        let groups = &mut report.hunted.groups;
+        let Some(old) = self.old else {
+            let unknown = groups.iter_mut().filter(|group| group.cause.is_none());
+            return Ok(unknown.filter_map(|it| self.unless_known(it)).collect());
+        };
+        let baseline = Baseline {
+            new: self.new,
+            old,
+            jobs: crate::threads(self.search.arguments.jobs),
+            stop: self.search.stop,
+        };
+        let mut compared = BaselineReport {
+            servers: old.builds.clone(),
+            shared: 0,
+            undecided: Vec::new(),
+        };
+        let mut news = Vec::new();
+        for mut group in std::mem::take(groups) {
+            let cases = Vec::from_iter(group.seeds.iter().map(|seed| self.hunt.case(*seed)));
+            match baseline.origin(&cases, group.alarm.kind)? {
+                Origin::Patch(index, counts) => {
+                    group.cause = None;
+                    news.push(self.of_patch(baseline, &group, &cases[index], counts)?);
+                    groups.push(group);
+                }
+                Origin::Unknown if group.cause.is_none() => compared.undecided.extend(group.seeds),
+                Origin::Both | Origin::Unknown => compared.shared += group.seeds.len() as u64,
+            }
+        }
+        compared.undecided.sort_unstable();
+        report.baseline = Some(compared);
+        report.interrupted |= self.search.stop.load(Ordering::Relaxed);
+        Ok(news)
+    }
+
+    /// An alarm can be too rare in its random drill for the built-in nodes to show it, but not in the smallest one.
+    fn unless_known(&self, group: &mut Group) -> Option<Finding> {
+        let case = self.hunt.case(*group.seeds.first()?);
+        let shrunk = (self.new).shrink(case, group.alarm.clone(), self.tries(group), |_| true);
+        let known =
+            (group.seeds.len() == 1).then(|| Known::behind_real(&shrunk.case, &shrunk.alarm));
+        group.cause = known.flatten().map(|known| known.name.to_owned());
+        let note = "no known bug of the built-in nodes explains it".to_owned();
+        (group.cause.is_none()).then(|| Finding::on(self.new, shrunk, &group.seeds, note))
+    }
+
+    /// A smaller drill only counts if it shows the difference again.
+    fn of_patch(
+        &self,
+        baseline: Baseline<'_>,
+        group: &Group,
+        case: &Case,
+        mut counts: Counts,
+    ) -> Result<Finding, RunError> {
+        let kind = group.alarm.kind;
+        let shrink = |tries| {
+            let is_new = |smaller: &Case| !baseline.is_shared(smaller, kind);
+            (self.new).shrink(case.clone(), group.alarm.clone(), tries, is_new)
+        };
+        let mut shrunk = shrink(self.tries(group));
+        if shrunk.case != *case {
+            match baseline.origin(std::slice::from_ref(&shrunk.case), kind)? {
+                Origin::Patch(_, again) => counts = again,
+                Origin::Both | Origin::Unknown => shrunk = shrink(0),
+            }
+        }
+        let Counts { runs, new, old } = counts;
+        let note =
+            format!("with further seeds: in {new} of {runs} runs, and in {old} of the baseline");
+        Ok(Finding::on(self.new, shrunk, &group.seeds, note))
+    }
+
+    fn tries(&self, group: &Group) -> usize {
+        if self.search.stop.load(Ordering::Relaxed) {
+            return 0;
+        }
+        let kind = group.alarm.kind;
+        output::message(&format!("making a drill with the alarm {kind} smaller"));
+        SHRINK_TRIES
+    }
+}
+
+/// The lines about the servers of a hunt.
+pub(super) fn summary(report: &HuntReport) -> String {
+    let mut lines = Vec::from_iter(report.servers.iter().map(|it| format!("server: {it}")));
+    if let Some(baseline) = &report.baseline {
+        let shared = counted(baseline.shared, "further alarm");
+        lines.push(format!(
+            "baseline: {}; it explains {shared}",
+            baseline.servers
+        ));
+        if let Some(first) = baseline.undecided.first() {
+            let alarms = counted(baseline.undecided.len() as u64, "alarm");
+            lines.push(format!(
+                "too rare to compare: {alarms}, the first with seed {first}. A hunt without the baseline shows them"
+            ));
+        }
+    }
+    let lines = lines
+        .iter()
+        .map(|line| wrapped(line, TERMINAL_WIDTH) + "\n");
+    lines.collect()
+}

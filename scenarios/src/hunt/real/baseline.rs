@@ -1,0 +1,195 @@
+//! Decides whether a patch is the cause of an alarm.
+//!
+//! One seed proves nothing, because two builds take different paths with it. So the drill runs with further seeds on
+//! both, until one of them raises the alarm so much more often that chance cannot explain it. The seed that found the
+//! alarm does not count: it was chosen for its result.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use redrill_reports::statistics::fisher_exact;
+use redrill_sim::scenario::servers::Builds;
+use redrill_sim::{RunError, in_parallel};
+use serde::{Deserialize, Serialize};
+
+use super::Real;
+use crate::hunt::{AlarmKind, Case};
+
+/// The two-sided p-value below which a patch is the cause. 8 of 8 runs against none is below it, and so are 10 of many.
+const SIGNIFICANT: f64 = 0.002;
+
+/// Seeds that run before we look at the counts. It is fixed, so that results do not depend on the number of threads.
+const ROUND: u64 = 8;
+
+/// Most runs of the patched server for one problem.
+const MOST_RUNS: u64 = 160;
+
+/// A drill gets more seeds only while one in this many raises the alarm. A rarer one cannot become significant.
+const RAREST: u64 = 16;
+
+/// A server with a patch, and the same server without it.
+#[derive(Clone, Copy, Debug)]
+pub struct Baseline<'a> {
+    pub new: &'a Real,
+    pub old: &'a Real,
+    pub jobs: usize,
+    pub stop: &'a AtomicBool,
+}
+
+/// The alarms that a hunt does not report, because nothing shows that the patch is their cause.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct BaselineReport {
+    pub servers: Builds,
+    /// The number of alarms that the baseline raises too, or that have a known cause.
+    pub shared: u64,
+    /// The seeds of those that were too rare to compare, ascending.
+    pub undecided: Vec<u64>,
+}
+
+impl BaselineReport {
+    pub(in crate::hunt) fn merged(mut self, other: Self) -> Self {
+        self.shared += other.shared;
+        self.undecided.extend(other.undecided);
+        self.undecided.sort_unstable();
+        self
+    }
+}
+
+/// Where an alarm comes from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Origin {
+    /// From the patch. The drill with this index shows it best.
+    Patch(usize, Counts),
+    /// The old server raises it too.
+    Both,
+    /// It is too rare to compare.
+    Unknown,
+}
+
+/// How often both servers raised an alarm.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Counts {
+    /// Of each server.
+    pub runs: u64,
+    pub new: u64,
+    pub old: u64,
+}
+
+impl Counts {
+    fn add(&mut self, other: Self) {
+        self.runs += other.runs;
+        self.new += other.new;
+        self.old += other.old;
+    }
+
+    fn is_significant(self) -> bool {
+        let share = |hits: u64| (hits as usize, self.runs as usize);
+        self.new > self.old && fisher_exact(share(self.new), share(self.old)) < SIGNIFICANT
+    }
+
+    const fn needs_more(self) -> bool {
+        let is_shared = self.old >= 2 && 2 * self.old >= self.new;
+        !is_shared && (self.runs < RAREST || self.new * RAREST >= self.runs)
+    }
+}
+
+impl Baseline<'_> {
+    /// Compares both servers in the drills in which the new one raised an alarm of this kind.
+    ///
+    /// # Errors
+    /// [`RunError::Threads`] if the threads cannot be started.
+    pub fn origin(&self, cases: &[Case], kind: AlarmKind) -> Result<Origin, RunError> {
+        let hits = |servers: &Real, cases: &[Case]| -> Result<u64, RunError> {
+            let raised = in_parallel(cases.len(), self.jobs, |index| {
+                !self.stop.load(Ordering::Relaxed) && servers.alarm(&cases[index], kind).is_some()
+            });
+            Ok(raised?.into_iter().map(u64::from).sum())
+        };
+        let origin = decide(cases.len(), |index, runs| {
+            let case = &cases[index];
+            let next = Vec::from_iter(case.with_next_seeds(runs + 1..runs + 1 + ROUND));
+            // Often a patch does not change the path, and one run is enough.
+            if runs == 0 && self.is_shared(case, kind) {
+                return Ok(None);
+            }
+            Ok(Some((hits(self.new, &next)?, hits(self.old, &next)?)))
+        })?;
+        // Runs that were left out must not count as runs without the alarm.
+        Ok(match self.stop.load(Ordering::Relaxed) {
+            true => Origin::Unknown,
+            false => origin,
+        })
+    }
+
+    /// Whether the old server raises the alarm with the same seed.
+    #[must_use]
+    pub fn is_shared(&self, case: &Case, kind: AlarmKind) -> bool {
+        !self.stop.load(Ordering::Relaxed) && self.old.alarm(case, kind).is_some()
+    }
+}
+
+/// `round` gets a drill and the number of seeds that it has had. It returns the alarms of the new and the old server in
+/// the next [`ROUND`], or `None` if the old one is known to have the problem.
+fn decide(
+    drills: usize,
+    mut round: impl FnMut(usize, u64) -> Result<Option<(u64, u64)>, RunError>,
+) -> Result<Origin, RunError> {
+    let (mut all, mut best) = (Counts::default(), (0, 0));
+    let mut is_shared = false;
+    for index in 0..drills {
+        let mut own = Counts::default();
+        while own.needs_more() && all.runs < MOST_RUNS {
+            let Some((new, old)) = round(index, own.runs)? else {
+                is_shared = true;
+                break;
+            };
+            let runs = ROUND;
+            own.add(Counts { runs, new, old });
+            all.add(Counts { runs, new, old });
+            best = best.max((own.new.saturating_sub(own.old), index));
+            if own.is_significant() {
+                return Ok(Origin::Patch(index, own));
+            } else if all.is_significant() {
+                return Ok(Origin::Patch(best.1, all));
+            }
+        }
+    }
+    Ok(match is_shared || all.old > 0 {
+        true => Origin::Both,
+        false => Origin::Unknown,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// In each drill, the new and the old server raise the alarm with every n-th seed; 0 is never.
+    fn origin(drills: &[(u64, u64)]) -> Origin {
+        let round = |index: usize, runs: u64| {
+            let hits = |nth: u64| {
+                let until = |runs: u64| runs.checked_div(nth).unwrap_or(0);
+                until(runs + ROUND) - until(runs)
+            };
+            Ok(Some((hits(drills[index].0), hits(drills[index].1))))
+        };
+        decide(drills.len(), round).unwrap()
+    }
+
+    fn patch(drill: usize, runs: u64, new: u64, old: u64) -> Origin {
+        Origin::Patch(drill, Counts { runs, new, old })
+    }
+
+    #[test]
+    fn a_patch_is_the_cause_of_what_only_it_does_or_does_much_more_often() {
+        assert_eq!(origin(&[(1, 0)]), patch(0, 8, 8, 0));
+        assert_eq!(origin(&[(8, 0)]), patch(0, 80, 10, 0));
+        assert_eq!(origin(&[(1, 5)]), patch(0, 8, 8, 1));
+        assert_eq!(origin(&[(2, 2), (1, 0)]), patch(1, 8, 8, 0));
+    }
+
+    #[test]
+    fn an_alarm_that_both_raise_alike_or_that_is_rare_does_not_come_from_the_patch() {
+        assert_eq!(origin(&[(1, 1), (3, 4), (10, 13)]), Origin::Both);
+        assert_eq!(origin(&[(40, 0), (0, 0)]), Origin::Unknown);
+    }
+}

@@ -1,0 +1,162 @@
+//! Hunts in real servers.
+//!
+//! A real server draws other random numbers than a built-in node, and so do two builds of one server. So the same seed
+//! does not give the same run in both, and each question about an alarm takes many seeds of its drill.
+
+mod baseline;
+
+use redrill_node::Engine;
+use redrill_sim::WorldKind;
+use redrill_sim::scenario::servers::Builds;
+use toml::{Table, Value};
+
+pub use baseline::{Baseline, BaselineReport, Counts, Origin};
+
+use super::alarm::{Alarm, AlarmKind};
+use super::case::{Case, CaseResult};
+use super::generate::Shape;
+use super::known::Known;
+use super::shrink::{Shrunk, smallest};
+use super::{Hunt, Hunted, Servers};
+use crate::drill::{DrillFile, InvalidDrill};
+use crate::servers::RealServers;
+
+/// With how many seeds the built-in nodes may try to raise the alarm of a real server.
+const BUILT_IN_SEEDS: u64 = 100;
+
+/// If the built-in nodes raise an alarm this often, and no known bug is the cause, more seeds do not change that.
+const UNEXPLAINED_RUNS: usize = 4;
+
+/// The real servers of a hunt.
+#[derive(Clone, Debug)]
+pub struct Real {
+    pub servers: RealServers,
+    pub builds: Builds,
+    /// The engines that have a server.
+    engines: Vec<Engine>,
+}
+
+impl Hunt {
+    /// The same hunt in real servers, with their engine.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if they cannot run the drill of this hunt.
+    pub fn on(mut self, servers: RealServers) -> Result<Self, InvalidDrill> {
+        let drill = self.base.take().map(|(drill, _)| drill);
+        let text = drill.as_ref().map(Table::to_string).unwrap_or_default();
+        let file = DrillFile::new("drill.toml", "drill", text);
+        let scenario = servers.parse(&file, &[])?.scenario;
+        self.base = drill.map(|mut drill| {
+            drill.insert("engine".into(), scenario.engine.name().into());
+            (drill, Shape::of(&scenario))
+        });
+        self.engines = vec![scenario.engine];
+        self.servers = Servers::Released;
+        self.unknown_servers.clear();
+        let found = scenario.servers.iter().flat_map(|it| &it.by_engine);
+        self.real = scenario.builds().map(|builds| Real {
+            servers,
+            builds,
+            engines: found.map(|it| it.0).collect(),
+        });
+        Ok(self)
+    }
+
+    /// `None` if it searches in the built-in nodes.
+    #[must_use]
+    pub const fn real(&self) -> Option<&Real> {
+        self.real.as_ref()
+    }
+}
+
+impl Real {
+    /// Removes from a random drill what these servers cannot do.
+    pub(super) fn fit(&self, drill: &mut Table) {
+        drill.remove("data");
+        let steps = drill.get_mut("step").and_then(Value::as_array_mut);
+        let has_server = |name: &str| {
+            Engine::from_name(name).is_some_and(|engine| self.engines.contains(&engine))
+        };
+        for step in steps.into_iter().flatten().filter_map(Value::as_table_mut) {
+            step.retain(|key, value| key != "engine" || value.as_str().is_some_and(has_server));
+        }
+    }
+
+    pub(super) fn run(&self, case: &Case) -> CaseResult {
+        case.run_on(&self.servers, WorldKind::Real)
+    }
+
+    /// The result of one drill. A known bug is looked for in each drill, so that it excuses no other one.
+    pub(super) fn hunted(&self, case: &Case) -> Hunted {
+        let mut hunted = Hunted::of(case.seed, self.run(case));
+        for group in &mut hunted.groups {
+            let known = Known::behind_real(case, &group.alarm);
+            group.cause = known.map(|known| known.name.to_owned());
+        }
+        hunted
+    }
+
+    pub(super) fn alarm(&self, case: &Case, kind: AlarmKind) -> Option<Alarm> {
+        let mut alarms = self.run(case).alarms.into_iter();
+        alarms.find(|alarm| alarm.kind == kind)
+    }
+
+    /// Makes a drill smaller while these servers raise the alarm, and `keeps` is true. Tries at most `most` drills.
+    #[must_use]
+    pub fn shrink(
+        &self,
+        case: Case,
+        mut alarm: Alarm,
+        most: usize,
+        keeps: impl Fn(&Case) -> bool,
+    ) -> Shrunk {
+        let (case, tried) = smallest(case, most, |smaller| {
+            // With another sentence, it could become a known problem.
+            let again = self.alarm(smaller, alarm.kind);
+            let again = again.filter(|it| it.is_like(&alarm) && keeps(smaller));
+            again.map(|again| alarm = again).is_some()
+        });
+        Shrunk { case, alarm, tried }
+    }
+}
+
+impl Known {
+    /// The known bug behind an alarm of a real server: in the same drill, the built-in nodes raise the same alarm with
+    /// this bug, and not without it.
+    #[must_use]
+    pub fn behind_real(case: &Case, alarm: &Alarm) -> Option<Self> {
+        if let Some(known) = Self::by_design(alarm) {
+            return Some(known);
+        }
+        let shown = case.with_next_seeds(0..BUILT_IN_SEEDS).filter_map(|case| {
+            let mut alarms = case.run(WorldKind::Event).alarms.into_iter();
+            Some((alarms.find(|it| it.is_like(alarm))?, case))
+        });
+        (shown.take(UNEXPLAINED_RUNS)).find_map(|(alarm, case)| Self::behind(&case, &alarm))
+    }
+}
+
+impl Alarm {
+    /// Whether both kinds of node can have said it about the same problem. Only a built-in node knows where it crashed,
+    /// and one lost write is the same problem as two.
+    fn is_like(&self, other: &Self) -> bool {
+        let essence = |alarm: &Self| {
+            let crash = alarm.pattern.split_inclusive("crashed").next();
+            crash.unwrap_or_default().replace("# writes", "# write")
+        };
+        self.kind == other.kind && essence(self) == essence(other)
+    }
+}
+
+impl Case {
+    /// The same drill with the seeds at these distances from its own.
+    pub(super) fn with_next_seeds(
+        &self,
+        distances: std::ops::Range<u64>,
+    ) -> impl Iterator<Item = Self> {
+        distances.map(|distance| Self {
+            drill: self.drill.clone(),
+            seed: self.seed.wrapping_add(distance),
+        })
+    }
+}

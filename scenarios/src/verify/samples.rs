@@ -1,0 +1,161 @@
+//! Runs a drill on both kinds of node, and tests whether their results have the same distribution.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use redrill_reports::statistics::{
+    Interval, fisher_exact, kolmogorov_smirnov_within, median_interval, quantile, wilson,
+};
+use redrill_sim::scenario::{Measure, Scenario};
+use redrill_sim::trace::Evidence;
+use redrill_sim::{RunError, WorldKind, in_parallel};
+
+use super::observation::{Observation, Quantity, tolerance};
+use super::{Comparison, Estimate, Row, SCHEMA_VERSION};
+
+/// The runs of a drill so far.
+pub(super) struct Samples<'a> {
+    scenario: &'a Scenario,
+    first_seed: u64,
+    jobs: usize,
+    stop: &'a AtomicBool,
+    real: Vec<Observation>,
+    built_in: Vec<Observation>,
+    /// What the logs of the real servers show. The built-in nodes are judged by the same, so that a rule that only they
+    /// can be seen to break is no difference.
+    evidence: BTreeSet<Evidence>,
+}
+
+impl<'a> Samples<'a> {
+    pub(super) fn new(
+        scenario: &'a Scenario,
+        first_seed: u64,
+        jobs: usize,
+        stop: &'a AtomicBool,
+    ) -> Self {
+        Self {
+            scenario,
+            first_seed,
+            jobs,
+            stop,
+            real: Vec::new(),
+            built_in: Vec::new(),
+            evidence: Evidence::ALL.iter().copied().collect(),
+        }
+    }
+
+    /// Runs the next seeds, until each kind of node has this many runs.
+    pub(super) fn extend_to(&mut self, real: usize, built_in: usize) -> Result<(), RunError> {
+        for (run, evidence) in self.run(WorldKind::Real, self.real.len(), real)? {
+            self.real.push(run);
+            self.evidence.retain(|kind| evidence.contains(kind));
+        }
+        let runs = self.run(WorldKind::Event, self.built_in.len(), built_in)?;
+        self.built_in.extend(runs.into_iter().map(|it| it.0));
+        Ok(())
+    }
+
+    fn run(
+        &self,
+        world: WorldKind,
+        from: usize,
+        to: usize,
+    ) -> Result<Vec<(Observation, BTreeSet<Evidence>)>, RunError> {
+        let runs = in_parallel(to.saturating_sub(from), self.jobs, |index| {
+            if self.stop.load(Ordering::Relaxed) {
+                return None;
+            }
+            let seed = self.first_seed.wrapping_add((from + index) as u64);
+            Some(match redrill_sim::run(self.scenario, seed, world) {
+                Ok(mut run) => {
+                    let evidence = &mut run.trace.header.evidence;
+                    evidence.retain(|kind| self.evidence.contains(kind));
+                    Ok((Observation::of(&run.trace), run.trace.header.evidence))
+                }
+                Err(RunError::NotFormed { trace, .. }) => {
+                    Ok((Observation::not_formed(), trace.header.evidence))
+                }
+                Err(error) => Err(error),
+            })
+        })?;
+        runs.into_iter().flatten().collect()
+    }
+
+    pub(super) fn quantities(&self) -> Vec<Quantity> {
+        Quantity::all(self.real.iter().chain(&self.built_in))
+    }
+
+    /// How likely such a difference is by chance; `None` if one kind of node has no value.
+    pub(super) fn p_value(&self, quantity: &Quantity) -> Option<f64> {
+        match quantity {
+            Quantity::Event(event) => Some(fisher_exact(
+                share(&self.real, event),
+                share(&self.built_in, event),
+            )),
+            Quantity::Measure(measure) => {
+                let [real, built_in] = [&self.real, &self.built_in].map(|it| values(it, *measure));
+                let tolerance = tolerance(*measure, median(&built_in)?);
+                kolmogorov_smirnov_within(&real, &built_in, tolerance)
+            }
+        }
+    }
+
+    /// `risk` is the probability that equal nodes differ in any row.
+    pub(super) fn comparison(&self, risk: f64) -> Comparison {
+        let quantities = self.quantities();
+        let row = |quantity: &Quantity| {
+            let p_value = self.p_value(quantity);
+            Row {
+                name: quantity.name().to_owned(),
+                is_event: matches!(quantity, Quantity::Event(_)),
+                unit: quantity.unit(),
+                built_in: estimate(&self.built_in, quantity),
+                real: estimate(&self.real, quantity),
+                p_value,
+                differs: p_value.is_some_and(|it| it < risk / quantities.len() as f64),
+            }
+        };
+        let rows = quantities.iter().map(row);
+        Comparison {
+            schema_version: SCHEMA_VERSION,
+            drill: self.scenario.name.clone(),
+            engine: self.scenario.engine.name(),
+            servers: self.scenario.nodes_in_words(),
+            real_runs: self.real.len(),
+            built_in_runs: self.built_in.len(),
+            rows: Vec::from_iter(rows.filter(|it| it.real.is_some() || it.built_in.is_some())),
+        }
+    }
+}
+
+fn share(runs: &[Observation], event: &str) -> (usize, usize) {
+    let with = runs.iter().filter(|run| run.events.contains(event));
+    (with.count(), runs.len())
+}
+
+/// The values of each run that has any.
+fn values(runs: &[Observation], measure: Measure) -> Vec<Vec<f64>> {
+    let values = runs.iter().filter_map(|run| run.values.get(&measure));
+    values.filter(|it| !it.is_empty()).cloned().collect()
+}
+
+fn median(by_run: &[Vec<f64>]) -> Option<f64> {
+    let mut all = by_run.concat();
+    all.sort_unstable_by(f64::total_cmp);
+    quantile(&all, 0.5)
+}
+
+fn estimate(runs: &[Observation], quantity: &Quantity) -> Option<Estimate> {
+    let (value, Interval { low, high }) = match quantity {
+        Quantity::Event(_) if runs.is_empty() => return None,
+        Quantity::Event(event) => {
+            let (with, all) = share(runs, event);
+            (with as f64 / all as f64, wilson(with as f64, all as f64))
+        }
+        Quantity::Measure(measure) => {
+            let values = values(runs, *measure);
+            (median(&values)?, median_interval(&values)?)
+        }
+    };
+    Some(Estimate { value, low, high })
+}
