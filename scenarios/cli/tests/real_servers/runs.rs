@@ -127,3 +127,25 @@ fn a_master_that_wakes_up_as_a_replica_is_mostly_elected_again() {
         "{promotions:?}"
     );
 }
+
+#[test]
+fn the_crash_report_of_a_new_server_has_a_stack_trace() {
+    if let Some(server) = other_server("v=8.8.") {
+        let drill = Drill::new(&command("r1", "DEBUG ASSERT"));
+        assert_eq!(drill.run(&server, &[]).code, 102);
+        assert!(drill.read("o/logs/r1.log").contains("(processCommand+"));
+    }
+}
+
+#[test]
+fn a_thread_that_takes_its_own_lock_again_gets_an_error_as_in_a_crash_report() {
+    let drill = Drill::new("");
+    let module = drill.module(
+        r#"pthread_mutexattr_t kind; pthread_mutex_t lock;
+           pthread_mutexattr_init(&kind); pthread_mutexattr_settype(&kind, PTHREAD_MUTEX_ERRORCHECK);
+           pthread_mutex_init(&lock, &kind); pthread_mutex_lock(&lock);
+           printf("again: %d\n", pthread_mutex_lock(&lock));"#,
+    );
+    let printed = drill.ends_with(4, &["--load-module", &module]);
+    assert!(printed.contains("again: 35"), "{printed}");
+}

@@ -22,6 +22,17 @@ fn is_hidden(path: &[u8]) -> bool {
     path.starts_with(b"/proc/") || path.starts_with(b"/sys/")
 }
 
+/// For a crash report, newer servers list their threads and ask each for its stack. They cannot do that here, so we print
+/// the stack of the thread that asks.
+fn print_stack() {
+    let mut frames = [0; 64];
+    // SAFETY: the array has room for this many frames, and `backtrace` returns how many it has filled.
+    unsafe {
+        let count = system::backtrace(frames.as_mut_ptr(), frames.len() as i32);
+        system::backtrace_symbols_fd(frames.as_ptr(), count, STDERR);
+    }
+}
+
 fn is_random(path: &[u8]) -> bool {
     path == b"/dev/urandom" || path == b"/dev/random"
 }
@@ -78,6 +89,9 @@ replace! {
         // SAFETY: the caller's contract.
         let name = unsafe { CStr::from_ptr(path) }.to_bytes();
         if is_hidden(name) {
+            if name.ends_with(b"/task") {
+                print_stack();
+            }
             return with_errno(-system::ENOENT) as i32;
         }
         // SAFETY: the caller's contract.

@@ -55,9 +55,10 @@ unsafe extern "C" {
     safe fn __errno_location() -> *mut i32;
     pub(super) fn dlsym(handle: isize, name: *const c_char) -> *mut u8;
     pub(super) fn backtrace(frames: *mut usize, most: i32) -> i32;
+    pub(super) fn backtrace_symbols_fd(frames: *const usize, count: i32, fd: i32);
     pub(super) fn fileno(file: *mut u8) -> i32;
     pub(super) fn fopencookie(cookie: usize, mode: *const c_char, functions: Cookie) -> *mut u8;
-    pub(super) fn pthread_mutex_trylock(mutex: *mut u8) -> i32;
+    pub(super) fn pthread_mutex_timedlock(mutex: *mut u8, until: &[i64; 2]) -> i32;
     pub(super) fn pthread_mutex_unlock(mutex: *mut u8) -> i32;
     pub(super) fn pthread_rwlock_tryrdlock(lock: *mut u8) -> i32;
     pub(super) fn pthread_rwlock_trywrlock(lock: *mut u8) -> i32;

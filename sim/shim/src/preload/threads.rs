@@ -163,9 +163,15 @@ replace! {
         unsafe { hidden!(c"pthread_detach" as fn(usize) -> i32)(id) }
     }
 
+    /// A server that crashes within its crash report relies on `EDEADLK`. Only a lock that may wait reports that, so we try
+    /// one whose time is over.
     fn pthread_mutex_lock(mutex: *mut u8) -> i32 {
+        const ETIMEDOUT: i32 = 110;
         // SAFETY: the caller's contract.
-        lock(|| unsafe { system::pthread_mutex_trylock(mutex) })
+        lock(|| match unsafe { system::pthread_mutex_timedlock(mutex, &[0, 0]) } {
+            ETIMEDOUT => EBUSY,
+            result => result,
+        })
     }
 
     fn pthread_rwlock_rdlock(rwlock: *mut u8) -> i32 {
