@@ -1,7 +1,7 @@
 //! `redrill bench`: measures how fast drills run on this machine.
 
 use std::num::NonZeroU32;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
@@ -11,7 +11,7 @@ use redrill::sim::{Run, WorldKind, run};
 use redrill::{BenchDrill, Drill};
 use serde::{Deserialize, Serialize};
 
-use super::{BenchArguments, Exit, Format, output};
+use super::{BenchArguments, Exit, Format, memory, output};
 
 /// Length of the trial run, in simulated seconds. Its time predicts how long the full run takes.
 const TRIAL_S: u32 = 5;
@@ -91,7 +91,7 @@ struct Measurement {
     event_cost_ratio: Option<f64>,
     /// Wall-clock time of the invariant checkers.
     checks_s: f64,
-    /// Peak resident memory of the process; only known on Linux.
+    /// Peak resident memory of the process and its real servers; only known on Linux.
     peak_memory_bytes: Option<u64>,
 }
 
@@ -192,19 +192,34 @@ fn measure_in_child_process(
         Some(server) => ["--server".as_ref(), server.as_os_str()],
         None => ["--world", world.name()].map(std::ffi::OsStr::new),
     };
-    let output = Command::new(program)
+    let mut child = Command::new(program)
         .args(["bench", "--in-process"])
         .args(nodes)
         .args(["--nodes", &format!("{}@{rate_per_s}", size.nodes)])
         .args(["--seconds", &arguments.seconds.to_string()])
         .args(["--patience", &arguments.patience.to_string()])
         .args(node_timeout.into_iter().flatten())
-        .output()
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .map_err(|error| error.to_string())?;
+    let of_servers = match world == WorldKind::Real {
+        true => memory::peak_of_children(&mut child),
+        false => Some(0),
+    };
+    let output = child
+        .wait_with_output()
         .map_err(|error| error.to_string())?;
     if !output.status.success() {
         return Err(String::from_utf8_lossy(&output.stderr).trim().to_owned());
     }
-    serde_json::from_slice(&output.stdout).map_err(|error| error.to_string())
+    let mut measured: Measurement =
+        serde_json::from_slice(&output.stdout).map_err(|error| error.to_string())?;
+    measured.peak_memory_bytes = measured
+        .peak_memory_bytes
+        .zip(of_servers)
+        .map(|(own, more)| own + more);
+    Ok(measured)
 }
 
 /// The child process: measures the first world and size of the command line and prints the result
@@ -254,7 +269,7 @@ fn measure(
     let simulated_us = run.trace.records.last().map_or(0, |record| record.at_us);
     let simulated_s = simulated_us as f64 / 1e6;
     let wall_s = wall.as_secs_f64();
-    let peak_memory_bytes = peak_memory_bytes();
+    let peak_memory_bytes = memory::own_peak();
     let started = Instant::now();
     let findings = redrill::sim::checkers::check(&run.trace);
     let checks_s = started.elapsed().as_secs_f64();
@@ -305,16 +320,6 @@ fn timed(
     let started = Instant::now();
     let run = run(drill.scenario(), 0, world).map_err(|error| error.to_string())?;
     Ok((run, started.elapsed()))
-}
-
-/// Peak resident memory of this process, from `/proc`.
-fn peak_memory_bytes() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let line = status
-        .lines()
-        .find_map(|line| line.strip_prefix("VmHWM:"))?;
-    let kilobytes: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
-    Some(kilobytes * 1024)
 }
 
 fn printed(format: Format, report: &Report) -> Result<String, serde_json::Error> {

@@ -16,6 +16,7 @@ mod import;
 mod incident;
 mod init;
 mod interrupt;
+mod memory;
 mod merge;
 mod museum;
 mod output;
