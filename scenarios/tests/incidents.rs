@@ -35,21 +35,51 @@ fn explained(paths: &[PathBuf]) -> String {
     explain(&read(paths)).explanations[0].clone()
 }
 
-/// Checks the length of the outage. `real_ms` is how long clients could not write.
+/// Everything that is said about a log, whose lines are `SECONDS ROLE TEXT`. `ID1` to `ID3` stand for node ids.
+fn said_about(log: &str) -> String {
+    said_with(log, &Knowledge::default())
+}
+
+fn said_with(log: &str, known: &Knowledge) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("secret.log"), written(log)).unwrap();
+    let incidents = Incidents::read(&[folder.path().to_owned()], known).unwrap();
+    let explained = incidents.longest().map(|it| incidents.explain(it).unwrap());
+    let it = explained.unwrap_or_else(|| incidents.overview());
+    let statements = it.course.iter().chain(&it.losses).chain(&it.remarks);
+    let statements: Vec<&str> = statements.map(|it| it.text.as_str()).collect();
+    let sentences = [&it.explanations[..], &it.unknown, &it.read]
+        .concat()
+        .join("\n");
+    let hidden = known.hides_addresses.then(|| format!("{it:?}"));
+    format!(
+        "{sentences}\n{}{}",
+        statements.join("\n"),
+        hidden.unwrap_or_default()
+    )
+}
+
+fn written(log: &str) -> String {
+    let line = |line: &str| {
+        let words: Vec<&str> = line.trim().splitn(3, ' ').collect();
+        let ms = (words[0].parse::<f64>().unwrap() * 1000.0).round() as u64;
+        let (day, hour, minute) = (1 + ms / 86_400_000, ms / 3_600_000 % 24, ms / 60_000 % 60);
+        let time = format!(
+            "{hour:02}:{minute:02}:{:02}.{:03}",
+            ms / 1000 % 60,
+            ms % 1000
+        );
+        format!("1:{} {day:02} Jan 2026 {time} * {}\n", words[1], words[2])
+    };
+    let text: String = log.trim().lines().map(line).collect();
+    ["1", "2", "3"].iter().fold(text, |text, it| {
+        text.replace(&format!("ID{it}"), &it.repeat(40))
+    })
+}
+
 #[track_caller]
-fn assert_length(incident: &Incident, shard: &str, real_ms: f64, tolerance_ms: f64) {
-    let outage = incident
-        .measures
-        .outages
-        .iter()
-        .find(|outage| outage.shard == shard)
-        .unwrap();
-    let error_ms = (outage.lasted_ms - real_ms).abs();
-    assert!(
-        error_ms < tolerance_ms,
-        "{} instead of {real_ms} ms",
-        outage.lasted_ms
-    );
+fn assert_says(text: &str, wanted: &str) {
+    assert!(text.contains(wanted), "{wanted:?} is not in:\n{text}");
 }
 
 /// Writes the lines of all nodes into one file, ordered by time. `change` gets the name of a node and its line.
@@ -85,12 +115,13 @@ fn copied(name: &str, change: impl Fn(&str, String) -> Option<String>) -> tempfi
 
 #[test]
 fn a_killed_master_was_down_until_its_replica_took_over() {
+    // Clients could not write for 7.08 s.
     let incident = explain(&read(&[folder(KILLED)]));
     assert_eq!(
         incident.explanations[0],
-        "Shard n1 was down for 7.04 s (n1 ended without a message). n4 took over."
+        "Shard n1 was down for at least 7.04 s (n4 could not connect to it from 05:00:30.015 on). n4 took over at 05:00:37.050."
     );
-    assert_length(&incident, "n1", 7081.0, 100.0);
+    assert_eq!(incident.measures.outages[0].lasted_ms, 7035.0);
     let wins = incident
         .course
         .iter()
@@ -106,63 +137,226 @@ fn a_killed_master_was_down_until_its_replica_took_over() {
 }
 
 #[test]
-fn the_start_of_a_pause_is_an_estimate_and_the_loss_has_a_limit() {
+fn the_length_of_a_pause_needs_the_node_timeout() {
+    // Clients could not write for 7.39 s.
     let incident = explain(&read(&[folder(PAUSED)]));
-    assert_eq!(
-        incident.explanations[0],
-        "Shard n1 was down for 7.08 s (n1 was paused or cut off; the start is estimated). n4 took over."
+    assert_says(
+        &incident.explanations[0],
+        "Shard n1 was down for at least 273 ms plus the node-timeout",
     );
-    assert!(incident.course[0].is_guess, "{:?}", incident.course[0]);
-    assert_length(&incident, "n1", 7391.0, 5000.0 / 3.0);
-    assert!(
-        incident.losses[0]
-            .text
-            .starts_with("n1 had at most 429 bytes"),
-        "{:?}",
-        incident.losses
-    );
+    assert_says(&incident.unknown.join("\n"), "--config redis.conf");
+    assert_says(&incident.losses[0].text, "429 bytes");
+    let mut known = Knowledge::default();
+    known.add_settings("cluster-node-timeout 5000").unwrap();
+    let incident = explain(&Incidents::read(&[folder(PAUSED)], &known).unwrap());
+    assert_says(&incident.explanations[0], "down for at least 5.28 s (");
 }
 
 #[test]
 fn a_shard_without_a_replica_left_comes_back_without_data() {
     let incident = explain(&read(&[folder(SHARD_LOST)]));
-    let text = &incident.explanations[0];
-    assert!(
-        text.contains("n1 came back by itself. No replica was left to take over."),
-        "{text}"
+    // Clients could not write for 35.1 s.
+    assert_says(
+        &incident.explanations[0],
+        "down for at least 26.8 s plus the node-timeout",
     );
-    assert_length(&incident, "n1", 35_062.0, 5000.0 / 3.0);
+    assert_says(&incident.explanations[0], "Nobody had replaced it");
     // 618 acknowledged writes were lost.
-    assert!(
-        incident.losses[0].text.starts_with("Everything in n1"),
-        "{:?}",
-        incident.losses
-    );
+    assert_says(&incident.losses[0].text, "all its keys are lost");
 }
 
 #[test]
-fn two_silent_masters_are_found_although_no_line_names_them() {
+fn masters_that_no_line_names_are_not_blamed() {
     let incident = explain(&read(&[folder(MAJORITY_PAUSED)]));
-    let text = &incident.explanations[0];
-    assert!(
-        text.starts_with("Shards n0 and n1 were down for 15.1 s (n0 and n1 were paused or cut off"),
-        "{text}"
+    assert_says(
+        &incident.explanations[0],
+        "The cluster state was fail (CLUSTERDOWN) on n2 for 13.5 s",
     );
-    assert!(
-        text.ends_with("because 2 of the 3 masters with slots must agree, and only 1 was left."),
-        "{text}"
+    assert_says(
+        &incident.unknown[0],
+        "no line proves that a master was down",
     );
-    assert_length(&incident, "n0", 15_020.0, 5000.0 / 3.0);
 }
 
 #[test]
 fn two_of_five_masters_are_replaced() {
-    let incident = explain(&read(&[folder(TWO_KILLED)]));
+    let incidents = read(&[folder(TWO_KILLED)]);
+    let outage = &incidents.outages()[0];
     assert_eq!(
-        incident.explanations[0],
-        "Shards n2 and n3 were down for 8.05 s (n2 and n3 ended without a message). n7 and n8 took over."
+        [&outage.shards[..], &outage.successors],
+        [["n2", "n3"], ["n7", "n8"]]
     );
-    assert_length(&incident, "n2", 8065.0, 100.0);
+    assert!((8000.0..8065.0).contains(&outage.lasted_ms), "{outage:?}");
+}
+
+#[test]
+fn the_causes_that_a_log_states_are_quoted() {
+    for (line, cause) in [
+        (
+            "Redis 7.0.15 crashed by signal: 11, si_code: 0",
+            "crashed by signal 11",
+        ),
+        (
+            "==> db.c:12 'key != NULL' is not true",
+            "crashed on a failed assertion",
+        ),
+        (
+            "Out Of Memory allocating 64 bytes!",
+            "crashed because it was out of memory",
+        ),
+        (
+            "Fatal: can't update cluster config file.",
+            "could not write its nodes.conf",
+        ),
+        (
+            "Unrecoverable error: corrupted cluster config file.",
+            "could not use its nodes.conf",
+        ),
+        ("Received SIGTERM scheduling shutdown...", "got SIGTERM"),
+        (
+            "Background saving terminated by signal 9",
+            "failed in a background save",
+        ),
+    ] {
+        assert_says(
+            &said_about(&format!("0 M {line}")),
+            &format!("{cause}: \"{line}\""),
+        );
+    }
+}
+
+#[test]
+fn what_is_remarkable_is_said_without_an_outage_too() {
+    let copy = "S Full resync from master: ID1:7";
+    for (log, remark) in [
+        (
+            "0 M Background saving error\n8 M Background saving terminated with success",
+            "(MISCONF) until a save worked again, 8.00 s later",
+        ),
+        (
+            "0 M Manual failover timed out.\n9 M Manual failover timed out.",
+            "timed out (2 times",
+        ),
+        (
+            "0 S Trying a partial resynchronization (request ID1:746).\n1 S Done loading RDB, keys loaded: 0, keys expired: 0.",
+            "a copy of 0 keys",
+        ),
+        (
+            "0 S Start of election delayed for 750 milliseconds (rank #0, offset 0).\n1 S Failover election won: I'm the new master.",
+            "won with replication offset 0",
+        ),
+        (
+            "0 C DB saved on disk\n90 M Background saving terminated with success",
+            "did not run for up to that time",
+        ),
+        (
+            "0 M Configuration change detected. Reconfiguring myself as a replica of ID2",
+            "was replaced, and became a replica of 22222222",
+        ),
+        (
+            "0 M Failover auth denied to ID2: its master is up",
+            "refused to vote for 22222222",
+        ),
+        (
+            "0 M Migrating slot 7 to node ID2 ()",
+            "began to migrate slot 7",
+        ),
+        (
+            "0 M Unable to partial resync with slave 10.0.0.1:6379 for lack of backlog",
+            "repl-backlog-size",
+        ),
+        (
+            &format!("0 {copy}\n60 {copy}\n120 {copy}"),
+            "3 full resyncs within 120 s",
+        ),
+        (
+            "0 M Background saving terminated with success",
+            "1 line of secret",
+        ),
+    ] {
+        assert_says(&said_about(log), remark);
+    }
+}
+
+/// What a voter logs when a master is replaced, from this second on.
+fn failover_at(second: u32) -> String {
+    format!(
+        "{second} M FAIL message received from ID1 about ID2
+         {second} M Cluster state changed: fail
+         {second}.7 M Failover auth granted to ID3 for epoch {second}
+         {second}.8 M Cluster state changed: ok
+         {second}.9 M Clear FAIL state for node ID2: master without slots is reachable again.\n"
+    )
+}
+
+#[test]
+fn a_vote_does_not_prove_who_took_over() {
+    let text = said_about(&failover_at(9));
+    assert_says(
+        &text,
+        "Another node took over. In that time, secret voted for 33333333.",
+    );
+    assert_says(&text, "Which node replaced 22222222");
+}
+
+#[test]
+fn a_manual_failover_shortly_before_an_outage_is_part_of_its_story() {
+    let text = said_about(&format!(
+        "0 M Manual failover requested by replica ID3.\n{}",
+        failover_at(100)
+    ));
+    assert_says(
+        &text,
+        "Shortly before: At 00:00:00.000, secret paused its clients for a manual failover",
+    );
+}
+
+#[test]
+fn thousands_of_outages_are_all_listed() {
+    let folder = tempfile::tempdir().unwrap();
+    let log: String = (0..2100).map(|count| failover_at(count * 100)).collect();
+    fs::write(folder.path().join("n0.log"), written(&log)).unwrap();
+    assert_eq!(read(&[folder.path().to_owned()]).outages().len(), 2100);
+}
+
+#[test]
+fn lines_of_several_nodes_with_one_pid_ask_for_the_field() {
+    let logs = merged(KILLED, |node, line| {
+        format!(
+            "{{\"who\":\"{node}\",\"log\":\"1{}\"}}",
+            &line[line.find(':').unwrap()..]
+        )
+    });
+    let paths = [logs.path().join("all.txt")];
+    let error = Incidents::read(&paths, &Knowledge::default()).unwrap_err();
+    assert_says(&error.to_string(), "--node-field");
+    let known = Knowledge {
+        node_field: Some("who".into()),
+        ..Knowledge::default()
+    };
+    let incident = explain(&Incidents::read(&paths, &known).unwrap());
+    assert_eq!(incident.explanations[0], explained(&[folder(KILLED)]));
+}
+
+#[test]
+#[cfg(unix)]
+fn a_named_pipe_is_read_once() {
+    let logs = merged(KILLED, |node, line| format!("[pod/{node}/redis] {line}"));
+    let (file, pipe) = (logs.path().join("all.txt"), logs.path().join("pipe"));
+    assert!(
+        std::process::Command::new("mkfifo")
+            .arg(&pipe)
+            .status()
+            .unwrap()
+            .success()
+    );
+    std::thread::scope(|scope| {
+        scope.spawn(|| fs::write(&pipe, fs::read(&file).unwrap()).unwrap());
+        assert_eq!(
+            explained(std::slice::from_ref(&pipe)),
+            explained(&[folder(KILLED)])
+        );
+    });
 }
 
 #[test]
@@ -191,8 +385,10 @@ fn syslog_has_no_role_no_year_and_only_seconds() {
         let pid = words[0].split(':').next().unwrap();
         format!("Dec 24 {time} {node} redis[{pid}]: {}", words[6])
     });
-    let text = explained(&[logs.path().join("all.txt")]);
-    assert!(text.starts_with("Shards n2 and n3 were down for 8.00 s (n2 and n3 ended without a message). n7 and n8 took"), "{text}");
+    let incidents = read(&[logs.path().join("all.txt")]);
+    let outage = &incidents.outages()[0];
+    assert_eq!((outage.day(), outage.lasted_ms), ("24 Dec".into(), 8000.0));
+    assert_eq!(outage.successors, ["n7", "n8"]);
 }
 
 #[test]
@@ -207,21 +403,9 @@ fn clocks_that_differ_are_corrected() {
         })
     });
     let incident = explain(&read(&[logs.path().to_owned()]));
-    assert!(
-        incident.explanations[0].ends_with("n4 took over."),
-        "{:?}",
-        incident.explanations
-    );
-    assert_length(&incident, "n1", 7081.0, 150.0);
-    let unknown = incident.unknown.join("\n");
-    assert!(
-        unknown.contains("The clock of n0 is 10.0 s ahead"),
-        "{unknown}"
-    );
-    assert!(
-        unknown.contains("The clock of n4 is 3600.0 s ahead"),
-        "{unknown}"
-    );
+    assert_says(&incident.explanations[0], "at least 7.04 s");
+    assert_says(&incident.read[1], "The clock of n0 is 10.0 s ahead");
+    assert_says(&incident.read[2], "The clock of n4 is 60 min 0 s ahead");
 }
 
 #[test]
@@ -233,19 +417,18 @@ fn a_rotated_log_and_missing_logs_are_enough() {
             .collect()
     };
     let rotated = copied(KILLED, |_, text| Some(tail(text)));
-    assert_eq!(
-        explained(&[rotated.path().to_owned()]),
-        explained(&[folder(KILLED)])
-    );
+    let rotated = explained(&[rotated.path().to_owned()]);
+    assert_says(&rotated, "Shard n1 was down");
+    assert_says(&rotated, "n4 took over");
     let only =
         |nodes: &'static [&str]| copied(KILLED, |node, text| nodes.contains(&node).then_some(text));
     let some = explained(&[only(&["n0", "n4"]).path().to_owned()]);
-    assert_eq!(
-        some,
-        "Shard 71dbc9e2 was down for 7.04 s (71dbc9e2 did not answer). n4 took over."
+    assert_says(&some, "Shard 71dbc9e2 was down");
+    assert_says(&some, "n4 took over");
+    assert_says(
+        &explained(&[only(&["n2"]).path().to_owned()]),
+        "64dd6fa4 took over.",
     );
-    let one = explained(&[only(&["n2"]).path().to_owned()]);
-    assert!(one.ends_with("64dd6fa4 took over."), "{one}");
 }
 
 #[test]
@@ -267,7 +450,7 @@ fn several_outages_are_listed_and_chosen_by_time() {
         times.iter().any(|time| time.starts_with("05:00:30")),
         "{times:?}"
     );
-    let chosen = incidents.at("07:30").unwrap().unwrap();
+    let chosen = incidents.at("07:30:31").unwrap().unwrap();
     assert!(times[chosen].starts_with("07:30"), "{times:?}");
     assert!(matches!(
         incidents.at("noon"),
@@ -276,35 +459,35 @@ fn several_outages_are_listed_and_chosen_by_time() {
 }
 
 #[test]
-fn hidden_addresses_are_nowhere() {
+fn with_hidden_addresses_no_text_of_a_log_is_left() {
+    let log = "0 S Connecting to MASTER secret.example:6379
+               1 S Error condition on socket for SYNC: secret
+               2 S Failed trying to load the MASTER synchronization DB from /secret
+               3 S FAIL message received from ID1 (secret-1) about ID2 (secret 2)
+               3 S Cluster state changed: fail
+               4 S Redis version=7.secret, bits=64
+               5 S Guru Meditation: secret";
     let known = Knowledge {
         hides_addresses: true,
         ..Knowledge::default()
     };
-    let incidents = Incidents::read(&[folder(KILLED)], &known).unwrap();
-    let incident = incidents.explain(0).unwrap();
-    assert_eq!(
-        incident.explanations[0],
-        "Shard m2 was down for 7.04 s (m2 ended without a message). r2 took over."
+    let text = said_with(log, &known);
+    assert_says(&text, "node-1 crashed on an internal error");
+    assert!(
+        !text.contains("secret") && !text.contains("22222222"),
+        "{text}"
     );
-    let all = format!(
-        "{:?} {:?} {:?}",
-        incident.course, incident.lines, incident.unknown
-    );
-    assert!(!all.contains("10.0.0.") && !all.contains("n4"), "{all}");
 }
 
 #[test]
 fn the_drill_repeats_the_incident() {
-    for name in [KILLED, MAJORITY_PAUSED] {
+    for (name, outcome) in [
+        (KILLED, "n4 took over in 5 of 5 runs"),
+        (MAJORITY_PAUSED, "Shards n0 and n1 were down"),
+    ] {
         let incidents = read(&[folder(name)]);
         let repetition = incidents.repeat(&explain(&incidents)).unwrap();
-        let agreement = &repetition.agreement[0];
-        assert!(
-            agreement.contains("in 5 of 5 runs"),
-            "{agreement}\n{}",
-            repetition.text
-        );
+        assert_says(&repetition.agreement[0], outcome);
     }
 }
 

@@ -1,17 +1,13 @@
 //! The page about an incident on real servers.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use std::collections::BTreeSet;
+
+use maud::{DOCTYPE, Markup, html};
 use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
-use super::data::Data;
-use super::sections::{
-    self,
-    Column::{Number, Words},
-    table,
-};
+use super::sections::{self, Column::Words};
 use crate::measures::Measures;
-use crate::model::Model;
 
 /// The content of the page.
 #[derive(Clone, Copy, Debug)]
@@ -25,7 +21,7 @@ pub struct IncidentReport<'a> {
     pub explanations: &'a [String],
     /// What happened, in the order of time.
     pub course: &'a [Statement],
-    /// What was probably lost.
+    /// What was lost, or may be.
     pub losses: &'a [Statement],
     /// What the logs do not show.
     pub unknown: &'a [String],
@@ -41,7 +37,7 @@ pub struct Statement {
     /// The time of the day.
     pub time: Option<String>,
     pub text: String,
-    /// Whether no line shows this time.
+    /// Whether it follows from several lines and the protocol. Otherwise its lines say it.
     pub is_guess: bool,
     /// File and line: `n0.log:31`.
     pub places: Vec<String>,
@@ -57,120 +53,218 @@ pub struct LogLine {
     pub text: String,
 }
 
-/// Creates the page as an HTML document.
+/// The parts of the page that [`IncidentReport`] does not have.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct IncidentDetails<'a> {
+    pub timeline: Option<&'a Timeline>,
+    /// What is remarkable outside of all outages.
+    pub remarks: &'a [Statement],
+    /// Which logs were read.
+    pub read: &'a [String],
+}
+
+/// What the logs show about each node. Unlike the timeline of a run, it has gaps.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Timeline {
+    /// The times of the day at its start, in the middle and at its end.
+    pub times: [String; 3],
+    pub lanes: Vec<Lane>,
+    /// The number of nodes that have no lane.
+    pub left_out: usize,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Lane {
+    pub name: String,
+    /// Later ones cover earlier ones.
+    pub bars: Vec<Bar>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Bar {
+    pub kind: BarKind,
+    /// Its start and end, from 0 to 1.
+    pub from: f64,
+    pub to: f64,
+    /// Its tooltip; may be empty.
+    pub text: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum BarKind {
+    Master,
+    Replica,
+    StateFail,
+    Down,
+    Line,
+}
+
+impl BarKind {
+    const ALL: [Self; 5] = [
+        Self::Master,
+        Self::Replica,
+        Self::StateFail,
+        Self::Down,
+        Self::Line,
+    ];
+
+    /// Its class and its meaning.
+    const fn look(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Master => ("as-master", "between lines as a master"),
+            Self::Replica => ("as-replica", "between lines as a replica"),
+            Self::StateFail => ("state-fail", "cluster state fail"),
+            Self::Down => ("down", "down, at least"),
+            Self::Line => ("line", "a line of the course"),
+        }
+    }
+}
+
+/// Creates the page as an HTML document, without [`IncidentDetails`].
 #[must_use]
 pub fn incident_report(incident: &IncidentReport<'_>) -> String {
-    let model = Model::new(incident.trace, incident.findings, incident.measures);
-    let data = Data::of(&model);
-    let left_out = data.left_out;
-    // Serializing numbers, strings and lists cannot fail.
-    let json = data.to_json().unwrap_or_else(|_| "null".to_owned());
+    incident_page(incident, &IncidentDetails::default())
+}
+
+/// Creates the page as an HTML document.
+#[must_use]
+pub fn incident_page(incident: &IncidentReport<'_>, details: &IncidentDetails<'_>) -> String {
+    let places: BTreeSet<&str> = incident.lines.iter().map(|it| it.place.as_str()).collect();
+    let remarks = match incident.course {
+        [] => "Remarkable",
+        _ => "Remarkable at other times",
+    };
     html! {
         (DOCTYPE)
         html lang="en" {
             (super::head(incident.title, super::POLICY, STYLE))
             body {
-                a.skip href="#timeline" { "To the timeline" }
                 header.page {
-                    div {
-                        h1 { (incident.title) }
-                        p.facts { (crate::timeline::facts(&model)) }
-                    }
-                    div.theme { button #theme type="button" { "Theme" } }
-                    div.command {
-                        code #again { (incident.command) }
-                        button type="button" data-copy="again" { "Copy" }
-                    }
+                    h1 { (incident.title) }
+                    div.command { code { (incident.command) } }
                 }
                 main {
                     section.explanations aria-label="What happened" {
                         @for explanation in incident.explanations { p { (explanation) } }
                     }
-                    (statements(incident, "course", "Course", incident.course))
-                    (statements(incident, "lost", "Lost data", incident.losses))
-                    (unknown(incident.unknown))
-                    (super::timeline_section(&model))
-                    (super::events_section(&model, left_out))
+                    @if let Some(it) = details.timeline { (timeline(it)) }
+                    (statements(&places, "course", "Course", incident.course))
+                    (statements(&places, "lost", "Lost data", incident.losses))
+                    (list("unknown", "What the logs do not show", incident.unknown))
+                    (statements(&places, "remarks", remarks, details.remarks))
+                    (list("read", "What was read", details.read))
                     (log(incident.lines))
                 }
-                footer {
-                    "Created by redrill " (env!("CARGO_PKG_VERSION"))
-                    " from the logs of the servers. Events use the wording of Redis 7.0."
-                }
-                script #run type="application/json" { (PreEscaped(json)) }
-                script { (PreEscaped(super::SCRIPT)) }
+                footer { "Created by redrill " (env!("CARGO_PKG_VERSION")) " from the logs of the servers." }
             }
         }
     }
     .into_string()
 }
 
-/// Each place in the text is a link to its line.
 const STYLE: &str = "
-.places { white-space: normal; font-size: 12px; }
-.places a { margin-right: 8px; white-space: nowrap; }
+.statements { list-style: none; margin: 0; padding: 0; font-size: 14px; }
+.statements li { display: grid; grid-template-columns: 7em minmax(0, 3fr) minmax(0, 2fr); gap: 0 12px; padding: 6px 0; border-bottom: 1px solid var(--rule); }
+.statements .when { font-variant-numeric: tabular-nums; color: var(--soft); }
+.statements .untimed .what { grid-column: 1 / 3; }
+.explanations, .what, ul li { overflow-wrap: anywhere; }
+.follows { color: var(--soft); font-style: italic; }
+.places { font-size: 12px; }
+.places a, .places span { margin-right: 8px; display: inline-block; }
+.lanes { display: grid; grid-template-columns: fit-content(25%) minmax(0, 1fr); gap: 6px 12px; font-size: 13px; overflow-wrap: anywhere; }
+.lane { position: relative; height: 22px; background: var(--gone); }
+.lane i { position: absolute; top: 4px; bottom: 4px; min-width: 2px; }
+.times { grid-column: 2; display: flex; justify-content: space-between; color: var(--soft); font-size: 11px; }
+.legend { border: none; padding-left: 0; }
+.legend i { width: 18px; height: 10px; }
+i.as-master { background: var(--master); } i.as-replica { background: var(--replica); } i.unknown-time { background: var(--gone); outline: 1px solid var(--rule); }
+i.state-fail { background: var(--detection); } i.down { background: repeating-linear-gradient(45deg, var(--bad) 0 4px, var(--paper) 4px 6px); }
+i.line { background: var(--ink); width: 2px; } .lane i.line { top: 0; bottom: 0; }
 #log ~ .events td { vertical-align: top; }
 tr:target { background: var(--band); }
+@media (max-width: 700px) {
+  .statements li { grid-template-columns: 6.4em minmax(0, 1fr); }
+  .statements .places { grid-column: 2; }
+  .statements .untimed .places { grid-column: 1 / 3; }
+  #log ~ .events tr { display: flex; flex-wrap: wrap; border-bottom: 1px solid var(--rule); }
+  #log ~ .events td { border: none; padding-bottom: 0; }
+  #log ~ .events td.log { flex-basis: 100%; padding: 0 0 6px; }
+  #log ~ .events thead { display: none; }
+}
 ";
 
 /// A statement with more lines shows the first ones.
 const MAX_PLACES: usize = 6;
 
-fn statements(
-    incident: &IncidentReport<'_>,
-    id: &str,
-    title: &str,
-    statements: &[Statement],
-) -> Markup {
-    let has_line = |place: &String| incident.lines.iter().any(|line| line.place == *place);
-    let link = |place: &String| match has_line(place) {
-        true => html! { a href=(format!("#{}", anchor(place))) { (place) } " " },
-        false => html! { span { (place) } " " },
-    };
-    if statements.is_empty() {
-        return html! {};
-    }
-    let has_times = statements.iter().any(|statement| statement.time.is_some());
-    let columns = [Number("Time"), Words("What happened"), Words("Lines")];
-    let columns = if has_times {
-        &columns[..]
-    } else {
-        &columns[1..]
+fn timeline(timeline: &Timeline) -> Markup {
+    let place = |bar: &Bar| {
+        format!(
+            "left:{:.2}%;width:{:.2}%",
+            bar.from * 100.0,
+            (bar.to - bar.from) * 100.0
+        )
     };
     html! {
-        section aria-labelledby=(id) {
-            h2 id=(id) { (title) }
-            (table(columns, &html! {
-                @for statement in statements {
-                    tr {
-                        @if has_times {
-                            td.number {
-                                @if statement.is_guess { "about " }
-                                (statement.time.as_deref().unwrap_or_default())
-                            }
-                        }
-                        td { (statement.text) }
-                        td.places {
-                            @for place in statement.places.iter().take(MAX_PLACES) { (link(place)) }
-                            @if statement.places.len() > MAX_PLACES {
-                                "and " (statement.places.len() - MAX_PLACES) " more"
-                            }
+        section aria-labelledby="timeline" {
+            h2 #timeline { "Timeline" }
+            div.lanes {
+                @for lane in &timeline.lanes {
+                    span { (lane.name) }
+                    div.lane {
+                        @for bar in &lane.bars {
+                            @let (class, meaning) = bar.kind.look();
+                            i class=(class) style=(place(bar)) title=(if bar.text.is_empty() { meaning } else { &bar.text }) {}
                         }
                     }
                 }
-            }))
+                div.times { @for time in &timeline.times { span { (time) } } }
+            }
+            div.legend {
+                @for (class, meaning) in BarKind::ALL.map(BarKind::look) { span { i class=(class) {} (meaning) } }
+                span { i.unknown-time {} "not known" }
+                @if timeline.left_out > 0 { span { (timeline.left_out) " more nodes are not shown" } }
+            }
         }
     }
 }
 
-fn unknown(unknown: &[String]) -> Markup {
-    if unknown.is_empty() {
-        return html! {};
-    }
+/// `places` are those of the lines in the page. They become links.
+fn statements(places: &BTreeSet<&str>, id: &str, title: &str, statements: &[Statement]) -> Markup {
+    let link = |place: &String| match places.contains(place.as_str()) {
+        true => html! { a href=(format!("#{}", anchor(place))) { (place) } " " },
+        false => html! { span { (place) } " " },
+    };
     html! {
-        section aria-labelledby="unknown" {
-            h2 #unknown { "What the logs do not show" }
-            ul { @for text in unknown { li { (text) } } }
+        @if !statements.is_empty() {
+            section aria-labelledby=(id) {
+                h2 id=(id) { (title) }
+                ol.statements {
+                    @for statement in statements {
+                        li.untimed[statement.time.is_none()] {
+                            @if let Some(time) = &statement.time { span.when { (time) } }
+                            span.what { (statement.text) }
+                            span.places {
+                                @if statement.is_guess { span.follows { "follows from" } }
+                                @for place in statement.places.iter().take(MAX_PLACES) { (link(place)) }
+                                @if statement.places.len() > MAX_PLACES {
+                                    "and " (statement.places.len() - MAX_PLACES) " more"
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn list(id: &str, title: &str, texts: &[String]) -> Markup {
+    html! {
+        @if !texts.is_empty() {
+            section aria-labelledby=(id) {
+                h2 id=(id) { (title) }
+                ul { @for text in texts { li { (text) } } }
+            }
         }
     }
 }

@@ -20,7 +20,10 @@ use crate::model::Model;
 use crate::summary::DrillOutcome;
 use crate::timeline;
 use data::Data;
-pub use incident::{IncidentReport, LogLine, Statement, incident_report};
+pub use incident::{
+    Bar, BarKind, IncidentDetails, IncidentReport, Lane, LogLine, Statement, Timeline,
+    incident_page, incident_report,
+};
 pub use runs::{RunsReport, runs_report, seed_folder};
 pub use sweep::sweep_report;
 

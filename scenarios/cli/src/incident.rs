@@ -4,9 +4,9 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use redrill::incident::{Evidence, Incident, IncidentError, Incidents, Knowledge, Outage, nodes};
-use redrill::reports::html::{IncidentReport, LogLine, Statement, incident_report};
-use redrill::reports::summary::command_line;
-use redrill::reports::text::{TERMINAL_WIDTH, counted, rough_time, wrapped};
+use redrill::reports::html::{IncidentDetails, IncidentReport, LogLine, Statement, incident_page};
+use redrill::reports::summary::{DrillOutcome, command_line};
+use redrill::reports::text::{TERMINAL_WIDTH, rough_time, wrapped};
 use redrill::sim::words::list;
 
 use super::{Exit, IncidentArguments, files, import, init, output};
@@ -16,6 +16,9 @@ const MOST_LISTED: usize = 30;
 
 /// Of a longer course, the middle is left out.
 const MOST_STATEMENTS: usize = 30;
+
+/// The same for what is remarkable at other times.
+const MOST_REMARKS: usize = 9;
 
 /// A statement with more lines shows the first ones. The page has all of them.
 const MOST_PLACES: usize = 2;
@@ -29,7 +32,14 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Exit {
         Ok(exit) => exit,
         Err(error) => {
             output::error(&error.to_string());
-            Exit::InvalidDrill
+            match error {
+                IncidentError::Mixed(_) => Exit::of(DrillOutcome::Inconclusive),
+                IncidentError::Unreadable { .. }
+                | IncidentError::NoServer
+                | IncidentError::Sentinel
+                | IncidentError::SingleServer
+                | IncidentError::NoTime(_) => Exit::InvalidDrill,
+            }
         }
     }
 }
@@ -66,13 +76,17 @@ fn explain(arguments: &IncidentArguments, known: &Knowledge) -> Result<Exit, Inc
         None => incidents.longest(),
     };
     let Some(chosen) = chosen else {
-        let (time, nodes) = incidents.covers();
-        let text = format!(
-            "No outage. The logs of {} from {time} show no time in which a shard was down for a second.",
-            counted(nodes as u64, "node")
-        );
-        output::result(&(wrapped(&text, TERMINAL_WIDTH) + "\n"));
-        return Ok(Exit::Pass);
+        let overview = incidents.overview();
+        output::result(&summary(&overview));
+        if arguments.drill.is_some() {
+            output::result("\nNo drill was written, because there is no outage to repeat.\n");
+        }
+        let has_page = arguments.out.is_some() || !overview.remarks.is_empty();
+        return Ok(if has_page {
+            write_page(arguments, &overview)
+        } else {
+            Exit::Pass
+        });
     };
     let incident = incidents.explain(chosen)?;
     let mut text = outages(&incidents, chosen);
@@ -96,8 +110,14 @@ fn outages(incidents: &Incidents, chosen: usize) -> String {
     longest.truncate(MOST_LISTED);
     longest.sort_unstable();
     let mut text = match all.len() > MOST_LISTED {
-        true => format!("{} outages. The longest ones:\n", all.len()),
-        false => format!("{} outages:\n", all.len()),
+        true => format!(
+            "{} outages. The longest ones, and how long they lasted at least:\n",
+            all.len()
+        ),
+        false => format!(
+            "{} outages, and how long they lasted at least:\n",
+            all.len()
+        ),
     };
     let mut day = String::new();
     for index in longest {
@@ -107,12 +127,13 @@ fn outages(incidents: &Incidents, chosen: usize) -> String {
             let _ = writeln!(text, "  {day}");
         }
         let mark = if index == chosen { '>' } else { ' ' };
-        let lasted = rough_time(outage.lasted_ms);
-        let _ = writeln!(
-            text,
-            "{mark} {}  {lasted:>7}  {}",
-            outage.time(),
-            short(outage)
+        let lasted = match outage.lasted_ms > 0.0 {
+            true => rough_time(outage.lasted_ms),
+            false => "unknown".to_owned(),
+        };
+        text += &hanging(
+            &format!("{mark} {}  {lasted:>7}  ", outage.time()),
+            &short(outage),
         );
     }
     text + "--at TIME explains another one than that with the >.\n\n"
@@ -126,88 +147,82 @@ fn short(outage: &Outage) -> String {
         }
         shards => list(shards),
     };
-    let end = match &outage.successors[..] {
-        _ if outage.is_open => "still down when the logs end".to_owned(),
-        [] => "nobody took over".to_owned(),
-        successors => format!("{} took over", list(&successors[..successors.len().min(3)])),
-    };
-    format!("{shards} ({end})")
+    match &outage.successors[..] {
+        _ if outage.is_open => format!("{shards} (the logs do not show the end)"),
+        [] => shards,
+        successors => format!(
+            "{shards} ({} took over)",
+            list(&successors[..successors.len().min(3)])
+        ),
+    }
 }
 
 fn summary(incident: &Incident) -> String {
-    let mut text = format!("{}\n", title(incident));
+    let mut text = format!("{}\n", incident.title);
     for explanation in &incident.explanations {
-        let _ = writeln!(text, "{}", wrapped(explanation, TERMINAL_WIDTH));
+        text += &hanging("", explanation);
     }
-    text.push('\n');
-    let (first, last) = match incident.course.len().checked_sub(MOST_STATEMENTS) {
-        Some(more @ 1..) => {
-            let (first, rest) = incident.course.split_at(MOST_STATEMENTS * 2 / 3);
-            (first, Some((more, &rest[more..])))
-        }
-        Some(0) | None => (&incident.course[..], None),
+    let sentences = |all: &[String]| all.iter().map(|it| hanging("- ", it)).collect::<String>();
+    let (remarkable, most_remarks) = match incident.course[..] {
+        [] => ("Remarkable\n", MOST_STATEMENTS),
+        _ => ("Remarkable at other times\n", MOST_REMARKS),
     };
-    for statement in first {
-        line(&mut text, statement);
-    }
-    if let Some((more, last)) = last {
-        let _ = writeln!(text, "   ({more} more are in the report)");
-        for statement in last {
-            line(&mut text, statement);
+    for (title, lines) in [
+        ("", statements(&incident.course, MOST_STATEMENTS)),
+        ("Lost data\n", statements(&incident.losses, MOST_REMARKS)),
+        ("Not in the logs\n", sentences(&incident.unknown)),
+        (remarkable, statements(&incident.remarks, most_remarks)),
+        ("Read\n", sentences(&incident.read)),
+    ] {
+        if !lines.is_empty() {
+            let _ = write!(text, "\n{title}{lines}");
         }
-    }
-    if !incident.losses.is_empty() {
-        text += "\nLost data\n";
-    }
-    for loss in &incident.losses {
-        line(&mut text, loss);
-    }
-    if !incident.unknown.is_empty() {
-        text += "\nNot in the logs\n";
-    }
-    for unknown in &incident.unknown {
-        let unknown = wrapped(unknown, TERMINAL_WIDTH - 2).replace('\n', "\n  ");
-        let _ = writeln!(text, "  {unknown}");
     }
     text
 }
 
+/// Of more than `most` statements, the middle is left out.
+fn statements(all: &[Evidence], most: usize) -> String {
+    let lines = |part: &[Evidence]| part.iter().map(line).collect::<String>();
+    match all.len().checked_sub(most) {
+        Some(more @ 1..) => {
+            let (first, rest) = all.split_at(most * 2 / 3);
+            format!(
+                "{}   ({more} more are in the report)\n{}",
+                lines(first),
+                lines(&rest[more..])
+            )
+        }
+        Some(0) | None => lines(all),
+    }
+}
+
 /// A statement, and the lines that it rests on.
-fn line(text: &mut String, statement: &Evidence) {
-    let time = match (&statement.time, statement.is_guess) {
-        (Some(time), true) => format!("  ~{time}  "),
-        (Some(time), false) => format!("   {time}  "),
-        (None, _) => "  ".to_owned(),
-    };
+fn line(statement: &Evidence) -> String {
     let more = statement.lines.len().saturating_sub(MOST_PLACES);
     let mut places = statement.lines[..statement.lines.len() - more].join(" ");
     if more > 0 {
         let _ = write!(places, " +{more}");
     }
-    let places = if places.is_empty() {
-        places
-    } else {
-        format!(" [{places}]")
+    let places = match (places.is_empty(), statement.is_guess) {
+        (true, _) => places,
+        (false, true) => format!(" [follows from {places}]"),
+        (false, false) => format!(" [{places}]"),
     };
-    let indent = " ".repeat(time.len());
-    let whole = wrapped(
+    let time = statement.time.as_ref().map(|time| format!("   {time}  "));
+    hanging(
+        time.as_deref().unwrap_or("- "),
         &format!("{}{places}", statement.text),
-        TERMINAL_WIDTH - time.len(),
-    );
-    let _ = writeln!(
-        text,
-        "{time}{}",
-        whole.replace('\n', &format!("\n{indent}"))
-    );
+    )
 }
 
-fn title(incident: &Incident) -> String {
-    let first = incident
-        .course
-        .first()
-        .and_then(|statement| statement.time.as_deref());
-    let time = first.map_or("", |time| time.split('.').next().unwrap_or(time));
-    format!("{}, {time}", incident.day())
+/// A text whose lines all begin behind `start`.
+fn hanging(start: &str, text: &str) -> String {
+    let text = wrapped(text, TERMINAL_WIDTH - start.len());
+    format!(
+        "{start}{}\n",
+        text.replace('\n', &format!("\n{}", " ".repeat(start.len())))
+    )
 }
 
 fn write_page(arguments: &IncidentArguments, incident: &Incident) -> Exit {
@@ -248,18 +263,24 @@ fn page(
         true => "redrill incident --hide-addresses LOG...".to_owned(),
         false => command_line(&std::env::args().collect::<Vec<String>>()),
     };
-    let page = incident_report(&IncidentReport {
+    let report = IncidentReport {
         trace: &incident.trace,
         findings: &incident.findings,
         measures: &incident.measures,
-        title: &title(incident),
+        title: &incident.title,
         explanations: &incident.explanations,
         course: &incident.course.iter().map(statement).collect::<Vec<_>>(),
         losses: &incident.losses.iter().map(statement).collect::<Vec<_>>(),
         unknown: &incident.unknown,
         lines: &lines.collect::<Vec<_>>(),
         command: &command,
-    });
+    };
+    let details = IncidentDetails {
+        timeline: incident.timeline.as_ref(),
+        remarks: &incident.remarks.iter().map(statement).collect::<Vec<_>>(),
+        read: &incident.read,
+    };
+    let page = incident_page(&report, &details);
     let path = folder.join("report.html");
     files::write_text(&path, &page)?;
     files::write_log(&incident.trace, folder)?;

@@ -1,25 +1,26 @@
 //! Writes a drill that repeats an incident, and compares its course with the logs.
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use redrill_node::{Engine, Fact};
-use redrill_reports::measures::{Measures, OutageReason, ShardOutage};
+use redrill_node::{Engine, FailoverKind};
+use redrill_reports::measures::{Measures, ShardOutage};
 use redrill_reports::text::{rough_time, wrapped};
-use redrill_sim::trace::{Event, NodeInfo};
+use redrill_sim::server_lines::words::{Ending, Said};
 use toml::{Table, Value};
 
+use super::Incidents;
+use super::absences::{Absence, End};
+use super::analysis::Analysis;
+use super::clues::Clue;
 use super::explained::Incident;
-use super::faults::{Fault, What};
-use super::{Incidents, dates};
+use super::nodes::Who;
+use super::outages::Episode;
+use super::stand_in::{StandIn, detection_ms};
 use crate::drill::InvalidDrill;
 use crate::{Drill, NewDrill, NewStep, RunDrillError};
 
 /// When the first fault of the drill begins, ms. The clients are running then.
 const BEGIN_MS: i64 = 10_000;
-
-/// When nodes that were missing before the incident end, ms.
-const MISSING_MS: i64 = 1000;
 
 /// The width of a comment.
 const COMMENT_COLUMNS: usize = 98;
@@ -36,143 +37,6 @@ pub struct Repetition {
     pub agreement: Vec<String>,
 }
 
-impl Incidents {
-    /// Writes a drill with the same nodes and faults, runs it, and compares its course with that of the incident.
-    ///
-    /// # Errors
-    /// [`RepeatError`] if such a drill cannot run.
-    pub fn repeat(&self, incident: &Incident) -> Result<Repetition, RepeatError> {
-        let text = self.drill(incident);
-        let drill = Drill::parse(&text)?.seeds(0..RUNS);
-        let runs = drill.run()?;
-        let measures = runs
-            .summary
-            .runs
-            .iter()
-            .filter_map(|run| run.measures.as_ref());
-        let single = Drill::parse(&text)?.run()?;
-        let mut agreement = compare(&incident.measures, &measures.collect::<Vec<_>>());
-        // A bug is named only if the same run without it takes another course.
-        let outages = single
-            .summary
-            .runs
-            .iter()
-            .filter_map(|run| run.measures.as_ref())
-            .flat_map(|it| &it.outages);
-        let known = outages
-            .filter(|outage| outage.known_bug.is_some())
-            .map(|outage| outage.explanation.clone());
-        agreement.extend(known.take(1).map(|text| format!("In the drill: {text}")));
-        Ok(Repetition { text, agreement })
-    }
-
-    fn drill(&self, incident: &Incident) -> String {
-        let header = &incident.trace.header;
-        let name = format!("incident-{}", incident.name);
-        let mut drill = NewDrill::new()
-            .set("name", name)
-            .set(
-                "question",
-                format!("What would have helped on {}?", incident.day()),
-            )
-            .set("engine", self.version_name(header.engine));
-        let nodes = header.nodes.iter().filter(|node| !node.is_spare);
-        let nodes = nodes
-            .enumerate()
-            .map(|(index, node)| Value::Table(self.node(index, node, incident)));
-        drill = drill.set("cluster.node", Value::Array(nodes.collect()));
-        drill = drill.set("config.cluster-node-timeout", header.node_timeout_ms);
-        for (name, value) in self.settings(incident) {
-            drill = drill.set(&format!("config.{name}"), value);
-        }
-        for step in steps(incident) {
-            drill = drill.step(step);
-        }
-        let mut text = String::new();
-        let mut notes = vec![format!(
-            "Repeats what the logs show from {} {} on.",
-            incident.day(),
-            dates::time_of_day(incident.told.origin_ms)
-        )];
-        notes.extend(incident.explanations.iter().take(1).cloned());
-        notes.extend(incident.unknown.iter().cloned());
-        if !incident.told.topology.knows_slots {
-            notes.push("The logs do not contain the slots, so all masters have the same number. --nodes gives the real ones.".into());
-        }
-        for line in notes.iter().flat_map(|note| {
-            wrapped(note, COMMENT_COLUMNS)
-                .lines()
-                .map(str::to_owned)
-                .collect::<Vec<_>>()
-        }) {
-            let _ = writeln!(text, "# {line}");
-        }
-        text + &drill.text()
-    }
-
-    fn node(&self, index: usize, node: &NodeInfo, incident: &Incident) -> Table {
-        let header = &incident.trace.header;
-        let mut table = Table::new();
-        table.insert("name".into(), plain(&node.name).into());
-        // The logs contain few addresses, and those of the drill need not exist.
-        table.insert(
-            "address".into(),
-            format!("10.0.{}.{}:6379", index / 250, index % 250 + 1).into(),
-        );
-        match node.replica_of {
-            Some(master) => {
-                let master = header.nodes.get(usize::from(master));
-                let name = master.map_or_else(String::new, |master| plain(&master.name));
-                table.insert("replica-of".into(), name.into());
-            }
-            None => {
-                let slots = node
-                    .slots
-                    .iter()
-                    .map(|range| Value::from(range.to_string()));
-                table.insert("slots".into(), Value::Array(slots.collect()));
-                table.insert("config-epoch".into(), Value::Integer(index as i64 + 1));
-            }
-        }
-        if let Some(engine) = node.engine.filter(|engine| *engine != header.engine) {
-            table.insert("engine".into(), self.version_name(engine).into());
-        }
-        table
-    }
-
-    /// The version in the logs, if this engine only approximates it. The results of the drill then say so.
-    fn version_name(&self, engine: Engine) -> String {
-        let members = self.analysis.members.all.iter();
-        let mut unknown = members.filter_map(|member| member.version()?.unknown());
-        let meant = unknown.find(|it| it.engine == engine);
-        meant.map_or_else(|| engine.name().to_owned(), |it| it.server)
-    }
-
-    /// The settings that decide the course: those that the user has given, and those that the logs show.
-    fn settings(&self, incident: &Incident) -> Vec<(String, String)> {
-        // The drill has no host names, and its clients must find the nodes.
-        let own = ["cluster-node-timeout", "cluster-preferred-endpoint-type"];
-        let given = (self.settings.of_engine(incident.trace.header.engine))
-            .filter(|(name, _)| !own.contains(name))
-            .map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let mut settings: Vec<(String, String)> = given.collect();
-        let knows = |name: &str| settings.iter().any(|(known, _)| known == name);
-        let mut shown = Vec::new();
-        if !knows("cluster-require-full-coverage") && incident.serves_partly() {
-            shown.push(("cluster-require-full-coverage", "no"));
-        }
-        if !knows("appendonly") && incident.loads_aof {
-            shown.push(("appendonly", "yes"));
-        }
-        settings.extend(
-            shown
-                .into_iter()
-                .map(|(name, value)| (name.to_owned(), value.to_owned())),
-        );
-        settings
-    }
-}
-
 /// Why an incident cannot be repeated.
 #[derive(Debug, thiserror::Error)]
 pub enum RepeatError {
@@ -182,193 +46,338 @@ pub enum RepeatError {
     Run(#[from] RunDrillError),
 }
 
-impl Incident {
-    /// Whether a master failed, and the others served their slots all the time.
-    fn serves_partly(&self) -> bool {
-        let is_lost = |outage: &ShardOutage| outage.reason == OutageReason::MasterLost;
-        let says_fail = self.trace.records.iter().any(|record| {
-            matches!(
-                &record.event,
-                Event::Node {
-                    fact: Fact::ClusterState { ok: false, .. },
-                    ..
-                }
+impl Incidents {
+    /// Writes a drill with the same nodes and faults, runs it, and compares its course with that of the incident. What the
+    /// logs do not show is assumed, and the comments of the drill say so.
+    ///
+    /// # Errors
+    /// [`RepeatError`] if such a drill cannot run.
+    pub fn repeat(&self, incident: &Incident) -> Result<Repetition, RepeatError> {
+        let text = self.analysis.drill(incident);
+        let runs = Drill::parse(&text)?.seeds(0..RUNS).run()?;
+        let measures = runs
+            .summary
+            .runs
+            .iter()
+            .filter_map(|run| run.measures.as_ref());
+        let mut agreement = compare(&incident.measures, &measures.collect::<Vec<_>>());
+        // A bug is named only if the same run without it takes another course.
+        let single = Drill::parse(&text)?.run()?;
+        let measures = single
+            .summary
+            .runs
+            .iter()
+            .filter_map(|run| run.measures.as_ref());
+        let mut outages = measures.flat_map(|it| &it.outages);
+        let told = outages.find(|outage| outage.known_bug.is_some() || agreement.is_empty());
+        agreement.extend(told.map(|outage| format!("In the drill: {}", outage.explanation)));
+        Ok(Repetition { text, agreement })
+    }
+}
+
+impl Analysis {
+    fn drill(&self, incident: &Incident) -> String {
+        let nothing = Episode::default();
+        let episode = incident
+            .episode
+            .map_or(&nothing, |index| &self.episodes[index]);
+        let (cluster, engine) = (self.stand_in(episode), incident.trace.header.engine);
+        let mut drill = NewDrill::new()
+            .set("name", format!("incident-{}", incident.name))
+            .set(
+                "question",
+                format!("What would have helped on {}?", incident.day()),
             )
-        });
-        self.measures.outages.iter().any(is_lost) && !says_fail
-    }
-}
-
-/// The steps that do to the nodes what happened to them.
-fn steps(incident: &Incident) -> Vec<NewStep> {
-    let told = &incident.told;
-    let name = |fault: &Fault| {
-        let number = told.topology.number(fault.who)?;
-        let node = &told.topology.infos[usize::from(number)];
-        (!node.is_spare).then(|| plain(&node.name))
-    };
-    let missing: Vec<Value> = told
-        .already_out
-        .iter()
-        .filter_map(name)
-        .map(Value::from)
-        .collect();
-    let mut begin_ms = BEGIN_MS;
-    let mut steps = Vec::new();
-    if !missing.is_empty() {
-        // The others must have noticed it.
-        begin_ms += 3 * incident.trace.header.node_timeout_ms;
-        steps.push(
-            NewStep::new("crash", missing)
-                .at(&time(MISSING_MS))
-                .set("expect", "no-failover"),
+            .set("engine", self.version_name(engine))
+            .set(
+                "cluster.node",
+                Value::Array(self.drill_nodes(&cluster, engine)),
+            )
+            .set("config.cluster-node-timeout", cluster.timeout_ms);
+        for (name, value) in self.drill_settings(episode, engine) {
+            drill = drill.set(&format!("config.{name}"), value);
+        }
+        let mut steps = self.steps(episode, &cluster);
+        steps.sort_by_key(|it| it.0);
+        let first_ms = steps.first().map_or(0, |it| it.0);
+        for (at_ms, step) in steps {
+            drill = drill.step(step.at(&time(BEGIN_MS + at_ms - first_ms)));
+        }
+        let mut notes = vec![format!(
+            "Repeats what the logs show from {} on.",
+            incident.title
+        )];
+        notes.extend(incident.explanations.iter().take(1).cloned());
+        notes.extend(cluster.assumptions);
+        notes.push(
+            "A node whose process is not known to have ended is paused in the drill, 1.3 node-timeouts before the others notice it."
+                .to_owned(),
         );
-    }
-    let at = |at_ms: i64| time(begin_ms + at_ms - told.origin_ms);
-    for group in &told.faults {
-        let first = &group[0];
-        let targets: Vec<Value> = group.iter().filter_map(name).map(Value::from).collect();
-        if targets.is_empty() {
-            continue;
-        }
-        let lasted_ms = group
+        let mut text = String::new();
+        for line in notes
             .iter()
-            .map(|fault| Some(fault.to_ms? - fault.from_ms))
-            .collect::<Option<Vec<i64>>>();
-        let lasted_ms = lasted_ms.and_then(|all| all.into_iter().max());
-        let (action, end) = match first.what {
-            What::Died | What::Crashed | What::KilledForMemory | What::ShutDown => {
-                ("crash", "restart-after")
+            .map(|note| wrapped(note, COMMENT_COLUMNS))
+            .collect::<Vec<_>>()
+            .join("\n")
+            .lines()
+        {
+            let _ = writeln!(text, "# {line}");
+        }
+        text + &drill.text()
+    }
+
+    /// The name of a node of a shard. Selectors of a drill do not accept all names.
+    fn drill_name(&self, cluster: &StandIn, shard: usize, index: usize) -> String {
+        match cluster.shards[shard].nodes[index] {
+            Some(who) => plain(self.name(who)),
+            None if index == 0 => format!("other-{}", shard + 1),
+            None => format!("other-{}-replica", shard + 1),
+        }
+    }
+
+    fn drill_nodes(&self, cluster: &StandIn, engine: Engine) -> Vec<Value> {
+        let mut nodes = Vec::new();
+        for (number, shard) in cluster.shards.iter().enumerate() {
+            for (index, who) in shard.nodes.iter().enumerate() {
+                let mut table = Table::new();
+                table.insert(
+                    "name".into(),
+                    self.drill_name(cluster, number, index).into(),
+                );
+                // The logs contain few addresses, and those of the drill need not exist.
+                let address = format!("10.0.{}.{}:6379", nodes.len() / 250, nodes.len() % 250 + 1);
+                table.insert("address".into(), address.into());
+                if index == 0 {
+                    let slots = shard
+                        .slots
+                        .iter()
+                        .map(|range| Value::from(range.to_string()));
+                    table.insert("slots".into(), Value::Array(slots.collect()));
+                    table.insert("config-epoch".into(), Value::Integer(number as i64 + 1));
+                } else {
+                    table.insert(
+                        "replica-of".into(),
+                        self.drill_name(cluster, number, 0).into(),
+                    );
+                }
+                let own = who
+                    .and_then(|who| self.nodes[who].version(&self.input))
+                    .map(|it| it.engine());
+                if let Some(own) = own.filter(|own| *own != engine) {
+                    table.insert("engine".into(), self.version_name(own).into());
+                }
+                nodes.push(Value::Table(table));
             }
-            What::Silent | What::Unreachable => ("stall", "for"),
-            What::CutOff => ("cut", "for"),
-        };
-        let mut step = NewStep::new(action, targets).at(&at(first.from_ms));
-        match first.what {
-            What::ShutDown => step = step.set("how", "shutdown"),
-            What::Silent | What::Unreachable => step = step.set("how", "sigstop"),
-            _ => {}
         }
-        if let Some(lasted_ms) = lasted_ms {
-            step = step.set(end, time(lasted_ms.max(1)));
-        }
-        if let Some(expected) = incident.expected(group) {
-            step = step.set("expect", expected);
-        }
-        steps.push(step);
+        nodes
     }
-    steps.extend(incident.commands().map(|(at_us, command, node)| {
-        let at_ms = at_us as i64 / 1000 - incident.disturbed_us() as i64 / 1000;
-        NewStep::new("run", command)
-            .set("on", plain(node))
-            .at(&time(begin_ms + at_ms))
-    }));
-    steps
-}
 
-impl Incident {
-    /// Whether replicas took over for all masters that a group of faults took down, or for none of them.
-    fn expected(&self, group: &[Fault]) -> Option<&'static str> {
-        let names: Vec<&str> = group
+    /// The version in the logs, if this engine only approximates it. The results of the drill then say so.
+    fn version_name(&self, engine: Engine) -> String {
+        let mut unknown = self
+            .nodes
+            .all
             .iter()
-            .filter_map(|fault| self.told.topology.number(fault.who))
-            .map(|number| self.told.topology.infos[usize::from(number)].name.as_str())
+            .filter_map(|node| node.version(&self.input)?.unknown());
+        let meant = unknown.find(|it| it.engine == engine);
+        meant.map_or_else(|| engine.name().to_owned(), |it| it.server)
+    }
+
+    /// The settings that decide the course: those that the user has given, and those that the logs suggest.
+    fn drill_settings(&self, episode: &Episode, engine: Engine) -> Vec<(&str, &str)> {
+        // The drill has no host names, and its clients must find the nodes.
+        let own = ["cluster-node-timeout", "cluster-preferred-endpoint-type"];
+        let mut settings: Vec<(&str, &str)> = self
+            .settings
+            .of_engine(engine)
+            .filter(|(name, _)| !own.contains(name))
             .collect();
-        let lost = self
-            .measures
-            .outages
-            .iter()
-            .filter(|outage| names.contains(&outage.shard.as_str()));
-        let over: BTreeSet<bool> = lost.map(|outage| outage.failed_over).collect();
-        match over.into_iter().collect::<Vec<bool>>()[..] {
-            [true] => Some("failover"),
-            [false] => Some("no-failover"),
-            _ => None,
+        let is_marked = episode.downs.iter().any(|it| it.absence.mark().is_some());
+        let loads_aof = self
+            .nodes
+            .signs()
+            .any(|it| it.line.said == Said::Loaded { from_aof: true });
+        for (is_shown, name, value) in [
+            (
+                is_marked && episode.stops.is_empty(),
+                "cluster-require-full-coverage",
+                "no",
+            ),
+            (loads_aof, "appendonly", "yes"),
+        ] {
+            if is_shown && settings.iter().all(|it| it.0 != name) {
+                settings.push((name, value));
+            }
         }
+        settings
     }
 
-    /// What operators did: time, command and node.
-    fn commands(&self) -> impl Iterator<Item = (u64, &'static str, &str)> {
-        use redrill_node::FailoverKind::{Automatic, Force, Manual, Takeover};
-        self.trace.records.iter().filter_map(|record| {
-            let Event::Node { node, fact } = &record.event else {
-                return None;
+    /// The steps that do to the nodes what happened to them, each with its time in the logs.
+    fn steps(&self, episode: &Episode, cluster: &StandIn) -> Vec<(i64, NewStep)> {
+        let is_in_drill = |who: Who| {
+            cluster
+                .shards
+                .iter()
+                .any(|it| it.nodes.contains(&Some(who)))
+        };
+        let since_ms = episode.from_ms - 3 * detection_ms(cluster.timeout_ms);
+        let matters = |it: &&Absence| {
+            let is_down = episode
+                .downs
+                .iter()
+                .any(|down| down.absence.first() == it.first());
+            let is_over = it
+                .end
+                .is_some_and(|end| end.sign().at_ms() < episode.from_ms);
+            is_down
+                || it.mark().is_some()
+                    && !is_over
+                    && (since_ms..=episode.to_ms).contains(&it.first().at_ms())
+        };
+        let absences = self
+            .absences
+            .iter()
+            .filter(|it| is_in_drill(it.who))
+            .filter(matters);
+        let mut steps: Vec<(i64, NewStep)> = absences
+            .map(|it| self.fault(it, episode, cluster.timeout_ms))
+            .collect();
+        if steps.is_empty() {
+            steps.extend(self.lost_majority(episode, cluster));
+        }
+        for sign in self
+            .nodes
+            .within(since_ms.max(episode.from_ms), episode.to_ms, |_| true)
+        {
+            let command = match sign.line.said {
+                Said::Manual(FailoverKind::Force) => "CLUSTER FAILOVER FORCE",
+                Said::Manual(_) => "CLUSTER FAILOVER",
+                Said::TakesOver => "CLUSTER FAILOVER TAKEOVER",
+                _ => continue,
             };
-            let how = match fact {
-                Fact::ManualFailoverAccepted { how } => *how,
-                Fact::ElectionWon { how: Takeover, .. } => Takeover,
-                _ => return None,
-            };
-            let command = match how {
-                Automatic => return None,
-                Manual => "CLUSTER FAILOVER",
-                Force => "CLUSTER FAILOVER FORCE",
-                Takeover => "CLUSTER FAILOVER TAKEOVER",
-            };
-            let name = &self.trace.header.nodes[usize::from(*node)].name;
-            Some((record.at_us, command, name.as_str()))
-        })
+            let step = NewStep::new("run", command).set("on", plain(self.name(sign.who)));
+            steps.extend(is_in_drill(sign.who).then_some((sign.at_ms(), step)));
+        }
+        steps
     }
 
-    fn disturbed_us(&self) -> u64 {
-        let mut records = self.trace.records.iter();
-        let disturbed =
-            records.find(|record| record.event.begins(redrill_sim::trace::Phase::Disturb));
-        disturbed.map_or(0, |record| record.at_us)
+    fn fault(&self, absence: &Absence, episode: &Episode, timeout_ms: i64) -> (i64, NewStep) {
+        let (first, name) = (absence.first(), plain(self.name(absence.who)));
+        let noticed_ms = absence
+            .mark()
+            .map_or(i64::MAX, |it| it.at_ms() - detection_ms(timeout_ms));
+        let from_ms = match absence.clues[0].1 {
+            Clue::Ends | Clue::Refuses { .. }
+                if absence
+                    .mark()
+                    .is_none_or(|it| it.at_ms() - first.at_ms() >= timeout_ms) =>
+            {
+                first.at_ms()
+            }
+            _ => noticed_ms.min(first.at_ms() - 1000),
+        };
+        let own = self.nodes[absence.who].within(first.at_ms(), episode.to_ms + 60_000);
+        let started = own.iter().find(|it| it.said == Said::Starts);
+        let spoke = own
+            .iter()
+            .find(|it| matches!(it.said, Said::Follows(_)))
+            .map(|it| it.at_ms);
+        let returned = absence
+            .end
+            .filter(|it| !matches!(it, End::Succeeded(_)))
+            .map(|it| it.sign().at_ms());
+        let back_ms = started.map(|it| it.at_ms).or(spoke).or(returned);
+        let (mut step, end) = match first.line.said {
+            Said::Ends(Ending::InOrder) => (
+                NewStep::new("crash", name).set("how", "shutdown"),
+                "restart-after",
+            ),
+            _ if absence.has_ended() || started.is_some() => {
+                (NewStep::new("crash", name), "restart-after")
+            }
+            _ => (NewStep::new("stall", name).set("how", "sigstop"), "for"),
+        };
+        if let Some(back_ms) = back_ms {
+            step = step.set(end, time((back_ms - from_ms).max(1)));
+        }
+        if matches!(absence.end, Some(End::Succeeded(_) | End::Replaced { .. })) {
+            step = step.set("expect", "failover");
+        }
+        (from_ms, step)
+    }
+
+    /// If nodes stopped although no master was marked FAIL, we pause the masters that did not notice anything.
+    fn lost_majority(&self, episode: &Episode, cluster: &StandIn) -> Option<(i64, NewStep)> {
+        let has_stopped = |who: Who| episode.stops.iter().any(|it| it.from.who == who);
+        let silent = (0..cluster.shards.len())
+            .filter(|it| !cluster.shards[*it].nodes[0].is_some_and(has_stopped));
+        let mut silent: Vec<usize> = silent.collect();
+        if silent.is_empty() {
+            silent = (1..cluster.shards.len()).collect();
+        }
+        let names: Vec<Value> = silent
+            .iter()
+            .map(|it| self.drill_name(cluster, *it, 0).into())
+            .collect();
+        let from_ms = episode.stops.first()?.from.at_ms() - detection_ms(cluster.timeout_ms);
+        let step = NewStep::new("stall", names).set("how", "sigstop");
+        Some(
+            match episode
+                .stops
+                .iter()
+                .filter_map(|it| it.to)
+                .map(|it| it.at_ms())
+                .min()
+            {
+                Some(back_ms) => (from_ms, step.set("for", time((back_ms - from_ms).max(1)))),
+                None => (from_ms, step),
+            },
+        )
     }
 }
 
 /// Compares the outages of the logs with those of the runs.
 fn compare(real: &Measures, runs: &[&Measures]) -> Vec<String> {
-    let mut sentences = Vec::new();
-    for outage in real
-        .outages
-        .iter()
-        .filter(|outage| outage.reason == OutageReason::MasterLost)
-    {
+    let sentence = |outage: &ShardOutage| {
         let shard = plain(&outage.shard);
         let same = |run: &&Measures| {
-            run.outages
-                .iter()
-                .filter(|it| it.shard == shard)
-                .max_by(|one, other| one.lasted_ms.total_cmp(&other.lasted_ms))
+            let same = run.outages.iter().filter(|it| it.shard == shard);
+            same.max_by(|one, other| one.lasted_ms.total_cmp(&other.lasted_ms))
                 .cloned()
         };
         let found: Vec<ShardOutage> = runs.iter().filter_map(same).collect();
-        let agree = |it: &&ShardOutage| {
-            (it.failed_over, it.successor.as_deref())
-                == (
-                    outage.failed_over,
-                    outage.successor.as_deref().map(plain).as_deref(),
-                )
+        let successor = outage.successor.as_deref().map(plain);
+        let agrees = |it: &&ShardOutage| {
+            it.failed_over == outage.failed_over
+                && (successor.is_none() || it.successor == successor)
         };
-        let count = found.iter().filter(agree).count();
         let lengths = found.iter().map(|it| it.lasted_ms);
         let (shortest, longest) = lengths.fold((f64::MAX, 0.0_f64), |(low, high), ms| {
             (low.min(ms), high.max(ms))
         });
-        let end = match &outage.successor {
-            Some(successor) => format!("{successor} took over"),
-            None => "nobody took over".to_owned(),
+        let end = match (&outage.successor, outage.failed_over) {
+            (Some(successor), _) => successor,
+            (None, true) => "a replica",
+            (None, false) => "nobody",
         };
-        sentences.push(match found.is_empty() {
+        match found.is_empty() {
             true => format!("{}: no outage in the drill", outage.shard),
             false => format!(
-                "{}: {end} in {count} of {} runs, after {} to {} ({} in the logs)",
+                "{}: {end} took over in {} of {} runs, after {} to {} (at least {} in the logs)",
                 outage.shard,
+                found.iter().filter(agrees).count(),
                 runs.len(),
                 rough_time(shortest),
                 rough_time(longest),
                 rough_time(outage.lasted_ms)
             ),
-        });
-    }
-    sentences
+        }
+    };
+    real.outages.iter().map(sentence).collect()
 }
 
-/// A name that selectors of a drill accept.
 fn plain(name: &str) -> String {
-    name.replace([':', ',', ' ', '"'], "-")
+    name.replace([':', ',', ' ', '"', '/'], "-")
 }
 
 fn time(ms: i64) -> String {

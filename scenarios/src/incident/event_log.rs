@@ -1,437 +1,239 @@
-//! Writes the event log of an outage: the same one that a simulated run has.
+//! The lines of an incident as an event log and as a timeline.
+//!
+//! The event log lists no evidence, because no kind of it is complete in log files. Roles, slots and settings in its header
+//! mean nothing then.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{
-    EpochChange, Fact, FailoverKind, FailoverObstacle, NodeId, ReplicationId, RoleChange,
-    SlotChange, SlotRange, StateReason,
-};
-use redrill_sim::scenario::CrashKind;
+use redrill_node::{Config, Fact, NodeId};
+use redrill_reports::html::{Bar, BarKind, Lane, Timeline};
+use redrill_reports::measures::{Measures, ShardOutage};
+use redrill_sim::checkers::Findings;
+use redrill_sim::server_lines::words::Said;
 use redrill_sim::trace::{
-    Event, Evidence, FaultTargets, Header, LIVE_WORLD, NodeNumber, PauseKind, Phase, ProcessChange,
-    Record, SCHEMA_VERSION, Trace,
+    Event, Header, LIVE_WORLD, NodeInfo, NodeNumber, Phase, ProcessChange, Record, SCHEMA_VERSION,
+    Trace,
 };
 
-use super::cluster::Cluster;
-use super::facts::{Election, Translator};
-use super::faults::{Fault, What};
-use super::following::Following;
-use super::members::{Members, Who};
-use super::reader::Line;
-use super::topology::Topology;
-use super::words::Said;
+use super::absences::End;
+use super::analysis::Analysis;
+use super::course::Statement;
+use super::input::{Role, dates};
+use super::nodes::{Sign, Who};
+use super::outages::{Down, Episode};
 
-/// An event log that is being written.
-pub(super) struct Writer<'a> {
-    pub(super) members: &'a Members,
-    pub(super) following: &'a Following,
-    pub(super) topology: &'a Topology,
-    pub(super) from_ms: i64,
-    pub(super) records: Vec<Record>,
-    elections: Vec<Election>,
-    /// The slots of each node. Slots that no replica took over stay with their old owner.
-    owners: Vec<Vec<SlotRange>>,
-    /// The nodes that do not work, by number.
-    is_out: Vec<bool>,
-    needed: u16,
-    /// Its state is that of the nodes without logs.
-    witness: Option<Who>,
-    /// Candidates without logs that got votes. If the state is ok after that, they have won.
-    candidates: Vec<Who>,
-}
+/// Of more nodes, the timeline has those with most to show.
+const MOST_LANES: usize = 24;
 
-impl<'a> Writer<'a> {
-    pub(super) fn new(
-        members: &'a Members,
-        following: &'a Following,
-        topology: &'a Topology,
-        faults: &[&Fault],
-        from_ms: i64,
-    ) -> Self {
-        let infos = &topology.infos;
-        let voters = infos.iter().filter(|info| !info.slots.is_empty()).count();
-        let works = |who: &&Who| {
-            !members.get(**who).runs.is_empty() && faults.iter().all(|fault| fault.who != **who)
+impl Analysis {
+    /// A node whose id is unknown or hidden gets its number instead.
+    fn node_id(&self, who: Who) -> NodeId {
+        let known = self.nodes[who].id.filter(|_| !self.hides);
+        let mut number = [0; 20];
+        number[12..].copy_from_slice(&(who as u64 + 1).to_be_bytes());
+        let known = known.and_then(|id| self.input.known.ids.get_index(id.into()));
+        known.copied().unwrap_or(NodeId(number))
+    }
+
+    /// `lines` are in the order of time.
+    pub(super) fn event_log(&self, lines: &[(Sign, String)]) -> Trace {
+        let epoch_ms = lines.first().map_or(0, |it| it.0.at_ms());
+        let phase = |phase, at_us| Record {
+            at_us,
+            event: Event::Phase { phase },
         };
-        Self {
-            members,
-            following,
-            topology,
-            from_ms,
-            records: Vec::new(),
-            elections: vec![Election::default(); members.all.len()],
-            owners: infos.iter().map(|info| info.slots.clone()).collect(),
-            is_out: vec![false; infos.len()],
-            needed: voters as u16 / 2 + 1,
-            witness: topology.who.iter().find(works).copied(),
-            candidates: Vec::new(),
-        }
-    }
-
-    fn add(&mut self, at_ms: i64, event: Event) {
-        let at_us = u64::try_from(at_ms - self.from_ms).unwrap_or(0) * 1000;
-        let last_us = self.records.last().map_or(0, |last| last.at_us);
-        self.records.push(Record {
-            at_us: at_us.max(last_us),
-            event,
-        });
-    }
-
-    fn fact(&mut self, at_ms: i64, node: NodeNumber, fact: Fact) {
-        self.add(at_ms, Event::Node { node, fact });
-    }
-
-    pub(super) fn phase(&mut self, at_ms: i64, phase: Phase) {
-        self.add(at_ms, Event::Phase { phase });
-    }
-
-    /// The nodes run, as `cluster` says.
-    pub(super) fn begin(&mut self, cluster: &Cluster, already_out: &[&Fault]) {
-        let from_ms = self.from_ms;
-        self.phase(from_ms, Phase::Form);
-        for number in 0..self.topology.infos.len() as NodeNumber {
-            self.start(from_ms, number, RoleChange::Start);
-            let node = cluster.node(self.topology.who[usize::from(number)]);
-            if self.topology.infos[usize::from(number)]
-                .replica_of
-                .is_some()
-            {
-                let synced = Fact::FullResyncDone {
-                    id: ReplicationId::ZERO,
-                    offset: 0,
-                    keys: 0,
-                };
-                let is_synced = node.in_sync != Some(false);
-                let copies = Fact::SyncStarted { from: None };
-                self.fact(from_ms, number, if is_synced { synced } else { copies });
-            }
-            let ok = node.ok != Some(false);
-            let why = if ok {
-                StateReason::AllGood
-            } else {
-                StateReason::SlotOwnerFailed
+        let mut records = vec![phase(Phase::Form, 0), phase(Phase::Disturb, 0)];
+        for (sign, text) in lines {
+            let Ok(node) = NodeNumber::try_from(sign.who) else {
+                continue;
             };
-            self.fact(from_ms, number, Fact::ClusterState { ok, why });
+            let at_us = (sign.at_ms() - epoch_ms) as u64 * 1000;
+            let logged = Event::Logged {
+                node,
+                line: text.as_str().into(),
+            };
+            let started = (sign.line.said == Said::Starts).then_some(Event::Process {
+                node,
+                change: ProcessChange::Started,
+            });
+            let fact = self
+                .fact(sign.line.said)
+                .map(|fact| Event::Node { node, fact });
+            let events = [Some(logged), started, fact].into_iter().flatten();
+            records.extend(events.map(|event| Record { at_us, event }));
         }
-        for fault in already_out {
-            if let Some(number) = self.topology.number(fault.who) {
-                self.stop(from_ms, number, fault.what);
+        records.push(phase(Phase::Done, records.last().map_or(0, |it| it.at_us)));
+        let info = |who: Who| NodeInfo {
+            engine: self.nodes[who].version(&self.input).map(|it| it.engine()),
+            ..NodeInfo::new(self.name(who), self.node_id(who))
+        };
+        let nodes: Vec<NodeInfo> = (0..self.nodes.all.len().min(NodeNumber::MAX.into()))
+            .map(info)
+            .collect();
+        let header = Header {
+            schema_version: SCHEMA_VERSION,
+            drill: "incident".to_owned(),
+            question: None,
+            seed: 0,
+            world: LIVE_WORLD.to_owned(),
+            engine: nodes.iter().find_map(|it| it.engine).unwrap_or_default(),
+            node_timeout_ms: self
+                .timeout_ms
+                .unwrap_or(Config::default().cluster_node_timeout_ms),
+            config: BTreeMap::from_iter(
+                self.timeout_ms
+                    .map(|ms| ("cluster-node-timeout".to_owned(), ms.to_string())),
+            ),
+            zones: vec!["unknown".to_owned()],
+            nodes,
+            clients: Vec::new(),
+            epoch_ms,
+            converge_within_us: 0,
+            simulation: None,
+            expected: None,
+            servers: None,
+            evidence: BTreeSet::new(),
+        };
+        Trace { header, records }
+    }
+
+    /// The facts of which a line has all parts.
+    fn fact(&self, said: Said) -> Option<Fact> {
+        let id = |id| Some(self.node_id(self.nodes.with_id(id)?));
+        Some(match said {
+            Said::HearsFailed { id: node, from } => Fact::FailReceived {
+                node: id(node)?,
+                from: id(from)?,
+            },
+            Said::Clears { id: node, why } => Fact::FailCleared {
+                node: id(node)?,
+                why,
+            },
+            Said::Cannot(why) => Fact::FailoverUnable { why },
+            Said::Manual(how) => Fact::ManualFailoverAccepted { how },
+            Said::ManualAskedBy(by) => Fact::ManualFailoverRequested { by: id(by)? },
+            Said::ManualTimedOut => Fact::ManualFailoverTimedOut,
+            Said::LinkLost => Fact::MasterLinkLost,
+            _ => return None,
+        })
+    }
+
+    pub(super) fn measures(
+        &self,
+        trace: &Trace,
+        findings: &Findings,
+        episode: Option<&Episode>,
+    ) -> Measures {
+        let outage = |down: &Down| {
+            let end = down.absence.end;
+            ShardOutage {
+                shard: self.name(down.absence.who).to_owned(),
+                from_ms: (down.proof.start_ms() - trace.header.epoch_ms) as f64,
+                lasted_ms: down.proof.length_ms() as f64,
+                is_open: end.is_none(),
+                successor: end
+                    .and_then(End::successor)
+                    .map(|who| self.name(who).to_owned()),
+                failed_over: matches!(end, Some(End::Succeeded(_) | End::Replaced { .. })),
+                explanation: self.down(down),
+                ..ShardOutage::default()
             }
+        };
+        Measures {
+            outages: episode
+                .iter()
+                .flat_map(|it| &it.downs)
+                .map(outage)
+                .collect(),
+            ..Measures::of(trace, findings)
         }
     }
 
-    /// A process starts. It knows the roles and slots of the last time.
-    fn start(&mut self, at_ms: i64, number: NodeNumber, why: RoleChange) {
-        let infos = &self.topology.infos;
-        let info = &infos[usize::from(number)];
-        let change = ProcessChange::Started;
-        self.add(
-            at_ms,
-            Event::Process {
-                node: number,
-                change,
-            },
-        );
-        let started = Fact::Started {
-            id: info.id,
-            restored: true,
-            current_epoch: 0,
-            last_vote_epoch: 0,
+    pub(super) fn timeline(&self, episode: &Episode, course: &[Statement]) -> Timeline {
+        let margin_ms = ((episode.to_ms - episode.from_ms) / 4).max(2000);
+        let (from_ms, to_ms) = (episode.from_ms - margin_ms, episode.to_ms + margin_ms);
+        let share =
+            |at_ms: i64| ((at_ms - from_ms) as f64 / (to_ms - from_ms) as f64).clamp(0.0, 1.0);
+        let mut lanes: BTreeMap<Who, Vec<Bar>> = BTreeMap::new();
+        let mut add = |who, kind, from: i64, to: i64, text: String| {
+            if from <= to_ms && to >= from_ms {
+                lanes.entry(who).or_default().push(Bar {
+                    kind,
+                    from: share(from),
+                    to: share(to),
+                    text,
+                });
+            }
         };
-        self.fact(at_ms, number, started);
-        let is_master = !self.owners[usize::from(number)].is_empty();
-        let master = info
-            .replica_of
-            .filter(|_| !is_master)
-            .and_then(|master| infos.get(usize::from(master)));
-        let role = Fact::Role {
-            replica_of: master.map(|master| master.id),
-            why,
-        };
-        self.fact(at_ms, number, role);
-        for (owner, slots) in self.owners.clone().into_iter().enumerate() {
-            self.own(
-                at_ms,
-                number,
-                owner as NodeNumber,
-                slots,
-                SlotChange::Restored,
+        for (who, node) in self.nodes.logged() {
+            let own: Vec<_> = node
+                .within(from_ms - 600_000, to_ms + 600_000)
+                .iter()
+                .filter(|it| it.role != Role::Child)
+                .collect();
+            for same in own.chunk_by(|one, next| {
+                (one.pid, one.role) == (next.pid, next.role)
+                    && !super::processes::is_of_start(next.said)
+            }) {
+                let (first, last) = (same[0], same[same.len() - 1]);
+                let kind = if first.role == Role::Replica {
+                    BarKind::Replica
+                } else {
+                    BarKind::Master
+                };
+                if first.role == Role::Replica || same.iter().any(|it| node.is_master_in(it)) {
+                    add(who, kind, first.at_ms, last.at_ms, String::new());
+                }
+            }
+        }
+        for stop in &episode.stops {
+            add(
+                stop.from.who,
+                BarKind::StateFail,
+                stop.from.at_ms(),
+                stop.to.unwrap_or(stop.from).at_ms(),
+                String::new(),
             );
         }
-    }
-
-    /// In the view of a node, these slots have this owner now.
-    fn own(
-        &mut self,
-        at_ms: i64,
-        node: NodeNumber,
-        owner: NodeNumber,
-        slots: Vec<SlotRange>,
-        why: SlotChange,
-    ) {
-        if !slots.is_empty() {
-            let owned = Fact::SlotsOwned {
-                owner: Some(self.topology.infos[usize::from(owner)].id),
-                epoch: 0,
-                slots: slots.into(),
-                why,
-            };
-            self.fact(at_ms, node, owned);
+        for down in &episode.downs {
+            add(
+                down.absence.who,
+                BarKind::Down,
+                down.proof.start_ms(),
+                down.proof.to.at_ms(),
+                self.down(down),
+            );
         }
-    }
-
-    fn stop(&mut self, at_ms: i64, node: NodeNumber, what: What) {
-        self.is_out[usize::from(node)] = true;
-        let change = match what {
-            What::Died | What::Crashed | What::KilledForMemory => {
-                ProcessChange::Crashed(CrashKind::Kill)
-            }
-            What::ShutDown => ProcessChange::Crashed(CrashKind::Shutdown),
-            What::Silent | What::Unreachable => ProcessChange::Stalled(PauseKind::Sigstop),
-            What::CutOff => return,
-        };
-        self.add(at_ms, Event::Process { node, change });
-    }
-
-    /// Something happens to one or more nodes at the same time. `step` counts these events.
-    pub(super) fn fault_begins(&mut self, step: u16, group: &[&Fault]) {
-        let Some(first) = group.first() else { return };
-        let numbers = group
+        for (statement, sign) in course
             .iter()
-            .filter_map(|fault| self.topology.number(fault.who));
-        let mut nodes: Vec<NodeNumber> = numbers.collect();
-        nodes.sort_unstable();
-        let others =
-            (0..self.topology.infos.len() as NodeNumber).filter(|other| !nodes.contains(other));
-        let others: Vec<NodeNumber> = others.collect();
-        let links = nodes.iter().flat_map(|node| {
-            others
-                .iter()
-                .flat_map(|other| [(*node, *other), (*other, *node)])
-        });
-        let is_cut = first.what == What::CutOff;
-        let names = nodes
-            .iter()
-            .map(|node| self.topology.infos[usize::from(*node)].name.as_str());
-        let mut words = first.what.sentence(&names.collect::<Vec<&str>>());
-        if group.iter().any(|fault| fault.is_guess) {
-            words += "; the start is estimated";
-        }
-        let targets = FaultTargets {
-            cut: links.filter(|_| is_cut).collect(),
-            nodes: nodes.into(),
-            clients: Box::default(),
-            words,
-        };
-        self.add(
-            first.from_ms,
-            Event::fault_began(step, first.what.kind(), targets),
-        );
-    }
-
-    pub(super) fn fault_ends(&mut self, step: u16, at_ms: i64) {
-        self.add(at_ms, Event::FaultEnded { step });
-    }
-
-    pub(super) fn goes(&mut self, fault: &Fault) {
-        if let Some(node) = self.topology.number(fault.who) {
-            self.stop(fault.from_ms, node, fault.what);
-        }
-    }
-
-    pub(super) fn returns(&mut self, fault: &Fault) {
-        let (Some(node), Some(to_ms)) = (self.topology.number(fault.who), fault.to_ms) else {
-            return;
-        };
-        self.is_out[usize::from(node)] = false;
-        match fault.what {
-            What::Died | What::Crashed | What::KilledForMemory | What::ShutDown => {
-                self.start(to_ms, node, RoleChange::Start);
-            }
-            What::Silent | What::Unreachable => {
-                let change = ProcessChange::Resumed;
-                self.add(to_ms, Event::Process { node, change });
-            }
-            What::CutOff => {}
-        }
-    }
-
-    /// Writes what a line says. `cluster` does not include it yet.
-    pub(super) fn line(&mut self, line: &Line, cluster: &Cluster) {
-        let who = self.members.speaker(line);
-        let Some(node) = self.topology.number(who) else {
-            return;
-        };
-        let at_ms = line.at_ms;
-        self.elections[usize::from(who)].observe(line.said, at_ms);
-        let master = cluster.master_of(who, self.following, at_ms);
-        let translator = Translator {
-            members: self.members,
-            topology: self.topology,
-            needed: self.needed,
-        };
-        if line.said == (Said::State { ok: true }) {
-            for candidate in std::mem::take(&mut self.candidates) {
-                let master = cluster.master_of(candidate, self.following, at_ms);
-                self.promote(at_ms, candidate, master, false);
-            }
-        }
-        if let Some(fact) = translator.fact(line.said, cluster, master) {
-            if let (Fact::ClusterState { .. }, true) = (&fact, self.witness == Some(who)) {
-                self.echo(at_ms, &fact);
-            }
-            self.fact(at_ms, node, fact);
-        }
-        let fails = |id| {
-            self.members
-                .of(id)
-                .is_some_and(|failed| Some(failed) == master)
-        };
-        if let Said::MarksFailed(id) | Said::HearsFailed { id, .. } = line.said
-            && fails(id)
-            && cluster.node(who).in_sync == Some(false)
+            .flat_map(|it| it.signs.iter().map(move |sign| (it, sign)))
         {
-            // The server itself says so only when the failure has lasted for a while.
-            let why = FailoverObstacle::DataAge;
-            self.fact(at_ms, node, Fact::FailoverUnable { why });
+            let text = format!(
+                "{} {} {}",
+                self.time(*sign),
+                self.name(sign.who),
+                statement.deed.words
+            );
+            add(sign.who, BarKind::Line, sign.at_ms(), sign.at_ms(), text);
         }
-        if let Said::Grants { to, epoch } = line.said {
-            self.vote(at_ms, node, self.members.of(to), u64::from(epoch), cluster);
-        } else if let Said::Wins | Said::TakesOver = line.said {
-            self.promote(at_ms, who, master, line.said == Said::TakesOver);
-        } else if let Said::Follows(master) = line.said {
-            let master = self.members.of(master);
-            if let Some(master) = master.filter(|_| !self.owners[usize::from(node)].is_empty()) {
-                // No line shows when the new master took over.
-                self.promote(at_ms, master, Some(who), false);
-            }
-            // It learns who owns the slots now.
-            if let Some(master) = master.and_then(|master| self.topology.number(master)) {
-                let slots = self.owners[usize::from(master)].clone();
-                self.own(at_ms, node, master, slots, SlotChange::Claimed);
-            }
-        }
-    }
-
-    /// Nodes without logs have the same state as the others.
-    fn echo(&mut self, at_ms: i64, fact: &Fact) {
-        for number in 0..self.topology.infos.len() {
-            let member = self.members.get(self.topology.who[number]);
-            if member.runs.is_empty() && !self.is_out[number] {
-                self.fact(at_ms, number as NodeNumber, fact.clone());
-            }
-        }
-    }
-
-    fn vote(
-        &mut self,
-        at_ms: i64,
-        voter: NodeNumber,
-        to: Option<Who>,
-        epoch: u64,
-        cluster: &Cluster,
-    ) {
-        let id = |who: Who| self.topology.id(who);
-        let Some(candidate) = to else { return };
-        let master = cluster.master_of(candidate, self.following, at_ms);
-        let (Some(to), Some(number)) = (id(candidate), self.topology.number(candidate)) else {
-            return;
-        };
-        let granted = Fact::VoteGranted {
-            to,
-            master: Box::new(master.and_then(id).unwrap_or(NodeId::ZERO)),
-            epoch,
-        };
-        if self.members.get(candidate).runs.is_empty() {
-            if !self.candidates.contains(&candidate) {
-                self.candidates.push(candidate);
-            }
-            self.elections[usize::from(candidate)].epoch = epoch;
-        }
-        let election = &mut self.elections[usize::from(candidate)];
-        election.votes = election.votes.saturating_add(1);
-        let received = Fact::VoteReceived {
-            from: self.topology.infos[usize::from(voter)].id,
-            voter_epoch: epoch,
-            election_epoch: epoch,
-            votes: election.votes,
-        };
-        self.fact(at_ms, voter, granted);
-        self.fact(at_ms, number, received);
-    }
-
-    /// A replica becomes master, and takes over the slots of its old one.
-    fn promote(&mut self, at_ms: i64, who: Who, master: Option<Who>, is_takeover: bool) {
-        let Some(winner) = self.topology.number(who) else {
-            return;
-        };
-        let old = master.and_then(|master| self.topology.number(master));
-        let election = self.elections[usize::from(who)];
-        let how = if is_takeover {
-            FailoverKind::Takeover
-        } else {
-            election.how(at_ms)
-        };
-        let won = Fact::ElectionWon {
-            epoch: election.epoch,
-            votes: election.votes,
-            needed: self.needed,
-            master: master
-                .and_then(|master| self.topology.id(master))
-                .unwrap_or(NodeId::ZERO),
-            how,
-            offset: election.offset,
-        };
-        self.fact(at_ms, winner, won);
-        let role = Fact::Role {
-            replica_of: None,
-            why: RoleChange::Promoted,
-        };
-        self.fact(at_ms, winner, role);
-        if election.epoch > 0 {
-            let epoch = Fact::ConfigEpoch {
-                epoch: election.epoch,
-                why: EpochChange::Election,
-            };
-            self.fact(at_ms, winner, epoch);
-        }
-        let slots = old
-            .map(|old| std::mem::take(&mut self.owners[usize::from(old)]))
-            .unwrap_or_default();
-        self.owners[usize::from(winner)].extend(slots.iter().copied());
-        self.own(at_ms, winner, winner, slots.clone(), SlotChange::Promoted);
-        for number in 0..self.topology.infos.len() as NodeNumber {
-            if number != winner && !self.is_out[usize::from(number)] {
-                self.own(at_ms, number, winner, slots.clone(), SlotChange::Claimed);
-            }
-        }
-    }
-
-    /// Ends the log.
-    pub(super) fn end(mut self, to_ms: i64, name: &str, timeout_ms: i64) -> Trace {
-        self.phase(to_ms, Phase::Done);
-        let engine = self.topology.infos.iter().find_map(|info| info.engine);
-        Trace {
-            header: Header {
-                schema_version: SCHEMA_VERSION,
-                drill: name.to_owned(),
-                question: None,
-                seed: 0,
-                world: LIVE_WORLD.to_owned(),
-                engine: engine.unwrap_or_default(),
-                node_timeout_ms: timeout_ms,
-                config: BTreeMap::new(),
-                zones: vec!["unknown".to_owned()],
-                nodes: self.topology.infos.clone(),
-                clients: Vec::new(),
-                epoch_ms: self.from_ms,
-                converge_within_us: 0,
-                simulation: None,
-                expected: None,
-                servers: None,
-                evidence: Evidence::OF_LOG_FILES.iter().copied().collect(),
-            },
-            records: self.records,
+        let mut lanes: Vec<Lane> = lanes
+            .into_iter()
+            .map(|(who, bars)| Lane {
+                name: self.name(who).to_owned(),
+                bars,
+            })
+            .collect();
+        let is_down = |lane: &Lane| lane.bars.iter().any(|it| it.kind == BarKind::Down);
+        lanes.sort_by_key(|it| std::cmp::Reverse((is_down(it), it.bars.len())));
+        let left_out = lanes.len().saturating_sub(MOST_LANES);
+        lanes.truncate(MOST_LANES);
+        lanes.sort_by(|one, other| {
+            (one.name.len(), &one.name).cmp(&(other.name.len(), &other.name))
+        });
+        Timeline {
+            times: [from_ms, from_ms.midpoint(to_ms), to_ms].map(dates::time_of_day),
+            lanes,
+            left_out,
         }
     }
 }

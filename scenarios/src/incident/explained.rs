@@ -1,44 +1,52 @@
-//! The explanation of one outage.
+//! The explanation of one outage, or of logs that show none.
 
-use redrill_reports::measures::{FailoverHow, Measures};
-use redrill_reports::summary::{RunSummary, explanations};
-use redrill_reports::text::{counted, rough_time};
-use redrill_sim::TraceHash;
+use std::collections::BTreeMap;
+
+use redrill_reports::html::Timeline;
+use redrill_reports::measures::Measures;
+use redrill_reports::text::counted;
 use redrill_sim::checkers::{Findings, check};
+use redrill_sim::server_lines::words::Said;
 use redrill_sim::trace::Trace;
 
-use super::analysis::Told;
-use super::hidden::hide;
-use super::losses::losses;
-use super::reader::Logs;
-use super::signs::Source;
-use super::statements::statements;
-use super::timeout::{Knowledge, Timeout};
-use super::words::Said;
-use super::{Incidents, dates};
+use super::analysis::Analysis;
+use super::course::Statement;
+use super::deeds::Weight;
+use super::input::dates;
+use super::nodes::Sign;
+use super::outages::Episode;
 
 /// An outage, its causes, and the lines that show them.
 #[derive(Debug)]
 pub struct Incident {
-    /// The event log, as a simulated run has it.
+    /// The lines as an event log. It has no kind of evidence completely, so checkers and measures know nothing.
     pub trace: Trace,
     pub findings: Findings,
+    /// Only `outages` is known, and their lengths are lower bounds.
     pub measures: Measures,
     /// What was down, for how long and why, in a few sentences.
     pub explanations: Vec<String>,
     /// What happened, in the order of time.
     pub course: Vec<Evidence>,
-    /// What was probably lost.
+    /// What was lost, or may be.
     pub losses: Vec<Evidence>,
-    /// What the logs do not show, and what redrill assumes instead.
+    /// What is remarkable in the logs outside of all outages, in the order of time.
+    pub remarks: Vec<Evidence>,
+    /// What the logs do not show, and which log or option would.
     pub unknown: Vec<String>,
+    /// Which logs were read, and which were not.
+    pub read: Vec<String>,
     /// The lines that the statements rest on, and the others that say something, in the order of time.
     pub lines: Vec<LogLine>,
+    /// `None` without an outage.
+    pub timeline: Option<Timeline>,
+    /// When it began: `24 Dec 2026, 05:00:30`.
+    pub title: String,
     /// A part of file names: `2026-12-24T05-00-30`.
     pub name: String,
-    pub(super) told: Told,
-    /// Whether a node has loaded an append-only file.
-    pub(super) loads_aof: bool,
+    day: String,
+    /// The index of its episode.
+    pub(super) episode: Option<usize>,
 }
 
 /// A statement with the lines that it rests on.
@@ -47,7 +55,7 @@ pub struct Evidence {
     /// The time of the day; `None` if the statement is about the whole outage.
     pub time: Option<String>,
     pub text: String,
-    /// Whether no line shows this time.
+    /// Whether it follows from several lines and the protocol. Otherwise its lines say it. Nothing is guessed.
     pub is_guess: bool,
     /// File and line, as `n0.log:31`.
     pub lines: Vec<String>,
@@ -63,173 +71,239 @@ pub struct LogLine {
     pub text: String,
 }
 
-/// How long each phase of the longest failover took.
-fn phases(measures: &Measures) -> Option<String> {
-    let automatic = measures
-        .failovers
-        .iter()
-        .filter(|it| it.how == FailoverHow::Automatic);
-    let longest = automatic.max_by(|one, other| one.won_ms.total_cmp(&other.won_ms))?;
-    let (failed_ms, asked_ms) = (longest.fail_ms?, longest.election_start_ms?);
-    Some(format!(
-        "{} passed until {} was marked FAIL, which takes 1 to 2 x cluster-node-timeout, {} until {} asked for votes, and {} \
-         until it won.",
-        rough_time(failed_ms),
-        longest.node,
-        rough_time(asked_ms - failed_ms),
-        longest.promoted,
-        rough_time(longest.won_ms - asked_ms)
-    ))
-}
+/// What may explain an outage belongs to its story if it is at most so long before it, ms.
+const LEADS_MS: i64 = 300_000;
 
-/// The most lines that a page contains.
+/// Everything belongs to its story from this time before it, ms.
+const BEFORE_MS: i64 = 20_000;
+
+/// And until this time after it, ms: the old master returns.
+const AFTER_MS: i64 = 30_000;
+
+/// The most lines that a page contains, besides those that it cites.
 const MOST_LINES: usize = 2000;
 
-impl Incident {
-    /// `logs` has all lines of the episode.
-    pub(super) fn new(incidents: &Incidents, episode: usize, logs: &Logs) -> Self {
-        let analysis = &incidents.analysis;
-        let told = analysis.tell(episode, Some(&logs.lines));
-        let findings = check(&told.trace);
-        let measures = Measures::of(&told.trace, &findings);
-        let summary = RunSummary::judged(
-            None,
-            &told.trace,
-            TraceHash::of(&told.trace),
-            &findings,
-            measures.clone(),
-        );
-        let place = |source: &Source| incidents.place(*source);
-        let course = statements(analysis, &told, &logs.lines)
-            .into_iter()
-            .map(|statement| Evidence {
-                time: Some(dates::time_of_day(statement.at_ms)),
-                text: statement.text,
-                is_guess: statement.is_guess,
-                lines: statement.sources.iter().map(place).collect(),
-            });
-        let losses = losses(analysis, &told).into_iter().map(|loss| Evidence {
-            time: None,
-            text: loss.text,
-            is_guess: false,
-            lines: loss.sources.iter().map(place).collect(),
-        });
-        let mut explanations = explanations(&[summary]);
-        explanations.extend(phases(&measures));
-        Self {
-            explanations,
-            course: course.collect(),
-            losses: losses.collect(),
-            unknown: incidents.unknown(&told),
-            lines: incidents.log_lines(logs),
-            name: dates::file_name(told.origin_ms),
-            trace: told.trace.clone(),
-            findings,
-            measures,
-            loads_aof: logs
-                .lines
-                .iter()
-                .any(|line| line.said == Said::Loaded { from_aof: true }),
-            told,
-        }
-    }
+/// The most statements in a list. Those of the highest weight are kept.
+const MOST_STATEMENTS: usize = 500;
 
+impl Incident {
     /// The day of the outage, as `24 Dec 2026`.
     #[must_use]
     pub fn day(&self) -> String {
-        dates::day(self.told.origin_ms)
+        self.day.clone()
     }
 }
 
-impl Incidents {
-    /// The name of a line: `n0.log:31`.
-    fn place(&self, source: Source) -> String {
-        let file = match self.hides_addresses {
-            true => format!("log-{}", source.file + 1),
-            false => {
-                let shown = &self.files[source.file].shown;
-                shown.rsplit(['/', '\\']).next().unwrap_or(shown).to_owned()
-            }
+impl Analysis {
+    /// The time of which everything belongs to the story of an outage.
+    pub(super) fn window_ms(&self, index: usize) -> (i64, i64) {
+        let episode = &self.episodes[index];
+        let last_ms = self.episodes[..index]
+            .last()
+            .map_or(i64::MIN, |it| it.to_ms + 1);
+        let next_ms = self
+            .episodes
+            .get(index + 1)
+            .map_or(i64::MAX, |it| it.from_ms - 1);
+        (
+            (episode.from_ms - BEFORE_MS).max(last_ms),
+            (episode.to_ms + AFTER_MS).min(next_ms),
+        )
+    }
+
+    pub(super) fn course(&self, index: usize) -> Vec<Statement> {
+        let (from_ms, to_ms) = self.window_ms(index);
+        let began_ms = self.episodes[index].from_ms;
+        let least = |at_ms| match at_ms {
+            _ if at_ms < from_ms => Some(Weight::Leading),
+            _ if at_ms < began_ms - 1000 => Some(Weight::Remarkable),
+            _ => Some(Weight::Plain),
         };
-        format!("{file}:{}", source.line)
+        self.statements(began_ms - LEADS_MS, to_ms, least)
     }
 
-    fn log_lines(&self, logs: &Logs) -> Vec<LogLine> {
-        let mut lines: Vec<LogLine> = Vec::new();
-        for line in &logs.lines {
-            let source = logs.source(line);
-            let place = self.place(source);
-            if lines.last().is_some_and(|last| last.place == place) {
-                continue;
-            }
-            let text = logs
-                .texts
-                .get(&(source.file, source.line))
-                .map_or("", |text| text);
-            lines.push(LogLine {
-                place,
-                time: dates::time_of_day(line.at_ms),
-                text: if self.hides_addresses {
-                    hide(text)
-                } else {
-                    text.to_owned()
-                },
-            });
-        }
-        lines.truncate(MOST_LINES);
-        lines
+    /// The statements about the times without an outage.
+    fn remarks(&self) -> Vec<Statement> {
+        let least = |at_ms: i64| {
+            let next = self
+                .episodes
+                .partition_point(|it| it.to_ms + AFTER_MS < at_ms);
+            let is_told = self
+                .episodes
+                .get(next)
+                .is_some_and(|it| it.from_ms - BEFORE_MS <= at_ms);
+            (!is_told).then_some(Weight::Remarkable)
+        };
+        self.statements(i64::MIN, i64::MAX, least)
     }
 
-    /// What the logs do not say.
-    fn unknown(&self, told: &Told) -> Vec<String> {
-        let analysis = &self.analysis;
-        let mut unknown = Vec::new();
-        let Timeout { ms, how } = analysis.timeout;
-        let timeout = format!("cluster-node-timeout is not in the logs. redrill assumes {ms} ms");
-        match how {
-            Knowledge::Given => {}
-            Knowledge::Fits(count) => unknown.push(format!(
-                "{timeout}, which fits the time from {} to its detection. --config redis.conf gives the real value.",
-                counted(count as u64, "failure")
-            )),
-            Knowledge::Common => unknown.push(format!(
-                "{timeout}, the most common value that the logs do not exclude. --config redis.conf gives the real value."
-            )),
+    /// Explains an episode; without one, the whole logs.
+    pub(super) fn explain(&self, index: Option<usize>) -> Incident {
+        let episode = index.map(|index| &self.episodes[index]);
+        let course = index.map_or_else(Vec::new, |index| self.course(index));
+        let mut remarks = self.remarks();
+        remarks.retain(|it| {
+            course
+                .binary_search_by_key(&it.at_ms(), Statement::at_ms)
+                .is_err()
+        });
+        let explanations =
+            episode.map_or_else(|| self.overview(&remarks), |it| self.story(it, &course));
+        let downs = episode.iter().flat_map(|it| &it.downs);
+        let losses: Vec<_> = downs
+            .filter_map(|down| self.loss(down))
+            .take(MOST_STATEMENTS)
+            .collect();
+        let (from_ms, to_ms) = index.map_or_else(|| self.span_ms(), |index| self.window_ms(index));
+        let (course, remarks) = (Weighed::of(course), Weighed::of(remarks));
+        let cited = course
+            .signs()
+            .chain(remarks.signs())
+            .chain(losses.iter().flat_map(|it| it.1.clone()));
+        let lines = self.lines_of_page(cited, from_ms, to_ms);
+        let trace = self.event_log(&lines);
+        let findings = check(&trace);
+        let began_ms = episode.map_or(from_ms, |it| it.from_ms);
+        Incident {
+            measures: self.measures(&trace, &findings, episode),
+            explanations,
+            timeline: episode.map(|it| self.timeline(it, &course.kept)),
+            course: self.evidence(&course, began_ms),
+            losses: losses
+                .iter()
+                .map(|(text, signs)| self.cite(None, text.clone(), true, signs))
+                .collect(),
+            remarks: self.evidence(&remarks, began_ms),
+            unknown: episode.map_or_else(
+                || self.unknown_everywhere(),
+                |it: &Episode| self.unknown(it),
+            ),
+            read: self.what_was_read(),
+            lines: lines
+                .into_iter()
+                .map(|(sign, text)| self.log_line(sign, text))
+                .collect(),
+            title: format!(
+                "{}, {}",
+                self.day(began_ms),
+                &dates::time_of_day(began_ms)[..8]
+            ),
+            name: dates::file_name(began_ms),
+            day: self.day(began_ms),
+            episode: index,
+            trace,
+            findings,
         }
-        if told.faults.iter().flatten().any(|fault| fault.is_guess) {
-            unknown.push(
-                "When a node stopped answering is not in the logs either, because servers do not log suspicions at the \
-                 default level. redrill assumes the usual time before the first FAIL mark, 1.3 x cluster-node-timeout. The \
-                 real time can differ by a third of the node-timeout."
-                    .to_owned(),
+    }
+
+    /// The first sentences about logs that prove no outage.
+    fn overview(&self, remarks: &[Statement]) -> Vec<String> {
+        let mut heaviest: Vec<&Statement> = remarks.iter().collect();
+        heaviest.sort_by_key(|it| std::cmp::Reverse(it.deed.weight));
+        let mut sentences = self.first_sentences(heaviest.into_iter());
+        sentences.extend(self.open_slots());
+        sentences.push(match sentences.is_empty() {
+            true => "These logs show no outage, and no FAIL mark, election, restart, lost connection to a master or failed save. They \
+                     say nothing about other nodes or times, or about a pause that is shorter than the node-timeout.",
+            false => "These logs do not prove that a master was down, or that none was. The logs of a master and of its replicas \
+                      together would decide it for that shard.",
+        }.to_owned());
+        sentences
+    }
+
+    /// A statement names its day if that is not the one of the statement before, or at first of `title_ms`.
+    fn evidence(&self, statements: &Weighed, title_ms: i64) -> Vec<Evidence> {
+        let mut day = Some(self.day(title_ms));
+        let evidence = |it: &Statement| {
+            let signs: Vec<Sign> = it.signs.iter().chain(&it.last).copied().collect();
+            let today = self.day(it.at_ms());
+            let text = match day.replace(today.clone()) {
+                Some(before) if before == today => self.sentence(it),
+                _ => format!("({today}) {}", self.sentence(it)),
+            };
+            self.cite(Some(self.time(signs[0])), text, it.is_concluded, &signs)
+        };
+        let mut all: Vec<Evidence> = statements.kept.iter().map(evidence).collect();
+        if statements.left_out > 0 {
+            let text = format!(
+                "{} left out.",
+                counted(statements.left_out as u64, "more statement")
             );
+            all.push(self.cite(None, text, false, &[]));
         }
-        let versions = analysis.members.all.iter().filter_map(|it| it.version());
-        for version in versions.filter(|it| !it.is_known()) {
-            let sentence = format!("{}. redrill assumes its rules.", version.relation());
-            if !unknown.contains(&sentence) {
-                unknown.push(sentence);
-            }
+        all
+    }
+
+    fn cite(&self, time: Option<String>, text: String, is_guess: bool, signs: &[Sign]) -> Evidence {
+        Evidence {
+            time,
+            text,
+            is_guess,
+            lines: signs.iter().map(|it| self.place(&it.line)).collect(),
         }
-        let missing = analysis
-            .members
-            .all
+    }
+
+    /// Lines with their texts. A hidden text is replaced by our own words, if we have any.
+    fn lines_of_page(
+        &self,
+        cited: impl Iterator<Item = Sign>,
+        from_ms: i64,
+        to_ms: i64,
+    ) -> Vec<(Sign, String)> {
+        let first = self.nodes.logged().flat_map(|(who, node)| {
+            let lines = node
+                .within(from_ms, to_ms)
+                .iter()
+                .filter(|it| it.said != Said::Other);
+            lines
+                .take(MOST_LINES)
+                .map(move |line| Sign { who, line: *line })
+        });
+        let mut first: Vec<Sign> = first.collect();
+        first.sort_by_key(Sign::at_ms);
+        let all = first.into_iter().take(MOST_LINES).chain(cited);
+        let all: BTreeMap<_, Sign> = all
+            .map(|it| ((it.at_ms(), it.line.file, it.line.number, it.line.text), it))
+            .collect();
+        let with_text = |sign: Sign| match self.hides {
+            true => Some((
+                sign,
+                format!("{} {}", self.name(sign.who), self.deed(sign)?.words),
+            )),
+            false => Some((sign, self.input.text(&sign.line))),
+        };
+        all.into_values().filter_map(with_text).collect()
+    }
+
+    fn log_line(&self, sign: Sign, text: String) -> LogLine {
+        LogLine {
+            place: self.place(&sign.line),
+            time: self.time(sign),
+            text,
+        }
+    }
+}
+
+/// A list that is short enough to read.
+struct Weighed {
+    kept: Vec<Statement>,
+    left_out: usize,
+}
+
+impl Weighed {
+    fn of(mut kept: Vec<Statement>) -> Self {
+        let left_out = kept.len().saturating_sub(MOST_STATEMENTS);
+        if left_out > 0 {
+            kept.sort_by_key(|it| std::cmp::Reverse(it.deed.weight));
+            kept.truncate(MOST_STATEMENTS);
+            kept.sort_by_key(Statement::at_ms);
+        }
+        Self { kept, left_out }
+    }
+
+    fn signs(&self) -> impl Iterator<Item = Sign> {
+        self.kept
             .iter()
-            .filter(|member| member.runs.is_empty());
-        let missing: Vec<&str> = missing.map(|member| member.name.as_str()).collect();
-        if !missing.is_empty() {
-            let names = redrill_sim::words::list(&missing);
-            unknown.push(format!("The logs of {names} are missing. What the others say about them is all that is known."));
-        }
-        for (member, ahead_ms) in analysis.members.all.iter().zip(&analysis.clocks.ahead_ms) {
-            if *ahead_ms != 0 {
-                let (name, by) = (&member.name, ahead_ms.unsigned_abs() as f64 / 1000.0);
-                let way = if *ahead_ms > 0 { "ahead" } else { "behind" };
-                unknown.push(format!(
-                    "The clock of {name} is {by:.1} s {way}, as votes and FAIL messages show. Its times are corrected."
-                ));
-            }
-        }
-        unknown
+            .flat_map(|it| it.signs.iter().take(10).chain(&it.last).copied())
     }
 }

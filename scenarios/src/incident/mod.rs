@@ -1,64 +1,66 @@
 //! Explains real incidents from the logs of the servers.
 //!
-//! The logs are read twice. The first time only those lines are kept that say when outages were and which node wrote which
-//! log. The second time all lines of one outage are read. They become an event log as a simulated run has it, so reports,
-//! causes and timelines are the same. What only a simulator knows is missing there.
+//! Logs are never complete: nodes, times and kinds of lines are missing, and clocks differ. So a statement must follow from
+//! lines that are there, and never from lines that are not. Whatever does not follow is an `Option`, and is reported as
+//! unknown. We assume only that a filter treats lines of one kind alike: if a log has a later "Cluster state changed: ok",
+//! it would also have an earlier one. `truth` tests all this against real servers in the simulation.
+//!
+//! | step | files |
+//! | --- | --- |
+//! | find the lines of servers | `input` |
+//! | who wrote them, and by which clock | `processes`, `nodes`, `identity`, `masters`, `clocks` |
+//! | what follows from them | `clues`, `absences`, `lengths`, `outages`, `notables` |
+//! | put it into words | `deeds`, `course`, `story`, `losses`, `unknowns`, `explained`, `event_log` |
+//! | repeat it, with assumptions | `stand_in`, `drill` |
 
 #![expect(
     clippy::wildcard_enum_match_arm,
     reason = "each part looks for a few kinds of lines, and ignores all others"
 )]
 
+mod absences;
 mod analysis;
 mod clocks;
-mod cluster;
-mod dates;
+mod clues;
+mod course;
+mod deeds;
 mod drill;
-mod entry;
-mod episodes;
 mod event_log;
 mod explained;
-mod facts;
-mod faults;
-mod files;
-mod following;
-mod hidden;
+mod identity;
+mod input;
+mod lengths;
 mod losses;
-mod members;
-mod reader;
-mod signs;
-mod statements;
-mod timeout;
-mod topology;
+mod masters;
+mod names;
+mod nodes;
+mod notables;
+mod outages;
+mod processes;
+mod stand_in;
+mod story;
+#[cfg(test)]
+mod truth;
+mod unknowns;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use redrill_reports::measures::Measures;
-use redrill_sim::checkers::check;
-use redrill_sim::server_lines::{phrases, words};
+use redrill_sim::server_lines::words::Said;
 
 use crate::import::{ImportError, NodeSettings, RealCluster};
+use absences::End;
 use analysis::Analysis;
-use files::LogFile;
-use reader::{Keep, Logs};
+use input::{Input, Role, Stream, dates};
+use outages::Episode;
 
 pub use drill::{RepeatError, Repetition};
 pub use explained::{Evidence, Incident, LogLine};
 
-/// If the logs show more outages, only the longest ones are measured.
-const MOST_OUTAGES: usize = 2000;
-
-/// The longest node-timeout that is possible, ms.
-const LONGEST_TIMEOUT_MS: i64 = 86_400_000;
-
 /// The logs of a cluster, and the outages that they show.
 #[derive(Debug)]
 pub struct Incidents {
-    files: Vec<LogFile>,
     analysis: Analysis,
     outages: Vec<Outage>,
-    hides_addresses: bool,
-    settings: NodeSettings,
 }
 
 /// What is known besides the logs.
@@ -70,6 +72,8 @@ pub struct Knowledge {
     pub settings: NodeSettings,
     /// Use names and texts that say nothing about the network.
     pub hides_addresses: bool,
+    /// The field or column that names the node in an export, if it is none of the usual ones.
+    pub node_field: Option<String>,
 }
 
 impl Knowledge {
@@ -87,15 +91,15 @@ impl Knowledge {
 pub struct Outage {
     /// When it began, by the clocks of the servers, ms.
     from_ms: i64,
+    day: String,
+    /// The longest time for which the logs prove that a shard was down. It may have been longer.
     pub lasted_ms: f64,
-    /// Whether the logs end before it does.
+    /// Whether the logs do not show its end.
     pub is_open: bool,
-    /// The masters that failed.
+    /// The masters that were down. If the logs prove that of none, those whose cluster state was fail.
     pub shards: Vec<String>,
-    /// The replicas that took over.
+    /// The replicas that are known to have taken over.
     pub successors: Vec<String>,
-    /// The index of its episode.
-    episode: usize,
 }
 
 /// Why there is nothing to explain.
@@ -105,7 +109,7 @@ pub enum IncidentError {
     Unreadable { file: String, error: std::io::Error },
     #[error(
         "these files contain no lines of a Redis or Valkey server. redrill reads the logs of servers, also as kubectl, \
-         docker compose and journalctl print them"
+         docker compose and journalctl print them, and as log services export them in JSON or CSV"
     )]
     NoServer,
     #[error(
@@ -119,13 +123,16 @@ pub enum IncidentError {
         "{0:?} is no time. Write it as in the logs, for example \"24 Dec 2026 05:00\", or only 05:00:36"
     )]
     NoTime(String),
+    /// No log is that of a single node. The text says which lines show it, and the way out.
+    #[error("{0}")]
+    Mixed(String),
 }
 
 impl Outage {
     /// The day, as `24 Dec 2026`.
     #[must_use]
     pub fn day(&self) -> String {
-        dates::day(self.from_ms)
+        self.day.clone()
     }
 
     /// The time of the day, as `05:00:36.374`.
@@ -136,51 +143,27 @@ impl Outage {
 }
 
 impl Incidents {
-    /// Reads the logs. A folder stands for all files in it; `-` is standard input.
+    /// Reads the logs. A folder stands for all files in it and in its folders; `-` is standard input.
     ///
     /// # Errors
     /// [`IncidentError`] if a file cannot be read, or if no log is that of a cluster.
     pub fn read(paths: &[PathBuf], known: &Knowledge) -> Result<Self, IncidentError> {
-        let mut files = Vec::new();
-        for path in paths {
-            let unreadable = |error| IncidentError::Unreadable {
-                file: path.display().to_string(),
-                error,
-            };
-            for file in inside(path).map_err(unreadable)? {
-                files.push(LogFile::new(&file).map_err(unreadable)?);
-            }
+        let (input, mut streams) = Input::read(paths, known.node_field.as_deref())?;
+        keep_cluster(&input, &mut streams)?;
+        let analysis = Analysis::new(input, streams, known);
+        if analysis.nodes.logged().next().is_none() {
+            return Err(analysis
+                .mixed()
+                .next()
+                .map_or(IncidentError::NoServer, IncidentError::Mixed));
         }
-        let unreadable = |(file, error): (usize, _)| IncidentError::Unreadable {
-            file: files[file].shown.clone(),
-            error,
-        };
-        let logs = Logs::read(&files, &Keep::Landmarks).map_err(unreadable)?;
-        check_kind(&logs)?;
-        let names: Vec<&str> = files.iter().map(|file| &*file.log).collect();
-        let nodes = known.nodes.as_ref().map_or(&[][..], RealCluster::nodes);
-        let timeout_ms = known
-            .settings
-            .get("cluster-node-timeout")
-            .and_then(|ms| ms.parse::<i64>().ok())
-            .map(|ms| ms.clamp(1, LONGEST_TIMEOUT_MS));
-        let mut analysis = Analysis::new(logs, &names, nodes, timeout_ms);
-        if known.hides_addresses {
-            analysis.hide();
-        }
-        let mut longest: Vec<usize> = (0..analysis.episodes.len()).collect();
-        longest.sort_by_key(|episode| std::cmp::Reverse(analysis.episodes[*episode].length_ms()));
-        longest.truncate(MOST_OUTAGES);
-        longest.sort_unstable();
-        let outages = longest
-            .into_iter()
-            .filter_map(|episode| outage(&analysis, episode));
+        let outages = analysis
+            .episodes
+            .iter()
+            .map(|episode| outage(&analysis, episode));
         Ok(Self {
             outages: outages.collect(),
-            files,
             analysis,
-            hides_addresses: known.hides_addresses,
-            settings: known.settings.clone(),
         })
     }
 
@@ -206,9 +189,8 @@ impl Incidents {
         let at_ms =
             dates::given(time, last_ms).ok_or_else(|| IncidentError::NoTime(time.to_owned()))?;
         let distance_ms = |index: &usize| {
-            let outage = &self.outages[*index];
-            let to_ms = outage.from_ms + outage.lasted_ms as i64;
-            (outage.from_ms - at_ms).max(at_ms - to_ms).max(0)
+            let episode = &self.analysis.episodes[*index];
+            (episode.from_ms - at_ms).max(at_ms - episode.to_ms).max(0)
         };
         Ok((0..self.outages.len()).min_by_key(distance_ms))
     }
@@ -216,46 +198,21 @@ impl Incidents {
     /// Explains an outage. `index` is that in [`Self::outages`].
     ///
     /// # Errors
-    /// [`IncidentError::Unreadable`] if a file cannot be read again.
+    /// None, since all logs are read only once.
     pub fn explain(&self, index: usize) -> Result<Incident, IncidentError> {
-        let episode = self.outages[index].episode;
-        let (from_ms, to_ms) = self.analysis.window_of(episode);
-        let members = &self.analysis.members;
-        let ahead_ms = |run: usize| self.analysis.clocks.ahead_ms[usize::from(members.of_run[run])];
-        let times = (0..self.analysis.logs.runs.len())
-            .map(|run| (from_ms + ahead_ms(run), to_ms + ahead_ms(run)));
-        let times: Vec<(i64, i64)> = times.collect();
-        let mut logs = Logs::read(&self.files, &Keep::Times(&times)).map_err(|(file, error)| {
-            IncidentError::Unreadable {
-                file: self.files[file].shown.clone(),
-                error,
-            }
-        })?;
-        self.analysis.clocks.correct(&mut logs, members);
-        Ok(Incident::new(self, episode, &logs))
+        Ok(self.analysis.explain(Some(index)))
+    }
+
+    /// What was read, and what is remarkable outside of all outages. This is the result for logs without an outage.
+    #[must_use]
+    pub fn overview(&self) -> Incident {
+        self.analysis.explain(None)
     }
 
     /// The time that the logs cover, and the number of nodes.
     #[must_use]
     pub fn covers(&self) -> (String, usize) {
-        let runs = || self.analysis.logs.runs.iter();
-        let first_ms = runs().map(|run| run.first_ms).min().unwrap_or(0);
-        let last_ms = runs().map(|run| run.last_ms).max().unwrap_or(0);
-        let time = |ms| dates::time_of_day(ms)[..8].to_owned();
-        let until = match dates::is_same_day(first_ms, last_ms) {
-            true => time(last_ms),
-            false => format!("{} {}", dates::day(last_ms), time(last_ms)),
-        };
-        let nodes = self
-            .analysis
-            .members
-            .all
-            .iter()
-            .filter(|member| !member.runs.is_empty());
-        (
-            format!("{} {} to {until}", dates::day(first_ms), time(first_ms)),
-            nodes.count(),
-        )
+        (self.analysis.span(), self.analysis.nodes.logged().count())
     }
 }
 
@@ -267,69 +224,56 @@ pub fn nodes(text: &str, shown: &str) -> Result<RealCluster, ImportError> {
     RealCluster::parse(text, shown)
 }
 
-/// The files in a folder, or the file itself.
-fn inside(path: &Path) -> std::io::Result<Vec<PathBuf>> {
-    if !path.is_dir() {
-        return Ok(vec![path.to_owned()]);
-    }
-    let entries: Result<Vec<_>, _> = path.read_dir()?.collect();
-    let files = entries?.into_iter().map(|entry| entry.path());
-    let mut files: Vec<PathBuf> = files.filter(|path| path.is_file()).collect();
-    files.sort();
-    Ok(files)
+/// Leaves out the logs of Sentinels and of single servers.
+fn keep_cluster(input: &Input, streams: &mut Vec<Stream>) -> Result<(), IncidentError> {
+    let mut why = IncidentError::NoServer;
+    streams.retain(|stream| {
+        let is_alone = |said| matches!(said, Said::Mode(mode) if input.known.texts.get_index(mode.into()).is_some_and(|it| &**it == "standalone"));
+        let mut lines = stream.lines.iter();
+        if lines.clone().any(|it| it.said.is_about_cluster()) {
+            return true;
+        } else if lines.clone().any(|it| it.role == Role::Sentinel) {
+            why = IncidentError::Sentinel;
+        } else if !lines.any(|it| is_alone(it.said)) {
+            return true;
+        } else if !matches!(why, IncidentError::Sentinel) {
+            why = IncidentError::SingleServer;
+        }
+        false
+    });
+    if streams.is_empty() { Err(why) } else { Ok(()) }
 }
 
-fn check_kind(logs: &Logs) -> Result<(), IncidentError> {
-    let has = |mode: &str| {
-        logs.runs
-            .iter()
-            .any(|run| run.mode.as_deref() == Some(mode))
+fn outage(analysis: &Analysis, episode: &Episode) -> Outage {
+    let names = |nodes: Vec<nodes::Who>| {
+        let mut names: Vec<String> = nodes
+            .into_iter()
+            .map(|who| analysis.name(who).to_owned())
+            .collect();
+        names.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+        names.dedup();
+        names
     };
-    let speaks_of_cluster = || logs.lines.iter().any(|line| line.said.is_about_cluster());
-    if logs.runs.is_empty() {
-        Err(IncidentError::NoServer)
-    } else if has("cluster") || speaks_of_cluster() {
-        Ok(())
-    } else if has("sentinel") || logs.runs.iter().any(reader::Run::is_sentinel) {
-        Err(IncidentError::Sentinel)
-    } else if has("standalone") {
-        Err(IncidentError::SingleServer)
-    } else {
-        Ok(())
+    let absences = || episode.downs.iter().map(|it| &it.absence);
+    let stopped = episode
+        .stops
+        .iter()
+        .filter(|it| it.is_outage() && episode.downs.is_empty());
+    Outage {
+        from_ms: episode.from_ms,
+        day: analysis.day(episode.from_ms),
+        lasted_ms: episode.least_ms() as f64,
+        is_open: episode.is_open(),
+        shards: names(
+            absences()
+                .map(|it| it.who)
+                .chain(stopped.map(|it| it.from.who))
+                .collect(),
+        ),
+        successors: names(
+            absences()
+                .filter_map(|it| it.end.and_then(End::successor))
+                .collect(),
+        ),
     }
-}
-
-/// `None` if the cluster served all the time.
-fn outage(analysis: &Analysis, episode: usize) -> Option<Outage> {
-    let told = analysis.tell(episode, None);
-    let measures = Measures::of(&told.trace, &check(&told.trace));
-    let has_cause = measures
-        .outages
-        .iter()
-        .any(|outage| !outage.reason.is_knock_on());
-    let causes = measures
-        .outages
-        .iter()
-        .filter(|outage| !has_cause || !outage.reason.is_knock_on());
-    let causes: Vec<_> = causes.collect();
-    let first_ms = causes
-        .iter()
-        .map(|outage| outage.from_ms)
-        .reduce(f64::min)?;
-    let ends = causes
-        .iter()
-        .map(|outage| outage.from_ms + outage.lasted_ms);
-    let mut shards: Vec<String> = causes.iter().map(|outage| outage.shard.clone()).collect();
-    shards.sort_by_key(|name| (name.len(), name.clone()));
-    Some(Outage {
-        from_ms: told.origin_ms + first_ms as i64,
-        lasted_ms: ends.fold(0.0, f64::max) - first_ms,
-        is_open: causes.iter().any(|outage| outage.is_open),
-        shards,
-        successors: causes
-            .iter()
-            .filter_map(|outage| outage.successor.clone())
-            .collect(),
-        episode,
-    })
 }

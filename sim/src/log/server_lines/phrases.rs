@@ -1,4 +1,4 @@
-//! What servers say in their logs: Redis 6.2 to 8.8 and Valkey 7.2 to 9.1, at the default log level.
+//! What servers say in their logs: Redis 3.0 to 8.8 and Valkey 7.2 to 9.1, at the default log level.
 
 use std::collections::BTreeMap;
 
@@ -49,112 +49,27 @@ impl Known {
     /// What a line means; `None` if it says nothing about failures.
     pub fn read(&mut self, line: &[u8]) -> Option<Said> {
         self.life(line)
+            .or_else(|| self.replication(line))
             .or_else(|| self.failure(line))
             .or_else(|| self.election(line))
-            .or_else(|| self.replication(line))
+            .or_else(|| self.slots(line))
     }
 
-    fn life(&mut self, line: &[u8]) -> Option<Said> {
-        if let Some(rest) = after(line, &["oO0OoO0OoO0Oo "]) {
-            return find(rest, b" is starting").map(|_| Said::Starts);
+    fn slots(&mut self, line: &[u8]) -> Option<Said> {
+        let slot = |text| u16::try_from(number(text)?).ok();
+        if let Some(rest) = after(line, &["Migrating slot ", "Importing slot "]) {
+            return Some(Said::OpensSlot {
+                slot: slot(rest)?,
+                peer: self.id(between(rest, b" node ")?)?.0,
+                imports: line.starts_with(b"I"),
+            });
         }
-        for (start, server) in [("Redis version=", "redis "), ("Valkey version=", "valkey ")] {
-            if let Some(version) = after(line, &[start]) {
-                let version = version.split(|byte| *byte == b',').next()?;
-                return Some(Said::Version(
-                    self.text(&[server.as_bytes(), version].concat())?,
-                ));
-            }
-        }
-        if let Some(mode) = after(line, &["Running mode="]) {
-            // The port is in the same line, see `port`.
-            return Some(Said::Mode(
-                self.text(mode.split(|byte| *byte == b',').next()?)?,
-            ));
-        }
-        if let Some(id) = after(line, &["Node configuration loaded, I'm "]) {
-            let (id, _) = self.id(id)?;
-            return Some(Said::Is { id, is_new: false });
-        }
-        if let Some(id) = after(
-            line,
-            &[
-                "No cluster configuration found, I'm ",
-                "Node hard reset, now I'm ",
-            ],
-        ) {
-            let (id, _) = self.id(id)?;
-            return Some(Said::Is { id, is_new: true });
-        }
-        said(
-            line,
-            &[
-                (
-                    &[
-                        "Ready to accept connections",
-                        "The server is now ready to accept connections",
-                    ],
-                    Said::Ready,
-                ),
-                (&["DB loaded from disk"], Said::Loaded { from_aof: false }),
-                (
-                    &[
-                        "DB loaded from append only file",
-                        "DB loaded from base file",
-                        "DB loaded from incr file",
-                    ],
-                    Said::Loaded { from_aof: true },
-                ),
-                (
-                    &[
-                        "DB saved on disk",
-                        "Background saving terminated with success",
-                    ],
-                    Said::Saved,
-                ),
-                (
-                    &[
-                        "User requested shutdown",
-                        "Received SIGTERM scheduling",
-                        "Received SIGINT scheduling",
-                        "Received shutdown signal",
-                    ],
-                    Said::ShutsDown,
-                ),
-                (
-                    &[
-                        "=== REDIS BUG REPORT START",
-                        "=== VALKEY BUG REPORT START",
-                        "Out Of Memory allocating",
-                        "Redis aborting for OUT OF MEMORY",
-                        "Valkey aborting for OUT OF MEMORY",
-                        "Can't persist AOF",
-                        "Can't recover from AOF write error",
-                        "Fatal error loading the DB",
-                    ],
-                    Said::Crashes,
-                ),
-                (
-                    &["Redis is now ready to exit", "Valkey is now ready to exit"],
-                    Said::Exits,
-                ),
-                (&["Killed process "], Said::KilledForMemory),
-                (
-                    &["Asynchronous AOF fsync is taking too long"],
-                    Said::DiskIsSlow,
-                ),
-                (
-                    &[
-                        "Can't save in background",
-                        "Background saving error",
-                        "Write error saving DB",
-                        "Error writing to the AOF file",
-                        "Short write while writing to the AOF file",
-                    ],
-                    Said::CannotSave,
-                ),
-            ],
-        )
+        let closes = [
+            "Assigning slot ",
+            "configEpoch updated after importing slot ",
+            "ConfigEpoch updated after importing slot ",
+        ];
+        Some(Said::ClosesSlot(slot(after(line, &closes)?)?))
     }
 
     fn failure(&mut self, line: &[u8]) -> Option<Said> {
@@ -240,7 +155,14 @@ impl Known {
                 self.id(between(rest, b"my old primary is ")?)?.0,
             ));
         }
-        if let Some(by) = after(line, &["Manual failover requested by replica "]) {
+        if let Some(needed) = after(line, &["Needed quorum: "]) {
+            return Some(Said::Counts {
+                votes: u16::try_from(number(between(needed, b"so far: ")?)?).ok()?,
+                needed: u16::try_from(number(needed)?).ok()?,
+            });
+        }
+        if let Some(by) = after(line, &["Manual failover requested by "]) {
+            let by = after(by, &["replica ", "slave "])?;
             return Some(Said::ManualAskedBy(self.id(by)?.0));
         }
         if let Some(why) = after(line, &["Currently unable to failover: "]) {
@@ -320,7 +242,7 @@ fn refusal(line: &[u8]) -> Option<Refusal> {
     found.next_back().map(|(_, why)| *why)
 }
 
-fn epoch_of(text: &[u8]) -> Option<u32> {
+pub(super) fn epoch_of(text: &[u8]) -> Option<u32> {
     u32::try_from(number(text)?).ok()
 }
 

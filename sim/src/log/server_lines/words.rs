@@ -14,8 +14,13 @@ pub type History = u32;
 /// The meaning of a line. It is small, because a long log has millions of them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Said {
+    /// Nothing about failures. It only shows that the process ran, and its role.
+    Other,
+
     // -- life
     Starts,
+    /// A warning that a server writes only while it starts.
+    Boots,
     /// `redis 7.4.7`
     Version(Text),
     /// `cluster`, `standalone` or `sentinel`.
@@ -30,15 +35,31 @@ pub enum Said {
     Loaded {
         from_aof: bool,
     },
+    /// The number of keys in a snapshot that it has loaded, from its disk or from its master.
+    LoadedKeys(u64),
+    /// It, or its child process, has written a snapshot.
     Saved,
+    /// It has noticed that its child process has written a snapshot.
+    SaveDone,
+    /// A background save failed. `signal` ended the child process.
+    SaveFailed {
+        signal: Option<u8>,
+    },
+    /// Why a snapshot could not be written.
+    CannotSave,
+    /// Why `nodes.conf` could not be written.
+    CannotSaveState,
+    AofFails,
+    AofWorks,
+    DiskIsSlow,
+    /// It got SIGTERM or SIGINT.
+    Signalled {
+        is_term: bool,
+    },
     /// It was asked to end.
     ShutsDown,
-    /// It ended in order.
-    Exits,
-    /// It ended because of a bug, or because it got no memory.
-    Crashes,
-    /// The kernel ended it because the machine had no memory left.
-    KilledForMemory,
+    /// The last words of a process.
+    Ends(Ending),
 
     // -- failures
     State {
@@ -83,6 +104,11 @@ pub enum Said {
         epoch: u32,
         why: Refusal,
     },
+    /// How many votes it has, and how many it needs.
+    Counts {
+        votes: u16,
+        needed: u16,
+    },
     Wins,
     TakesOver,
     /// The master that it replaced.
@@ -93,11 +119,10 @@ pub enum Said {
     ManualTimedOut,
 
     // -- roles and replication
-    /// The role in the line is another one than in the lines before.
-    Role {
-        is_replica: bool,
-    },
+    /// It replicates this node, which has taken the slots that it or its master had.
     Follows(Id),
+    /// It leaves its master for one without replicas.
+    Migrates(Id),
     PeerFollows {
         id: Id,
         master: Id,
@@ -106,22 +131,41 @@ pub enum Said {
     Replaced {
         old: Id,
         new: Id,
+        epoch: u32,
     },
     /// It connects to its master at this address.
     Connects(Text),
     LinkLost,
-    /// Its master does not answer while it tries to connect.
-    CannotConnect,
+    /// It cannot connect to its master. `is_refused`: the host answers, but no process listens.
+    CannotConnect {
+        is_refused: bool,
+    },
+    /// Its master does not accept its password.
+    CannotAuthenticate,
+    /// Its master has answered on a new connection.
+    Answered,
     /// The connection to a replica at this address is gone.
     ReplicaLost(Text),
     /// It asks its master to continue this history.
-    Continues(History),
+    Continues {
+        history: History,
+        offset: u64,
+    },
     /// It copies all data of the master with this history.
-    Copies(History),
+    Copies {
+        history: History,
+        offset: u64,
+    },
+    /// Its master continues the replication under this id.
+    Adopts(History),
     InSync {
         full: bool,
     },
-    ReplicaAsks(Text),
+    /// It sends a replica its history from this offset on.
+    Resumes {
+        offset: u64,
+    },
+    BacklogTooSmall,
     /// A replica asked for a history that this master does not have.
     AskedFor(History),
     /// A replica has more data than this master had at its promotion.
@@ -137,19 +181,36 @@ pub enum Said {
     },
     ReplicaTooFarBehind,
     CopyFailed,
-    DiskIsSlow,
-    CannotSave,
+
+    // -- slots
+    /// A slot begins to move to or from another node.
+    OpensSlot {
+        slot: u16,
+        peer: Id,
+        imports: bool,
+    },
+    /// A slot that was moving has its owner.
+    ClosesSlot(u16),
+}
+
+/// Why a process ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Ending {
+    InOrder,
+    Signal(u8),
+    Assertion,
+    Panic,
+    OutOfMemory,
+    /// The kernel ended it because the machine or its cgroup had no memory left.
+    KilledForMemory,
+    CannotReadStateFile,
+    CannotWriteStateFile,
+    CannotWriteAof,
+    CannotLoadData,
+    CannotListen,
 }
 
 impl Said {
-    /// Whether the line says that a single node failed or restarted, in contrast to the state of the cluster.
-    pub const fn is_about_failed_node(self) -> bool {
-        matches!(
-            self,
-            Self::MarksFailed(_) | Self::HearsFailed { .. } | Self::Starts
-        )
-    }
-
     /// The other nodes that the line is about.
     #[expect(
         clippy::wildcard_enum_match_arm,
@@ -166,6 +227,8 @@ impl Said {
             | Self::Grants { to: id, .. }
             | Self::Refuses { to: id, .. }
             | Self::ManualAskedBy(id)
+            | Self::Replaces(id)
+            | Self::Migrates(id)
             | Self::Follows(id) => [Some(id), None],
             _ => [None, None],
         }
@@ -180,24 +243,6 @@ impl Said {
                 | Self::MarksFailed(_)
                 | Self::HearsFailed { .. }
                 | Self::Grants { .. }
-        )
-    }
-
-    /// Whether the line helps to find outages or to say who is who. Only these are kept of a whole log.
-    pub const fn is_landmark(self) -> bool {
-        !matches!(
-            self,
-            Self::Version(_)
-                | Self::Mode(_)
-                | Self::Saved
-                | Self::Minority
-                | Self::Reports { .. }
-                | Self::Withdraws { .. }
-                | Self::Suspects(_)
-                | Self::ReplicaTooFarBehind
-                | Self::CopyFailed
-                | Self::DiskIsSlow
-                | Self::CannotSave
         )
     }
 }

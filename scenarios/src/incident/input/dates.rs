@@ -4,9 +4,17 @@ use time::{Date, Month, OffsetDateTime};
 
 const DAY_MS: i64 = 86_400_000;
 
+/// Time zones differ by multiples of this.
+const ZONE_MS: i64 = 900_000;
+
+/// The difference of time zones that is nearest to a difference of times.
+pub(crate) const fn nearest_zones_ms(by_ms: i64) -> i64 {
+    (by_ms + ZONE_MS / 2).div_euclid(ZONE_MS) * ZONE_MS
+}
+
 /// Reads the date at the start of a text, in any form in which servers and log collectors write it: `24 Dec 2026
 /// 05:00:36.374`, `2026-12-24T05:00:36.374Z`, or ms since 1970. Returns the rest too.
-pub(super) fn parse(text: &[u8]) -> Option<(i64, &[u8])> {
+pub(crate) fn parse(text: &[u8]) -> Option<(i64, &[u8])> {
     let (number, rest) = digits(text)?;
     match (rest, number) {
         ([b' ', rest @ ..], 1..=31) => {
@@ -37,11 +45,17 @@ fn iso(text: &[u8]) -> Option<(i64, &[u8])> {
     Some((day_ms(year, month, day)? + clock_ms, &rest[zone.count()..]))
 }
 
-/// `Dec 24 05:00:36`, as syslog and journald write it. The year is the last one in which the time is not after `latest_ms`.
-pub(super) fn without_year(text: &[u8], latest_ms: i64) -> Option<(i64, &[u8])> {
-    let month = month(text.get(..3)?)?;
-    let rest = text.get(3..)?.strip_prefix(b" ")?;
-    let (day, rest) = digits(rest.strip_prefix(b" ").unwrap_or(rest))?;
+/// `Dec 24 05:00:36` of syslog and journald, or `24 Dec 05:00:36.374` of Redis 3 and 4. To put lines in order, they get the
+/// last year in which the time is not after `latest_ms`.
+pub(crate) fn without_year(text: &[u8], latest_ms: i64) -> Option<(i64, &[u8])> {
+    let (month, day, rest) = match digits(text) {
+        Some((day, rest)) => (month(rest.get(1..4)?)?, day, rest.get(4..)?),
+        None => {
+            let month = month(text.get(..3)?)?;
+            let (day, rest) = digits(text.get(3..)?.trim_ascii_start())?;
+            (month, day, rest)
+        }
+    };
     let (clock_ms, rest) = clock(rest.strip_prefix(b" ")?)?;
     let latest = i64::from(date_of(latest_ms).year());
     // The clocks of two machines can differ a little. On 29 February, the year before may not have that day.
@@ -79,7 +93,7 @@ fn clock(text: &[u8]) -> Option<(i64, &[u8])> {
 }
 
 /// Reads what a person writes after `--at`: a time as in the logs, or only `05:00` or `05:00:36` on the day of `near_ms`.
-pub(super) fn given(text: &str, near_ms: i64) -> Option<i64> {
+pub(crate) fn given(text: &str, near_ms: i64) -> Option<i64> {
     let text = text.trim();
     let whole = |found: (i64, &[u8])| found.1.is_empty().then_some(found.0);
     let with_seconds = [text.to_owned(), format!("{text}:00")];
@@ -87,19 +101,25 @@ pub(super) fn given(text: &str, near_ms: i64) -> Option<i64> {
     texts.find_map(|text| {
         let clock_ms = clock(text).and_then(whole);
         let day_ms = near_ms.div_euclid(DAY_MS) * DAY_MS;
-        (clock_ms.map(|clock_ms| day_ms + clock_ms)).or_else(|| parse(text).and_then(whole))
+        (clock_ms.map(|clock_ms| day_ms + clock_ms))
+            .or_else(|| parse(text).and_then(whole))
+            .or_else(|| without_year(text, near_ms + 180 * DAY_MS).and_then(whole))
     })
 }
 
 /// `24 Dec 2026`
-pub(super) fn day(at_ms: i64) -> String {
+pub(crate) fn day(at_ms: i64) -> String {
+    format!("{} {}", day_without_year(at_ms), date_of(at_ms).year())
+}
+
+/// `24 Dec`
+pub(crate) fn day_without_year(at_ms: i64) -> String {
     let date = date_of(at_ms);
-    let month = date.month().to_string();
-    format!("{} {} {}", date.day(), &month[..3], date.year())
+    format!("{} {}", date.day(), &date.month().to_string()[..3])
 }
 
 /// `05:00:36.374`
-pub(super) fn time_of_day(at_ms: i64) -> String {
+pub(crate) fn time_of_day(at_ms: i64) -> String {
     let ms = at_ms.rem_euclid(DAY_MS);
     let (hour, minute) = (ms / 3_600_000, ms / 60_000 % 60);
     format!(
@@ -110,7 +130,7 @@ pub(super) fn time_of_day(at_ms: i64) -> String {
 }
 
 /// `2026-12-24T05-00-36`, for names of files.
-pub(super) fn file_name(at_ms: i64) -> String {
+pub(crate) fn file_name(at_ms: i64) -> String {
     let date = date_of(at_ms);
     let (month, clock) = (u8::from(date.month()), time_of_day(at_ms).replace(':', "-"));
     format!(
@@ -121,7 +141,7 @@ pub(super) fn file_name(at_ms: i64) -> String {
     )
 }
 
-pub(super) fn is_same_day(one_ms: i64, other_ms: i64) -> bool {
+pub(crate) fn is_same_day(one_ms: i64, other_ms: i64) -> bool {
     one_ms.div_euclid(DAY_MS) == other_ms.div_euclid(DAY_MS)
 }
 
@@ -187,6 +207,7 @@ mod tests {
         let new_year_ms = parse(b"1 Jan 2027 10:00:00").unwrap().0;
         for (text, year) in [
             ("Dec 31 23:59:59", "2026"),
+            ("31 Dec 23:59:59.500", "2026"),
             ("Jan  1 09:00:00", "2027"),
             ("Feb 29 01:00:00", "2024"),
         ] {

@@ -1,0 +1,184 @@
+//! Turns lines into statements. What several nodes say at once, or one node again and again, is one statement.
+
+use std::collections::BTreeMap;
+
+use redrill_sim::server_lines::words::Said;
+use redrill_sim::words::list;
+
+use super::analysis::Analysis;
+use super::deeds::{Deed, Weight};
+use super::nodes::{Sign, Who};
+use super::notables::Notable;
+
+/// What one or more nodes did.
+#[derive(Clone, Debug)]
+pub(super) struct Statement {
+    pub(super) deed: Deed,
+    /// The first line of each node that did it.
+    pub(super) signs: Vec<Sign>,
+    /// The last line, if one node did it several times or a second line belongs to it.
+    pub(super) last: Option<Sign>,
+    count: usize,
+    /// Whether no single line says it.
+    pub(super) is_concluded: bool,
+}
+
+/// Nodes that say the same within this time, ms, say it about the same event.
+const TOGETHER_MS: i64 = 300;
+
+/// A node that says the same within this time, ms, repeats itself.
+const REPEATED_MS: i64 = 60_000;
+
+/// Of more nodes, a statement names only the first.
+const MOST_NAMES: usize = 6;
+
+impl Statement {
+    pub(super) fn at_ms(&self) -> i64 {
+        self.signs[0].at_ms()
+    }
+
+    fn last_ms(&self) -> i64 {
+        self.last.unwrap_or(self.signs[0]).at_ms()
+    }
+
+    /// Takes a line that says the same, if it belongs here.
+    fn takes(&mut self, sign: Sign) -> bool {
+        let is_alone = self.signs.len() == 1 && self.signs[0].who == sign.who;
+        let is_new = self.count == 1 && self.signs.iter().all(|it| it.who != sign.who);
+        if !repeats(sign.line.said) && is_new && sign.at_ms() - self.at_ms() <= TOGETHER_MS {
+            self.signs.push(sign);
+        } else if repeats(sign.line.said)
+            && is_alone
+            && sign.at_ms() - self.last_ms() <= REPEATED_MS
+        {
+            (self.last, self.count) = (Some(sign), self.count + 1);
+        } else {
+            return false;
+        }
+        true
+    }
+}
+
+/// Whether a node may write this again and again. Otherwise several nodes may write it at once.
+const fn repeats(said: Said) -> bool {
+    matches!(
+        said,
+        Said::CannotConnect { .. }
+            | Said::CannotAuthenticate
+            | Said::Cannot(_)
+            | Said::CannotSave
+            | Said::DiskIsSlow
+            | Said::ManualAskedBy(_)
+            | Said::ManualTimedOut
+            | Said::BacklogTooSmall
+            | Said::ReplicaTooFarBehind
+            | Said::CopyFailed
+            | Said::OpensSlot { .. }
+            | Said::ClosesSlot(_)
+            | Said::Ends(_)
+    )
+}
+
+impl Analysis {
+    /// The statements of a time, in the order of time. `least` is the lowest weight that is wanted at a time.
+    pub(super) fn statements(
+        &self,
+        from_ms: i64,
+        to_ms: i64,
+        least: impl Fn(i64) -> Option<Weight>,
+    ) -> Vec<Statement> {
+        let mut all: Vec<Statement> = Vec::new();
+        let mut latest: BTreeMap<(String, Option<Who>), usize> = BTreeMap::new();
+        let is_wanted =
+            |sign: Sign, deed: &Deed| least(sign.at_ms()).is_some_and(|least| deed.weight >= least);
+        for sign in self.nodes.within(from_ms, to_ms, |line| {
+            least(line.at_ms).is_some() && has_deed(line.said)
+        }) {
+            let Some(deed) = self.deed(sign).filter(|deed| is_wanted(sign, deed)) else {
+                continue;
+            };
+            // A reshard moves thousands of slots, which is one statement.
+            let is_of_slot = matches!(sign.line.said, Said::OpensSlot { .. } | Said::ClosesSlot(_));
+            let words = if is_of_slot {
+                "slots".to_owned()
+            } else {
+                deed.words.clone()
+            };
+            let index = latest
+                .entry((words, repeats(sign.line.said).then_some(sign.who)))
+                .or_insert(all.len());
+            if !all.get_mut(*index).is_some_and(|it| it.takes(sign)) {
+                *index = all.len();
+                all.push(statement(sign, deed));
+            }
+        }
+        let concluded = |it: &Notable| Statement {
+            last: it.other,
+            is_concluded: true,
+            ..statement(it.sign, self.notable_deed(it))
+        };
+        let is_within = |it: &&Notable| {
+            it.sign.at_ms() <= to_ms
+                && it.other.unwrap_or(it.sign).at_ms().max(it.sign.at_ms()) >= from_ms
+        };
+        let notables = self.notables.iter().filter(is_within).map(concluded);
+        all.extend(notables.filter(|it| {
+            it.signs
+                .iter()
+                .chain(&it.last)
+                .any(|sign| is_wanted(*sign, &it.deed))
+        }));
+        all.sort_by_key(Statement::at_ms);
+        all
+    }
+
+    pub(super) fn sentence(&self, statement: &Statement) -> String {
+        let names = self.names(statement.signs.iter().map(|it| it.who));
+        let words = &statement.deed.words;
+        match statement.last.filter(|_| statement.count > 1) {
+            None => format!("{names} {words}"),
+            Some(last) => match self.deed(last).filter(|it| it.words != *words) {
+                Some(deed) => format!(
+                    "{names} {words}, and in the last of {} such steps, at {}, {}",
+                    statement.count,
+                    self.time(last),
+                    deed.words
+                ),
+                None => format!(
+                    "{names} {words} ({} times, until {})",
+                    statement.count,
+                    self.time(last)
+                ),
+            },
+        }
+    }
+
+    /// `n0, n1 and n2`
+    pub(super) fn names(&self, nodes: impl Iterator<Item = Who>) -> String {
+        let mut names: Vec<&str> = nodes.map(|who| self.name(who)).collect();
+        names.sort_by_key(|name| (name.len(), *name));
+        names.dedup();
+        match names.len() {
+            ..=MOST_NAMES => list(&names),
+            count => format!("{}, {} and {} more nodes", names[0], names[1], count - 2),
+        }
+    }
+}
+
+/// Saves the work for the lines of which a long log has most.
+const fn has_deed(said: Said) -> bool {
+    !matches!(
+        said,
+        Said::Other | Said::Connects(_) | Said::Saved | Said::SaveDone
+    )
+}
+
+fn statement(sign: Sign, deed: Deed) -> Statement {
+    Statement {
+        deed,
+        signs: vec![sign],
+        last: None,
+        count: 1,
+        is_concluded: false,
+    }
+}

@@ -1,0 +1,238 @@
+//! Reads the files once, and keeps the lines that mean something.
+
+pub(super) mod dates;
+mod entry;
+mod files;
+mod formats;
+mod labels;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::PathBuf;
+
+use indexmap::{IndexMap, IndexSet};
+use redrill_sim::server_lines::phrases::Known;
+use redrill_sim::server_lines::words::Said;
+use rustc_hash::FxBuildHasher;
+
+use super::IncidentError;
+use entry::{Entry, Precision};
+use files::LogFile;
+use formats::Scanner;
+use labels::Label;
+
+pub(super) use entry::Role;
+
+/// A line of a server. A long log has millions, so it is small.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Line {
+    /// See [`dates`].
+    pub(super) at_ms: i64,
+    pub(super) said: Said,
+    pub(super) pid: u32,
+    pub(super) role: Role,
+    precision: Precision,
+    /// The index in [`Input::files`].
+    pub(super) file: u16,
+    /// Counted from 1.
+    pub(super) number: u32,
+    /// The index in [`Input::texts`]. Lines with the same text have the same.
+    pub(super) text: u32,
+}
+
+/// The lines that a file, or a collector, presents as those of one node.
+#[derive(Debug, Default)]
+pub(super) struct Stream {
+    /// The path of its file and its label, separated by `/`.
+    pub(super) name: String,
+    /// In the order of time, each once.
+    pub(super) lines: Vec<Line>,
+    /// Whether it has any line below the level `warning`.
+    pub(super) has_notices: bool,
+}
+
+/// Everything that was read.
+#[derive(Debug, Default)]
+pub(super) struct Input {
+    /// The names of the files.
+    pub(super) files: Vec<String>,
+    /// The files without a line of a server, each with the reason if it could not be read.
+    pub(super) skipped: Vec<(usize, Option<String>)>,
+    pub(super) known: Known,
+    texts: IndexSet<Box<[u8]>, FxBuildHasher>,
+    /// The number of lines that servers wrote.
+    pub(super) count: u64,
+    pub(super) lacks_years: bool,
+}
+
+/// The streams by the path of their log and their label. A pipe has no path, but its number.
+type Streams = IndexMap<(String, usize, String), Stream, FxBuildHasher>;
+
+/// [`Line::text`] of [`Said::Other`].
+const NO_TEXT: u32 = u32::MAX;
+
+/// Of a longer text, only the start is kept.
+const LONGEST_TEXT: usize = 400;
+
+impl Input {
+    pub(super) fn read(
+        paths: &[PathBuf],
+        node_field: Option<&str>,
+    ) -> Result<(Self, Vec<Stream>), IncidentError> {
+        let (mut input, mut streams) = (Self::default(), Streams::default());
+        for path in paths {
+            let unreadable = |file| |error| IncidentError::Unreadable { file, error };
+            for file in LogFile::all(path).map_err(unreadable(path.display().to_string()))? {
+                let (index, before) = (input.files.len(), input.count);
+                input.files.push(file.shown());
+                match input.read_file(&file, node_field, &mut streams) {
+                    Ok(()) if input.count == before => input.skipped.push((index, None)),
+                    Ok(()) => {}
+                    Err(error) if file.is_in_folder => {
+                        input.skipped.push((index, Some(error.to_string())))
+                    }
+                    Err(error) => return Err(unreadable(file.shown())(error)),
+                }
+            }
+        }
+        Ok((input, streams.into_values().map(Stream::in_order).collect()))
+    }
+
+    fn read_file(
+        &mut self,
+        file: &LogFile,
+        node_field: Option<&str>,
+        streams: &mut Streams,
+    ) -> io::Result<()> {
+        let too_many = |_| io::Error::other("there are too many files: name only the logs");
+        let index = u16::try_from(self.files.len() - 1).map_err(too_many)?;
+        let log = file.log();
+        let mut last: Option<(Label, usize)> = None;
+        let found = |number, label: Label, entry: &Entry<'_>| {
+            let stream = match &last {
+                Some((same, stream)) if *same == label => *stream,
+                _ => stream_of(streams, &log, index, &label),
+            };
+            last = Some((label, stream));
+            let line = self.line(index, number, entry);
+            streams[stream].add(line, entry.is_notice);
+        };
+        let mut scanner = Scanner {
+            node_field,
+            latest_ms: file.written_ms(),
+            found,
+            headings: BTreeMap::new(),
+        };
+        scanner.scan(file.open()?)
+    }
+
+    fn line(&mut self, file: u16, number: u32, entry: &Entry<'_>) -> Line {
+        self.count += 1;
+        self.lacks_years |= entry.precision == Precision::NoYear;
+        let said = self.known.read(entry.text);
+        let kept = &entry.text[..entry.text.len().min(LONGEST_TEXT)];
+        let text = said.map(|_| {
+            let index = self.texts.get_index_of(kept);
+            index.unwrap_or_else(|| self.texts.insert_full(kept.into()).0)
+        });
+        Line {
+            at_ms: entry.at_ms,
+            said: said.unwrap_or(Said::Other),
+            pid: entry.pid,
+            role: entry.role,
+            precision: entry.precision,
+            file,
+            number,
+            text: text.map_or(NO_TEXT, |index| index as u32),
+        }
+    }
+
+    /// What the server wrote, without control characters. Empty for [`Said::Other`].
+    pub(super) fn text(&self, line: &Line) -> String {
+        let text = self.texts.get_index(line.text as usize);
+        let text = String::from_utf8_lossy(text.map_or(&[], |text| text));
+        text.trim().replace(char::is_control, " ")
+    }
+}
+
+fn stream_of(streams: &mut Streams, log: &str, file: u16, label: &Label) -> usize {
+    let (log, pipe) = match (label.is_unique, log) {
+        (true, _) => ("", 0),
+        (false, "") => ("", usize::from(file) + 1),
+        (false, log) => (log, 0),
+    };
+    let entry = streams.entry((log.to_owned(), pipe, label.name.clone()));
+    let index = entry.index();
+    entry.or_insert_with(|| Stream {
+        name: format!("{log}/{}", label.name),
+        ..Stream::default()
+    });
+    index
+}
+
+impl Stream {
+    fn add(&mut self, line: Line, is_notice: bool) {
+        self.has_notices |= is_notice;
+        // Of lines that only show that a process runs, the first and the last say everything.
+        let is_alike = |it: &Line| (it.said, it.pid, it.role) == (Said::Other, line.pid, line.role);
+        match &mut self.lines[..] {
+            [.., first, last] if is_alike(first) && is_alike(last) && is_alike(&line) => {
+                *last = line
+            }
+            _ if line.role == Role::Child && line.said == Said::Other => {}
+            _ => self.lines.push(line),
+        }
+    }
+
+    fn in_order(mut self) -> Self {
+        for lines in self.lines.chunk_by_mut(|one, other| one.file == other.file) {
+            give_zones(lines);
+            // Lines of the same millisecond keep their order, so we must know which way the file runs.
+            let steps = lines
+                .windows(2)
+                .map(|it| (it[1].at_ms - it[0].at_ms).signum());
+            if steps.sum::<i64>() < 0 {
+                lines.reverse();
+            }
+        }
+        in_order(&mut self.lines);
+        self
+    }
+}
+
+/// Sorts lines by time, and removes those that occur twice.
+pub(super) fn in_order(lines: &mut Vec<Line>) {
+    /// Limits the work for a log in which all lines have the same time.
+    const COMPARED: usize = 200;
+    lines.sort_by_key(|line| line.at_ms);
+    let mut kept = 0;
+    for index in 0..lines.len() {
+        let line = lines[index];
+        let before = lines[..kept].iter().rev().take(COMPARED);
+        let mut same_time = before.take_while(|it| it.at_ms == line.at_ms);
+        if !same_time.any(|it| (it.text, it.pid, it.role) == (line.text, line.pid, line.role)) {
+            lines[kept] = line;
+            kept += 1;
+        }
+    }
+    lines.truncate(kept);
+}
+
+/// A line of a signal handler gets the time of the line beside it with which the server reacts.
+fn give_zones(lines: &mut [Line]) {
+    for index in 0..lines.len() {
+        let line = lines[index];
+        if line.precision != Precision::NoZone {
+            continue;
+        }
+        let is_reaction = |other: &&Line| {
+            let by_ms = other.at_ms - line.at_ms;
+            let zones_ms = dates::nearest_zones_ms(by_ms);
+            (0..2000).contains(&(by_ms - zones_ms)) && zones_ms.abs() <= 14 * 3_600_000
+        };
+        let mut beside = [index + 1, index.wrapping_sub(1)]
+            .into_iter()
+            .filter_map(|it| lines.get(it));
+        lines[index].at_ms = beside.find(is_reaction).map_or(line.at_ms, |it| it.at_ms);
+    }
+}

@@ -1,0 +1,236 @@
+//! Which master a replica had. Most of its lines name only an address, or no master at all.
+//!
+//! We cut its log into terms in which it had one master, and collect for each term whatever names that master.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use redrill_sim::server_lines::words::{History, Id, Said, Text};
+
+use super::identity::identify_if_unambiguous;
+use super::input::{Input, Line, Role};
+use super::nodes::{Node, Nodes, Who};
+
+/// A part of the log of a replica in which it had one master.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Term {
+    pub(super) replica: Who,
+    /// The indices of its lines.
+    pub(super) lines: Range<usize>,
+    /// `None`: the logs do not show it.
+    pub(super) master: Option<Who>,
+    pub(super) address: Option<Text>,
+    /// The index of the line in which the replica became a master.
+    pub(super) promotion: Option<usize>,
+    id: Option<Id>,
+    /// A history that the master wrote.
+    history: Option<History>,
+    /// Whether the replica may still have the data of an earlier master.
+    is_fresh: bool,
+    /// The nodes that it had marked FAIL at its promotion.
+    marked: Vec<Id>,
+}
+
+/// A replica schedules its election in the first cron after it has marked its master FAIL, ms.
+const CRON_MS: i64 = 250;
+
+/// The lines about a promotion follow each other within this time, ms.
+const PROMOTION_MS: i64 = 1000;
+
+/// The terms of all replicas. They do not have their [`Term::master`] yet.
+pub(super) fn terms(nodes: &Nodes) -> Vec<Term> {
+    let of_log = |(who, node): (Who, &Node)| {
+        let mut cutter = Cutter::default();
+        cutter.term.replica = who;
+        for index in 0..node.lines.len() {
+            cutter.line(&node.lines, index);
+        }
+        cutter.cut(node.lines.len(), false);
+        cutter.done
+    };
+    nodes.logged().flat_map(of_log).collect()
+}
+
+#[derive(Default)]
+struct Cutter {
+    done: Vec<Term>,
+    term: Term,
+    /// When it marked the nodes that are still FAIL.
+    marks: BTreeMap<Id, i64>,
+    /// Whether it has scheduled an election since it last reached its master.
+    is_candidate: bool,
+    /// Until when an operator's request explains an election.
+    asked_until_ms: Option<i64>,
+}
+
+impl Cutter {
+    fn cut(&mut self, index: usize, is_fresh: bool) {
+        let next = Term {
+            replica: self.term.replica,
+            lines: index..index,
+            is_fresh,
+            ..Term::default()
+        };
+        self.term.lines.end = index;
+        self.done.push(std::mem::replace(&mut self.term, next));
+        self.is_candidate = false;
+    }
+
+    fn line(&mut self, lines: &[Line], index: usize) {
+        let line = &lines[index];
+        let is_over = |won: usize| {
+            line.at_ms - lines[won].at_ms > PROMOTION_MS || matches!(line.said, Said::Connects(_))
+        };
+        if self.term.promotion.is_some_and(is_over) {
+            self.cut(index, true);
+        }
+        match line.said {
+            Said::Follows(id) | Said::Migrates(id) => {
+                self.cut(index, true);
+                self.term.id = Some(id);
+            }
+            Said::Connects(address) => {
+                let is_other = self
+                    .term
+                    .address
+                    .map_or(self.term.history.is_some(), |it| it != address);
+                if is_other {
+                    self.cut(index, true);
+                }
+                self.term.address = Some(address);
+            }
+            Said::Copies { history, .. } | Said::Adopts(history) => {
+                self.term.history = Some(history)
+            }
+            Said::InSync { .. } => (self.term.is_fresh, self.is_candidate) = (false, false),
+            Said::Renames { from, .. } if !self.term.is_fresh => self.term.history = Some(from),
+            Said::Replaces(id) => self.term.id = Some(id),
+            Said::MarksFailed(id) | Said::HearsFailed { id, .. } => {
+                self.marks.insert(id, line.at_ms);
+            }
+            Said::Clears { id, .. } => {
+                self.marks.remove(&id);
+            }
+            Said::Manual(_) => self.asked_until_ms = Some(line.at_ms + 5000),
+            Said::WillAsk { .. } => self.schedules(line.at_ms),
+            Said::Wins | Said::TakesOver if self.term.promotion.is_none() => {
+                self.term.promotion = Some(index);
+                self.term.marked = std::mem::take(&mut self.marks).into_keys().collect();
+            }
+            _ => {}
+        }
+    }
+
+    /// Only the FAIL mark of its own master makes a replica schedule an election.
+    fn schedules(&mut self, at_ms: i64) {
+        let is_asked = self
+            .asked_until_ms
+            .is_some_and(|until_ms| at_ms <= until_ms);
+        if std::mem::replace(&mut self.is_candidate, true) || is_asked {
+            return;
+        }
+        let mut recent = self.marks.iter().filter(|(_, ms)| at_ms - **ms <= CRON_MS);
+        if let (Some((id, _)), None) = (recent.next(), recent.next()) {
+            self.term.id.get_or_insert(*id);
+        }
+    }
+}
+
+/// The log of the master that wrote each history.
+pub(super) fn writers(nodes: &Nodes) -> BTreeMap<History, Who> {
+    let mut writers = BTreeMap::new();
+    for (who, node) in nodes.logged() {
+        let mut is_demoted = false;
+        for line in &node.lines {
+            match line.said {
+                Said::Writes(history) | Said::Renames { to: history, .. } => {
+                    writers.insert(history, who);
+                }
+                Said::Follows(_) if line.role == Role::Master => {
+                    is_demoted = node.is_master_in(line)
+                }
+                // A master that becomes a replica asks to continue its own history.
+                Said::Continues { history, .. } if is_demoted => {
+                    writers.entry(history).or_insert(who);
+                    is_demoted = false;
+                }
+                Said::InSync { .. } | Said::Copies { .. } | Said::Starts => is_demoted = false,
+                _ => {}
+            }
+        }
+    }
+    writers
+}
+
+/// If a term names its master by id and by history, that says whose log has written the history.
+pub(super) fn identify(nodes: &mut Nodes, terms: &[Term], writers: &BTreeMap<History, Who>) {
+    let pairs = terms
+        .iter()
+        .filter_map(|term| Some((*writers.get(&term.history?)?, term.id?)));
+    identify_if_unambiguous(nodes, &pairs.collect());
+}
+
+/// Gives the terms their masters.
+pub(super) fn resolve(
+    terms: &mut [Term],
+    nodes: &Nodes,
+    input: &Input,
+    writers: &BTreeMap<History, Who>,
+) {
+    let mut at_address: BTreeMap<&str, BTreeSet<Who>> = BTreeMap::new();
+    // Valkey writes the address behind each id.
+    for (id, name) in &input.known.names {
+        at_address
+            .entry(name)
+            .or_default()
+            .extend(nodes.with_id(*id));
+    }
+    let address = |term: &Term| Some(&**input.known.texts.get_index(term.address?.into())?);
+    for term in terms.iter_mut() {
+        let by_history = || {
+            writers
+                .get(&term.history?)
+                .copied()
+                .filter(|who| *who != term.replica)
+        };
+        term.master = term.id.and_then(|id| nodes.with_id(id)).or_else(by_history);
+        if let Some(address) = address(term) {
+            at_address.entry(address).or_default().extend(term.master);
+        }
+    }
+    let successions = successions(nodes);
+    for term in terms.iter_mut() {
+        let there = address(term).and_then(|address| at_address.get(address));
+        let marked: Vec<Who> = term
+            .marked
+            .iter()
+            .filter_map(|id| nodes.with_id(*id))
+            .collect();
+        term.master = (term.master)
+            .or_else(|| only(there?.iter().copied()))
+            .or_else(|| {
+                only(
+                    marked
+                        .iter()
+                        .copied()
+                        .filter(|old| successions.contains(&(*old, term.replica))),
+                )
+            });
+    }
+}
+
+/// The pairs of an old master and a node that it followed afterwards.
+fn successions(nodes: &Nodes) -> BTreeSet<(Who, Who)> {
+    let pairs = nodes.signs().filter_map(|sign| match sign.line.said {
+        Said::Replaced { old, new, .. } => Some((nodes.with_id(old)?, nodes.with_id(new)?)),
+        Said::Follows(new) if sign.line.role == Role::Master => {
+            Some((sign.who, nodes.with_id(new)?))
+        }
+        _ => None,
+    });
+    pairs.collect()
+}
+
+fn only(mut all: impl Iterator<Item = Who>) -> Option<Who> {
+    all.next().filter(|_| all.next().is_none())
+}

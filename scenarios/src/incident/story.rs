@@ -1,0 +1,357 @@
+//! The first sentences about an outage: what was down, for how long, who took over, and where the time went.
+
+use std::fmt::Write;
+
+use redrill_node::FailCleared;
+use redrill_sim::server_lines::words::Said;
+
+use super::absences::{End, Rank};
+use super::analysis::Analysis;
+use super::clues::Clue;
+use super::course::Statement;
+use super::deeds::{Weight, length};
+use super::input::dates;
+use super::nodes::Sign;
+use super::outages::{Down, Episode, Stop};
+
+/// Of more masters that were down, the first sentences have only the longest outages.
+const MOST_DOWNS: usize = 4;
+
+/// A replica that hears of a failure so long after others, ms, has delayed the failover.
+const LATE_MS: i64 = 1000;
+
+/// The first sentences have at most so many other statements of one kind.
+const MOST_OTHERS: usize = 3;
+
+/// Whether a statement is a part of the story that we cannot attach to a master that was down.
+fn is_untold(episode: &Episode, statement: &Statement) -> bool {
+    let sign = statement.signs[0];
+    let mut absences = episode.downs.iter().map(|it| &it.absence);
+    let is_unexplained = episode.downs.is_empty() || episode.is_open();
+    let is_during = (episode.from_ms..=episode.to_ms).contains(&sign.at_ms());
+    match sign.line.said {
+        Said::Wins | Said::TakesOver => {
+            (is_during || episode.is_open())
+                && statement.deed.weight == Weight::Leading
+                && !absences.any(|it| it.end == Some(End::Succeeded(sign)))
+        }
+        Said::Follows(_) => {
+            is_during
+                && statement.deed.weight == Weight::Leading
+                && !absences.any(|it| it.who == sign.who)
+        }
+        Said::CannotConnect { .. } => is_unexplained && statement.last.is_some(),
+        Said::MarksFailed(_) | Said::HearsFailed { .. } => episode.downs.is_empty(),
+        _ => false,
+    }
+}
+
+impl Analysis {
+    pub(super) fn time(&self, sign: Sign) -> String {
+        dates::time_of_day(sign.at_ms())
+    }
+
+    /// `course` has the statements about the outage, and about the time before it.
+    pub(super) fn story(&self, episode: &Episode, course: &[Statement]) -> Vec<String> {
+        let downs = episode.longest_downs();
+        let mut story: Vec<String> = downs
+            .iter()
+            .take(MOST_DOWNS)
+            .map(|it| self.down(it))
+            .collect();
+        if let Some(more @ [_, ..]) = downs.get(MOST_DOWNS..) {
+            let names = self.names(more.iter().map(|it| it.absence.who));
+            story.push(format!("The logs show more such times of {names}."));
+        }
+        story.extend(
+            self.first_sentences(course.iter().filter(|it| it.deed.weight == Weight::Grave)),
+        );
+        story.extend(self.stops(&episode.stops));
+        story.extend(self.first_sentences(course.iter().filter(|it| is_untold(episode, it))));
+        story.extend(downs.first().and_then(|down| self.absent_successor(down)));
+        story.extend(downs.first().and_then(|down| self.phases(down)));
+        let before = course
+            .iter()
+            .filter(|it| it.at_ms() < episode.from_ms && it.deed.weight == Weight::Leading);
+        let before: Vec<&Statement> = before.collect();
+        let last = self.first_sentences(
+            before[before.len().saturating_sub(MOST_OTHERS)..]
+                .iter()
+                .copied(),
+        );
+        story.extend((!last.is_empty()).then(|| format!("Shortly before: {}", last.join(" "))));
+        story.extend(self.open_slots());
+        story
+    }
+
+    /// Sentences for the first statements that differ.
+    pub(super) fn first_sentences<'a>(
+        &self,
+        statements: impl Iterator<Item = &'a Statement>,
+    ) -> Vec<String> {
+        let mut first: Vec<&Statement> = Vec::new();
+        for statement in statements {
+            let is_same = |it: &&Statement| {
+                it.deed == statement.deed && it.signs[0].who == statement.signs[0].who
+            };
+            if first.len() < MOST_OTHERS && !first.iter().any(is_same) {
+                first.push(statement);
+            }
+        }
+        let sentence =
+            |it: &Statement| format!("At {}, {}.", self.time(it.signs[0]), self.sentence(it));
+        first.into_iter().map(sentence).collect()
+    }
+
+    pub(super) fn down(&self, down: &Down) -> String {
+        let (absence, proof) = (&down.absence, down.proof);
+        let what = if absence.rank == Rank::MasterWithSlots {
+            "Shard"
+        } else {
+            "Master"
+        };
+        let long = match (proof.length_ms(), self.lacks_timeout(down)) {
+            (0, true) => " for at least the node-timeout".to_owned(),
+            (0, false) => String::new(),
+            (ms, true) => format!(" for at least {} plus the node-timeout", length(ms)),
+            (ms, false) => format!(" for at least {}", length(ms)),
+        };
+        let from = self.time(proof.from);
+        let since = match proof.from.line.said {
+            Said::MarksFailed(_) | Said::HearsFailed { .. } => {
+                format!("it was marked FAIL at {from}")
+            }
+            Said::LinkLost | Said::CannotConnect { .. } => format!(
+                "{} could not connect to it from {from} on",
+                self.name(proof.from.who)
+            ),
+            Said::Ends(_) => format!("its process ended at {from}"),
+            _ => format!("it started again at {from}"),
+        };
+        format!(
+            "{what} {} was down{long} ({since}). {}",
+            self.name(absence.who),
+            self.end(down)
+        )
+    }
+
+    /// Whether the node-timeout would make the length longer, and is not known.
+    pub(super) fn lacks_timeout(&self, down: &Down) -> bool {
+        let begins_with_mark = matches!(
+            down.proof.from.line.said,
+            Said::MarksFailed(_) | Said::HearsFailed { .. }
+        );
+        self.timeout_ms.is_none() && begins_with_mark
+    }
+
+    fn end(&self, down: &Down) -> String {
+        let absence = &down.absence;
+        let name = self.name(absence.who);
+        let served = absence.find(|it| it == Clue::Serves);
+        let mut text = match (served, absence.back()) {
+            (Some(sign), _) => format!("{name} was back as a master at {}. ", self.time(sign)),
+            (None, Some(sign)) => format!(
+                "{} reached it again at {}. ",
+                self.name(sign.who),
+                self.time(sign)
+            ),
+            (None, None) => String::new(),
+        };
+        let _ = match absence.end {
+            Some(End::Succeeded(won)) => write!(
+                text,
+                "{} took over at {}.",
+                self.name(won.who),
+                self.time(won)
+            ),
+            Some(End::Replaced { by: Some(by), .. }) => {
+                write!(text, "{} took over.", self.name(by))
+            }
+            Some(End::Replaced { by: None, .. }) => {
+                write!(text, "Another node took over.{}", self.votes(down))
+            }
+            Some(End::Returned(sign))
+                if absence
+                    .find(|it| it == Clue::Cleared(FailCleared::NobodyServesItsSlots))
+                    .is_some() =>
+            {
+                write!(
+                    text,
+                    "Nobody had replaced it when {} cleared the FAIL mark at {}.",
+                    self.name(sign.who),
+                    self.time(sign)
+                )
+            }
+            Some(End::Returned(_)) => Ok(()),
+            None if !text.is_empty() => Ok(()),
+            None => match absence.find(|it| it == Clue::Covered) {
+                Some(ok) => write!(
+                    text,
+                    "Its slots had a master again at {}, and the logs do not show which.{}",
+                    self.time(ok),
+                    self.votes(down)
+                ),
+                None => write!(
+                    text,
+                    "The logs do not show how or when this ended.{}",
+                    self.votes(down)
+                ),
+            },
+        };
+        text.trim_end().to_owned()
+    }
+
+    /// The last vote while a master was down. It does not prove who won, or for which shard.
+    fn votes(&self, down: &Down) -> String {
+        let absence = &down.absence;
+        let is_vote = |said| matches!(said, Said::Grants { .. });
+        let to_ms = absence.over_ms()
+            + if absence.find(|it| it == Clue::Covered).is_some() {
+                0
+            } else {
+                5000
+            };
+        let votes = self
+            .nodes
+            .within(absence.first().at_ms(), to_ms, |line| is_vote(line.said));
+        let last = votes
+            .last()
+            .and_then(|sign| Some((sign.who, self.deed(*sign)?)));
+        last.map_or_else(String::new, |(who, deed)| {
+            format!(" In that time, {} {}.", self.name(who), deed.words)
+        })
+    }
+
+    /// For how long nodes refused clients. Nodes with about the same time are named together.
+    fn stops(&self, stops: &[Stop]) -> Option<String> {
+        let mut stops: Vec<&Stop> = stops.iter().collect();
+        // Each node once, with its longest time.
+        stops.sort_by_key(|it| (it.from.who, std::cmp::Reverse(it.length_ms())));
+        stops.dedup_by_key(|it| it.from.who);
+        stops.sort_by_key(|it| (std::cmp::Reverse(it.length_ms()), it.from.at_ms()));
+        let is_alike = |one: &&Stop, next: &&Stop| match (one.length_ms(), next.length_ms()) {
+            (Some(one), Some(next)) => one - next <= 200.max(one / 10),
+            (one, next) => one == next,
+        };
+        let part = |alike: &[&Stop]| {
+            let names = self.names(alike.iter().map(|it| it.from.who));
+            let lengths = [alike[alike.len() - 1], alike[0]].map(|it| it.length_ms().map(length));
+            match lengths {
+                [Some(least), Some(most)] if least == most => format!("on {names} for {most}"),
+                [Some(least), Some(most)] => format!("on {names} for {least} to {most}"),
+                _ => format!("on {names} for a time whose end is not in the logs"),
+            }
+        };
+        let parts: Vec<String> = stops
+            .chunk_by(is_alike)
+            .take(MOST_DOWNS)
+            .map(part)
+            .collect();
+        (!parts.is_empty()).then(|| {
+            format!(
+                "The cluster state was fail (CLUSTERDOWN) {}.",
+                parts.join("; ")
+            )
+        })
+    }
+
+    /// Where the time of a failover went, by the clock of the winner.
+    fn phases(&self, down: &Down) -> Option<String> {
+        let absence = &down.absence;
+        let (won, mark) = absence.clues.iter().find_map(|(sign, clue)| match clue {
+            Clue::Succeeded { mark } => Some((*sign, (*mark)?)),
+            _ => None,
+        })?;
+        let own = || {
+            absence
+                .clues
+                .iter()
+                .filter(|it| it.0.who == won.who)
+                .map(|it| it.0)
+        };
+        let asked = own().find(|it| matches!(it.line.said, Said::AsksForVotes { .. }))?;
+        let lost = own().find(|it| it.line.said == Said::LinkLost && it.at_ms() <= mark.at_ms());
+        let between = |from: Sign, to: Sign| length(to.at_ms() - from.at_ms());
+        let is_early = |it: &Sign| {
+            self.nodes[it.who].clock == self.nodes[won.who].clock
+                && mark.at_ms() - it.at_ms() >= LATE_MS
+        };
+        let after = match (absence.mark().filter(is_early), lost) {
+            (Some(first), _) => format!(
+                " only {} after {} did",
+                between(first, mark),
+                self.name(first.who)
+            ),
+            (None, Some(lost)) => {
+                format!(" {} after it had lost the connection", between(lost, mark))
+            }
+            (None, None) => String::new(),
+        };
+        Some(format!(
+            "{} marked {} FAIL{after}, asked for votes {} later, and won after another {}.",
+            self.name(won.who),
+            self.name(absence.who),
+            between(mark, asked),
+            between(asked, won)
+        ))
+    }
+
+    /// A failover waits for a replica that is away itself.
+    fn absent_successor(&self, down: &Down) -> Option<String> {
+        let marked = down.absence.mark()?;
+        let is_replica = |who| {
+            down.absence.end.and_then(End::successor) == Some(who)
+                || self
+                    .term(who, marked.at_ms())
+                    .is_some_and(|it| it.master == Some(down.absence.who))
+        };
+        let during = down.start_ms() - 60_000..=down.absence.over_ms();
+        let mut others = self
+            .absences
+            .iter()
+            .filter(|it| it.rank == Rank::Unknown && is_replica(it.who));
+        others.find_map(|it| {
+            let mark = it.mark().filter(|it| during.contains(&it.at_ms()))?;
+            let back = it.end.map(End::sign);
+            let until = back.map_or_else(String::new, |back| {
+                format!(", and was reachable again at {}", self.time(back))
+            });
+            let text = format!(
+                "{}, a replica of this shard, was marked FAIL itself at {}{until}.",
+                self.name(it.who),
+                self.time(mark)
+            );
+            back.is_none_or(|back| back.at_ms() >= marked.at_ms())
+                .then_some(text)
+        })
+    }
+
+    pub(super) fn open_slots(&self) -> Option<String> {
+        let name = |id| {
+            self.listed_as(id)
+                .map_or("an unknown node", |who| self.name(who))
+        };
+        let moves = self.listed.iter().flat_map(|node| {
+            let away = node
+                .migrating
+                .iter()
+                .map(|(slot, to)| (*slot, node.id, *to));
+            away.chain(
+                node.importing
+                    .iter()
+                    .map(|(slot, from)| (*slot, *from, node.id)),
+            )
+        });
+        let moves: Vec<String> = moves
+            .map(|(slot, from, to)| format!("slot {slot} from {} to {}", name(from), name(to)))
+            .collect();
+        let more = if moves.len() > MOST_OTHERS {
+            ", and more"
+        } else {
+            ""
+        };
+        let first = moves[..moves.len().min(MOST_OTHERS)].join(", ");
+        (!moves.is_empty())
+            .then(|| format!("The node list shows a move that was not finished: {first}{more}."))
+    }
+}

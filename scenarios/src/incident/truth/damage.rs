@@ -1,0 +1,234 @@
+//! What life does to logs before somebody reads them.
+
+use std::fmt::Write;
+
+use super::Dice;
+use super::world::World;
+use crate::incident::input::dates;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Damage {
+    Nothing,
+    SomeNodes,
+    TimeWindow,
+    FromRestart,
+    Grep,
+    OnlyWarnings,
+    OtherClocks,
+    PidOne,
+    Daemonize,
+    NewestFirst,
+    LinesTwice,
+    ListAfterwards,
+    /// Three of the others.
+    Several,
+}
+
+/// The log of one node: the true time of each line, and its text.
+#[derive(Clone)]
+pub(super) struct Log {
+    pub(super) node: usize,
+    pub(super) lines: Vec<(i64, String)>,
+    pub(super) ahead_ms: i64,
+}
+
+/// What the user gives to redrill.
+pub(super) struct Given {
+    /// The seed, the damage and the draw.
+    pub(super) name: String,
+    pub(super) logs: Vec<Log>,
+    pub(super) list: Option<String>,
+    pub(super) has_config: bool,
+}
+
+/// What people search for. Case does not matter for those in lower case.
+const SEARCHES: [&[&str]; 8] = [
+    &["fail"],
+    &["FAIL"],
+    &["Cluster state"],
+    &["fail", "elect", "cluster"],
+    &["FAIL", "won", "lost", "refused"],
+    &["master", "primary"],
+    &["error", "fail", "warn"],
+    &["Marking", "Failover", "Ready", "state changed"],
+];
+
+impl Damage {
+    pub(super) const ALL: [Self; 13] = [
+        Self::Nothing,
+        Self::SomeNodes,
+        Self::TimeWindow,
+        Self::FromRestart,
+        Self::Grep,
+        Self::OnlyWarnings,
+        Self::OtherClocks,
+        Self::PidOne,
+        Self::Daemonize,
+        Self::NewestFirst,
+        Self::LinesTwice,
+        Self::ListAfterwards,
+        Self::Several,
+    ];
+
+    pub(super) const fn removes_lines(self) -> bool {
+        matches!(
+            self,
+            Self::SomeNodes
+                | Self::TimeWindow
+                | Self::FromRestart
+                | Self::Grep
+                | Self::OnlyWarnings
+                | Self::Several
+        )
+    }
+
+    pub(super) fn apply(self, world: &World, draw: u64) -> Given {
+        let mut dice = Dice((world.seed << 20) + (draw << 5) + self as u64);
+        let logs = world.logs.iter().cloned().enumerate();
+        let mut given = Given {
+            name: format!("{}-{self:?}-{draw}", world.seed),
+            logs: logs
+                .map(|(node, lines)| Log {
+                    node,
+                    lines,
+                    ahead_ms: 0,
+                })
+                .collect(),
+            list: None,
+            has_config: draw % 2 == 1,
+        };
+        let chosen = [(); 3].map(|()| dice.one_of(&Self::ALL[1..12]));
+        for damage in Self::ALL
+            .into_iter()
+            .filter(|it| *it == self || self == Self::Several && chosen.contains(it))
+        {
+            damage.change(world, &mut given, &mut dice);
+        }
+        given
+    }
+
+    fn change(self, world: &World, given: &mut Given, dice: &mut Dice) {
+        let logs = &mut given.logs;
+        let keep = |logs: &mut Vec<Log>, is_kept: &dyn Fn(i64, &str) -> bool| {
+            logs.iter_mut()
+                .for_each(|log| log.lines.retain(|it| is_kept(it.0, &it.1)));
+        };
+        match self {
+            Self::Nothing | Self::Several => {}
+            Self::SomeNodes => {
+                for _ in 0..=dice.below(logs.len() as u64 - 1) {
+                    logs.remove(dice.below(logs.len() as u64) as usize);
+                }
+            }
+            Self::TimeWindow => {
+                let from_ms = dice.below(world.end_ms as u64 / 2) as i64;
+                let to_ms = from_ms + dice.below(world.end_ms as u64) as i64;
+                keep(logs, &|at_ms, _| (from_ms..=to_ms).contains(&at_ms));
+            }
+            Self::Grep => {
+                let id = dice
+                    .one_of(
+                        &world
+                            .header
+                            .nodes
+                            .iter()
+                            .map(|it| it.id)
+                            .collect::<Vec<_>>(),
+                    )
+                    .to_string();
+                let words = SEARCHES
+                    .get(dice.below(9) as usize)
+                    .map_or(vec![id.as_str()], |it| it.to_vec());
+                keep(logs, &|_, text| {
+                    words
+                        .iter()
+                        .any(|it| text.contains(it) || text.to_lowercase().contains(it))
+                });
+            }
+            Self::OnlyWarnings => keep(logs, &|_, text| !text.contains(" * ")),
+            Self::ListAfterwards => given.list = Some(list(world)),
+            _ => logs.iter_mut().for_each(|log| self.change_log(log, dice)),
+        }
+    }
+
+    fn change_log(self, log: &mut Log, dice: &mut Dice) {
+        let lines = &mut log.lines;
+        let with_pid = |text: &str, pid: u64| match text
+            .split_once(':')
+            .filter(|it| it.0.parse::<u32>().is_ok())
+        {
+            Some((_, rest)) => format!("{pid}:{rest}"),
+            None => text.to_owned(),
+        };
+        match self {
+            Self::FromRestart => drop(
+                lines.drain(
+                    ..lines
+                        .iter()
+                        .rposition(|it| it.1.contains("oO0Oo"))
+                        .unwrap_or(0),
+                ),
+            ),
+            Self::OtherClocks => {
+                let some_ms = dice.below(60_000) as i64 - 30_000;
+                log.ahead_ms =
+                    dice.one_of(&[0, 0, some_ms, some_ms / 10, 3_600_000, some_ms - 19_800_000]);
+                lines
+                    .iter_mut()
+                    .for_each(|it| it.1 = shifted(&it.1, log.ahead_ms).unwrap_or(it.1.clone()));
+            }
+            Self::PidOne => lines.iter_mut().for_each(|it| it.1 = with_pid(&it.1, 1)),
+            // The parent writes its warnings and ends.
+            Self::Daemonize => {
+                for index in (0..lines.len()).rev() {
+                    if let Some((start, _)) = lines[index].1.split_once("oO0Oo") {
+                        let warning = format!("{start}WARNING Memory overcommit must be enabled!");
+                        lines.insert(
+                            index,
+                            (
+                                lines[index].0,
+                                with_pid(&warning, 70_000 + dice.below(9999)),
+                            ),
+                        );
+                    }
+                }
+            }
+            Self::NewestFirst => lines.reverse(),
+            Self::LinesTwice if dice.below(2) == 0 => lines.extend_from_within(..),
+            Self::LinesTwice => {
+                *lines = lines
+                    .iter()
+                    .flat_map(|it| [it.clone(), it.clone()])
+                    .collect()
+            }
+            _ => {}
+        }
+    }
+}
+
+fn shifted(text: &str, by_ms: i64) -> Option<String> {
+    let (start, dated) = text.split_once(' ')?;
+    let (at_ms, rest) = dates::parse(dated.as_bytes())?;
+    let (day, time) = (dates::day(at_ms + by_ms), dates::time_of_day(at_ms + by_ms));
+    Some(format!(
+        "{start} {day} {time}{}",
+        String::from_utf8_lossy(rest)
+    ))
+}
+
+/// `CLUSTER NODES` with the roles at the end of the run.
+fn list(world: &World) -> String {
+    let nodes = &world.header.nodes;
+    let mut text = String::new();
+    for (index, (node, states)) in nodes.iter().zip(&world.states).enumerate() {
+        let (id, address) = (node.id, &node.address);
+        let _ = match states.last().and_then(|it| nodes.get(it.1.master?)) {
+            Some(master) => writeln!(text, "{id} {address}@1 slave {} 0 0 1 connected", master.id),
+            None => writeln!(
+                text,
+                "{id} {address}@1 master - 0 0 {index} connected {index}"
+            ),
+        };
+    }
+    text
+}

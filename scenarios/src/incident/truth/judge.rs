@@ -1,0 +1,350 @@
+//! Compares the conclusions from damaged logs with the truth. All sentences are made from these conclusions.
+
+use std::fmt;
+use std::path::Path;
+
+use redrill_sim::server_lines::words::Said;
+
+use super::damage::Given;
+use super::world::{Promotion, State, World};
+use crate::incident::absences::{End, Rank};
+use crate::incident::analysis::Analysis;
+use crate::incident::clues::Clue;
+use crate::incident::nodes::{Sign, Who};
+use crate::incident::outages::Down;
+use crate::incident::{IncidentError, Incidents, Knowledge, nodes};
+
+/// How far a time may be from the truth, ms: a message takes time, and a server acts in its next cron.
+const SLACK_MS: i64 = 300;
+
+#[derive(Default)]
+pub(super) struct Tally {
+    incidents: usize,
+    statements: usize,
+    pub(super) wrong: Vec<String>,
+    /// The incidents in which a master that did not serve was replaced. The others count in how many of them the longest such
+    /// outage was found, its successor, and its length within a tenth or half a second.
+    pub(super) failovers: usize,
+    pub(super) shards: usize,
+    pub(super) successors: usize,
+    pub(super) durations: usize,
+    /// The lengths that include a time in which a master executed writes, although it was marked FAIL.
+    served_while_marked: usize,
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [shards, successors, durations] = [self.shards, self.successors, self.durations]
+            .map(|it| 100 * it / self.failovers.max(1));
+        let Self {
+            incidents,
+            statements,
+            failovers,
+            served_while_marked,
+            ..
+        } = self;
+        let wrong = self.wrong.len();
+        write!(
+            out,
+            "{incidents:9} {statements:10} {wrong:5} {failovers:10} {shards:4}% {successors:8}% {durations:7}% {served_while_marked:18}"
+        )
+    }
+}
+
+impl Tally {
+    pub(super) fn judge(&mut self, world: &World, given: &Given) {
+        let folder = tempfile::tempdir().unwrap();
+        let main = main_failover(world);
+        self.incidents += 1;
+        self.failovers += usize::from(main.is_some());
+        let before = self.wrong.len();
+        match read(world, given, folder.path()) {
+            Ok(incidents) => {
+                let analysis = &incidents.analysis;
+                let mut judge = Judge {
+                    world,
+                    given,
+                    analysis,
+                    tally: self,
+                };
+                judge.everything();
+                main.inspect(|main| judge.count_found(*main));
+                // No words may fail for any conclusion.
+                incidents
+                    .longest()
+                    .map_or_else(|| incidents.overview(), |it| analysis.explain(Some(it)));
+            }
+            Err(IncidentError::NoServer) => {}
+            Err(error) => self.wrong.push(format!("{}: {error}", given.name)),
+        }
+        if let Some(kept) = super::folder().filter(|_| self.wrong.len() > before) {
+            let _ = read(world, given, &kept.join(&given.name));
+        }
+    }
+}
+
+fn read(world: &World, given: &Given, folder: &Path) -> Result<Incidents, IncidentError> {
+    std::fs::create_dir_all(folder).unwrap();
+    let mut paths = Vec::new();
+    for log in &given.logs {
+        let lines: Vec<&str> = log.lines.iter().map(|it| it.1.as_str()).collect();
+        paths.push(folder.join(format!("{}.log", world.header.nodes[log.node].name)));
+        std::fs::write(paths.last().unwrap(), lines.join("\n")).unwrap();
+    }
+    let mut known = Knowledge {
+        nodes: given.list.as_ref().map(|list| nodes(list, "list").unwrap()),
+        ..Knowledge::default()
+    };
+    if given.has_config {
+        known
+            .add_settings(&format!(
+                "cluster-node-timeout {}",
+                world.header.node_timeout_ms
+            ))
+            .unwrap();
+    }
+    Incidents::read(&paths, &known)
+}
+
+/// The promotion that ended the longest outage, and the length of that outage.
+fn main_failover(world: &World) -> Option<(Promotion, i64)> {
+    let with_length = |promotion: &Promotion| {
+        let spans = world.spans(promotion.old, |it| it.leads && !it.serves);
+        Some((
+            *promotion,
+            promotion.at_ms - spans.iter().find(|it| it.1 == promotion.at_ms)?.0.max(0),
+        ))
+    };
+    world
+        .promotions
+        .iter()
+        .filter_map(with_length)
+        .filter(|it| it.1 >= 1000)
+        .max_by_key(|it| it.1)
+}
+
+struct Judge<'a> {
+    world: &'a World,
+    given: &'a Given,
+    analysis: &'a Analysis,
+    tally: &'a mut Tally,
+}
+
+impl Judge<'_> {
+    fn true_ms(&self, sign: Sign) -> i64 {
+        self.given.logs[usize::from(sign.line.file)].lines[sign.line.number as usize - 1].0
+    }
+
+    fn by_id(&self, who: Who) -> Option<usize> {
+        let id = self
+            .analysis
+            .input
+            .known
+            .ids
+            .get_index(self.analysis.nodes[who].id?.into())?;
+        self.world.ids.get(id).copied()
+    }
+
+    fn real(&self, who: Who) -> Option<usize> {
+        let first = self.analysis.nodes[who].lines.first();
+        first
+            .map(|it| self.given.logs[usize::from(it.file)].node)
+            .or(self.by_id(who))
+    }
+
+    fn check(&mut self, is_true: bool, sign: Sign, what: impl FnOnce(&Analysis) -> String) {
+        self.tally.statements += 1;
+        if !is_true {
+            let place = self.analysis.place(&sign.line);
+            self.tally.wrong.push(format!(
+                "{} {place}: {}",
+                self.given.name,
+                what(self.analysis)
+            ));
+        }
+    }
+
+    fn everything(&mut self) {
+        let analysis = self.analysis;
+        self.tally.wrong.extend(
+            analysis
+                .mixed()
+                .map(|it| format!("{}: {it}", self.given.name)),
+        );
+        for (who, node) in analysis.nodes.logged() {
+            let sign = Sign {
+                who,
+                line: node.lines[0],
+            };
+            self.check(
+                self.by_id(who).is_none_or(|it| Some(it) == self.real(who)),
+                sign,
+                |_| "the id of this log".into(),
+            );
+            let left_ms = |who: Who| {
+                let node = &analysis.nodes[who];
+                self.given.logs[usize::from(node.lines[0].file)].ahead_ms - node.ahead_ms
+            };
+            let is_right = (left_ms(who) - left_ms(node.clock)).abs() <= SLACK_MS;
+            self.check(is_right, sign, |_| {
+                format!("its clock is {} ms ahead", node.ahead_ms)
+            });
+        }
+        analysis.nodes.signs().for_each(|sign| self.roles(sign));
+        for episode in &analysis.episodes {
+            episode.downs.iter().for_each(|down| self.down(down));
+            for (from, to) in episode
+                .stops
+                .iter()
+                .filter_map(|it| Some((it.from, it.to?)))
+            {
+                let (from_ms, to_ms) = (self.true_ms(from) + SLACK_MS, self.true_ms(to) - SLACK_MS);
+                let was_ok = from_ms < to_ms
+                    && self
+                        .world
+                        .was(self.real(from.who).unwrap(), from_ms, to_ms, |it| {
+                            it.state_ok
+                        });
+                self.check(!was_ok, from, |_| "the length of this cluster state".into());
+            }
+        }
+    }
+
+    /// The course names the master of a replica, and says that a master was replaced.
+    fn roles(&mut self, sign: Sign) {
+        let (node, at_ms) = (self.real(sign.who).unwrap(), self.true_ms(sign));
+        let was = |is_wanted: &dyn Fn(State) -> bool| {
+            self.world
+                .was(node, at_ms - SLACK_MS, at_ms + SLACK_MS, is_wanted)
+        };
+        let is_true = match sign.line.said {
+            Said::LinkLost
+            | Said::CannotConnect { .. }
+            | Said::InSync { .. }
+            | Said::CopyFailed => {
+                let Some(master) = self
+                    .analysis
+                    .term(sign.who, sign.at_ms())
+                    .and_then(|it| self.real(it.master?))
+                else {
+                    return;
+                };
+                was(&|it| it.master == Some(master))
+            }
+            Said::Follows(_) if self.analysis.nodes[sign.who].is_master_in(&sign.line) => {
+                was(&|it| it.master.is_none())
+            }
+            _ => return,
+        };
+        self.check(is_true, sign, |analysis| {
+            format!("{:?}", analysis.deed(sign))
+        });
+    }
+
+    /// The longest time in which a master was in such a state, if it fits the start of a proof.
+    fn longest_ms(&self, down: &Down, is_down: impl Fn(State) -> bool) -> Option<i64> {
+        let from_ms = self.true_ms(down.proof.from);
+        // A node may hear of a failure when it is over.
+        let may_be_late = matches!(
+            down.proof.from.line.said,
+            Said::MarksFailed(_) | Said::HearsFailed { .. }
+        );
+        let spans = self.world.spans(self.real(down.absence.who)?, is_down);
+        let fitting = spans
+            .iter()
+            .filter(|it| it.0 <= from_ms + SLACK_MS && (may_be_late || it.1 >= from_ms - SLACK_MS));
+        fitting.map(|it| it.1 - it.0.max(0)).max()
+    }
+
+    fn down(&mut self, down: &Down) {
+        let (absence, from) = (&down.absence, down.proof.from);
+        let Some(node) = self.real(absence.who) else {
+            return;
+        };
+        let timeout_ms = if self.analysis.lacks_timeout(down) {
+            self.world.header.node_timeout_ms
+        } else {
+            0
+        };
+        let is_enough = |ms: Option<i64>| {
+            ms.is_some_and(|ms| ms + SLACK_MS >= down.proof.length_ms() + timeout_ms)
+        };
+        let true_ms = self.longest_ms(down, |it| it.leads && (!it.serves || it.is_marked));
+        let is_strict = is_enough(self.longest_ms(down, |it| it.leads && !it.serves));
+        self.tally.served_while_marked += usize::from(is_enough(true_ms) && !is_strict);
+        self.check(is_enough(true_ms), from, |it| {
+            format!("length {true_ms:?}: {}", it.down(down))
+        });
+        let had_slots = self
+            .world
+            .was(node, 0, self.true_ms(from) + SLACK_MS, |it| it.has_slots);
+        self.check(
+            had_slots || absence.rank != Rank::MasterWithSlots,
+            from,
+            |it| format!("slots: {}", it.down(down)),
+        );
+        if let Some(end) = absence.end {
+            self.check(self.has_ended(down, end), end.sign(), |it| {
+                format!("end: {}", it.down(down))
+            });
+        }
+        if let Some(back) = absence.find(|it| it == Clue::Serves) {
+            let at_ms = self.true_ms(back);
+            let is_back = self
+                .world
+                .was(node, at_ms, at_ms + SLACK_MS, |it| it.master.is_none());
+            self.check(is_back, back, |it| format!("back: {}", it.down(down)));
+        }
+    }
+
+    fn has_ended(&self, down: &Down, end: End) -> bool {
+        let (node, at_ms) = (
+            self.real(down.absence.who).unwrap(),
+            self.true_ms(end.sign()),
+        );
+        let promotions = || {
+            self.world
+                .promotions
+                .iter()
+                .filter(|it| it.at_ms <= at_ms + SLACK_MS)
+        };
+        let is_successor = |it: &Promotion| {
+            end.successor()
+                .and_then(|who| self.real(who))
+                .is_none_or(|new| new == it.new)
+        };
+        match end {
+            End::Succeeded(_) => promotions()
+                .any(|it| it.old == node && is_successor(it) && it.at_ms >= at_ms - SLACK_MS),
+            End::Replaced { .. } => promotions().any(|it| it.old == node && is_successor(it)),
+            End::Returned(_) => self
+                .world
+                .was(node, at_ms - SLACK_MS, at_ms + SLACK_MS, |it| {
+                    it.master.is_none()
+                }),
+        }
+    }
+
+    fn count_found(&mut self, (main, length_ms): (Promotion, i64)) {
+        let during = main.at_ms - length_ms - SLACK_MS..=main.at_ms + SLACK_MS;
+        let downs = self.analysis.episodes.iter().flat_map(|it| &it.downs);
+        let is_main = |it: &&Down| {
+            self.real(it.absence.who) == Some(main.old)
+                && during.contains(&self.true_ms(it.proof.from))
+        };
+        let downs: Vec<&Down> = downs.filter(is_main).collect();
+        let has_successor = downs.iter().any(|it| {
+            it.absence
+                .end
+                .and_then(End::successor)
+                .and_then(|who| self.real(who))
+                == Some(main.new)
+        });
+        let is_near = downs
+            .iter()
+            .any(|it| (length_ms - it.proof.length_ms()).abs() <= 500.max(length_ms / 10));
+        self.tally.shards += usize::from(!downs.is_empty());
+        self.tally.successors += usize::from(has_successor);
+        self.tally.durations += usize::from(is_near);
+    }
+}

@@ -1,0 +1,155 @@
+//! What really happened in a run, according to the simulator and not to any log.
+
+use std::collections::BTreeMap;
+
+use redrill_node::{Fact, NodeId};
+use redrill_sim::checkers::ClusterModel;
+use redrill_sim::trace::{Event, Header, NodeNumber, Trace};
+
+/// Times are ms since the run began.
+pub(super) struct World {
+    pub(super) seed: u64,
+    pub(super) header: Header,
+    /// The log of each node, with the true time of each line.
+    pub(super) logs: Vec<Vec<(i64, String)>>,
+    pub(super) ids: BTreeMap<NodeId, usize>,
+    /// For each node, its states and since when it had them.
+    pub(super) states: Vec<Vec<(i64, State)>>,
+    pub(super) promotions: Vec<Promotion>,
+    pub(super) end_ms: i64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct State {
+    pub(super) master: Option<usize>,
+    /// Whether it calls itself a master, and no replica has replaced it.
+    pub(super) leads: bool,
+    pub(super) has_slots: bool,
+    /// Whether it would execute a write, and reaches most masters.
+    pub(super) serves: bool,
+    /// Whether some other node has marked it FAIL.
+    pub(super) is_marked: bool,
+    pub(super) state_ok: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Promotion {
+    pub(super) at_ms: i64,
+    pub(super) old: usize,
+    pub(super) new: usize,
+}
+
+impl World {
+    pub(super) fn new(seed: u64, trace: &Trace) -> Self {
+        let count = trace.header.nodes.len();
+        let mut world = Self {
+            seed,
+            header: trace.header.clone(),
+            logs: vec![Vec::new(); count],
+            ids: trace.header.nodes.iter().map(|it| it.id).zip(0..).collect(),
+            states: vec![vec![(i64::MIN / 2, State::default())]; count],
+            promotions: Vec::new(),
+            end_ms: 0,
+        };
+        let mut model = ClusterModel::new(&trace.header);
+        let mut is_deposed = vec![false; count];
+        for instant in trace.records.chunk_by(|one, next| one.at_us == next.at_us) {
+            world.end_ms = instant[0].at_us as i64 / 1000;
+            for record in instant {
+                world.observe(&record.event, &model, &mut is_deposed);
+                model.apply(record);
+            }
+            for (node, is_deposed) in is_deposed.iter_mut().enumerate() {
+                let state = state(&model, node as NodeNumber, is_deposed);
+                if world.states[node].last().is_some_and(|it| it.1 != state) {
+                    world.states[node].push((world.end_ms, state));
+                }
+            }
+        }
+        world
+    }
+
+    fn observe(&mut self, event: &Event, model: &ClusterModel<'_>, is_deposed: &mut [bool]) {
+        match event {
+            Event::Logged { node, line } => {
+                self.logs[usize::from(*node)].push((self.end_ms, line.to_string()))
+            }
+            Event::Node {
+                node,
+                fact: Fact::Started { id, .. },
+            } => {
+                self.ids.insert(*id, usize::from(*node));
+            }
+            Event::Node {
+                node,
+                fact: Fact::ElectionWon { master, .. },
+            } => {
+                let followed = model
+                    .node(*node)
+                    .and_then(|it| it.replica_of)
+                    .map(usize::from);
+                let new = usize::from(*node);
+                if let Some(old) = self
+                    .ids
+                    .get(master)
+                    .copied()
+                    .or(followed)
+                    .filter(|it| *it < is_deposed.len())
+                {
+                    (is_deposed[old], is_deposed[new]) = (true, false);
+                    self.promotions.push(Promotion {
+                        at_ms: self.end_ms,
+                        old,
+                        new,
+                    });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The times in which a node had such a state, each from its start to its end.
+    pub(super) fn spans(&self, node: usize, is_wanted: impl Fn(State) -> bool) -> Vec<(i64, i64)> {
+        let states = &self.states[node];
+        let ends = states
+            .iter()
+            .skip(1)
+            .map(|it| it.0)
+            .chain([self.end_ms + 1]);
+        let mut spans: Vec<(i64, i64)> = Vec::new();
+        for ((from_ms, _), to_ms) in states.iter().zip(ends).filter(|it| is_wanted(it.0.1)) {
+            match spans.last_mut().filter(|last| last.1 == *from_ms) {
+                Some(last) => last.1 = to_ms,
+                None => spans.push((*from_ms, to_ms)),
+            }
+        }
+        spans
+    }
+
+    /// Whether a node had such a state at some time between these.
+    pub(super) fn was(
+        &self,
+        node: usize,
+        from_ms: i64,
+        to_ms: i64,
+        is_wanted: impl Fn(State) -> bool,
+    ) -> bool {
+        self.spans(node, is_wanted)
+            .iter()
+            .any(|it| it.0 <= to_ms && it.1 >= from_ms)
+    }
+}
+
+fn state(model: &ClusterModel<'_>, node: NodeNumber, is_deposed: &mut bool) -> State {
+    let own = model.node(node).unwrap();
+    *is_deposed &= own.replica_of.is_none();
+    let mut others = model.nodes().filter(|it| it.0 != node);
+    State {
+        master: own.replica_of.map(usize::from),
+        leads: own.replica_of.is_none() && !*is_deposed,
+        has_slots: own.view.voting_masters().contains(&node),
+        serves: model.accepts_writes(node),
+        is_marked: others.any(|it| it.1.view.peer(node).failed),
+        state_ok: own.state_ok && model.connectivity.is_running(node),
+    }
+}
