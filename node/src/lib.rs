@@ -40,11 +40,11 @@ pub use redrill_cluster::{
     Address, Body, Bug, ClientId, Directory, ElectionReset, Engine, EpochChange, Fact, FailCleared,
     FailoverKind, FailoverObstacle, FailureReport, Gossip, Header, Identity, InvalidId, JobState,
     KeyspaceChange, KnownNode, Link, LinkId, LogLevel, MYSELF, Message, MessageFlags, MessageKind,
-    MigrationJob, Mono, NodeFlags, NodeId, NodeTable, Now, Peer, PeerIndex, Ping, Quirk, Release,
-    ReplicationId, Report, RoleChange, SLOT_BYTES, SLOT_COUNT, SavedNode, SavedState, Section,
-    Seed, ServerVersion, Slot, SlotChange, SlotMigration, SlotRange, SlotSet, StateFile,
-    StateReason, UnknownServer, VoteRefusal, WallMillis, WriteRefusals, command_digest, key_digest,
-    key_slot, write_digest, write_digest_of,
+    MigrationJob, Mono, NodeFlags, NodeId, NodeTable, Now, Packet, Peer, PeerIndex, Ping, Quirk,
+    Release, ReplicationId, Report, RoleChange, SLOT_BYTES, SLOT_COUNT, SavedNode, SavedState,
+    Section, Seed, ServerVersion, Slot, SlotChange, SlotClaim, SlotMigration, SlotRange, SlotSet,
+    StateFile, StateReason, UnknownServer, VoteRefusal, WallMillis, WriteRefusals, command_digest,
+    key_digest, key_slot, write_digest, write_digest_of,
 };
 pub use view::{NodeView, ReadBack};
 pub use word::Word;

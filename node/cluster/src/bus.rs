@@ -1,8 +1,10 @@
 //! What happens when a message arrives (`clusterProcessPacket`).
 
+use std::sync::Arc;
+
 use crate::bug::Bug;
 use crate::data_plane::DataPlane;
-use crate::fact::Fact;
+use crate::fact::{Fact, Packet};
 use crate::gossip::PingKind;
 use crate::identity::{Address, NodeFlags};
 use crate::ids::{LinkId, MYSELF, PeerIndex};
@@ -21,6 +23,10 @@ impl Cluster {
         };
         let header = &message.header;
         let sender = self.identify_sender(data, link, known, header);
+        if self.is_news(sender, message) {
+            let packet = Packet::of(message);
+            data.note(Fact::PacketRead { packet });
+        }
         if let Some(sender) = sender {
             self.nodes[sender].data_received = self.now;
             // A ping compares the slots of the sender's master much later; load the master now.
@@ -67,6 +73,37 @@ impl Cluster {
             } => data.publish(channel, message, *sharded),
             // There are no modules; pings were processed above.
             Body::Module { .. } | Body::Ping(_) | Body::Pong(_) | Body::Meet(_) => {}
+        }
+    }
+
+    /// Whether a message belongs in the event log, see [`Fact::PacketRead`]. No rule depends on this.
+    fn is_news(&self, sender: Option<PeerIndex>, Message { header, body }: &Message) -> bool {
+        let Some(sender) = sender.map(|sender| &self.nodes[sender]) else {
+            return matches!(body, Body::Meet(_));
+        };
+        let is_down = |index: PeerIndex| self.nodes[index].flags.intersects(NodeFlags::DOWN);
+        let is_rival = sender.replica_of == self.nodes.myself().replica_of
+            && sender.replica_of.is_some_and(is_down);
+        let has_new_epoch = header.current_epoch > self.current_epoch
+            || header.replica_of.is_none() && header.config_epoch > sender.config_epoch;
+        let has_new_slots =
+            || !Arc::ptr_eq(&sender.slots, &header.slots) && sender.slots != header.slots;
+        let has_failed = |id| {
+            self.nodes
+                .find(id)
+                .is_some_and(|it| self.nodes[it].is_failed())
+        };
+        match body {
+            Body::Ping(_) | Body::Pong(_) => {
+                is_rival || has_new_epoch || header.replica_of.is_none() && has_new_slots()
+            }
+            Body::Fail(about) => is_rival || has_new_epoch || !has_failed(*about),
+            Body::Publish { .. } | Body::Module { .. } => has_new_epoch,
+            Body::Meet(_)
+            | Body::FailoverAuthRequest
+            | Body::FailoverAuthAck
+            | Body::Update { .. }
+            | Body::ManualFailoverStart => true,
         }
     }
 

@@ -51,8 +51,8 @@ pub use data_plane::DataPlane;
 pub use engine::{Engine, Release};
 pub use fact::{
     ElectionReset, EpochChange, Fact, FailCleared, FailoverKind, FailoverObstacle, FailureReport,
-    JobState, KeyspaceChange, KnownNode, LogLevel, MigrationJob, RoleChange, SlotChange,
-    SlotMigration, StateReason, VoteRefusal, WriteRefusals, command_digest, key_digest,
+    JobState, KeyspaceChange, KnownNode, LogLevel, MigrationJob, Packet, RoleChange, SlotChange,
+    SlotClaim, SlotMigration, StateReason, VoteRefusal, WriteRefusals, command_digest, key_digest,
     write_digest, write_digest_of,
 };
 pub use identity::{Address, Identity, NodeFlags};

@@ -10,6 +10,7 @@ use bytes::Bytes;
 
 use crate::bug::Bug;
 use crate::data_plane::DataPlane;
+use crate::fact::{Fact, Packet};
 use crate::gossip::PingKind;
 use crate::identity::NodeFlags;
 use crate::ids::{LinkId, MYSELF, PeerIndex};
@@ -215,6 +216,10 @@ impl Cluster {
     pub(crate) fn broadcast(&mut self, data: &mut impl DataPlane, flags: MessageFlags, body: Body) {
         let header = self.build_header(data, flags);
         let message = Arc::new(Message { header, body });
+        if matches!(message.body, Body::Fail(_) | Body::FailoverAuthRequest) {
+            let packet = Packet::of(&message);
+            data.note(Fact::PacketSent { packet });
+        }
         let skipped = NodeFlags::MYSELF | NodeFlags::HANDSHAKE;
         for index in self.nodes.indices() {
             let Some(peer) = self.nodes.get(index) else {

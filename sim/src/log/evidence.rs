@@ -82,6 +82,8 @@ evidence! {
     FailureReports: "failure reports",
     /// `ElectionStarted`, `VoteGranted` and `VoteReceived`.
     Votes: "votes",
+    /// `PacketRead`, `PacketSent` and `UpdateSent`. What a packet changes in the table of its reader has the same time.
+    Packets: "the packets on the cluster bus",
 
     /// A node's own account of its decisions: each `why`, `silent_ms`, `ElectionScheduled`, `ElectionReset`, `VoteRefused` and
     /// `FailoverUnable`.
@@ -119,6 +121,7 @@ impl Evidence {
             return Self::OF_LOG_FILES.iter().copied().collect();
         }
         let mut kinds: BTreeSet<Self> = Self::ALL.iter().copied().collect();
+        kinds.remove(&Self::Packets);
         if header.simulation.is_none() {
             kinds.retain(|kind| !Self::SINCE_0_3.contains(kind));
             // 0.2 compared replicas and 0.1 did not, but their headers are alike.

@@ -6,6 +6,7 @@
 
 mod log_lines;
 mod migration_job;
+mod packet;
 mod refusals;
 
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,7 @@ use crate::slot::SlotRange;
 
 pub use log_lines::LogLevel;
 pub use migration_job::{JobState, MigrationJob};
+pub use packet::{Packet, SlotClaim};
 pub use refusals::WriteRefusals;
 
 /// One event on a node: something it did, observed or decided.
@@ -89,6 +91,17 @@ pub enum Fact {
         node: NodeId,
         /// The master it replicates; `None` if it is a master.
         replica_of: Option<NodeId>,
+    },
+
+    // -- packets ---------------------------------------------------------------------------
+    /// The node read a packet. A ping, a pong or a FAIL message is left out if its table has all of that already, unless
+    /// it comes from another replica of its master while that one is suspected or FAIL.
+    PacketRead {
+        packet: Box<Packet>,
+    },
+    /// The node sent a FAIL message or a request for votes to its peers.
+    PacketSent {
+        packet: Box<Packet>,
     },
 
     // -- failure detection -----------------------------------------------------------------

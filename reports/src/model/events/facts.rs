@@ -127,6 +127,8 @@ fn kind_of(fact: &Fact) -> Option<(EventKind, Importance)> {
         | Fact::Wrote { .. }
         | Fact::Keyspace { .. }
         | Fact::Service { .. }
+        | Fact::PacketRead { .. }
+        | Fact::PacketSent { .. }
         | Fact::WaitAnswered { .. } => return None,
     })
 }
@@ -199,6 +201,8 @@ const fn subject(fact: &Fact) -> Option<NodeId> {
         | Fact::Wrote { .. }
         | Fact::Keyspace { .. }
         | Fact::Service { .. }
+        | Fact::PacketRead { .. }
+        | Fact::PacketSent { .. }
         | Fact::WaitAnswered { .. }
         | Fact::GoodReplicas { .. }
         | Fact::WritesPaused

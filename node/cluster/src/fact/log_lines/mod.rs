@@ -309,6 +309,9 @@ impl Fact {
             Self::Fatal { error } => format!("Fatal: {error}"),
             Self::BadPacket { error } => format!("Bad message from the cluster bus: {error}"),
             Self::BadCommand { error } => format!("Protocol error from client: {error}"),
+            // A step can wait for any line, so these share no word with the others.
+            Self::PacketRead { packet } => format!("Packet in, type {}", packet.kind as u16),
+            Self::PacketSent { packet } => format!("Packet out, type {}", packet.kind as u16),
             Self::UnknownSender { node } => {
                 format!("Ignoring message of unknown node {}", name(*node))
             }
@@ -415,6 +418,8 @@ impl Fact {
             | Self::Keyspace { .. }
             | Self::Service { .. }
             | Self::WaitAnswered { .. }
+            | Self::PacketRead { .. }
+            | Self::PacketSent { .. }
             | Self::UnknownSender { .. } => LogLevel::Debug,
         }
     }

@@ -30,15 +30,14 @@ impl Observer {
                     self.facts.push(Fact::Flushed { keys: self.keys });
                     Some(history.flushed(self.node))
                 }
-                (_, Reply::Integer(replicas)) if is(&command, &["WAIT"]) => {
-                    Some(Fact::WaitAnswered {
-                        offset: history.offset(),
-                        replicas: replicas as u16,
-                    })
-                }
                 _ => None,
             };
             self.facts.extend(fact);
+        }
+        for (write, replicas) in self.waits.drain(..) {
+            let offset = history.offset_of(self.node, write);
+            self.facts
+                .extend(offset.map(|offset| Fact::WaitAnswered { offset, replicas }));
         }
     }
 

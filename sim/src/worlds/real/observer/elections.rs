@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use redrill_node::{
-    Body, CommandLine, Fact, FailoverKind, Header, Message, MessageFlags, NodeFlags, NodeId,
+    Body, CommandLine, Fact, FailoverKind, Header, Message, MessageFlags, NodeFlags, NodeId, Packet,
 };
 
 use super::Table;
@@ -87,7 +87,8 @@ impl Elections {
     }
 
     /// The node has sent a request for votes, to one of many peers.
-    pub(super) fn requested(&mut self, header: &Header, table: &Table, facts: &mut Vec<Fact>) {
+    pub(super) fn requested(&mut self, request: &Message, table: &Table, facts: &mut Vec<Fact>) {
+        let header = &request.header;
         let epoch = header.current_epoch;
         let Some(master) = header
             .replica_of
@@ -117,6 +118,8 @@ impl Elections {
             master,
             needed: table.quorum(),
         });
+        let packet = Packet::of(request);
+        facts.push(Fact::PacketSent { packet });
         self.own = Some(Election {
             epoch,
             votes: 0,

@@ -25,6 +25,7 @@ pub(in crate::worlds::real) struct History {
 
 struct Execution {
     node: NodeNumber,
+    write: u64,
     /// The key, and the digest of its value; `None` if all keys were deleted.
     set: Option<(Word, u64)>,
 }
@@ -41,8 +42,15 @@ impl History {
     }
 
     /// The offset of the last write. It only says in which order writes were executed.
-    pub(super) const fn offset(&self) -> u64 {
+    const fn offset(&self) -> u64 {
         self.executions.len() as u64
+    }
+
+    /// The offset at which a node last executed a write.
+    pub(super) fn offset_of(&self, node: NodeNumber, write: u64) -> Option<u64> {
+        let mut executions = self.executions.iter();
+        let index = executions.rposition(|it| (it.node, it.write) == (node, write))?;
+        Some(index as u64 + 1)
     }
 
     pub(super) fn replicates(&mut self, node: NodeNumber, master: NodeId) {
@@ -83,7 +91,7 @@ impl History {
     }
 
     fn executed(&mut self, node: NodeNumber, write: u64, set: Option<(Word, u64)>) -> Fact {
-        self.executions.push(Execution { node, set });
+        self.executions.push(Execution { node, write, set });
         let (offset, version) = (self.offset(), self.offset());
         Fact::Wrote {
             write,

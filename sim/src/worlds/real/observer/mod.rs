@@ -13,6 +13,7 @@ mod elections;
 mod explanations;
 mod failures;
 mod history;
+mod packets;
 mod table;
 mod traffic;
 
@@ -31,6 +32,7 @@ use crate::log::trace::NodeNumber;
 use elections::{Elections, failover_of};
 use failures::{Failures, mark_of};
 pub(super) use history::History;
+use packets::Packets;
 use table::{Table, is_master};
 use traffic::Heard;
 pub(super) use traffic::{Layer, Traffic, is};
@@ -77,6 +79,7 @@ pub(super) struct Observer {
     pub(super) copies: u16,
     failures: Failures,
     elections: Elections,
+    packets: Packets,
     /// The ids in its log.
     known: Known,
     /// The header of each peer's last packet, and when the node read it, µs.
@@ -85,7 +88,9 @@ pub(super) struct Observer {
     // Since its last answer:
     commands: Vec<CommandLine>,
     executed: Vec<(CommandLine, Reply)>,
-    requests_for_votes: Vec<Header>,
+    /// The answers to `WAIT`, each with the write that it was about.
+    waits: Vec<(u64, u16)>,
+    requests_for_votes: Vec<Message>,
     /// The owners that UPDATE packets were about.
     updates: Vec<NodeId>,
 }
@@ -184,6 +189,7 @@ impl Observer {
                 }),
                 Heard::Asked(command) => self.asked(access.original(command)),
                 Heard::Answered(command, reply) => self.answered(access.original(command), reply),
+                Heard::Waited(write, replicas) => self.waits.push((write, replicas)),
                 Heard::Sync { is_full } => {
                     self.copies += u16::from(is_full && self.copies < u16::MAX);
                     self.in_sync = false;
@@ -196,6 +202,7 @@ impl Observer {
 
     fn read(&mut self, message: Message, at_us: u64, table: &Table) {
         self.must_ask |= !table.agrees_with(&message);
+        self.must_ask |= self.packets.read(&message, table, &mut self.facts);
         self.failures.read(&message, at_us, &mut self.facts);
         self.elections.read(&message, &mut self.facts);
         if let Body::Update { node, .. } = message.body {
@@ -207,6 +214,7 @@ impl Observer {
 
     fn sent(&mut self, message: Message, to: std::net::SocketAddr, table: &Table) {
         self.must_ask = true;
+        let sent = self.packets.sent(&message, to, table);
         if let Body::Fail(failed) = message.body {
             (self.failures).marks(
                 failed,
@@ -218,8 +226,9 @@ impl Observer {
             self.facts
                 .extend(self.elections.voted(&message.header, to, table));
         } else if message.body == Body::FailoverAuthRequest {
-            self.requests_for_votes.push(message.header);
+            self.requests_for_votes.push(message);
         }
+        self.facts.extend(sent);
     }
 
     fn asked(&mut self, command: CommandLine) {
@@ -262,8 +271,8 @@ impl Observer {
 
     fn record_requests_for_votes(&mut self) {
         if let Some(table) = &self.table {
-            for header in self.requests_for_votes.drain(..) {
-                self.elections.requested(&header, table, &mut self.facts);
+            for request in self.requests_for_votes.drain(..) {
+                self.elections.requested(&request, table, &mut self.facts);
             }
         }
     }
@@ -285,6 +294,7 @@ impl Observer {
         let (Some(old), Some(new)) = (self.table.take(), read()) else {
             return;
         };
+        self.packets.answered(&mut self.facts);
         self.compare_tables(&old, &new, status.info.replication_offset);
         let answered = self.answered_us.map(|_| &old);
         self.compare_data((answered, &new), &status.info, history, questions);

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use bytes::{Buf, BytesMut};
 use memchr::memmem::find;
 use redrill_node::formats::resp::{RequestDecoder, decode_reply};
-use redrill_node::{CommandLine, Message, MessageKind, Reply, bus};
+use redrill_node::{CommandLine, Message, MessageKind, Reply, bus, write_digest};
 
 use crate::machine::network::Port;
 use crate::worlds::real::kernel::ObjectId;
@@ -42,6 +42,8 @@ pub(super) enum Heard {
     Undecodable(String),
     Asked(CommandLine),
     Answered(CommandLine, Reply),
+    /// The node has answered `WAIT`: the digest of the client's last write, and the number of replicas.
+    Waited(u64, u16),
     /// A master has answered the `PSYNC` of this node.
     Sync {
         is_full: bool,
@@ -56,6 +58,8 @@ struct Link {
     /// Bytes that are no whole packet, command or reply yet.
     read: BytesMut,
     written: BytesMut,
+    /// The digest of the last `SET` that the node has executed for this client.
+    last_write: Option<u64>,
 }
 
 enum Kind {
@@ -90,6 +94,7 @@ impl Traffic {
                 is_encrypted: None,
                 read,
                 written,
+                last_write: None,
             },
         );
     }
@@ -176,9 +181,9 @@ impl Traffic {
                 link.written.extend_from_slice(bytes);
                 while let Ok(Some((reply, length))) = decode_reply(&link.written) {
                     link.written.advance(length);
+                    let answered = open.pop_front();
                     self.heard.extend(
-                        open.pop_front()
-                            .map(|command| Heard::Answered(command, reply)),
+                        answered.and_then(|command| answer(command, reply, &mut link.last_write)),
                     );
                 }
             }
@@ -204,6 +209,19 @@ impl Traffic {
 }
 
 const PSYNC: &[u8] = b"*3\r\n$5\r\nPSYNC\r\n";
+
+fn answer(command: CommandLine, reply: Reply, last_write: &mut Option<u64>) -> Option<Heard> {
+    match (&command[..], &reply) {
+        ([_, key, value, ..], Reply::Simple(_)) if is(&command, &["SET"]) => {
+            *last_write = Some(write_digest(key, value));
+        }
+        (_, Reply::Integer(replicas)) if is(&command, &["WAIT"]) => {
+            return last_write.map(|write| Heard::Waited(write, *replicas as u16));
+        }
+        _ => {}
+    }
+    Some(Heard::Answered(command, reply))
+}
 
 /// Returns whether the client is a replica. What follows on its connection are no replies.
 fn read_commands(
