@@ -3,7 +3,7 @@
 
 use crate::docs::root;
 use crate::support::redrill;
-use redrill::sim::checkers::{Invariant, LossCause};
+use redrill::sim::checkers::{Check, Invariant, LossCause};
 
 fn page() -> String {
     std::fs::read_to_string(root().join("docs/invariants.md")).unwrap()
@@ -60,6 +60,19 @@ fn the_page_has_every_rule_and_every_cause_that_redrill_allows() {
     }
     let letters = Invariant::ALL.len();
     assert_eq!(page().matches("\nRule: ").count(), letters);
+}
+
+#[test]
+fn each_check_judges_a_promise() {
+    let page = std::fs::read_to_string(root().join("docs/promises.md")).unwrap();
+    for check in Check::ALL {
+        let (name, code) = (serde_json::json!(check), check.invariant().name());
+        let mut rows = page
+            .lines()
+            .map(|row| Vec::from_iter(row.split('|').skip(2)));
+        let has_it = |row: Vec<&str>| matches!(row[..], [codes, checks, _] if codes.contains(code) && checks.contains(name.as_str().unwrap()));
+        assert!(rows.any(has_it), "{name}");
+    }
 }
 
 #[test]

@@ -13,15 +13,17 @@
 //!   runs.
 //! - restart: a master stays in state fail for 2000 ms (`CLUSTER_WRITABLE_DELAY`).
 //! - rejoin: after a minority, a master stays in state fail for NT, but at least 500 ms and at most
-//!   5000 ms. It counts from the last run of its cron in the minority, which the log does not show. So we count from
-//!   the first one, and `node/tests/decisions.rs` tests the rest.
+//!   5000 ms. It counts from the last run of its cron in the minority, which is shortly before its table shows a
+//!   majority again.
 
 use std::collections::BTreeMap;
 
 use redrill_node::{Fact, StateReason};
 
+use super::duties::{SAVE_US, TURN_US};
 use super::operation_groups::OperationGroups;
 use super::{Check, Checker, ClusterModel, Findings};
+use crate::judge::succession::quorum;
 use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, FaultKind, NodeNumber, Operation, Outcome, ProcessChange, Record};
 
@@ -40,6 +42,8 @@ pub(super) struct Acknowledgements {
 struct NodeDeadlines {
     /// After a minority, the node must not report `cluster_state:ok` before this time.
     rejoin_until_us: u64,
+    /// The last time at which its cron has surely seen a minority.
+    in_minority_us: u64,
     /// Since when the node has been in a minority, if it is, cached for a version of the
     /// connectivity.
     minority: Option<(u64, Option<u64>)>,
@@ -122,6 +126,8 @@ impl Checker for Acknowledgements {
                 }
             } else if let Fact::ClusterState { ok: true, .. } = fact {
                 self.rejoined(cluster, *node);
+            } else if let Fact::NoLongerPossiblyFailing { .. } | Fact::FailCleared { .. } = fact {
+                self.peer_returns(cluster, *node, at_us);
             } else if matches!(fact, Fact::SlotsOwned { .. })
                 && let Some(limits) = self.nodes.get_mut(usize::from(*node))
             {
@@ -238,6 +244,29 @@ impl Acknowledgements {
         late.then_some(Breach::Minority { since_us })
     }
 
+    /// A node reaches a peer again, which may end its minority.
+    fn peer_returns(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber, at_us: u64) {
+        let (Some(now), Some(limits)) = (cluster.node(node), self.nodes.get_mut(usize::from(node)))
+        else {
+            return;
+        };
+        let cron_us = at_us.saturating_sub(TURN_US);
+        let was_down = |master: &&NodeNumber| {
+            let peer = now.view.peer(**master);
+            (peer.suspected || peer.failed) && peer.marked_us < cron_us
+        };
+        if now.state_why == Some(StateReason::Minority)
+            && now.replica_of.is_none()
+            && limits.in_minority_us + SAVE_US < cron_us
+            && cluster.keeps_time_since(node, cron_us)
+        {
+            let masters = now.view.voting_masters();
+            if masters.len() - masters.iter().filter(was_down).count() < quorum(masters.len()) {
+                limits.in_minority_us = cron_us;
+            }
+        }
+    }
+
     /// The cluster state of a node changed to ok. If it was in a minority before, remember until
     /// when this was too early.
     fn rejoined(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber) {
@@ -250,7 +279,7 @@ impl Acknowledgements {
             let delay_us = cluster
                 .node_timeout_us()
                 .clamp(REJOIN_DELAY_US.0, REJOIN_DELAY_US.1);
-            now.state_since_us + delay_us
+            (now.state_since_us.saturating_sub(SAVE_US)).max(limits.in_minority_us) + delay_us
         } else {
             0
         };
@@ -450,6 +479,21 @@ mod tests {
             "too early after it had been in a minority",
         );
         assert_valid(&rejoined(1001));
+    }
+
+    #[test]
+    fn the_rejoin_delay_counts_from_the_end_of_the_minority() {
+        let mut log = Log::formed();
+        log.at(6000).suspects("m1", "m2").suspects("m1", "m3");
+        log.state("m1", false, StateReason::Minority).later(5000);
+        log.fact("m1", Fact::NoLongerPossiblyFailing { node: id("m2") });
+        log.later(100).state("m1", true, StateReason::AllGood);
+        log.write(1, 11, "m1", 200);
+        assert_breaks(
+            &ends(&mut log, 11),
+            Invariant::W,
+            "must wait until 11.750 s",
+        );
     }
 
     #[test]

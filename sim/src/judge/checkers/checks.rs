@@ -50,28 +50,45 @@ checks! {
     V1 OneVote "a master votes once per epoch" reads Roles, Votes;
     V1 VoteIsSaved "a master remembers its vote after a restart" reads Roles, Votes, StateFiles;
     V2 Election "an epoch has one winner, with a quorum of votes" reads Roles, NodeTables, Votes;
+    V2 Candidate "a replica asks for votes only if it may" reads Roles, FailMarks, Replication, Packets;
+    V2 Rank "a replica waits for siblings with newer data" reads Roles, NodeTables, FailMarks, Packets;
     V3 SlotEpoch "no master votes for slots with an old config epoch" reads NodeTables, Votes;
+    V3 Ballot "a master votes only to replace a failed master, or if it is forced" reads Roles, NodeTables, FailMarks, Votes, Packets;
     V4 EpochsGrow "epochs never decrease, and masters have different ones" reads Roles, NodeTables;
+    V4 EpochSpreads "a node adopts a higher current epoch" reads NodeTables, Packets;
     V4 EpochIsSaved "a node remembers its epoch after a restart" reads Roles, NodeTables, StateFiles;
     F FailQuorum "a FAIL mark has a quorum of reports" reads NodeTables, Suspicions, FailMarks, FailureReports;
     F FailMessage "only a node with a quorum sends a FAIL message" reads FailMarks;
-    F MarkTimes "PFAIL comes and FAIL goes only after their time" reads Suspicions, FailMarks, Reasons;
+    F FailSpreads "a FAIL message is sent and believed" reads NodeTables, FailMarks, Contact, Packets;
+    F MarkTimes "PFAIL comes only after the node-timeout" reads Suspicions, Reasons;
+    F FailLasts "a master stays FAIL for two node-timeouts" reads NodeTables, FailMarks;
     W SilentWhenDown "a node serves no clients in state fail" reads Operations, Roles;
     W DownInTime "a master refuses writes in a minority, and soon after a restart" reads Operations, Roles, NodeTables, Executions;
-    W RejoinDelay "a master refuses writes soon after a minority" reads Operations, Roles, Executions, Reasons;
+    W RejoinDelay "a master refuses writes soon after a minority" reads Operations, Roles, NodeTables, Suspicions, FailMarks, Executions;
     W DownIfNeeded "a node is in state fail if its table requires it" reads Operations, Roles, NodeTables, Suspicions, FailMarks;
+    W GoodReplicas "a master refuses writes with fewer replicas than min-replicas-to-write" reads Roles, Contact, Replication, Executions;
     S SlotMove "slots move only to a higher config epoch" reads NodeTables;
+    S Claim "a node follows a claim with a higher config epoch" reads Roles, NodeTables, Packets;
+    S Update "a node answers an old claim with an UPDATE" reads NodeTables, Packets;
+    S Successor "a shard that loses its last slot replicates the new owner" reads Drill, Roles, NodeTables;
     C Recovery "the cluster recovers after the last fault" reads NodeTables, FinalState;
     C NoCrash "no server crashes" reads Crashes;
     C Invitation "no node joins without a CLUSTER MEET" reads Drill, NodeTables;
+    C Forget "gossip does not bring a forgotten node back for a minute" reads Drill, NodeTables, Packets;
+    C MovesIfAllowed "a replica moves only to a master without replicas, in its turn" reads Drill, Roles, NodeTables, Suspicions, FailMarks;
     L Exam "the cluster passes its exam" reads FinalState;
     L UpIfPossible "a node is in state ok if its table allows it" reads Operations, Roles, NodeTables, Suspicions, FailMarks;
     L NextElection "a replica learns why it lost an election" reads NodeTables, Votes, Reasons;
+    L AsksAgain "the replica of a failed master keeps asking for votes" reads Drill, Roles, NodeTables, FailMarks, Replication, Votes;
+    L PauseEnds "writes continue after a manual failover" reads Drill, Service;
+    L MovesIfNeeded "a spare replica moves to a master without replicas" reads Roles, NodeTables, TablesAtStart, Suspicions, FailMarks;
     D FinalValues "each key has a value that a client wrote" reads Operations, Audit;
     D LossCause "each lost write has an allowed cause" reads Operations, Roles, Executions, DataVersions;
+    D WaitCount "WAIT counts only replicas that have the write" reads Roles, Contact, Replication, Executions;
     D Lineage "a replica has only data that a master had" reads Roles, Executions, DataVersions;
     D SameKeys "a replica in sync has the keys of its master" reads ReplicaContents;
     P StateFile "the state file is never lost or damaged" reads Roles, StateFiles;
+    P RoleIsSaved "a node starts again with its role, slots and config epoch" reads Roles, NodeTables, StateFiles;
 }
 
 /// A part of an invariant for which the log lacks evidence. Unlike [`super::Unknown`], it is the same in all runs of a
@@ -143,6 +160,10 @@ mod tests {
             ) | (Evidence::Suspicions, Fact::PossiblyFailing { .. })
                 | (Evidence::FailMarks, Fact::MarkedFailing { .. })
                 | (Evidence::FailureReports, Fact::FailureReported { .. })
+                | (
+                    Evidence::Packets,
+                    Fact::PacketRead { .. } | Fact::PacketSent { .. }
+                )
                 | (Evidence::Executions, Fact::Wrote { .. })
                 | (Evidence::DataVersions, Fact::Keyspace { .. })
         )
@@ -163,7 +184,7 @@ mod tests {
     #[test]
     fn a_rule_without_its_evidence_is_not_checked() {
         let findings = without(&[Evidence::Votes, Evidence::Reasons], &kill_master());
-        assert_eq!(findings.result(Invariant::V2), RuleResult::NotChecked);
+        assert_eq!(findings.result(Invariant::V1), RuleResult::NotChecked);
         assert_eq!(findings.result(Invariant::F), RuleResult::PartlyChecked);
         assert_eq!(findings.result(Invariant::D), RuleResult::Held);
     }

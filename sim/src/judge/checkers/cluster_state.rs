@@ -194,7 +194,7 @@ fn can_judge(cluster: &ClusterModel<'_>, node: NodeNumber, now: &NodeModel) -> b
 }
 
 /// Whether a fact changes the cluster state of a node, or what it depends on.
-const fn changes_state(fact: &Fact) -> bool {
+pub(super) const fn changes_state(fact: &Fact) -> bool {
     matches!(
         fact,
         Fact::ClusterState { .. }

@@ -28,6 +28,8 @@ struct Host {
     /// Until when data may still be on its way that was sent during a cut.
     resumes_by_us: u64,
     clock_was_moved: bool,
+    /// When the last fault ended that can block its event loop.
+    unblocked_us: u64,
 }
 
 /// A fault that has begun and not ended.
@@ -56,6 +58,7 @@ impl Connectivity {
             last_recovered_us: 0,
             resumes_by_us: 0,
             clock_was_moved: false,
+            unblocked_us: 0,
         };
         Self {
             nodes: vec![host; count],
@@ -88,6 +91,15 @@ impl Connectivity {
         self.nodes
             .get(usize::from(node))
             .is_some_and(|host| host.clock_was_moved)
+    }
+
+    /// Since when a node has run without a pause or a fault that can block its event loop; `None` if it does not, or if
+    /// its clock was ever moved.
+    pub(super) fn steady_since_us(&self, node: NodeNumber) -> Option<u64> {
+        let host = self.nodes.get(usize::from(node))?;
+        let blocks = |it: &ActiveFault| it.fault.may_block_event_loop() && it.nodes.contains(&node);
+        let is_steady = host.running && !host.clock_was_moved && !self.active.iter().any(blocks);
+        is_steady.then_some(host.since_us.max(host.unblocked_us))
     }
 
     /// When a node last started, resumed, or had a cut link repaired.
@@ -286,19 +298,18 @@ impl Connectivity {
         self.version += 1;
         while let Some(index) = self.active.iter().position(|fault| fault.source == source) {
             let ended = self.active.swap_remove(index);
-            if ended.leaves_bus() {
-                let lasted_us = at_us - ended.began_us;
-                for node in &ended.nodes {
-                    if let Some(host) = self.nodes.get_mut(usize::from(*node)) {
-                        host.resumes_by_us = host.resumes_by_us.max(at_us + lasted_us);
-                    }
+            for node in &ended.nodes {
+                let Some(host) = self.nodes.get_mut(usize::from(*node)) else {
+                    continue;
+                };
+                if ended.leaves_bus() {
+                    host.resumes_by_us = host.resumes_by_us.max(2 * at_us - ended.began_us);
                 }
-            }
-            if ended.fault.slows_connections() {
-                for node in ended.nodes {
-                    if let Some(host) = self.nodes.get_mut(usize::from(node)) {
-                        host.last_recovered_us = at_us;
-                    }
+                if ended.fault.slows_connections() {
+                    host.last_recovered_us = at_us;
+                }
+                if ended.fault.may_block_event_loop() {
+                    host.unblocked_us = at_us;
                 }
             }
         }

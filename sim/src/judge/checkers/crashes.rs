@@ -23,6 +23,4 @@ impl Checker for Crashes {
             findings.violation(Check::NoCrash, record.at_us, &[*node], &[index], words);
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }

@@ -114,7 +114,9 @@ impl Data {
             fact: Fact::Keyspace { version, why },
         } = &record.event
         {
-            let master = source_of_data(cluster, *node);
+            let is_unknown = *why == KeyspaceChange::Continued
+                && cluster.node(*node).is_some_and(|now| now.follows_old_id);
+            let master = source_of_data(cluster, *node).filter(|_| !is_unknown);
             let now = (record.at_us, index);
             self.keyspaces.begin((*node, master), (*version, *why), now);
         } else if let Event::ReplicaDiffers {

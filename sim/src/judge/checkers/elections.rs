@@ -69,8 +69,6 @@ impl Checker for Elections {
             self.check_epoch(cluster, *node, *epoch, index, record.at_us, findings);
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }
 
 impl Elections {

@@ -104,8 +104,6 @@ impl Checker for Epochs {
             self.check_unique_epochs(cluster, at_us, findings);
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }
 
 impl Epochs {

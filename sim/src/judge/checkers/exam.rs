@@ -86,6 +86,4 @@ impl Checker for Exam {
         let nodes: Vec<_> = node.iter().copied().collect();
         findings.violation(check, record.at_us, &nodes, &[index], words);
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }

@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::{Fact, FailCleared, FailureReport, Quirk};
 
+use super::duties::SAVE_US;
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
 
@@ -35,9 +36,6 @@ struct KnownMark {
     /// Whether the node ever marked the other one itself, instead of receiving a FAIL message.
     by_itself: bool,
 }
-
-/// Redis compares whole milliseconds.
-const ROUNDING_US: u64 = 2_000;
 
 struct ReceivedReport {
     by: NodeNumber,
@@ -137,8 +135,9 @@ impl Checker for FailureMarks {
             });
             let least_us = 2 * cluster.node_timeout_us();
             if let Some((suspect, marked_us)) = known
-                && record.at_us + ROUNDING_US < marked_us + least_us
-                && !cluster.connectivity.clock_was_moved(*listener)
+                && record.at_us + SAVE_US < marked_us + least_us
+                && cluster.keeps_time_since(*listener, marked_us.saturating_sub(SAVE_US))
+                && cluster.node(*listener).is_some_and(|it| it.view.votes(suspect))
                 // A node that was reset learns late which slots a master has.
                 && !cluster.membership.has_left(*listener)
             {
@@ -149,7 +148,7 @@ impl Checker for FailureMarks {
                     (record.at_us - marked_us) as f64 / 1e6,
                 );
                 let nodes = [*listener, suspect];
-                findings.violation(Check::MarkTimes, record.at_us, &nodes, &[index], words);
+                findings.violation(Check::FailLasts, record.at_us, &nodes, &[index], words);
             }
         } else if let Fact::FailReceived {
             node: suspect,
@@ -174,8 +173,6 @@ impl Checker for FailureMarks {
             }
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }
 
 struct Mark {

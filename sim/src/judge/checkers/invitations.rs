@@ -27,6 +27,4 @@ impl Checker for Invitations {
             findings.violation(Check::Invitation, record.at_us, nodes, &[index], words);
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }

@@ -9,13 +9,13 @@ use crate::log::trace::{Record, Trace};
 /// Nearly all records are about data. Only those checkers see them that follow what clients read and write, or that
 /// watch the time.
 macro_rules! checkers {
-    ($trace:ident: $($module:ident::$checker:ident::$new:ident($($argument:expr)?) sees $what:ident;)*) => {
+    ($trace:ident, $cluster:ident: $($module:ident::$checker:ident::$new:ident($($argument:expr)?) sees $what:ident;)*) => {
         pub(super) struct Checkers {
             $($module: super::$module::$checker,)*
         }
 
         impl Checkers {
-            pub(super) fn new($trace: &Trace) -> Self {
+            pub(super) fn new($trace: &Trace, $cluster: &ClusterModel<'_>) -> Self {
                 Self { $($module: super::$module::$checker::$new($($argument)?),)* }
             }
 
@@ -42,7 +42,7 @@ macro_rules! checkers {
 }
 
 checkers! {
-    trace:
+    trace, cluster:
     one_vote::OneVote::default() sees decisions;
     elections::Elections::default() sees decisions;
     slot_epochs::SlotEpochs::default() sees decisions;
@@ -57,5 +57,20 @@ checkers! {
     crashes::Crashes::default() sees decisions;
     invitations::Invitations::default() sees decisions;
     exam::Exam::default() sees decisions;
+    candidates::Candidates::default() sees decisions;
+    ranks::Ranks::default() sees decisions;
+    idle_replicas::IdleReplicas::default() sees decisions;
+    ballots::Ballots::default() sees decisions;
+    current_epochs::CurrentEpochs::default() sees decisions;
+    fail_messages::FailMessages::default() sees decisions;
+    claims::Claims::default() sees decisions;
+    updates::Updates::default() sees decisions;
+    successors::Successors::default() sees decisions;
+    forgotten_nodes::ForgottenNodes::default() sees decisions;
+    replica_migrations::ReplicaMigrations::default() sees decisions;
+    write_pauses::WritePauses::default() sees decisions;
+    wait_answers::WaitAnswers::default() sees everything;
+    good_replicas::GoodReplicas::new(cluster) sees everything;
+    restarts::Restarts::default() sees decisions;
     state_file::StateFile::new(trace.header.nodes.len()) sees decisions;
 }

@@ -79,8 +79,6 @@ impl Checker for LostElections {
             self.running.remove(node);
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }
 
 impl LostElections {

@@ -27,6 +27,8 @@ pub(super) struct Membership {
     has_left: Vec<bool>,
     /// When a node had to forget another one. `None`: every node, because gossip spreads it.
     forgotten: BTreeMap<(Option<NodeNumber>, NodeNumber), u64>,
+    /// The same for the node that got the command.
+    told_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
     /// Nodes that operators joined by `CLUSTER MEET`.
     invited: Vec<(NodeNumber, NodeNumber)>,
     /// Nodes that were reset, and that their old peers may invite again.
@@ -52,6 +54,7 @@ impl Membership {
             clusters: vec![0; nodes.len()],
             has_left: vec![false; nodes.len()],
             forgotten: BTreeMap::new(),
+            told_us: BTreeMap::new(),
             invited: Vec::new(),
             reset: Vec::new(),
             old_peers: Vec::new(),
@@ -96,6 +99,7 @@ impl Membership {
             let spreads = header
                 .engines()
                 .any(|engine| engine.has(Quirk::GossipsForget));
+            self.told_us.insert((node, forgotten), at_us);
             let by = (!spreads).then_some(node);
             self.forgotten.insert((by, forgotten), at_us);
         }
@@ -150,7 +154,13 @@ impl Membership {
         // The reply to a MEET may come later than its effect, so all of them count.
         let is_invited = |merged: &&Merged| {
             let mut invited = self.invited.iter();
-            invited.any(|(node, met)| node == met || joined(merged, *node, &[*met]))
+            invited.any(|(node, met)| {
+                // The old peers of a node that was reset still believe its gossip.
+                let mut left = self.old_peers.iter().filter(|it| it.0 == *node);
+                node == met
+                    || joined(merged, *node, &[*met])
+                    || self.reset.contains(node) && left.any(|it| joined(merged, *met, &it.1))
+            })
         };
         let merged = self.merged.iter().find(|merged| !is_invited(merged))?;
         merged
@@ -164,6 +174,17 @@ impl Membership {
         self.has_left
             .get(usize::from(node))
             .is_some_and(|left| *left)
+    }
+
+    /// Whether a node has removed a peer at this time because an operator told it to, and no operator has sent a MEET.
+    pub(super) fn was_told_to_forget(
+        &self,
+        node: NodeNumber,
+        peer: NodeNumber,
+        at_us: u64,
+    ) -> bool {
+        let told_us = self.told_us.get(&(node, peer));
+        told_us.is_some_and(|it| *it >= at_us) && self.invited.is_empty() && !self.has_left(node)
     }
 
     pub(super) fn are_together(&self, one: NodeNumber, other: NodeNumber) -> bool {

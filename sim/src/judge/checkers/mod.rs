@@ -9,27 +9,39 @@
 //! that answers queued clients before its first cron. Such times are measured instead
 //! ([`SlotCoverage`]), and lost writes are explained ([`LossLedger`]).
 //!
-//! No checker says how long something may take while faults happen: that depends on too much. After the last
-//! fault it is easy to say, so random drills end with an exam ([`crate::exam`]). Decisions that a node makes alone,
-//! such as when a replica asks for votes, are tested in `node/tests`.
+//! No checker says how long the cluster may take while faults happen: that depends on too much. After the last
+//! fault it is easy to say, so random drills end with an exam ([`crate::exam`]). But what a node decides alone, from the
+//! packets that it has read and from its own timers, can be judged at any time. We do that from outside, so that the same
+//! checkers serve real servers.
 //!
-//! To add a checker, write its file, add a line to `list.rs` and to `checks.rs`, and plant a bug that it must find
-//! (`planted_bugs.rs`). `docs/invariants.md` explains the rules to users.
+//! To add a checker, write its file, and add a line to `list.rs` and to `checks.rs`. `docs/invariants.md` explains the
+//! rules to users, and `docs/promises.md` lists their parts.
 
 mod acknowledgements;
+mod ballots;
+mod candidates;
 mod checks;
+mod claims;
 #[doc(hidden)]
 pub mod cluster_model;
 mod cluster_state;
 #[doc(hidden)]
 pub mod connectivity;
 mod crashes;
+mod current_epochs;
 mod data;
 mod dual_masters;
+mod duties;
+mod election_delays;
 mod elections;
 mod epochs;
 mod exam;
+mod fail_messages;
 mod failure_marks;
+mod followers;
+mod forgotten_nodes;
+mod good_replicas;
+mod idle_replicas;
 mod invitations;
 mod keyspaces;
 mod list;
@@ -43,15 +55,24 @@ mod operation_groups;
 mod operator_commands;
 #[cfg(test)]
 mod planted_bugs;
+mod ranks;
 mod reads_when_down;
+mod replica_migrations;
+mod restarts;
 mod served_slots;
 mod slot_coverage;
 mod slot_epochs;
 pub mod slot_map;
 mod slots;
 mod state_file;
+mod successors;
 #[cfg(test)]
 mod test_log;
+#[cfg(test)]
+mod test_packets;
+mod updates;
+mod wait_answers;
+mod write_pauses;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -128,29 +149,35 @@ impl Invariant {
         match self {
             Self::V1 => "a master votes at most once per epoch, even if it restarts",
             Self::V2 => {
-                "a failover needs a quorum of votes in its epoch, and an epoch has at most one winner"
+                "a replica asks for votes only if it may and in its turn, a failover needs a quorum of votes in its epoch, and an epoch has at most one winner"
             }
             Self::V3 => {
-                "no master votes for a replica whose slots it knows under a newer config epoch"
+                "a master votes only to replace a failed master or in a manual failover, and not for a replica whose slots it knows under a newer config epoch"
             }
             Self::V4 => {
-                "epochs never decrease on a node, and after convergence no two masters share a config epoch"
+                "epochs spread and never decrease on a node, and after convergence no two masters share a config epoch"
             }
-            Self::F => "a node is marked FAIL only after recent reports from a quorum of masters",
+            Self::F => {
+                "a node is marked FAIL only after recent reports from a quorum of masters, and then all nodes learn it"
+            }
             Self::W => {
-                "no write is acknowledged while the cluster state is fail, in a minority beyond the time limit, or during a restart or rejoin delay; and no read is answered in state fail"
+                "no write is acknowledged while the cluster state is fail, in a minority beyond the time limit, during a restart or rejoin delay, or with too few replicas; and no read is answered in state fail"
             }
-            Self::S => "slots move only to a higher config epoch",
+            Self::S => {
+                "slots move only to a higher config epoch, and every node follows the higher claims that it reads"
+            }
             Self::C => {
-                "after the last fault the cluster becomes healthy, unless only an operator can help; no server crashes, and no node joins without a CLUSTER MEET"
+                "after the last fault the cluster becomes healthy, unless only an operator can help; no server crashes, and no node joins or changes its shard without a reason"
             }
             Self::L => {
-                "in calm conditions, the cluster replaces a failed master, takes it back and fails over by hand within its time limits"
+                "in calm conditions, the cluster replaces a failed master, takes it back and fails over by hand within its time limits; and no node waits longer than its own timers say"
             }
             Self::D => {
-                "every lost acknowledged write has a cause that Redis Cluster allows, and a replica has the same data as its master up to its offset"
+                "every lost acknowledged write has a cause that Redis Cluster allows, WAIT counts only replicas that have the write, and a replica has the same data as its master up to its offset"
             }
-            Self::P => "the state file is never lost or damaged",
+            Self::P => {
+                "the state file is never lost or damaged, and a node starts again as what it was"
+            }
         }
     }
 }
@@ -175,7 +202,11 @@ pub trait Checker {
     );
 
     /// Handles the end of the log.
-    fn finish(self, cluster: &ClusterModel<'_>, findings: &mut Findings);
+    fn finish(self, _cluster: &ClusterModel<'_>, _findings: &mut Findings)
+    where
+        Self: Sized,
+    {
+    }
 }
 
 /// A broken invariant.
@@ -183,6 +214,9 @@ pub trait Checker {
 #[serde(rename_all = "kebab-case")]
 pub struct Violation {
     pub code: Invariant,
+    /// The part of the invariant; `None` in results from before version 0.4.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<Check>,
     /// Microseconds since the run began.
     pub at_us: u64,
     /// The nodes involved.
@@ -276,6 +310,12 @@ impl Findings {
         self.not_checked.iter().all(|it| it.check != check)
     }
 
+    /// Whether a node has broken a check before. A node that ignores a kind of packet does so again and again.
+    fn has(&self, check: Check, node: NodeNumber) -> bool {
+        let mut violations = self.violations.iter();
+        violations.any(|it| it.check == Some(check) && it.nodes.first() == Some(&node))
+    }
+
     pub(crate) fn violation(
         &mut self,
         check: Check,
@@ -290,6 +330,7 @@ impl Findings {
         let (nodes, evidence) = (nodes.to_vec(), evidence.to_vec());
         self.violations.push(Violation {
             code: check.invariant(),
+            check: Some(check),
             at_us,
             nodes,
             words,
@@ -329,7 +370,7 @@ pub fn check(trace: &Trace) -> Findings {
     };
     let mut occasions = occasions::Occasions::default();
     let mut cluster = ClusterModel::new(&trace.header);
-    let mut checkers = list::Checkers::new(trace);
+    let mut checkers = list::Checkers::new(trace, &cluster);
     let mut coverage = slot_coverage::CoverageTracker::new(&trace.header);
     let mut dual_masters = dual_masters::DualMasterTracker::new(&trace.header);
     for (index, record) in trace.records.iter().enumerate() {

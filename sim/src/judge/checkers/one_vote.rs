@@ -115,8 +115,6 @@ impl Checker for OneVote {
             self.forget(*node);
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }
 
 impl OneVote {

@@ -13,6 +13,10 @@ pub struct OperatorCommands {
     pub data_us: Option<u64>,
     /// The configuration was changed (`CONFIG SET`).
     pub config_us: Option<u64>,
+    /// A node was given another master, or had to forget one (`CLUSTER REPLICATE`, `FORGET`).
+    pub roles_us: Option<u64>,
+    /// A command that can pause writes: `CLIENT PAUSE`, `SHUTDOWN` or an atomic slot migration.
+    pub pause_us: Option<u64>,
     /// Any command was sent, even if it was refused.
     pub last_us: Option<u64>,
     /// Number of commands, refused ones included.
@@ -68,6 +72,10 @@ impl OperatorCommands {
             ("CLUSTER", "RESET") => {
                 self.slots_us = Some(at_us);
                 &mut self.data_us
+            }
+            ("CLUSTER", "REPLICATE" | "FORGET") => &mut self.roles_us,
+            ("CLIENT", "PAUSE") | ("SHUTDOWN", _) | ("CLUSTER", "MIGRATION" | "MIGRATESLOTS") => {
+                &mut self.pause_us
             }
             ("CONFIG", "SET") => &mut self.config_us,
             (name, _) if WRITES.contains(&name) => &mut self.data_us,

@@ -240,11 +240,19 @@ fn a_view_that_believes_older_claims_breaks_s() {
 #[test]
 fn views_that_never_change_break_c() {
     let consequences = [Invariant::S, Invariant::L, Invariant::D];
-    let scenario = Scenario {
-        has_exam: true,
-        ..kill_master()
-    };
-    assert_caught(Bug::IgnoresClaims, Invariant::C, &consequences, &scenario);
+    for has_exam in [true, false] {
+        let scenario = Scenario {
+            has_exam,
+            ..kill_master()
+        };
+        assert_caught_within(
+            0..2,
+            Bug::IgnoresClaims,
+            Invariant::C,
+            &consequences,
+            &scenario,
+        );
+    }
 }
 
 #[test]

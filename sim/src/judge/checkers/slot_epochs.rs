@@ -76,8 +76,6 @@ impl Checker for SlotEpochs {
             self.check(cluster, *node, *to, *epoch, index, record.at_us, findings);
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }
 
 impl SlotEpochs {

@@ -51,8 +51,6 @@ impl Checker for Slots {
             }
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }
 
 struct Change {

@@ -104,8 +104,6 @@ impl Checker for StateFile {
             self.check(cluster, *node, *outcome, index, record.at_us, findings);
         }
     }
-
-    fn finish(self, _: &ClusterModel<'_>, _: &mut Findings) {}
 }
 
 impl StateFile {

@@ -100,9 +100,11 @@ impl Log {
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 30_000_000,
             simulation: None,
-            // Without these two, the logs of tests are shorter.
+            // Without these, the logs of tests are shorter.
             evidence: (Evidence::ALL.iter().copied())
-                .filter(|it| ![Evidence::Contact, Evidence::Service].contains(it))
+                .filter(|it| {
+                    ![Evidence::Contact, Evidence::Service, Evidence::Packets].contains(it)
+                })
                 .collect(),
             expected: None,
             servers: None,

@@ -6,6 +6,7 @@
 //! slot owner in its state file. After that it logs every change. What a node of an already formed
 //! cluster knows about its peers at the start is in the header.
 
+mod certainty;
 mod view;
 
 use std::collections::BTreeMap;
@@ -20,6 +21,7 @@ use rustc_hash::FxBuildHasher;
 use self::view::UNKNOWN_PEER;
 pub use self::view::{ClusterView, PeerView};
 use super::connectivity::Connectivity;
+use super::followers::Followers;
 use super::membership::Membership;
 use super::operator_commands::OperatorCommands;
 use crate::client::operator::{self, Placeholder};
@@ -46,6 +48,7 @@ pub struct ClusterModel<'t> {
     pub connectivity: Connectivity,
     pub operator_commands: OperatorCommands,
     pub(super) membership: Membership,
+    pub(super) followers: Followers,
 }
 
 /// The current state of one node of [`Header::nodes`].
@@ -61,6 +64,11 @@ pub struct NodeModel {
     pub role_unchanged_since_start: bool,
     /// Its master according to the node itself; `None` for a master.
     pub replica_of: Option<NodeNumber>,
+    /// Whether it took an id for its master that no process has any more. Without an address for that one, it stays
+    /// connected to the master before.
+    pub(super) follows_old_id: bool,
+    /// Its id now.
+    id: NodeId,
     /// Whether the node reports `cluster_state:ok`.
     pub state_ok: bool,
     /// When `state_ok` last changed.
@@ -114,6 +122,7 @@ impl<'t> ClusterModel<'t> {
             connectivity: Connectivity::new(count),
             operator_commands: OperatorCommands::default(),
             membership: Membership::new(&header.nodes),
+            followers: Followers::default(),
         };
         for (node, info) in (0..).zip(&header.nodes) {
             model.nodes.push(NodeModel {
@@ -123,6 +132,8 @@ impl<'t> ClusterModel<'t> {
                 starts: 0,
                 role_unchanged_since_start: true,
                 replica_of: info.replica_of,
+                follows_old_id: false,
+                id: info.id,
                 state_ok: false,
                 state_since_us: 0,
                 state_why: None,
@@ -273,6 +284,7 @@ impl<'t> ClusterModel<'t> {
             // Nearly all records are about data, and these do not change the cluster.
             return;
         }
+        self.followers.apply(record);
         if let Some(change) = self.contact.change(record) {
             self.connectivity.contact_changed(&change, record.at_us);
         }
@@ -413,6 +425,7 @@ impl<'t> ClusterModel<'t> {
             } => {
                 self.ids.insert(*id, node);
                 let model = &mut self.nodes[index];
+                model.id = *id;
                 model.current_epoch = *current_epoch;
                 model.config_epoch = 0;
                 model.view.forget_slots(at_us);
@@ -463,6 +476,7 @@ impl<'t> ClusterModel<'t> {
             }
             Fact::HandshakeCompleted { node: own } if self.nodes[index].awaits_new_id => {
                 self.nodes[index].awaits_new_id = false;
+                self.nodes[index].id = *own;
                 self.ids.insert(*own, node);
             }
             Fact::HandshakeCompleted { node: peer } => {
@@ -561,8 +575,12 @@ impl<'t> ClusterModel<'t> {
         why: RoleChange,
         at_us: u64,
     ) {
+        let is_old = |id| self.nodes.iter().all(|it| it.id != id);
+        let follows_old_id = why != RoleChange::Start && replica_of.is_some_and(is_old);
         let replica_of = replica_of.map(|id| self.intern(id));
+        self.followers.follow(node, replica_of, at_us);
         let model = &mut self.nodes[usize::from(node)];
+        model.follows_old_id = follows_old_id;
         if why != RoleChange::Start {
             model.role_unchanged_since_start = false;
         }

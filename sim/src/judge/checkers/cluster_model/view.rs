@@ -151,6 +151,12 @@ impl ClusterView {
         self.set_voters(others + self.votes_of(node), at_us);
     }
 
+    /// Whether a node is a master with slots.
+    #[must_use]
+    pub fn votes(&self, node: NodeNumber) -> bool {
+        self.votes_of(node) == 1
+    }
+
     /// 1 for a master with slots, and 0 for other nodes.
     fn votes_of(&self, node: NodeNumber) -> u16 {
         let has_slots = self.counts.get(usize::from(node)).is_some_and(|it| *it > 0);

@@ -74,7 +74,7 @@ impl Causes<'_, '_> {
     ) -> Explanation {
         let lineage = self.keyspaces.lineage(found);
         if let Some(kept) = executions.iter().rfind(|it| it.is_in(&lineage)) {
-            return self.of_removed(slot, kept, last, &lineage);
+            return self.of_removed(slot, executions, kept, last, &lineage);
         }
         if slot.is_some_and(|slot| !self.turning_points.owned(last.node, slot, usize::MAX)) {
             return self.of_importer(slot, last);

@@ -10,6 +10,7 @@ impl Causes<'_, '_> {
     pub(super) fn of_removed(
         &self,
         slot: Option<u16>,
+        executions: &[Execution],
         kept: &Execution,
         last: &Execution,
         lineage: &[Data],
@@ -33,11 +34,40 @@ impl Causes<'_, '_> {
             };
             return Explanation::new(cause, why, &[deletion.index]);
         }
+        let before = &executions[..executions.partition_point(|it| it.index < kept.index)];
+        let failed = |slot| {
+            self.turning_points
+                .import_failed(&holders, slot, kept.index)
+        };
+        if !before.is_empty() && slot.is_some_and(failed) {
+            return self.of_failed_import(slot, before, kept, lineage);
+        }
         if last.index > kept.index && !holders.contains(&last.node) {
             return self.of_importer(slot, last);
         }
         let why = "the node that the audit read had executed it".to_owned();
         Explanation::new(LossCause::Unexplained, why, &[])
+    }
+
+    /// The copy of a key was deleted because its atomic migration failed. So only the executions before count.
+    fn of_failed_import(
+        &self,
+        slot: Option<u16>,
+        before: &[Execution],
+        copy: &Execution,
+        lineage: &[Data],
+    ) -> Explanation {
+        let explanation = self.of(slot, before, lineage.first().copied());
+        match self.turning_points.crash_after(copy.node, copy.index) {
+            Some(crash) if explanation.cause == LossCause::Unexplained => {
+                let target = self.cluster.name(copy.node);
+                let why = format!(
+                    "{target} crashed before its replicas knew that it had imported the slot"
+                );
+                Explanation::new(LossCause::NotReplicated, why, &[crash.index])
+            }
+            Some(_) | None => explanation,
+        }
     }
 
     /// The key moved to another master, which did not get the slot.

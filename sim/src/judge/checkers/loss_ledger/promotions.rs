@@ -4,7 +4,7 @@ use redrill_node::{EpochChange, FailoverKind, KeyspaceChange};
 
 use super::LossCause;
 use super::causes::{Causes, Explanation};
-use super::turning_points::Promotion;
+use super::turning_points::{Promotion, Wait};
 use crate::judge::checkers::keyspaces::{Data, Execution, Keyspace};
 
 /// The age of a replica's data has a resolution of one second, and the vote needs some time.
@@ -38,6 +38,7 @@ impl Causes<'_, '_> {
             return explain((LossCause::Unexplained, why));
         }
         let why = self.beyond_limits(promotion, !uncopied.is_empty(), last);
+        let why = why.or_else(|| self.false_confirmation(released, last));
         if let Some(why) = why {
             return explain((LossCause::Unexplained, why));
         }
@@ -131,6 +132,30 @@ impl Causes<'_, '_> {
         })
     }
 
+    /// The answers to `WAIT` that include a write.
+    fn waits_for(&self, write: &Execution) -> impl Iterator<Item = &Wait> {
+        let waits = &self.turning_points.waits;
+        let later = &waits[waits.partition_point(|it| it.index < write.index)..];
+        later.iter().filter(move |it| {
+            (it.node, it.keyspace) == (write.node, write.keyspace) && it.offset >= write.offset
+        })
+    }
+
+    /// The bound of A5: if `WAIT` has counted all replicas, the promoted one must have the write.
+    fn false_confirmation(&self, released: &Keyspace, last: &Execution) -> Option<String> {
+        let before = self.keyspaces.get(released.previous?)?;
+        let replicas = self.cluster.followers.since(last.node, last.at_us);
+        let counts_all =
+            |it: &Wait| usize::from(it.replicas) >= replicas.len() && it.index > before.index;
+        let was_counted = last.offset > 0
+            && replicas.contains(&released.node)
+            && self.waits_for(last).any(counts_all);
+        was_counted.then(|| {
+            let winner = self.cluster.name(released.node);
+            format!("WAIT had counted all replicas, but {winner} was promoted without the write")
+        })
+    }
+
     /// Why the promoted replica did not have the write.
     fn why_promotion_lost(
         &self,
@@ -140,10 +165,7 @@ impl Causes<'_, '_> {
         lacks_copy: bool,
     ) -> (LossCause, String) {
         let [winner, master] = [promotion.node, last.node].map(|node| self.cluster.name(node));
-        let mut waits = self.turning_points.waits.iter();
-        let waited = waits
-            .any(|it| it.node == last.node && it.offset >= last.offset && it.at_us >= last.at_us);
-        if waited && !promotion.is_forced() {
+        if self.waits_for(last).next().is_some() && !promotion.is_forced() {
             let why = format!("WAIT was satisfied, but not by {winner}, which was promoted");
             return (LossCause::WaitedElsewhere, why);
         }
@@ -158,11 +180,13 @@ impl Causes<'_, '_> {
         if promotion.is_forced() {
             let why = format!("{winner} replaced {master} by force");
             // A takeover needs no votes, but it must not win over a master that had the same config epoch before.
+            // If it lost, a second one may have won with the same data.
+            let own = self.turning_points.promotions.iter();
+            let own = own.filter(|it| it.node == promotion.node && it.is_forced());
+            let epoch = own.map(|it| it.epoch).fold(promotion.epoch, u64::max);
             let mut claims = self.turning_points.claims.iter();
             let had_epoch = claims.any(|claim| {
-                claim.node == last.node
-                    && claim.epoch >= promotion.epoch
-                    && claim.index < promotion.index
+                claim.node == last.node && claim.epoch >= epoch && claim.index < promotion.index
             });
             return match had_epoch {
                 true => {

@@ -223,15 +223,31 @@ fn an_append_only_file_may_lack_the_last_writes_unless_each_is_synced() {
 #[test]
 fn a_write_that_wait_confirmed_on_another_replica_is_a5() {
     let mut log = replicated();
-    // `r2` has just become a replica of `m1`.
+    let (replica_of, why) = (Some(id("m1")), RoleChange::Operator);
+    log.fact("r2", Fact::Role { replica_of, why });
+    log.write(1, 12, "m1", 300);
+    let (offset, replicas) = (300, 1);
+    log.fact("m1", Fact::WaitAnswered { offset, replicas });
+    let replica_of = Some(id("m2"));
+    log.fact("r2", Fact::Role { replica_of, why });
+    fail_over(&mut log);
+    m1_returns(&mut log);
+    log.converged().audited(1, Some(11), "r1");
+    let why = "WAIT was satisfied, but not by r1, which was promoted";
+    assert_reason(&log.check(), "A5", why);
+}
+
+#[test]
+fn a_write_that_the_only_replica_has_confirmed_must_not_be_lost() {
+    let mut log = replicated();
     log.write(1, 12, "m1", 300);
     let (offset, replicas) = (300, 1);
     log.fact("m1", Fact::WaitAnswered { offset, replicas });
     fail_over(&mut log);
     m1_returns(&mut log);
     log.converged().audited(1, Some(11), "r1");
-    let why = "WAIT was satisfied, but not by r1, which was promoted";
-    assert_reason(&log.check(), "A5", why);
+    let why = "WAIT had counted all replicas, but r1 was promoted without the write";
+    assert_breaks(&log.check(), Invariant::D, why);
 }
 
 #[test]

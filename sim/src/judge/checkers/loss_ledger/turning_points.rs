@@ -1,9 +1,11 @@
 //! What can make a cluster continue with other data: promotions, restarts, deletions and moved slots.
 
-use redrill_node::{EpochChange, Fact, FailoverKind, KeyspaceChange, SlotChange, SlotRange};
+use redrill_node::{
+    EpochChange, Fact, FailoverKind, JobState, KeyspaceChange, SlotChange, SlotRange,
+};
 
 use crate::judge::checkers::ClusterModel;
-use crate::judge::checkers::keyspaces::Keyspaces;
+use crate::judge::checkers::keyspaces::{KeyspaceNumber, Keyspaces};
 use crate::log::trace::{Event, NodeNumber, ProcessChange, Record};
 
 #[derive(Default)]
@@ -13,6 +15,8 @@ pub(in crate::judge::checkers) struct TurningPoints {
     pub(super) deletions: Vec<Deletion>,
     /// Slots that operators moved.
     pub(super) moves: Vec<SlotMove>,
+    /// Atomic slot migrations that failed on their target, which deletes the keys that have arrived.
+    failed_imports: Vec<SlotMove>,
     /// Slots that nodes got, for any reason.
     owned: Vec<SlotMove>,
     /// Config epochs that masters got without votes.
@@ -102,7 +106,11 @@ pub(super) struct EpochClaim {
 pub(super) struct Wait {
     pub(super) node: NodeNumber,
     pub(super) offset: u64,
-    pub(super) at_us: u64,
+    pub(super) replicas: u16,
+    /// The data of the master then.
+    pub(super) keyspace: Option<KeyspaceNumber>,
+    /// Index of the record.
+    pub(super) index: usize,
 }
 
 impl TurningPoints {
@@ -225,16 +233,25 @@ impl TurningPoints {
                 at_us,
                 index,
             });
+        } else if let Fact::MigrationJob {
+            job,
+            state: JobState::Failed | JobState::Cancelled,
+        } = fact
+            && !job.exports
+        {
+            let (to, slots) = (node, job.slots.clone());
+            self.failed_imports.push(SlotMove { to, slots, index });
         } else if let Fact::SnapshotRefused { .. } = fact {
             self.refused.push((node, at_us));
         } else if let Fact::WaitAnswered { offset, replicas } = fact
             && *replicas > 0
         {
-            let offset = *offset;
             self.waits.push(Wait {
                 node,
-                offset,
-                at_us,
+                offset: *offset,
+                replicas: *replicas,
+                keyspace: keyspaces.present(node),
+                index,
             });
         }
     }
@@ -267,6 +284,12 @@ impl TurningPoints {
         let mut owned = self.owned.iter();
         let last = owned.rfind(|it| it.index < index && it.contains(slot))?;
         Some(last.to)
+    }
+
+    /// Whether one of these nodes gave up the import of a slot after a record.
+    pub(super) fn import_failed(&self, nodes: &[NodeNumber], slot: u16, index: usize) -> bool {
+        let mut failed = self.failed_imports.iter();
+        failed.any(|it| it.index > index && nodes.contains(&it.to) && it.contains(slot))
     }
 
     /// The last time that an operator moved a slot.

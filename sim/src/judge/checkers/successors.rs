@@ -1,0 +1,124 @@
+//! S: if a master loses its last slot to another one, it and its replicas replicate that one.
+//!
+//! Otherwise the shard has fewer replicas after each failover, and looks healthy. With `cluster-allow-replica-migration no`
+//! this holds only for a failover.
+
+use std::collections::BTreeMap;
+
+use redrill_node::{Fact, SlotChange};
+
+use super::duties::{Duties, Duty};
+use super::slot_map::slot_count;
+use super::{Check, Checker, ClusterModel, Findings};
+use crate::log::trace::{Event, NodeNumber, Record};
+
+#[derive(Default)]
+pub(super) struct Successors {
+    /// The old and the new master.
+    duties: Duties<[NodeNumber; 2]>,
+    /// The master that each node has last replaced, and the config epoch that it got.
+    promotions: BTreeMap<NodeNumber, (Option<NodeNumber>, u64)>,
+}
+
+impl Checker for Successors {
+    fn observe(
+        &mut self,
+        cluster: &ClusterModel<'_>,
+        index: usize,
+        record: &Record,
+        findings: &mut Findings,
+    ) {
+        for duty in self.duties.due_before(record) {
+            self.check(cluster, &duty, findings);
+        }
+        let Event::Node { node, fact } = &record.event else {
+            return;
+        };
+        if let Fact::Role { .. } = fact {
+            self.duties.meet(*node, |_| true);
+        } else if let Fact::ElectionWon { master, epoch, .. } = fact {
+            let promotion = (cluster.number(*master), *epoch);
+            self.promotions.insert(*node, promotion);
+        } else if let Fact::SlotsOwned {
+            owner: Some(owner),
+            slots,
+            why: SlotChange::Claimed,
+            ..
+        } = fact
+            && let (Some(now), Some(new)) = (cluster.node(*node), cluster.member(*node, *owner))
+        {
+            let old = now.replica_of.unwrap_or(*node);
+            let pieces = slots.iter().flat_map(|it| now.view.slots.pieces(*it));
+            let taken = pieces.filter(|it| it.1 == Some(old));
+            let taken: usize = taken.map(|it| slot_count(it.0)).sum();
+            if taken > 0 && taken == now.view.slots.count_of(old) && old != new {
+                self.duties.add(*node, (index, record.at_us), [old, new]);
+            }
+        }
+    }
+}
+
+impl Successors {
+    fn check(
+        &self,
+        cluster: &ClusterModel<'_>,
+        duty: &Duty<[NodeNumber; 2]>,
+        findings: &mut Findings,
+    ) {
+        let (node, [old, new]) = (duty.node, duty.what);
+        let (Some(now), Some(config)) = (cluster.node(node), cluster.config_of(node)) else {
+            return;
+        };
+        let promotion = (Some(old), now.view.peer(new).config_epoch);
+        let is_failover = self.promotions.get(&new) == Some(&promotion)
+            && cluster.operator_commands.slots_us.is_none()
+            && cluster.operator_commands.roles_us.is_none();
+        if is_failover || config.cluster_allow_replica_migration {
+            let [name, loser, winner] = [node, old, new].map(|it| cluster.name(it));
+            let words = format!(
+                "{name} learned that {winner} has taken the last slot of {loser}, but did not become its replica"
+            );
+            findings.violation(
+                Check::Successor,
+                duty.at_us,
+                &[node, new],
+                &[duty.index],
+                words,
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::test_log::{Log, THIRDS, id};
+    use super::*;
+
+    fn stays_master(directives: &[(&str, &str)]) -> String {
+        let mut log = Log::with_packets(directives);
+        log.owned("m1", Some(id("m2")), 4, THIRDS[0], SlotChange::Claimed);
+        log.said(Check::Successor)
+    }
+
+    #[test]
+    fn a_master_without_slots_replicates_their_new_owner() {
+        assert_eq!(
+            stays_master(&[]),
+            "m1 learned that m2 has taken the last slot of m1, but did not become its replica"
+        );
+        assert_eq!(
+            Log::with_packets(&[])
+                .m1_follows_r1()
+                .said(Check::Successor),
+            ""
+        );
+    }
+
+    #[test]
+    fn it_stays_an_empty_master_if_replicas_may_not_migrate() {
+        assert_eq!(
+            stays_master(&[("cluster-allow-replica-migration", "no")]),
+            ""
+        );
+    }
+}

@@ -1,0 +1,90 @@
+//! L: a master that has paused writes for a manual failover resumes them when that has ended or timed out.
+
+use std::collections::BTreeMap;
+
+use redrill_node::{Fact, Quirk};
+
+use super::{Check, Checker, ClusterModel, Findings};
+use crate::log::trace::{Event, NodeNumber, Record};
+
+/// Some runs of the cron, and the time until we see the end in a real server, µs.
+const SLACK_US: u64 = 1_500_000;
+
+/// By master: the index and time of the request, and when the pause must be over.
+#[derive(Default)]
+pub(super) struct WritePauses(BTreeMap<NodeNumber, (usize, u64, u64)>);
+
+impl Checker for WritePauses {
+    fn observe(
+        &mut self,
+        cluster: &ClusterModel<'_>,
+        index: usize,
+        record: &Record,
+        findings: &mut Findings,
+    ) {
+        while let Some((&node, &(index, since_us, until_us))) =
+            self.0.iter().find(|it| it.1.2 < record.at_us)
+        {
+            self.0.remove(&node);
+            // A shutdown pauses writes too.
+            let mut faults = cluster.connectivity.active().iter();
+            if cluster.node(node).is_some_and(|now| now.refusals.paused)
+                && cluster.keeps_time_since(node, since_us)
+                && cluster.operator_commands.pause_us.is_none()
+                && faults.all(|it| it.fault.affects_links() || !it.nodes.contains(&node))
+            {
+                let words = format!(
+                    "{} still paused writes {:.1} s after a manual failover had begun",
+                    cluster.name(node),
+                    (until_us - since_us) as f64 / 1e6,
+                );
+                findings.violation(Check::PauseEnds, until_us, &[node], &[index], words);
+            }
+        }
+        let Event::Node { node, fact } = &record.event else {
+            return;
+        };
+        if let Fact::ManualFailoverRequested { .. } = fact
+            && let Some(config) = cluster.config_of(*node)
+        {
+            let resumes =
+                (cluster.header().engines()).all(|it| it.has(Quirk::UnpausesAfterFailover));
+            let timeout_ms = config.cluster_manual_failover_timeout_ms.unsigned_abs();
+            let lasts_us = timeout_ms.saturating_mul(if resumes { 1000 } else { 2000 });
+            let until_us = (record.at_us + SLACK_US).saturating_add(lasts_us);
+            self.0.insert(*node, (index, record.at_us, until_us));
+        } else if matches!(fact, Fact::Service { refusals } if !refusals.paused)
+            && cluster.node(*node).is_some_and(|now| now.refusals.paused)
+        {
+            self.0.remove(node);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use redrill_node::WriteRefusals;
+
+    use super::super::test_log::{Log, id};
+    use super::*;
+
+    #[test]
+    fn a_pause_ends_with_the_timeout_of_the_manual_failover() {
+        let paused_for = |ms| {
+            let service = |paused| Fact::Service {
+                refusals: WriteRefusals {
+                    paused,
+                    ..WriteRefusals::default()
+                },
+            };
+            let mut log = Log::with_packets(&[]);
+            log.fact("m1", Fact::ManualFailoverRequested { by: id("r1") });
+            log.fact("m1", service(true))
+                .later(ms)
+                .fact("m1", service(false));
+            log.said(Check::PauseEnds)
+        };
+        assert_eq!(paused_for(5100), "");
+        assert!(paused_for(10_000).starts_with("m1 still paused writes 6.5 s after"));
+    }
+}
