@@ -12,11 +12,21 @@ use crate::judge::exam::{Examined, Limits, Task};
 use crate::log::state::ClusterState;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::machine::rng::Purpose;
-use crate::scenario::CrashKind;
 use crate::scenario::words::list;
+use crate::scenario::{CrashKind, Step, StepAction};
 
 /// The source of the one crash in an exam.
 const SOURCE: FaultSource = FaultSource::Weather(u32::MAX);
+
+/// After these commands, a cluster must recover or be in a known dead end. With others, an operator can keep it from that.
+const HARMLESS: &[&str] = &[
+    "CLUSTER FAILOVER",
+    "CLUSTER BUMPEPOCH",
+    "CLUSTER REPLICATE",
+    "CLUSTER MEET",
+    "CLUSTER RESET",
+    "CLUSTER MIGRAT",
+];
 
 #[derive(Clone, Debug)]
 pub(super) struct Exam {
@@ -76,6 +86,35 @@ impl Exam {
 }
 
 impl Director<'_> {
+    /// For a drill without an exam whose cluster is not healthy in time: an exam of only the recovery, which tells a slow
+    /// cluster from a broken one. `None` if that may not be the fault of the servers: nodes have lost each other's
+    /// addresses, or we cannot know what users have done.
+    pub(super) fn last_chance(&self, now_us: u64, world: &dyn World) -> Option<Exam> {
+        let (state, nodes) = (self.state(world), node_infos(self.scenario, self.plan));
+        let is_foreign = |step: &Step| {
+            let StepAction::Run { command, .. } = &step.action else {
+                return false;
+            };
+            let command = command.to_ascii_uppercase();
+            !HARMLESS.iter().any(|it| command.starts_with(it))
+        };
+        let is_excused = state.nodes.contains(&None)
+            || needs_operator(&state, &nodes)
+            || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)
+            || self.steps.iter().any(is_foreign)
+            || self
+                .scenario
+                .workload
+                .clients
+                .iter()
+                .any(|it| it.is_program);
+        let began_us = now_us.saturating_sub(self.scenario.converge_within_us);
+        (!is_excused).then(|| Exam {
+            is_last_task: true,
+            ..Exam::new(Limits::of(self.scenario), began_us)
+        })
+    }
+
     /// Continues the exam. Returns true when it is over.
     pub(super) fn examine(&mut self, now_us: u64, exam: &mut Exam, world: &mut dyn World) -> bool {
         if now_us < exam.rests_until_us {

@@ -109,6 +109,8 @@ pub struct Director<'a> {
     /// How often each node got a new address.
     moves: BTreeMap<NodeNumber, usize>,
     exam: Option<Exam>,
+    /// Whether the drill has an exam, or the cluster has got its last chance.
+    is_examined: bool,
     audit: Audit,
     not_formed: Option<String>,
     /// When the run is stopped, wherever it is.
@@ -226,6 +228,7 @@ impl<'a> Director<'a> {
             changes: BTreeMap::new(),
             moves: BTreeMap::new(),
             exam: None,
+            is_examined: scenario.has_exam,
             audit: Audit::Stopping,
             not_formed: None,
             stop_us: [
@@ -508,7 +511,7 @@ impl Director<'_> {
     }
 
     fn converge(&mut self, now_us: u64, world: &mut dyn World) {
-        if self.scenario.has_exam {
+        if self.is_examined {
             let exam = self.exam.take();
             let mut exam = exam.unwrap_or_else(|| Exam::new(Limits::of(self.scenario), now_us));
             match self.examine(now_us, &mut exam, world) {
@@ -523,8 +526,15 @@ impl Director<'_> {
             return;
         }
         if !healthy {
+            self.exam = pending
+                .as_ref()
+                .and_then(|_| self.last_chance(now_us, world));
             let pending = pending.unwrap_or_else(|| "it was whole only at last".to_owned());
             self.remark(now_us, format!("not converged in time: {pending}"));
+        }
+        if self.exam.is_some() {
+            (self.is_examined, self.phase_until_us) = (true, u64::MAX);
+            return;
         }
         self.record_state(now_us, world);
         self.end_load(now_us, world);
@@ -610,7 +620,7 @@ impl Director<'_> {
 
     fn members(&self, world: &dyn World) -> Vec<NodeNumber> {
         // In an exam, a node that was reset or lost its files does not count until somebody joins it.
-        let is_exam = self.scenario.has_exam && self.phase == Phase::Converge;
+        let is_exam = self.is_examined && self.phase == Phase::Converge;
         health::members(world, self.hosts.nodes, |node| {
             is_exam || self.spares.contains(&node)
         })
