@@ -4,7 +4,7 @@ use redrill_node::{Bug, Engine};
 use redrill_reports::measures::{Measures, OutageReason, ShardOutage};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::time;
-use redrill_sim::checkers::{Findings, Invariant, check};
+use redrill_sim::checkers::{Check, Findings, Invariant, check};
 use redrill_sim::scenario::Scenario;
 use redrill_sim::{WorldKind, run};
 
@@ -32,9 +32,8 @@ pub(crate) fn name_known_bugs(scenario: &Scenario, summary: &mut RunSummary) {
         suspects.of_longest_outage(measures);
     }
     if let Some(broken) = summary.violations.first_mut() {
-        let code = broken.code;
-        let holds = |findings: &Findings, _: &Measures| !findings.broken().contains(&code);
-        if let Some(bug) = suspects.without_which(code, holds).next() {
+        let mut bugs = suspects.that_can_cause(broken.code).into_iter();
+        if let Some(bug) = bugs.find(|bug| suspects.passes_without(*bug, broken.code)) {
             broken.words += &format!(".{}", sentence(bug));
         }
     }
@@ -121,6 +120,29 @@ impl Suspects<'_> {
         })
     }
 
+    /// The bugs of the drill's engines that are known to do what the checkers have seen of an invariant. If a bug has
+    /// broken another check in the same run, lost writes and a cluster that does not recover can follow from that.
+    pub(crate) fn that_can_cause(&self, code: Invariant) -> Vec<Bug> {
+        let run = run(self.scenario, self.seed, WorldKind::Event);
+        let violations = run.map_or_else(|_| Vec::new(), |it| check(&it.trace).violations);
+        let engines = self.scenario.engines();
+        let broken = || violations.iter().filter_map(|it| it.check);
+        let own: Vec<Check> = broken().filter(|it| it.invariant() == code).collect();
+        let can_cause = |bug: &Bug| {
+            let explains = |it: &Check| is_symptom(*it, *bug) || CONSEQUENCES.contains(it);
+            engines.iter().any(|engine| bug.is_in(*engine))
+                && broken().any(|it| is_symptom(it, *bug))
+                && !own.is_empty()
+                && own.iter().all(explains)
+        };
+        Bug::ALL.iter().copied().filter(can_cause).collect()
+    }
+
+    pub(crate) fn passes_without(&self, bug: Bug, code: Invariant) -> bool {
+        self.run_without(bug)
+            .is_some_and(|(findings, _)| !findings.broken().contains(&code))
+    }
+
     fn run_without(&self, bug: Bug) -> Option<(Findings, Measures)> {
         let mut fixed = self.scenario.clone();
         fixed.config.fixes.push(bug);
@@ -133,6 +155,45 @@ impl Suspects<'_> {
         let findings = check(&run.trace);
         let measures = Measures::of(&run.trace, &findings);
         Some((findings, measures))
+    }
+}
+
+/// The checks of results, which any earlier mistake can break.
+const CONSEQUENCES: &[Check] = &[
+    Check::LossCause,
+    Check::Recovery,
+    Check::Exam,
+    Check::SlotMove,
+];
+
+/// Whether a known bug breaks a check by itself. None does for a check that is not listed here.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "a new check has no known bug"
+)]
+fn is_symptom(check: Check, bug: Bug) -> bool {
+    let invites = [Bug::MeetsUnheardNodes, Bug::GreetsNewOwner].contains(&bug);
+    let crashes = [Bug::ReplicatesReset, Bug::ExitsWithoutMaster].contains(&bug);
+    let breaks = |code: &str| bug.breaks().split(", ").any(|it| it == code);
+    let is_listed = breaks(check.invariant().name());
+    match check {
+        Check::Invitation => invites,
+        Check::NoCrash => crashes,
+        // What makes a failover slow, or the owner of a slot wrong, can also last for good.
+        Check::Recovery => (is_listed || breaks("L") || breaks("S")) && !invites && !crashes,
+        Check::Lineage | Check::SameKeys => {
+            [Bug::HistoryOutlivesReset, Bug::KeepsLostKeys].contains(&bug)
+        }
+        Check::NextElection => [Bug::LoserWaits, Bug::RefusesSilently].contains(&bug),
+        Check::OneVote
+        | Check::VoteIsSaved
+        | Check::Election
+        | Check::EpochsGrow
+        | Check::FailQuorum
+        | Check::SlotMove
+        | Check::Exam
+        | Check::LossCause => is_listed,
+        _ => false,
     }
 }
 

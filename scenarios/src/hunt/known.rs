@@ -4,6 +4,8 @@
 //! second question, with a shorter search in the servers as they were released.
 
 use redrill_node::Bug;
+use redrill_sim::WorldKind;
+use toml::Value;
 
 use super::alarm::{Alarm, AlarmKind};
 use super::case::Case;
@@ -28,7 +30,9 @@ const BY_DESIGN: &[(&str, Known)] = &[(
     },
 )];
 
-/// The cause of an alarm that is not in [`BY_DESIGN`] and needs more than one of the known bugs.
+const OTHER_SEEDS: u64 = 4;
+
+/// A cause that only the results of versions before 0.4 name.
 const SEVERAL: Known = Known {
     name: "several-known-bugs",
     words: "It takes more than one known bug: without all of them, the same drill passes.",
@@ -52,28 +56,31 @@ impl Known {
         known.map(|(_, known)| known.clone())
     }
 
-    /// The known bug that raises an alarm in released servers; `None` if servers without the known bugs raise it too.
+    /// The known bug that raises an alarm in released servers; `None` if no known bug explains it.
+    ///
+    /// That a fix removes an alarm proves little: it may hide another bug, or only change the course of the run. So the bug
+    /// must be known to do what the checker has seen, and servers without the known bugs must pass with several seeds.
     #[must_use]
     pub fn behind(case: &Case, alarm: &Alarm) -> Option<Self> {
         if let Some(known) = Self::by_design(alarm) {
             return Some(known);
         }
+        let AlarmKind::Broken(code) = alarm.kind else {
+            return None;
+        };
         let fixed = case.clone().without_known_bugs();
-        if !fixed.is_without(alarm.kind) {
+        if !fixed.is_without(alarm.kind) || shows_with_other_seeds(&fixed, alarm) {
             return None;
         }
-        let scenario = case.scenario()?;
-        let suspects = Suspects {
-            scenario: &scenario,
-            seed: case.seed,
-        };
-        let AlarmKind::Broken(code) = alarm.kind else {
-            return Some(SEVERAL);
-        };
-        let bug = suspects
-            .without_which(code, |findings, _| !findings.broken().contains(&code))
-            .next();
-        Some(bug.map_or(SEVERAL, Self::of))
+        let (scenario, seed) = (&case.scenario()?, case.seed);
+        let suspects = Suspects { scenario, seed };
+        let candidates = suspects.that_can_cause(code);
+        let is_needed = |bug: &&Bug| suspects.passes_without(**bug, code);
+        // If each of two bugs raises the alarm, neither is needed.
+        let is_enough = |bug: &&Bug| !with_bug(&fixed, **bug).is_without(alarm.kind);
+        let bug = candidates.iter().find(is_needed);
+        let bug = bug.or_else(|| candidates.iter().find(is_enough));
+        bug.copied().map(Self::of)
     }
 
     const fn of(bug: Bug) -> Self {
@@ -82,4 +89,20 @@ impl Known {
             words: bug.words(),
         }
     }
+}
+
+/// Whether the same problem shows in the same drill with one of the next seeds.
+fn shows_with_other_seeds(case: &Case, alarm: &Alarm) -> bool {
+    let others = case.with_next_seeds(1..1 + OTHER_SEEDS);
+    let mut alarms = others.flat_map(|case| case.run(WorldKind::Event).alarms);
+    alarms.any(|other| other.is_same(alarm))
+}
+
+/// A drill without known bugs, except this one.
+fn with_bug(fixed: &Case, bug: Bug) -> Case {
+    let mut case = fixed.clone();
+    if let Some(Value::Array(fixes)) = case.drill.get_mut("fixes") {
+        fixes.retain(|it| it.as_str() != Some(bug.name()));
+    }
+    case
 }

@@ -1,3 +1,5 @@
+use redrill_node::Bug;
+
 use super::*;
 use crate::drill;
 
@@ -55,4 +57,33 @@ fn every_saved_drill_of_the_museum_breaks_with_its_bug_and_passes_without() {
     let without = saved.iter().filter(|exhibit| !has_effect(exhibit));
     let without: Vec<&str> = without.map(|exhibit| exhibit.bug.name()).collect();
     assert!(without.is_empty(), "no effect: {without:?}");
+}
+
+/// The bugs that may have caused the first alarm of a drill.
+fn suspects(case: &Case) -> Vec<Bug> {
+    let AlarmKind::Broken(code) = case.run(WorldKind::Event).alarms[0].kind else {
+        unreachable!("no invariant is broken");
+    };
+    let (scenario, seed) = (&case.scenario().unwrap(), case.seed);
+    crate::culprit::Suspects { scenario, seed }.that_can_cause(code)
+}
+
+#[test]
+fn a_known_bug_can_explain_its_own_drill() {
+    let unexplained = Exhibit::all().filter(|exhibit| {
+        let case = exhibit.saved_case().map(|it| exhibit.with_bug(it, true));
+        let is_native = |case: &Case| !case.drill.contains_key("bugs");
+        (case.filter(is_native)).is_some_and(|case| !suspects(&case).contains(&exhibit.bug))
+    });
+    assert_eq!(Vec::from_iter(unexplained), []);
+}
+
+#[test]
+fn of_all_bugs_that_break_d_only_one_can_explain_a_replica_with_other_keys() {
+    let drill = "bugs = 'skips-stream'\nengine = 'redis-8.8'\nduration = '10s'";
+    let drill = toml::from_str(drill).unwrap();
+    assert_eq!(
+        suspects(&Case { drill, seed: 0 }),
+        [Bug::HistoryOutlivesReset]
+    );
 }
