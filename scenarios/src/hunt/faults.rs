@@ -10,6 +10,7 @@ use toml::{Table, Value};
 
 use super::generate::{BUSY_SLOTS, Shape, Time, ms, table};
 use super::incidents::{self, Incident};
+use super::limits;
 
 /// Writes random steps of one kind.
 #[derive(Clone, Copy, Debug)]
@@ -49,9 +50,14 @@ const fn harmful(step: fn(&Shape) -> BoxedStrategy<Table>) -> FaultStrategy {
 
 /// Steps that belong together find more than single ones.
 const fn several(steps: fn(&Shape) -> BoxedStrategy<Incident>) -> FaultStrategy {
+    weighted(steps, 5)
+}
+
+/// Less for one that takes long, and more for one that shows its bugs only in some clusters.
+const fn weighted(steps: fn(&Shape) -> BoxedStrategy<Incident>, weight: usize) -> FaultStrategy {
     FaultStrategy {
         survivable: false,
-        weight: 5,
+        weight,
         steps: Steps::Several(steps),
     }
 }
@@ -87,10 +93,14 @@ const COMPOSED: &[FaultStrategy] = &[
     several(incidents::moved_shard),
     several(incidents::unsaved_writes),
     several(incidents::watchdog_reset),
-    FaultStrategy {
-        weight: 1,
-        ..several(incidents::outdated_replica)
-    },
+    weighted(limits::lagging_replica, 15),
+    several(limits::failed_election),
+    weighted(incidents::outdated_replica, 1),
+    weighted(limits::unaware_master, 3),
+    weighted(limits::unfit_replica, 3),
+    weighted(limits::orphaned_master, 3),
+    weighted(limits::second_failure, 3),
+    weighted(limits::last_slots, 2),
 ];
 
 fn all() -> impl Iterator<Item = FaultStrategy> {

@@ -312,6 +312,7 @@ fn settings() -> impl Strategy<Value = Table> {
         ("cluster-allow-replica-migration", "no"),
         ("cluster-migration-barrier", "0"),
         ("cluster-migration-barrier", "2"),
+        ("cluster-replica-no-failover", "yes"),
         ("min-replicas-to-write", "1"),
     ];
     // Half of all clusters have the defaults.
@@ -320,8 +321,24 @@ fn settings() -> impl Strategy<Value = Table> {
     let pings = prop::option::weighted(0.3, Just(("repl-ping-replica-period", "1")));
     // Otherwise, masters wait 5 s before each full resync, and so does each drill at its start.
     let at_once = prop::option::weighted(0.7, Just(("repl-diskless-sync-delay", "0")));
-    (few, pings, at_once).prop_map(|(chosen, pings, at_once)| {
+    // With the defaults, few faults last long enough to reach these limits.
+    let tight = vec![
+        [
+            ("cluster-replica-validity-factor", "2"),
+            ("repl-ping-replica-period", "1"),
+        ],
+        [
+            ("min-replicas-to-write", "1"),
+            ("min-replicas-max-lag", "2"),
+        ],
+        [("repl-timeout", "8"), ("repl-ping-replica-period", "1")],
+    ];
+    let tight = prop::option::weighted(0.15, select(tight));
+    // Together with large values, a replica that was away for some seconds needs a full resync.
+    let backlog = prop::option::weighted(0.3, Just(("repl-backlog-size", "16kb")));
+    (few, pings, at_once, tight, backlog).prop_map(|(chosen, pings, at_once, tight, backlog)| {
         let chosen = chosen.into_iter().chain(pings).chain(at_once);
+        let chosen = chosen.chain(tight.into_iter().flatten()).chain(backlog);
         table(chosen.map(|(directive, value)| (directive, value.into())))
     })
 }
@@ -347,7 +364,7 @@ fn load() -> impl Strategy<Value = Table> {
     let rate = prop_oneof![6 => Just("10/s"), 3 => Just("30/s"), 1 => Just("100/s")];
     // With few keys, shards have different loads, and so different replication offsets.
     let keys = select(vec!["uniform(1000)", "zipf(100, 1.5)", "unique"]);
-    let wait = prop_oneof![9 => Just(0_i64), 1 => Just(1)];
+    let wait = prop_oneof![5 => Just(0_i64), 1 => Just(1)];
     let writes = prop_oneof![19 => Just(0.9), 1 => Just(0.0)];
     (
         1..=3_i64,
@@ -356,8 +373,9 @@ fn load() -> impl Strategy<Value = Table> {
         keys,
         wait,
         writes,
+        prop::bool::weighted(0.15),
     )
-        .prop_map(|(count, rate, timeout, keys, wait, writes)| {
+        .prop_map(|(count, rate, timeout, keys, wait, writes, is_large)| {
             let clients = table([
                 ("count", Value::Integer(count)),
                 ("rate", rate.into()),
@@ -368,6 +386,9 @@ fn load() -> impl Strategy<Value = Table> {
                 ("writes", Value::Float(writes)),
                 ("keys", keys.into()),
             ]);
+            if is_large {
+                load.insert("value-size".into(), Value::Integer(1000));
+            }
             if wait > 0 {
                 load.insert("wait-for-replicas".into(), Value::Integer(wait));
             }

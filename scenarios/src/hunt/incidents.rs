@@ -16,11 +16,11 @@ pub(super) type Incident = Vec<(Table, Time)>;
 
 /// Two nodes of a shard, and the master of another one.
 #[derive(Clone, Debug)]
-struct Cast {
-    master: String,
+pub(super) struct Cast {
+    pub(super) master: String,
     /// The master again if it has no replica.
-    replica: String,
-    other: String,
+    pub(super) replica: String,
+    pub(super) other: String,
 }
 
 /// What an operator changes.
@@ -31,7 +31,7 @@ struct Change {
     nodes: Vec<String>,
 }
 
-fn cast(shape: &Shape) -> impl Strategy<Value = Cast> + use<> {
+pub(super) fn cast(shape: &Shape) -> impl Strategy<Value = Cast> + use<> {
     let shards = shape.shards.clone();
     let count = shards.len();
     (0..count, 0..2_usize, 1..count.max(2)).prop_map(move |(of, replica, distance)| {
@@ -112,7 +112,7 @@ fn reshard(to: String) -> impl Strategy<Value = Change> {
     })
 }
 
-fn move_slots(slots: &str, from: &str, to: &str) -> Table {
+pub(super) fn move_slots(slots: &str, from: &str, to: &str) -> Table {
     let ends = [
         ("slots", slots.into()),
         ("from", from.into()),

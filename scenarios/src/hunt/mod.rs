@@ -13,6 +13,7 @@ mod faults;
 mod generate;
 mod incidents;
 mod known;
+mod limits;
 mod museum;
 mod real;
 mod regressions;
