@@ -94,7 +94,9 @@ impl Page {
         };
         self.title("Failovers");
         if measures.failovers.is_empty() {
-            self.line("  none");
+            // The log of an incident has no evidence of roles.
+            let is_unknown = measures.lower_bounds.contains_key(&Measure::Failovers);
+            self.line(if is_unknown { "  unknown" } else { "  none" });
         } else {
             let table = failover_table(&measures.failovers);
             self.text.push_str(&table);
