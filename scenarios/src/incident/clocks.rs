@@ -27,8 +27,6 @@ const COMPARED: usize = 200;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Shared {
     Mark(Id),
-    /// A node has started, and others clear its FAIL mark.
-    Return(Id),
     Election(u32),
     Resync(History),
     Resumption(u64),
@@ -38,7 +36,7 @@ impl Shared {
     /// Higher if it is less likely that a node logs it late. Before a resync, both nodes have just answered each other.
     const fn reliability(self) -> u8 {
         match self {
-            Self::Mark(_) | Self::Return(_) => 0,
+            Self::Mark(_) => 0,
             Self::Election(_) => 1,
             Self::Resync(_) | Self::Resumption(_) => 2,
         }
@@ -77,8 +75,6 @@ pub(super) fn compare(nodes: &mut Nodes) {
 fn events(node: &Node) -> Vec<(Shared, i64)> {
     let shared = |said| match said {
         Said::MarksFailed(id) | Said::HearsFailed { id, .. } => Some(Shared::Mark(id)),
-        Said::Clears { id, .. } => Some(Shared::Return(id)),
-        Said::Ready => node.id.map(Shared::Return),
         Said::AsksForVotes { epoch } | Said::Grants { epoch, .. } => Some(Shared::Election(epoch)),
         // A replica that has no data asks for a history that nobody else has.
         Said::Continues { history, offset: 1 } | Said::AskedFor(history) => {

@@ -137,10 +137,13 @@ fn stretches(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>) -> Vec<P
         }
         Some(End::Returned(back)) => {
             all.extend(until_start(absence, nodes));
-            // After two node-timeouts, a node clears its mark as soon as the master answers.
+            // After two node-timeouts, a node clears its mark as soon as the master answers. So it did if the master has
+            // just started, by whatever clock.
+            let start = absence.find(|it| matches!(it, Clue::Starts { .. }));
+            let is_new = start.is_some_and(|it| back.at_ms() - it.at_ms() <= WRITABLE_DELAY_MS);
             let is_old =
                 |mark: &Sign| timeout_ms.is_some_and(|ms| back.at_ms() - mark.at_ms() > 3 * ms);
-            let mark = absence.mark_of(back.who).filter(is_old);
+            let mark = absence.mark_of(back.who).filter(|it| is_new || is_old(it));
             all.extend(
                 mark.map(|mark| between(mark, back))
                     .filter(|_| is_before_return(back)),
@@ -159,7 +162,9 @@ fn stretches(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>) -> Vec<P
 fn until_start(absence: &Absence, nodes: &Nodes) -> Vec<Proof> {
     let who = absence.who;
     let next_start = |after: Sign| {
-        let lines = nodes[who].within(after.at_ms() + 1, i64::MAX).iter();
+        let lines = nodes[who]
+            .within(after.at_ms() - CLOCKS_MS, i64::MAX)
+            .iter();
         let start = lines.take(MOST_LINES).find(|it| is_of_start(it.said))?;
         Some(Sign { who, line: *start })
     };

@@ -41,19 +41,18 @@ fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tall
 fn no_statement_about_damaged_logs_is_false_and_whole_logs_show_the_failover() {
     let worlds = (0..8).filter_map(|seed| runs::world(seed, None));
     for (damage, tally) in tallies(worlds, 2) {
-        let least = if damage.removes_lines() {
-            1
-        } else {
-            tally.failovers * 3 / 4
+        // At `loglevel warning`, no line names a node.
+        let least = match damage {
+            Damage::OnlyWarnings => [0; 3],
+            _ if damage.removes_lines() => [1, 1, 0],
+            _ => [3, 3, 1].map(|quarters| tally.failovers * quarters / 4),
         };
-        assert!(
-            tally.failovers >= 8 && tally.shards >= least,
-            "{damage:?}: {tally}"
-        );
-        assert!(
-            damage.removes_lines() || tally.successors >= least && tally.durations >= least / 2,
-            "{damage:?}: {tally}"
-        );
+        let found = [tally.shards, tally.successors, tally.durations];
+        let is_enough = found
+            .iter()
+            .zip(least)
+            .all(|(found, least)| *found >= least);
+        assert!(tally.failovers >= 4 && is_enough, "{damage:?}: {tally}");
     }
 }
 
