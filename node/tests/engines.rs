@@ -164,6 +164,42 @@ fn the_best_replica_waits_only_until_all_replicas_know_of_the_failure() {
 }
 
 #[test]
+fn the_best_replica_does_not_wait_for_a_sibling_that_knew_of_an_earlier_failure() {
+    let mut cluster = formed(Engine::Valkey91, 3, 3);
+    assert_eq!(cluster.command(0, "SET b 1"), Reply::OK);
+    cluster.run_ms(500);
+    cluster.kill(0);
+    cluster.run_ms(8000);
+    let mut shard = [3, 6, 9];
+    shard.sort_by_key(|host| epochs_won(&cluster, *host).is_empty());
+    let [master, best, sibling] = shard;
+    cluster.kill(sibling);
+    assert_eq!(cluster.command(master, "SET b 2"), Reply::OK);
+    cluster.run_ms(500);
+    cluster.kill(master);
+    cluster.run_ms(8000);
+    let delays = cluster.facts_of(best).filter_map(|(_, fact)| match fact {
+        Fact::ElectionScheduled { delay_ms, .. } => Some(*delay_ms),
+        _ => None,
+    });
+    assert_eq!(delays.last(), Some(0), "{}", cluster.log());
+    assert_eq!(epochs_won(&cluster, best).len(), 1);
+}
+
+#[test]
+fn a_replica_that_missed_a_failover_gets_an_update() {
+    for (engine, new) in engines(Quirk::EpochFromMastersOnly) {
+        let mut cluster = formed(engine, 3, 2);
+        cluster.cut(&[6], &[0, 3]);
+        assert_eq!(cluster.command(3, "CLUSTER FAILOVER"), Reply::OK);
+        cluster.run_ms(3000);
+        let updates =
+            cluster.count(|fact| matches!(fact, Fact::UpdateSent { to, .. } if *to == id(6)));
+        assert_eq!(updates == 0, new, "{engine:?}\n{}", cluster.log());
+    }
+}
+
+#[test]
 fn masters_vote_for_the_best_replica_before_they_know_of_the_failure() {
     let newer = engines(Quirk::BestReplicaDoesNotWait).filter(|(_, new)| *new);
     for ((engine, _), replicas) in newer.flat_map(|it| [(it, 1), (it, 2)]) {

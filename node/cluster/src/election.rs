@@ -410,10 +410,10 @@ impl Cluster {
             })
     }
 
-    /// Whether this node is a replica and considers its master failed.
-    pub(crate) fn my_master_failed(&self) -> bool {
-        let master = self.nodes.myself().replica_of;
-        master.is_some_and(|master| self.nodes[master].is_failed())
+    /// The flag that tells the siblings that this node knows of the failure. Valkey 9.1 never clears it (valkey#4533), so
+    /// in the next failover of the shard they do not wait for its offset.
+    pub(crate) const fn my_master_failed(&self) -> bool {
+        self.saw_master_fail
     }
 
     /// Number of failed masters whose replicas ask first: those with a smaller shard id. Masters

@@ -231,9 +231,9 @@ impl Cluster {
         self.nodes[index].fail_time = now;
         self.nodes.suspects.remove(&index);
         self.nodes.topology += 1;
-        if self.nodes.myself().replica_of == Some(index)
-            && self.has_quirk(Quirk::FailStartsElection)
-        {
+        let is_my_master = self.nodes.myself().replica_of == Some(index);
+        self.saw_master_fail |= is_my_master;
+        if is_my_master && self.has_quirk(Quirk::FailStartsElection) {
             self.todo |= Todo::HANDLE_FAILOVER;
         }
         self.update_state_later();

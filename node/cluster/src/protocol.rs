@@ -64,6 +64,8 @@ pub struct Cluster {
     pub(crate) invited_by: BTreeMap<NodeId, NodeId>,
     pub(crate) election: Election,
     pub(crate) manual_failover: ManualFailover,
+    /// Whether this node has marked its own master FAIL since it started.
+    pub(crate) saw_master_fail: bool,
     pub(crate) health: Health,
     pub(crate) replica_counts: ReplicaCounts,
     pub(crate) todo: Todo,

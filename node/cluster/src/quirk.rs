@@ -125,7 +125,8 @@ quirks! {
     EmptyShardFailsOver = "empty-shard-fails-over", since Valkey80, "valkey#445, clusterHandleReplicaFailover";
     /// A master without slots neither reports failures nor counts itself when it marks a node FAIL.
     OnlyVotersMarkFail = "only-voters-mark-fail", since Valkey72(6), "valkey#634, markNodeAsFailingIfNeeded";
-    /// A node's config epoch is adopted from its messages only if it is a master.
+    /// A node's config epoch is adopted from its messages only if it is a master. And only a master gets an UPDATE if its
+    /// ping has old slots.
     EpochFromMastersOnly = "epoch-from-masters-only", since Valkey80, "valkey#754, clusterProcessPacket";
     /// `CLUSTER SETSLOT` runs on the replicas before it runs on the master, which waits for them
     /// for 2 s or for `TIMEOUT`.

@@ -77,6 +77,7 @@ impl Cluster {
             invited_by: BTreeMap::new(),
             election: Election::default(),
             manual_failover: ManualFailover::default(),
+            saw_master_fail: false,
             health: Health::default(),
             replica_counts: ReplicaCounts::default(),
             todo: Todo::empty(),

@@ -69,6 +69,8 @@ impl Cluster {
                 slots: &header.slots,
             };
             self.process_claim(data, claim);
+        } else if self.has_quirk(Quirk::EpochFromMastersOnly) {
+            return;
         }
         self.correct_stale_claim(data, sender, header);
     }

@@ -446,13 +446,14 @@ fn apply(node: &mut Node, command: CommandLine, wire_len: usize) {
         }
         node.data.advance_version(&command);
     }
+    // The answer does not include the request itself. So a master that shuts down waits for the next periodic one.
+    if is_get_ack {
+        send_ack(&mut node.data);
+    }
     if skipped {
         node.data.replication.offset += wire_len as u64;
     } else {
         source::relay(&mut node.data, command, wire_len);
-    }
-    if is_get_ack {
-        send_ack(&mut node.data);
     }
 }
 
