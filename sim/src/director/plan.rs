@@ -408,9 +408,7 @@ fn state(scenario: &Scenario, index: usize, known: &ClusterTables<'_>) -> SavedS
                 bus_port: addresses[other].port() + BUS_PORT_ABOVE,
             },
             hostname: scenario.config_of(other).announce_hostname.clone(),
-            shard_id: shard_ids
-                .get(specs[other].replica_of.unwrap_or(other))
-                .copied(),
+            shard_id: shard_ids.get(master.unwrap_or(other)).copied(),
             flags: role | myself,
             replica_of: master.map(|master| ids[master]),
             ping_sent_ms: 0,
