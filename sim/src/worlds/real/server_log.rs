@@ -19,6 +19,8 @@ pub(super) struct ServerLog {
     of_report: usize,
     /// The condition of a failed assertion, or the message of a panic.
     assertion: Option<String>,
+    /// Whether it gave up a snapshot that it then found to be intact.
+    refused_good_snapshot: bool,
     pub(super) reads_processor_counter: bool,
 }
 
@@ -45,6 +47,7 @@ impl ServerLog {
             .strip_prefix("==> ")
             .and_then(|it| it.split_once(" '")?.1.strip_suffix("' is not true"));
         let found = condition.or_else(|| message.strip_prefix("Guru Meditation: "));
+        self.refused_good_snapshot |= line.ends_with("RDB looks OK! \\o/");
         self.assertion = self.assertion.take().or(found.map(str::to_owned));
         self.reads_processor_counter |= message.starts_with("monotonic clock: X86 TSC");
         if !line.trim().is_empty() && self.of_report < LAST_LINES - 1 {
@@ -62,6 +65,9 @@ impl ServerLog {
             (_, Some(condition)) => Some(Fact::assertion_failed(condition)),
             (Ended::Signal(signal), None) => {
                 Some(Fact::crashed_in(&format!("the server (signal {signal})")))
+            }
+            (Ended::Exit(_), None) if self.refused_good_snapshot => {
+                Some(Fact::exited_in("rdbLoadRio"))
             }
             (Ended::Exit(code), None) => {
                 let last = self.last.back().map_or("", |line| message(line));
