@@ -48,7 +48,10 @@ pub(crate) fn hunt(arguments: &HuntArguments) -> Exit {
 
 /// An error has been printed when this returns it.
 fn try_hunt(arguments: &HuntArguments) -> Result<Exit, Exit> {
-    let hunt = choose(arguments, &arguments.servers)?;
+    let mut hunt = choose(arguments, &arguments.servers)?;
+    if arguments.baseline_server.is_some() {
+        hunt = hunt.without_causes();
+    }
     let old = arguments.baseline_server.as_deref();
     let old = old
         .map(|old| choose(arguments, &arguments.servers.with_server(old)))

@@ -55,15 +55,16 @@ impl RealSearch<'_> {
             undecided: Vec::new(),
         };
         let mut news = Vec::new();
-        for mut group in std::mem::take(groups) {
+        for group in std::mem::take(groups) {
             let cases = Vec::from_iter(group.seeds.iter().map(|seed| self.hunt.case(*seed)));
             match baseline.origin(&cases, group.alarm.kind)? {
                 Origin::Patch(index, counts) => {
-                    group.cause = None;
                     news.push(self.of_patch(baseline, &group, &cases[index], counts)?);
                     groups.push(group);
                 }
-                Origin::Unknown if group.cause.is_none() => compared.undecided.extend(group.seeds),
+                Origin::Unknown if Known::behind_real(&cases[0], &group.alarm).is_none() => {
+                    compared.undecided.extend(group.seeds)
+                }
                 Origin::Both | Origin::Unknown => compared.shared += group.seeds.len() as u64,
             }
         }
@@ -76,7 +77,13 @@ impl RealSearch<'_> {
     /// An alarm can be too rare in its random drill for the built-in nodes to show it, but not in the smallest one.
     fn unless_known(&self, group: &mut Group) -> Option<Finding> {
         let case = self.hunt.case(*group.seeds.first()?);
-        let shrunk = (self.new).shrink(case, group.alarm.clone(), self.tries(group), |_| true);
+        let shrunk = (self.new).shrink(
+            case,
+            group.alarm.clone(),
+            self.tries(group),
+            self.search.stop,
+            |_| true,
+        );
         let known =
             (group.seeds.len() == 1).then(|| Known::behind_real(&shrunk.case, &shrunk.alarm));
         group.cause = known.flatten().map(|known| known.name.to_owned());
@@ -95,7 +102,13 @@ impl RealSearch<'_> {
         let kind = group.alarm.kind;
         let shrink = |tries| {
             let is_new = |smaller: &Case| !baseline.is_shared(smaller, kind);
-            (self.new).shrink(case.clone(), group.alarm.clone(), tries, is_new)
+            (self.new).shrink(
+                case.clone(),
+                group.alarm.clone(),
+                tries,
+                self.search.stop,
+                is_new,
+            )
         };
         let mut shrunk = shrink(self.tries(group));
         if shrunk.case != *case {

@@ -5,6 +5,8 @@
 
 mod baseline;
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use redrill_node::Engine;
 use redrill_sim::WorldKind;
 use redrill_sim::scenario::servers::Builds;
@@ -22,7 +24,7 @@ use crate::drill::{DrillFile, InvalidDrill};
 use crate::servers::RealServers;
 
 /// With how many seeds the built-in nodes may try to raise the alarm of a real server.
-const BUILT_IN_SEEDS: u64 = 100;
+const BUILT_IN_SEEDS: u64 = 40;
 
 /// If the built-in nodes raise an alarm this often, and no known bug is the cause, more seeds do not change that.
 const UNEXPLAINED_RUNS: usize = 4;
@@ -34,6 +36,7 @@ pub struct Real {
     pub builds: Builds,
     /// The engines that have a server.
     engines: Vec<Engine>,
+    names_causes: bool,
 }
 
 impl Hunt {
@@ -58,8 +61,18 @@ impl Hunt {
             servers,
             builds,
             engines: found.map(|it| it.0).collect(),
+            names_causes: true,
         });
         Ok(self)
+    }
+
+    /// The same hunt without the search for the known bug behind each alarm, which takes longer than a run.
+    #[must_use]
+    pub const fn without_causes(mut self) -> Self {
+        if let Some(real) = &mut self.real {
+            real.names_causes = false;
+        }
+        self
     }
 
     /// `None` if it searches in the built-in nodes.
@@ -89,14 +102,16 @@ impl Real {
     /// The result of one drill. A known bug is looked for in each drill, so that it excuses no other one.
     pub(super) fn hunted(&self, case: &Case) -> Hunted {
         let mut hunted = Hunted::of(case.seed, self.run(case));
-        for group in &mut hunted.groups {
+        for group in hunted.groups.iter_mut().filter(|_| self.names_causes) {
             let known = Known::behind_real(case, &group.alarm);
             group.cause = known.map(|known| known.name.to_owned());
         }
         hunted
     }
 
-    pub(super) fn alarm(&self, case: &Case, kind: AlarmKind) -> Option<Alarm> {
+    /// Runs a drill, and returns its alarm of this kind.
+    #[must_use]
+    pub fn alarm(&self, case: &Case, kind: AlarmKind) -> Option<Alarm> {
         let mut alarms = self.run(case).alarms.into_iter();
         alarms.find(|alarm| alarm.kind == kind)
     }
@@ -108,9 +123,13 @@ impl Real {
         case: Case,
         mut alarm: Alarm,
         most: usize,
+        stop: &AtomicBool,
         keeps: impl Fn(&Case) -> bool,
     ) -> Shrunk {
         let (case, tried) = smallest(case, most, |smaller| {
+            if stop.load(Ordering::Relaxed) {
+                return false;
+            }
             // With another sentence, it could become a known problem.
             let again = self.alarm(smaller, alarm.kind);
             let again = again.filter(|it| it.is_like(&alarm) && keeps(smaller));
