@@ -126,8 +126,10 @@ impl Real {
         stop: &AtomicBool,
         keeps: impl Fn(&Case) -> bool,
     ) -> Shrunk {
+        let nodes = case.node_count();
         let (case, tried) = smallest(case, most, |smaller| {
-            if stop.load(Ordering::Relaxed) {
+            // Without its table, a small cluster grows to the default one.
+            if stop.load(Ordering::Relaxed) || smaller.node_count() > nodes {
                 return false;
             }
             // With another sentence, it could become a known problem.
