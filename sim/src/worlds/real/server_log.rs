@@ -61,13 +61,14 @@ impl ServerLog {
     /// Why a process ended itself; `None` after an orderly shutdown.
     pub(super) fn fatal(&self, ended: Ended) -> Option<Fact> {
         match (ended, &self.assertion) {
+            // The exit code is that of the check of the snapshot.
+            (Ended::Exit(_), None) if self.refused_good_snapshot => {
+                Some(Fact::exited_in("rdbLoadRio"))
+            }
             (Ended::Exit(0), _) => None,
             (_, Some(condition)) => Some(Fact::assertion_failed(condition)),
             (Ended::Signal(signal), None) => {
                 Some(Fact::crashed_in(&format!("the server (signal {signal})")))
-            }
-            (Ended::Exit(_), None) if self.refused_good_snapshot => {
-                Some(Fact::exited_in("rdbLoadRio"))
             }
             (Ended::Exit(code), None) => {
                 let last = self.last.back().map_or("", |line| message(line));
