@@ -41,6 +41,8 @@ pub mod calibration;
 pub mod client;
 mod culprit;
 mod drill;
+#[doc(hidden)]
+pub mod findings;
 mod finished_run;
 pub mod hunt;
 pub mod import;

@@ -55,10 +55,16 @@ pub const LIBRARY: &[LibraryDrill] = library! {
 };
 
 impl LibraryDrill {
-    /// Finds a drill by its name.
+    /// Finds a drill by its name: one of the library, or that of a finding about servers.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        LIBRARY.iter().copied().find(|drill| drill.name == name)
+        Self::all().find(|drill| drill.name == name)
+    }
+
+    #[doc(hidden)]
+    pub fn all() -> impl Iterator<Item = Self> {
+        let findings = crate::findings::FINDINGS.iter().map(|it| it.drill);
+        LIBRARY.iter().copied().chain(findings)
     }
 
     /// The question that it answers.
@@ -89,7 +95,7 @@ mod tests {
 
     #[test]
     fn every_drill_has_its_name_and_a_question_and_needs_no_other_file() {
-        for drill in LIBRARY {
+        for drill in LibraryDrill::all() {
             let loaded = crate::Drill::from_library(drill.name).unwrap();
             let scenario = loaded.scenario();
             assert_eq!(scenario.name, drill.name);

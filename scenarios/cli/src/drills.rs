@@ -2,7 +2,7 @@
 
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::wrapped;
-use redrill::{Drill, LIBRARY};
+use redrill::{Drill, LIBRARY, LibraryDrill};
 use serde::Serialize;
 
 use super::{DrillsArguments, Exit, Format, output};
@@ -17,13 +17,18 @@ pub(crate) fn drills(arguments: &DrillsArguments) -> Exit {
     if let Some(name) = &arguments.name {
         return print(&name.to_string_lossy());
     }
-    let entries = LIBRARY.iter().map(|drill| Entry {
+    print_list(LIBRARY.iter().copied(), arguments.format)
+}
+
+/// Prints names and questions.
+pub(crate) fn print_list(drills: impl Iterator<Item = LibraryDrill>, format: Format) -> Exit {
+    let entries = drills.map(|drill| Entry {
         name: drill.name,
         question: drill.question(),
     });
     let entries: Vec<Entry> = entries.collect();
     output::print_result(
-        match arguments.format {
+        match format {
             Format::Human => Ok(list(&entries)),
             Format::Json => serde_json::to_string_pretty(&entries).map(|text| text + "\n"),
             Format::Ndjson => entries

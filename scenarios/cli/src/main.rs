@@ -10,6 +10,7 @@ mod engines;
 mod exit;
 mod explain;
 mod files;
+mod findings;
 mod human;
 mod hunt;
 mod import;
@@ -68,6 +69,7 @@ enum Command {
     Record(RecordArguments),
     Hunt(HuntArguments),
     Merge(MergeArguments),
+    Findings(findings::FindingsArguments),
     Museum(MuseumArguments),
     Explain(ExplainArguments),
     Compare(CompareArguments),
@@ -654,6 +656,7 @@ fn main() -> Exit {
         Command::Record(arguments) => record::record(&arguments),
         Command::Hunt(arguments) => hunt::hunt(&arguments),
         Command::Merge(arguments) => merge::merge(&arguments),
+        Command::Findings(arguments) => findings::findings(&arguments),
         Command::Museum(arguments) => museum::museum(&arguments),
         Command::Explain(arguments) => explain::explain(&arguments),
         Command::Compare(arguments) => compare::compare(&arguments),

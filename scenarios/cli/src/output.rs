@@ -11,8 +11,9 @@ use console::Term;
 use redrill::reports::escape::printable;
 use redrill::reports::text::TERMINAL_WIDTH;
 use redrill::{Diagnostic, InvalidDrill, TextStyle};
+use serde::Serialize;
 
-use super::Exit;
+use super::{Exit, Format};
 
 /// Longest line of a message.
 const MAX_WIDTH_COLUMNS: usize = 100;
@@ -85,6 +86,16 @@ pub(crate) fn print_result(text: Result<String, impl Display>, failed: Exit) -> 
             failed
         }
     }
+}
+
+/// Prints a result that is one object in JSON.
+pub(crate) fn print_as(format: Format, result: &impl Serialize, page: impl Fn() -> String) -> Exit {
+    let text = match format {
+        Format::Human => Ok(page()),
+        Format::Json => serde_json::to_string_pretty(result).map(|text| text + "\n"),
+        Format::Ndjson => serde_json::to_string(result).map(|text| text + "\n"),
+    };
+    print_result(text, Exit::Usage)
 }
 
 pub(crate) fn message(text: &str) {

@@ -7,7 +7,7 @@ use redrill_sim::limits::NAME_BYTES;
 use super::diagnostic::{Diagnostic, InvalidDrill};
 use super::suggest::similar_names;
 use super::{Nodes, ParsedDrill, parse_for, read_text};
-use crate::library::{LIBRARY, LibraryDrill};
+use crate::library::LibraryDrill;
 
 /// The text of a drill, and what it is called.
 #[derive(Clone, Debug)]
@@ -107,7 +107,7 @@ fn unknown(path: &Path) -> InvalidDrill {
 
 /// The drills with similar names, or how to find one.
 fn suggestion(name: &str) -> String {
-    let names = similar_names(name, LIBRARY.iter().map(|drill| drill.name));
+    let names = similar_names(name, LibraryDrill::all().map(|drill| drill.name));
     let names: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
     match names.is_empty() {
         true => "`redrill drills` lists the library, and `redrill init` creates a drill".to_owned(),

@@ -7,8 +7,8 @@ use redrill_sim::checkers::{Verdict, check};
 use redrill_sim::scenario::{Measure, Unit};
 use redrill_sim::trace::Trace;
 
-/// The phases of a failover in their order, and then what clients see. Latency is left out, because the work of a real
-/// server takes no time.
+/// The phases of a failover in their order, and then what clients see. Latency is left out, because a real server
+/// computes in no time.
 const MEASURES: [Measure; 13] = [
     Measure::DetectionTime,
     Measure::AgreementTime,

@@ -10,7 +10,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use redrill::reports::summary::DrillOutcome;
 use redrill::verify::Comparison;
 use redrill::{Drill, RealServers};
-use serde::Serialize;
 
 use crate::completions::DrillPath;
 use crate::servers::ServerArguments;
@@ -97,17 +96,8 @@ fn verify_drill(
     }
     let page = || text::verdict(&comparison) + &text::tables(&comparison);
     let differs = !comparison.differences().is_empty();
-    let printed = print(arguments.format, &comparison, page);
+    let printed = output::print_as(arguments.format, &comparison, page);
     exit(differs, comparison.is_conclusive() && !is_interrupted).max(printed)
-}
-
-pub(crate) fn print(format: Format, result: &impl Serialize, page: impl Fn() -> String) -> Exit {
-    let text = match format {
-        Format::Human => Ok(page()),
-        Format::Json => serde_json::to_string_pretty(result).map(|text| text + "\n"),
-        Format::Ndjson => serde_json::to_string(result).map(|text| text + "\n"),
-    };
-    output::print_result(text, Exit::Usage)
 }
 
 fn exit(differs: bool, is_conclusive: bool) -> Exit {

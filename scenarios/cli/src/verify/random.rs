@@ -81,7 +81,7 @@ pub(super) fn verify(arguments: &VerifyArguments, servers: RealServers, stop: &A
         });
     }
     let is_conclusive = !searched.interrupted && searched.compared > searched.failed.len() as u64;
-    let printed = super::print(arguments.format, &searched, || {
+    let printed = output::print_as(arguments.format, &searched, || {
         page(&searched, is_conclusive)
     });
     super::exit(!searched.differences.is_empty(), is_conclusive).max(printed.max(saved))

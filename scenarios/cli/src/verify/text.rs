@@ -11,7 +11,9 @@ pub(super) fn verdict(comparison: &Comparison) -> String {
     let both = format!("the built-in {} and {servers}", comparison.engine);
     let seeds = counted(comparison.real_runs as u64, "seed");
     let sentence = match &comparison.differences()[..] {
-        [] if comparison.is_conclusive() => format!("AGREE  {both} behave alike in {seeds}."),
+        [] if comparison.is_conclusive() => {
+            format!("AGREE  {both} behave alike, as far as {seeds} can show.")
+        }
         [] => format!("INCONCLUSIVE  it takes {FEWEST_RUNS} seeds to compare {both}, not {seeds}."),
         [clearest, others @ ..] => {
             let others = match others.len() as u64 {

@@ -245,7 +245,10 @@ fn every_drill_and_every_bug_in_an_example_exists() {
         let names = printed.split_whitespace().map(str::to_owned);
         names.collect::<Vec<String>>()
     };
-    let (drills, bugs) = (names("drills"), names("explain"));
+    let (drills, bugs) = (
+        [names("drills"), names("findings")].concat(),
+        names("explain"),
+    );
     let mut unknown = Vec::new();
     for page in pages(&[".md"]) {
         let (prose, blocks) = parts(&page.text);
@@ -253,7 +256,7 @@ fn every_drill_and_every_bug_in_an_example_exists() {
         for command in code.flat_map(commands) {
             let known = match command[0].as_str() {
                 "explain" => &bugs,
-                "run" | "check" | "sweep" | "serve" | "drills" => &drills,
+                "run" | "verify" | "check" | "sweep" | "serve" | "drills" => &drills,
                 _ => continue,
             };
             let is_name = |char: char| char.is_ascii_lowercase() || char == '-';

@@ -1,0 +1,129 @@
+//! The findings about servers (`docs/findings`), as drills that run by name.
+//!
+//! None of them needs `bugs` or `fixes`, so each runs on a real server as it is.
+
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use redrill_node::Engine;
+use redrill_reports::expectations::ExpectationOutcome;
+use redrill_sim::scenario::servers::Server;
+use serde::Serialize;
+
+use crate::{Drill, FinishedRun, LibraryDrill, RealServers, RunDrillError};
+
+/// A bug of released servers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Finding {
+    pub drill: LibraryDrill,
+    /// A run shows the bug if a violation has one of these phrases. Without any, it does if it misses its `[expect]`.
+    signs: &'static [&'static str],
+}
+
+macro_rules! findings {
+    ($($name:literal $($sign:literal)*;)*) => {
+        &[$(Finding {
+            drill: LibraryDrill {
+                name: $name,
+                text: include_str!(concat!("../findings/", $name, ".toml")),
+            },
+            signs: &[$($sign),*],
+        }),*]
+    };
+}
+
+/// Sorted by name.
+pub const FINDINGS: &[Finding] = findings! {
+    "clock-jump";
+    "dual-channel-exit" "r1 crashed";
+    "early-migration";
+    "failover-and-back" "in a manual failover";
+    "failover-before-sync" "acknowledged by m1 and lost";
+    "forgotten-node-returns";
+    "half-open-link";
+    "killed-master";
+    "late-data" "although its data was";
+    "late-demotion";
+    "late-votes" "votes it needed";
+    "master-without-address";
+    "missed-setslot" "did not get the slot";
+    "moved-master";
+    "quorum-of-one" "masters that it needs";
+    "replica-with-slots" "r1 crashed";
+    "replica-without-data" "with the data of another shard";
+    "reset-replica" "has other data" "r1a crashed";
+    "returning-importer" "the master before it kept the slots";
+    "returning-masters";
+    "reused-address" "joined the cluster";
+    "slots-after-power-loss";
+    "slots-of-old-keys";
+    "slow-script" "has other data";
+    "stranded-slot" "did not get the slot";
+    "takeover-blocks-sibling";
+    "two-majorities";
+    "upgraded-master";
+    "vote-before-save" "so it can vote again";
+};
+
+/// In how many runs a server showed a finding.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+pub struct Share {
+    pub shown: u64,
+    pub runs: u64,
+}
+
+impl Finding {
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        FINDINGS.iter().copied().find(|it| it.drill.name == name)
+    }
+
+    /// Its drill on a server. If it upgrades a node, the new version is one of `others`. `None` if the drill does not apply:
+    /// the server lacks one of its settings, or there is no such upgrade.
+    #[must_use]
+    pub fn on(self, server: &Server, others: &[Server]) -> Option<Drill> {
+        let drill = Drill::from_library(self.drill.name).ok()?;
+        let own = server.build.engine;
+        drill.clone().set(&format!("engine={}", own.name())).ok()?;
+        let mut servers = RealServers::default().server(&server.path).ok()?;
+        let engines = drill.scenario().engines().into_iter();
+        for engine in engines.filter(|it| *it != drill.scenario().engine) {
+            let is_upgrade = |new: Engine| new > own && new.is_valkey() == own.is_valkey();
+            let is_it = |it: &&Server| it.build.engine.line() == engine && is_upgrade(engine);
+            let mut named = PathBuf::from(format!("{}=", engine.name())).into_os_string();
+            named.push(&others.iter().find(is_it)?.path);
+            servers = servers.server(named).ok()?;
+        }
+        drill.servers(servers).ok()
+    }
+
+    /// Runs its drill with these seeds. A run whose cluster did not form does not count.
+    ///
+    /// # Errors
+    /// [`RunDrillError`] if a run fails.
+    pub fn share(
+        self,
+        drill: Drill,
+        seeds: Range<u64>,
+        stop: &AtomicBool,
+    ) -> Result<Share, RunDrillError> {
+        let shown = AtomicU64::new(0);
+        let outcome = drill.seeds(seeds).run_until(stop, |run| {
+            shown.fetch_add(self.is_shown_by(run).into(), Ordering::Relaxed);
+        })?;
+        let runs = outcome.summary.runs.iter();
+        Ok(Share {
+            shown: shown.into_inner(),
+            runs: runs.filter(|run| run.error.is_none()).count() as u64,
+        })
+    }
+
+    fn is_shown_by(self, run: &FinishedRun<'_>) -> bool {
+        let mut violations = run.summary.violations.iter();
+        match self.signs {
+            [] => (run.expectations.iter()).any(|it| it.outcome == ExpectationOutcome::Missed),
+            signs => violations.any(|it| signs.iter().any(|sign| it.words.contains(sign))),
+        }
+    }
+}
