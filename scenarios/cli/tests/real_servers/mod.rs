@@ -3,9 +3,12 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod errors;
+mod findings;
+mod hunts;
 mod runs;
 mod safety;
 mod settings;
+mod verify;
 
 use std::process::Command;
 

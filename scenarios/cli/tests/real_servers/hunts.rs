@@ -1,0 +1,95 @@
+//! `redrill hunt --server`.
+
+use redrill::hunt::{AlarmKind, Case, Hunt, Known};
+use redrill::sim::checkers::Invariant;
+use redrill::{LibraryDrill, RealServers};
+
+use super::Drill;
+use crate::support::redrill;
+
+/// A module that makes a server crash when it shuts down, if its file has "patched" in its name.
+const PATCH: &str = "#define _GNU_SOURCE\n#include <errno.h>\n#include <stdlib.h>\n#include <string.h>\n\
+    int RedisModule_OnLoad(void *context) {\n\
+      int (*get)(const char *, void *) = *(void **)context;\n\
+      void (*name)(void *, const char *, int, int);\n\
+      get(\"RedisModule_SetModuleAttribs\", &name);\n\
+      name(context, \"patch\", 1, 1);\n\
+      return strstr(program_invocation_short_name, \"patched\") ? atexit(abort) : 0;\n\
+    }";
+
+/// A folder with a drill in which the only node shuts down, and with a server that crashes then.
+fn patched() -> Drill {
+    let drill = Drill::new(
+        "[cluster]\nmasters = 1\nreplicas-per-master = 0\n[[step]]\nat = \"0s\"\nrestart = \"m1\"\n",
+    );
+    drill.compile("patch.so", "-shared", PATCH);
+    let server = redrill::sim::find_server("redis-server".as_ref()).unwrap();
+    std::fs::copy(server.path, drill.0.path().join("patched")).unwrap();
+    drill
+}
+
+#[track_caller]
+fn hunt(drill: &Drill, code: i32, options: &str) -> String {
+    let command = format!("hunt d.toml --load-module ./patch.so --seeds 1..2 {options}");
+    let done = redrill(drill.0.path(), &Vec::from_iter(command.split(' ')));
+    assert_eq!(done.code, code, "{}{}", done.out, done.err);
+    done.out.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed() {
+    let drill = patched();
+    let printed = hunt(
+        &drill,
+        102,
+        "--server ./patched --baseline-server redis-server",
+    );
+    for wanted in [
+        "m1 crashed",
+        "in 8 of 8 runs, and in 0 of the baseline",
+        "redrill run redrill-hunt/c-1.toml --seed 1 --server ./patched",
+    ] {
+        assert!(printed.contains(wanted), "{wanted}: {printed}");
+    }
+    assert_eq!(
+        drill
+            .read("redrill-hunt/c-1.toml")
+            .matches("[[step]]")
+            .count(),
+        1
+    );
+    assert!(hunt(&drill, 102, "--server ./patched --shard 1/2").contains("still broken: C"));
+    hunt(&drill, 0, "--server redis-server");
+}
+
+#[test]
+fn what_the_baseline_does_too_is_not_reported_and_parts_of_other_servers_are_not_merged() {
+    let drill = patched();
+    let printed = hunt(
+        &drill,
+        0,
+        "--server ./patched --baseline-server ./patched --out a",
+    );
+    assert!(printed.contains("0 alarms") && printed.contains("it explains 1 further alarm"));
+    hunt(&drill, 0, "--server redis-server --out b");
+    let merged = redrill(drill.0.path(), &["merge", "a", "b", "--out", "all"]);
+    assert!(merged.code == 2 && merged.err.contains("different servers"));
+}
+
+#[test]
+fn an_alarm_is_known_only_if_the_built_in_nodes_raise_the_same_one() {
+    let text = LibraryDrill::named("failover-before-sync").unwrap().text;
+    let drill = text.replace("valkey-9.1", "redis-7.0").parse().unwrap();
+    let case = Case { drill, seed: 0 };
+    let servers = RealServers::default().server("redis-server").unwrap();
+    let hunt = Hunt::new(&[]).on(servers).unwrap();
+    let alarm = hunt
+        .real()
+        .unwrap()
+        .alarm(&case, AlarmKind::Broken(Invariant::D));
+    let mut alarm = alarm.unwrap();
+    let known = Known::behind_real(&case, &alarm);
+    assert_eq!(known.unwrap().name, "failover-before-sync");
+    alarm.pattern = "NODE lost its keys in another way".to_owned();
+    assert_eq!(Known::behind_real(&case, &alarm), None);
+}
