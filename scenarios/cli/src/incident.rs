@@ -52,6 +52,7 @@ fn knowledge(arguments: &IncidentArguments) -> Result<Knowledge, Exit> {
     };
     let mut known = Knowledge {
         hides_addresses: arguments.hide_addresses,
+        node_field: arguments.node_field.clone(),
         ..Knowledge::default()
     };
     if let Some(path) = &arguments.nodes {

@@ -552,14 +552,17 @@ pub(crate) struct ImportArguments {
 #[derive(Debug, clap::Args)]
 pub(crate) struct IncidentArguments {
     /// The logs of the nodes, or a folder; - reads standard input. One file for each node or one for all, also as kubectl
-    /// logs --prefix, docker compose logs and journalctl print them, and compressed with gzip.
+    /// logs --prefix, docker compose logs and journalctl print them, as JSON or CSV of a log service, and compressed with gzip.
     #[arg(required = true, value_name = "LOG")]
     logs: Vec<PathBuf>,
     /// If there were several outages, explain the one at this time, such as 05:00 or "24 Dec 2026 05:00:36". Otherwise it
     /// is the longest one.
     #[arg(long, value_name = "TIME")]
     at: Option<String>,
-    /// The output of CLUSTER NODES, for names, slots and replicas.
+    /// The field or column that names the node in an export, if it is none of the usual ones (pod, logStreamName, host, ...).
+    #[arg(long, value_name = "NAME")]
+    node_field: Option<String>,
+    /// The output of CLUSTER NODES, from before or after the incident: for names, open slots, and the cluster of --drill.
     #[arg(long, value_name = "FILE")]
     nodes: Option<PathBuf>,
     /// The settings of the nodes: a redis.conf, or the output of CONFIG GET. Can be given several times.
