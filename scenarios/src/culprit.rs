@@ -184,7 +184,12 @@ fn is_symptom(check: Check, bug: Bug) -> bool {
         Check::Lineage | Check::SameKeys => {
             [Bug::HistoryOutlivesReset, Bug::KeepsLostKeys].contains(&bug)
         }
-        Check::NextElection => [Bug::LoserWaits, Bug::RefusesSilently, Bug::KeepsEpochInTakeover].contains(&bug),
+        Check::NextElection => [
+            Bug::LoserWaits,
+            Bug::RefusesSilently,
+            Bug::KeepsEpochInTakeover,
+        ]
+        .contains(&bug),
         Check::OneVote
         | Check::VoteIsSaved
         | Check::Election

@@ -11,60 +11,8 @@ use redrill_reports::expectations::ExpectationOutcome;
 use redrill_sim::scenario::servers::Server;
 use serde::Serialize;
 
-use crate::{Drill, FinishedRun, LibraryDrill, RealServers, RunDrillError};
-
-/// A bug of released servers.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Finding {
-    pub drill: LibraryDrill,
-    /// A run shows the bug if a violation has one of these phrases. Without any, it does if it misses its `[expect]`.
-    signs: &'static [&'static str],
-}
-
-macro_rules! findings {
-    ($($name:literal $($sign:literal)*;)*) => {
-        &[$(Finding {
-            drill: LibraryDrill {
-                name: $name,
-                text: include_str!(concat!("../findings/", $name, ".toml")),
-            },
-            signs: &[$($sign),*],
-        }),*]
-    };
-}
-
-/// Sorted by name.
-pub const FINDINGS: &[Finding] = findings! {
-    "clock-jump";
-    "dual-channel-exit" "r1 crashed";
-    "early-migration";
-    "failover-and-back" "in a manual failover";
-    "failover-before-sync" "acknowledged by m1 and lost";
-    "forgotten-node-returns";
-    "half-open-link";
-    "killed-master";
-    "late-data" "although its data was";
-    "late-demotion";
-    "late-votes" "votes it needed";
-    "master-without-address";
-    "missed-setslot" "did not get the slot";
-    "moved-master";
-    "quorum-of-one" "masters that it needs";
-    "replica-with-slots" "r1 crashed";
-    "replica-without-data" "with the data of another shard";
-    "reset-replica" "has other data" "r1a crashed";
-    "returning-importer" "the master before it kept the slots";
-    "returning-masters";
-    "reused-address" "joined the cluster";
-    "slots-after-power-loss";
-    "slots-of-old-keys";
-    "slow-script" "has other data";
-    "stranded-slot" "did not get the slot";
-    "takeover-blocks-sibling";
-    "two-majorities";
-    "upgraded-master";
-    "vote-before-save" "so it can vote again";
-};
+pub use crate::library::findings::{FINDINGS, Finding};
+use crate::{Drill, FinishedRun, RealServers, RunDrillError};
 
 /// In how many runs a server showed a finding.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]

@@ -1,5 +1,7 @@
 //! The library: drills that are part of redrill, so that they run in any folder. Each answers one question.
 
+pub(crate) mod findings;
+
 /// A drill of the library. [`Drill::from_library`](crate::Drill::from_library) reads it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LibraryDrill {
@@ -12,7 +14,7 @@ macro_rules! library {
     ($($name:literal)*) => {
         &[$(LibraryDrill {
             name: $name,
-            text: include_str!(concat!("../drills/", $name, ".toml")),
+            text: include_str!(concat!("../../drills/", $name, ".toml")),
         }),*]
     };
 }
@@ -63,7 +65,7 @@ impl LibraryDrill {
 
     #[doc(hidden)]
     pub fn all() -> impl Iterator<Item = Self> {
-        let findings = crate::findings::FINDINGS.iter().map(|it| it.drill);
+        let findings = findings::FINDINGS.iter().map(|it| it.drill);
         LIBRARY.iter().copied().chain(findings)
     }
 
