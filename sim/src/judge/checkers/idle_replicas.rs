@@ -2,7 +2,7 @@
 //!
 //! Whether it wins depends on the network. Whether it asks depends only on its own timers, so this holds during faults too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::Fact;
 
@@ -17,6 +17,8 @@ const SLACK_US: u64 = 1_000_000;
 #[derive(Default)]
 pub(super) struct IdleReplicas {
     waiting: BTreeMap<NodeNumber, Waiting>,
+    /// A node that loads data reads packets, but does not run its cron.
+    loading: BTreeSet<NodeNumber>,
     /// Until the first fault or command, all replicas have fresh data.
     disturbed_us: Option<u64>,
 }
@@ -50,12 +52,19 @@ impl Checker for IdleReplicas {
         let Event::Node { node, fact } = event else {
             return;
         };
+        if let Fact::LoadingStarted { .. } = fact {
+            self.loading.insert(*node);
+            self.waiting.remove(node);
+        } else if let Fact::LoadingDone { .. } | Fact::Started { .. } = fact {
+            self.loading.remove(node);
+        }
         let Some((model, master)) = (cluster.node(*node)).and_then(|it| Some((it, it.replica_of?)))
         else {
             return;
         };
         let is_master = |id: &_| cluster.number(*id) == Some(master);
         if matches!(fact, Fact::MarkedFailing { node: id, .. } | Fact::FailReceived { node: id, .. } | Fact::ElectionStarted { master: id, .. } if is_master(id))
+            && !self.loading.contains(node)
         {
             let (since_us, look_us) = (*at_us, at_us + model.settings.retry_us());
             self.waiting.insert(
