@@ -88,7 +88,7 @@ impl Exam {
 impl Director<'_> {
     /// For a drill without an exam whose cluster is not healthy in time: an exam of only the recovery, which tells a slow
     /// cluster from a broken one. `None` if that may not be the fault of the servers: nodes have lost each other's
-    /// addresses, one knows no other, or we cannot know what users have done.
+    /// addresses, one waits for a MEET or a FORGET, or we cannot know what users have done.
     pub(super) fn last_chance(&self, now_us: u64, world: &dyn World) -> Option<Exam> {
         let (state, nodes) = (self.state(world), node_infos(self.scenario, self.plan));
         let is_foreign = |step: &Step| {
@@ -101,7 +101,7 @@ impl Director<'_> {
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)
-            || state.running().any(|it| it.1.knows == 1)
+            || (state.running()).any(|it| !(2..=nodes.len()).contains(&(it.1.knows as usize)))
             || self.steps.iter().any(is_foreign)
             || self
                 .scenario
