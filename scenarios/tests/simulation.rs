@@ -38,32 +38,32 @@ length = "uniform(20ms, 300ms)"
 
 /// The number of the simulation, and a few event logs that it writes.
 const RECORDED: (u32, [(&str, WorldKind, &str); 5]) = (
-    7,
+    8,
     [
         (
             "redis-7.0",
             WorldKind::Event,
-            "c4bbca41eb5b949bda8bd356a68efe7b",
+            "c18e168f3191b5758f7a53ab53ddf963",
         ),
         (
             "redis-8",
             WorldKind::Event,
-            "732648970c125ad659692e4a0990c674",
+            "cfc10ae654a3047a519a96b6a682aa1c",
         ),
         (
             "valkey-8.0",
             WorldKind::Event,
-            "86cf7dfce5102040268c82ebb1faa227",
+            "ace04d6051a0e911c7af8edcbd7c2e74",
         ),
         (
             "valkey-9.1",
             WorldKind::Event,
-            "2eba6b2bf92bf1c58fe3cbf15c2750c2",
+            "989ad2bd13edbdb999c74dd53e94cc6a",
         ),
         (
             "valkey-9.1",
             WorldKind::Turmoil,
-            "55fd1232e0da0b816ccaef17e1e9147b",
+            "e806b40f114ef516824b4f83613d02d2",
         ),
     ],
 );
