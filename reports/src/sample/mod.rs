@@ -608,7 +608,14 @@ impl Run {
 
 /// Logs that are written by hand leave out contact, service and most of the replication.
 fn evidence() -> std::collections::BTreeSet<Evidence> {
-    let is_written =
-        |it: &Evidence| ![Evidence::Contact, Evidence::Service, Evidence::Replication].contains(it);
+    let is_written = |it: &Evidence| {
+        ![
+            Evidence::Contact,
+            Evidence::Service,
+            Evidence::Replication,
+            Evidence::Packets,
+        ]
+        .contains(it)
+    };
     Evidence::ALL.iter().copied().filter(is_written).collect()
 }
