@@ -82,11 +82,14 @@ fn a_file_comes_before_the_library() {
 fn an_unknown_name_gets_the_nearest_ones() {
     let folder = tempfile::tempdir().unwrap();
     for (name, said) in [
-        ("kil-master", "did you mean `kill-master`?"),
+        (
+            "kil-master",
+            "did you mean `kill-master` or `killed-master`?",
+        ),
         ("scenarios/drills/az-loss.toml", "did you mean `az-loss`?"),
         (
             "slow",
-            "did you mean `tune-slow-disk` or `sigterm-slow-save`?",
+            "did you mean `slow-script` or `tune-slow-disk` or `sigterm-slow-save`?",
         ),
         ("mine.toml", "`redrill drills` lists the library"),
     ] {
