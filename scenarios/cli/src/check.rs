@@ -1,14 +1,18 @@
 //! `redrill check`: validates drills and describes what a run will do.
 
-use redrill::RunDrillError;
 use redrill::sim::RunError;
+use redrill::{Drill, RunDrillError};
 
-use super::{CheckArguments, Exit, files, output};
+use super::{CheckArguments, Exit, changes, files, output};
 
 pub(crate) fn check(arguments: &CheckArguments) -> Exit {
-    let mut exit = Exit::Pass;
+    let (mut exit, changes) = (Exit::Pass, changes(arguments.engine, &arguments.set));
+    let servers = match arguments.servers.find() {
+        Ok(servers) => servers,
+        Err(exit) => return exit,
+    };
     for (index, path) in arguments.drills.iter().enumerate() {
-        match files::read_drill(path, arguments.engine, &arguments.set) {
+        match files::checked(Drill::from_file_on(path, &changes, servers.clone())) {
             Ok(drill) => {
                 files::warn_without_fault(&drill);
                 if let Err(error) = drill.check_formation() {

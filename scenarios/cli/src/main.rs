@@ -477,6 +477,8 @@ pub(crate) struct CheckArguments {
     /// The server version whose failover rules the nodes follow. Overrides the drill.
     #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
     engine: Option<ServerVersion>,
+    #[command(flatten)]
+    servers: servers::ServerArguments,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,

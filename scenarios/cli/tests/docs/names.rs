@@ -302,7 +302,11 @@ fn every_example_of_a_drill_is_valid() {
         for (_, drill) in drills {
             let path = folder.path().join("drill.toml");
             std::fs::write(path, drill).unwrap();
-            let done = redrill(folder.path(), &["check", "--quiet", "drill.toml"]);
+            let mut arguments = vec!["check", "--quiet", "drill.toml"];
+            if page.name.ends_with("real-servers.md") {
+                arguments.extend(["--server", "redis-server"]);
+            }
+            let done = redrill(folder.path(), &arguments);
             if done.code != 0 {
                 invalid.push(format!("{}:\n{drill}\n{}", page.name, done.err));
             }
