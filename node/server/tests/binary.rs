@@ -2,12 +2,13 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::thread::sleep;
 use std::time::Duration;
+
+use crate::ports::free_port;
 
 /// A server process that is killed at the end of the test.
 struct Server(Child);
@@ -32,21 +33,6 @@ fn fails(words: &[&str]) -> Output {
     let output = program(words).output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     output
-}
-
-/// A free port for clients. The next port, for the cluster bus, is free too. Each call returns another
-/// one, because the server of another test may not have bound its port yet. All are below the range
-/// that the system uses for outgoing connections.
-fn free_port() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    let first = 20_000 + (std::process::id() % 1000) as u16 * 10;
-    (0..5)
-        .map(|_| first + 2 * NEXT.fetch_add(1, Ordering::Relaxed))
-        .find(|&port| {
-            let is_free = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
-            is_free(port) && is_free(port + 1)
-        })
-        .unwrap()
 }
 
 /// Sends an inline command and returns the first line of the reply.

@@ -4,14 +4,17 @@
 //! numbers.
 
 #![cfg(unix)]
+
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
+
+use crate::ports::free_port;
 
 use redrill_node::formats::aof::AofReader;
 
@@ -193,16 +196,4 @@ fn wait_until_ok(stream: &mut TcpStream) {
         assert!(Instant::now() < deadline, "the cluster state is not ok");
         std::thread::sleep(Duration::from_millis(20));
     }
-}
-
-/// A free port for clients whose bus port (10000 higher) is free too.
-fn free_port() -> u16 {
-    (21_000..45_000)
-        .step_by(17)
-        .map(|port| port + (std::process::id() % 17) as u16)
-        .find(|&port| {
-            let free = |port| TcpListener::bind(SocketAddr::from(([127, 0, 0, 1], port))).is_ok();
-            free(port) && free(port + 10_000)
-        })
-        .unwrap()
 }

@@ -10,4 +10,5 @@
 
 mod binary;
 mod kill;
+mod ports;
 mod shell;

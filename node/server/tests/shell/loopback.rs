@@ -1,10 +1,9 @@
 //! Tests a cluster on real TCP: all servers run in this process and use the loopback interface.
 
 use std::cell::Cell;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use redrill_node::{Config, Fact, Now, Reply, Seed};
@@ -15,6 +14,7 @@ use tokio::net::TcpStream;
 use tokio::task::{JoinHandle, LocalSet, spawn_local};
 use tokio::time::{sleep, timeout};
 
+use crate::ports::free_port;
 use crate::shell::support::{Client, within};
 
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
@@ -83,18 +83,6 @@ impl Process {
 
     fn view<T>(&self, look: impl FnOnce(redrill_node::NodeView<'_>) -> T) -> T {
         self.control.with_node(|node| look(node.view())).unwrap()
-    }
-}
-
-/// A free port, below the range that the system uses for outgoing connections.
-fn free_port() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    let first = 20_000 + (std::process::id() % 1000) as u16 * 10;
-    loop {
-        let port = first + NEXT.fetch_add(1, Ordering::Relaxed);
-        if TcpListener::bind((LOOPBACK, port)).is_ok() {
-            return port;
-        }
     }
 }
 
