@@ -3,9 +3,7 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-#[path = "support/properties.rs"]
-#[expect(clippy::unwrap_used, reason = "what must hold is checked by panics")]
-mod properties;
+use crate::support::properties;
 
 const BUS: &[u8] = redrill_cluster::fixtures::BUS_PACKETS;
 const RDB: &[u8] = include_bytes!("fixtures/dump.rdb");

@@ -1,6 +1,11 @@
 //! Tests of whole nodes and small clusters. They are one binary, because each binary costs a link and runs alone.
 
-#![allow(clippy::panic, clippy::print_stdout, clippy::unwrap_used)]
+#![allow(
+    clippy::expect_used,
+    clippy::panic,
+    clippy::print_stdout,
+    clippy::unwrap_used
+)]
 
 mod allocations;
 mod copies;
