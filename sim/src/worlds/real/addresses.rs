@@ -60,6 +60,10 @@ impl AddressBook {
         }
     }
 
+    pub(super) fn plain_port(&self, node: NodeNumber) -> u16 {
+        self.plain_ports[usize::from(node)]
+    }
+
     /// Where our clients connect if they want to reach an address.
     pub(super) fn without_tls(&self, route: Route, to: SocketAddr) -> SocketAddr {
         let port = self.plain_ports.get(usize::from(route.acceptor));

@@ -277,7 +277,7 @@ impl Host {
             },
             connections: &mut server.connections,
             access: &run.access,
-            port: config::plain_port(&self.config),
+            port: run.addresses.plain_port(self.node),
             failure: None,
         };
         let result = work(&mut questions, &mut server.observer, &mut run.history);
