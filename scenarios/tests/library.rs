@@ -62,7 +62,10 @@ fn passes_with_every_engine(path: &Path) {
             "valkey-9.1" => outcome.summary.verdict == Verdict::Valid,
             _ => outcome.passed(),
         };
-        assert!(passed, "{engine}, {stem}: {failures:#?}");
+        // Before Valkey 9, a replica can stay behind another replica for good.
+        let is_known = |words: &str| words.contains("known bug redis-15472");
+        let is_excused = !failures.is_empty() && failures.iter().all(|it| is_known(&it.words));
+        assert!(passed || is_excused, "{engine}, {stem}: {failures:#?}");
     }
 }
 
