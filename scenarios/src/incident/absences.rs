@@ -1,4 +1,4 @@
-//! The times in which a node was away, and what became of its slots.
+//! Finds when each node was down, and which node served its slots afterwards.
 
 use std::collections::BTreeSet;
 

@@ -76,7 +76,7 @@ fn events(node: &Node) -> Vec<(Shared, i64)> {
     let shared = |said| match said {
         Said::MarksFailed(id) | Said::HearsFailed { id, .. } => Some(Shared::Mark(id)),
         Said::AsksForVotes { epoch } | Said::Grants { epoch, .. } => Some(Shared::Election(epoch)),
-        // A replica that has no data asks for a history that nobody else has.
+        // An empty replica sends its own random replication id in `PSYNC`, so that id ties its log to that of its master.
         Said::Continues { history, offset: 1 } | Said::AskedFor(history) => {
             Some(Shared::Resync(history))
         }

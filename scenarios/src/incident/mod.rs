@@ -143,7 +143,7 @@ impl Outage {
 }
 
 impl Incidents {
-    /// Reads the logs. A folder stands for all files in it and in its folders; `-` is standard input.
+    /// Reads the logs. A folder is read with all its subfolders; `-` is standard input.
     ///
     /// # Errors
     /// [`IncidentError`] if a file cannot be read, or if no log is that of a cluster.

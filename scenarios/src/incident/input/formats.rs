@@ -278,7 +278,7 @@ fn delimiter_of_table(line: &[u8]) -> Option<u8> {
 mod tests {
     use super::*;
 
-    /// The label and the text of each line of a server. `LINE` stands for such a line.
+    /// Returns the label and the text of each log line. In the samples, `LINE` is a placeholder for a log line.
     fn found(text: &str, node_field: Option<&str>) -> Vec<String> {
         let text = text.replace("LINE", "1:M 24 Dec 2026 05:00:36.374 * Text");
         let mut all = Vec::new();

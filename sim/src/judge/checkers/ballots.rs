@@ -1,4 +1,4 @@
-//! V3: who may vote, and for whom (`clusterSendFailoverAuthIfNeeded`).
+//! V3: only a master with slots votes, and only for a replica that may fail over (`clusterSendFailoverAuthIfNeeded`).
 //!
 //! The voter is a master with slots. The request is of its current epoch, and the candidate's master is FAIL, unless the
 //! request is forced. Before Valkey 8.1, it votes for the replicas of one master only once in two node-timeouts.

@@ -1,7 +1,7 @@
 //! P: a node starts again with the role, the slots and the config epoch that it had.
 //!
-//! Otherwise a promoted replica comes back as a replica, and nobody serves its slots. A power loss can undo what the node
-//! has not synced, so then only a config epoch counts that it got by itself.
+//! Otherwise a promoted replica comes back as a replica, and nobody serves its slots. A power loss can undo unsynced
+//! changes, so after one we check only a config epoch that the node has raised itself.
 
 use std::collections::BTreeMap;
 
