@@ -30,7 +30,7 @@ pub use contract::input::{
 };
 pub use contract::reply::Reply;
 pub use data::cold::DataSpeed;
-pub use data::commands::key_of_command;
+pub use data::commands::{key_of_command, keys_of_command};
 pub use data::persistence::{LoadedFrom, ReplayError};
 pub use data::store;
 pub use node::{ConfigError, Node, Wake, WakeReason};

@@ -239,7 +239,7 @@ fn tracking(call: &mut Call<'_>) -> Outcome {
         return Err(CommandError::SYNTAX);
     }
     Err(CommandError::fixed(
-        "ERR redrill does not track keys: turn client-side caching off",
+        "ERR redrill does not track keys: turn client-side caching off, or use --server to run a real server",
     ))
 }
 

@@ -207,7 +207,9 @@ fn is_one_of(word: &[u8], names: &str) -> bool {
 /// Replaces the error of a command that only failed because redrill lacks it, or one of its options.
 pub(super) fn explain(engine: Engine, command: &[Word], error: CommandError) -> CommandError {
     match missing(engine, command) {
-        Some(name) => CommandError::err(format_args!("redrill does not support {name}")),
+        Some(name) => CommandError::err(format_args!(
+            "redrill does not support {name}: use --server to run a real server"
+        )),
         None => error,
     }
 }

@@ -541,6 +541,16 @@ pub fn key_of_command(words: &[Word]) -> Option<(&Word, bool)> {
     Some((key, may_write || spec.flags.contains(Flags::WRITE)))
 }
 
+/// All keys of a client's command line. `None` if the command is unknown.
+#[must_use]
+pub fn keys_of_command(words: &[Word]) -> Option<Vec<&Word>> {
+    match lookup(words) {
+        Lookup::Known(_, spec) => Some(spec.keys_of(words).collect()),
+        Lookup::UnknownSubcommand => Some(Vec::new()),
+        Lookup::Unknown => None,
+    }
+}
+
 /// The name of a command in lower case. `None` if there is no such command, or if it is a
 /// subcommand.
 pub(crate) fn own_name(name: &[u8]) -> Option<&'static str> {

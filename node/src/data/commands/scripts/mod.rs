@@ -194,7 +194,9 @@ fn kill(call: &mut Call<'_>) -> Outcome {
 fn debug(call: &mut Call<'_>) -> Outcome {
     match call.word(2).to_ascii_lowercase().as_slice() {
         b"no" => Ok(Reply::OK),
-        b"yes" | b"sync" => Err(CommandError::err("redrill does not support SCRIPT DEBUG")),
+        b"yes" | b"sync" => Err(CommandError::err(
+            "redrill does not support SCRIPT DEBUG: use --server to run a real server",
+        )),
         _ => Err(CommandError::err("Use SCRIPT DEBUG YES/SYNC/NO")),
     }
 }

@@ -155,7 +155,7 @@ fn check_command(engine: Engine, spec: &Spec, words: &[Word]) -> Result<(), Comm
     }
     if transaction::answers_late(spec) {
         return refuse(&format!(
-            "redrill does not support {} in scripts",
+            "redrill does not support {} in scripts: use --server to run a real server",
             spec.name.to_uppercase()
         ));
     }

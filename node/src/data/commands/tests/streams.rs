@@ -256,10 +256,13 @@ fn no_changed_byte_of_a_snapshot_causes_a_panic() {
 #[test]
 fn a_command_that_only_redrill_lacks_says_so_and_has_its_keys() {
     with_group(Engine::Redis88).check(&[
-        ("XDELEX s IDS 1 1-1", "-ERR redrill does not support XDELEX"),
+        (
+            "XDELEX s IDS 1 1-1",
+            "-ERR redrill does not support XDELEX: use --server to run a real server",
+        ),
         (
             "XTRIM s MAXLEN 1 ACKED",
-            "-ERR redrill does not support XTRIM ACKED",
+            "-ERR redrill does not support XTRIM ACKED: use --server to run a real server",
         ),
         (
             "COMMAND LIST FILTERBY PATTERN xdel*",

@@ -333,7 +333,7 @@ fn unsupported_commands_are_refused_with_a_reason() {
         ),
         (
             "CLIENT TRACKING on",
-            "-ERR redrill does not track keys: turn client-side caching off",
+            "-ERR redrill does not track keys: turn client-side caching off, or use --server to run a real server",
         ),
         ("CLIENT TRACKING off", "OK"),
         (
