@@ -27,7 +27,7 @@ pub struct Drill {
     /// [`Drill::set`] parses its text again with one more override.
     file: DrillFile,
     overrides: Vec<String>,
-    servers: RealServers,
+    pub(crate) servers: RealServers,
     loaded: ParsedDrill,
     seeds: Range<u64>,
     world: WorldKind,
@@ -188,7 +188,7 @@ impl Drill {
     }
 
     /// Adds a client with your own code. It starts when the load of the drill starts, in the first zone, and runs in
-    /// simulated time in the turmoil world. `code` is called once per seed.
+    /// simulated time, in the turmoil world or beside real servers. `code` is called once per seed.
     ///
     /// The run fails if the code returns an error, panics, or has not returned at the end of the drill.
     #[must_use]

@@ -2,22 +2,26 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
 
 use redrill_reports::summary::command_line;
-use redrill_sim::WorldKind;
-use redrill_sim::live::{Conductor, Moment, Order, run_live, time_to_form_us};
+use redrill_sim::live::{Conductor, Moment, Order, live_world, run_live, time_to_form_us};
 use redrill_sim::program::Program;
+use redrill_sim::scenario::login::Login;
 use redrill_sim::scenario::{Per, Scenario, Step};
 use toml::{Table, Value};
 
 use crate::builder::{FinishedRun, RunDrillError};
-use crate::drill::{self, InvalidDrill};
+use crate::drill::{self, DrillFile, InvalidDrill};
 use crate::judge::judge;
 use crate::outcome::Outcome;
 use crate::{Drill, client};
 
 /// A drill without an end runs for at most this time, one day, in microseconds.
 const LONGEST_US: u64 = 86_400_000_000;
+
+/// In simulated time, nobody ends a drill whose program hangs. It gets ten minutes more than the drill's own duration, µs.
+const OVERTIME_US: u64 = 600_000_000;
 
 /// A drill that is prepared for clients outside of the simulation.
 #[derive(Clone, Debug)]
@@ -37,8 +41,8 @@ pub struct LiveStep {
 }
 
 impl LiveDrill {
-    /// Prepares a drill. The nodes get these addresses, and the only client is `name`. The drill lasts until its
-    /// conductor ends it. With `manual`, its steps run only when the conductor orders them.
+    /// Prepares a drill. The nodes get these addresses, and the only client is `name`, unless its servers
+    /// have client programs. The drill lasts until its conductor ends it. With `manual`, its steps run only when the conductor orders them.
     #[must_use]
     pub fn new(drill: Drill, addresses: &[SocketAddr], name: &str, manual: bool) -> Self {
         let mut scenario = drill.scenario().clone();
@@ -46,9 +50,14 @@ impl LiveDrill {
             node.ip = Some(address.ip());
             node.port = address.port();
         }
-        scenario.workload.clients.clear();
-        client::add(&mut scenario, name, 0);
-        scenario.duration_us = LONGEST_US;
+        if has_processes(&scenario) {
+            scenario.workload.clients.retain(|it| it.is_program);
+            scenario.duration_us = scenario.duration_us.saturating_add(OVERTIME_US);
+        } else {
+            scenario.workload.clients.clear();
+            client::add(&mut scenario, name, 0);
+            scenario.duration_us = LONGEST_US;
+        }
         let keys = drill::resolved(drill.shown(), drill.text(), &drill.invocation().set);
         let written = keys
             .get("step")
@@ -84,6 +93,21 @@ impl LiveDrill {
         self.scenario.config.requirepass.as_deref()
     }
 
+    /// How clients get in.
+    #[must_use]
+    pub fn login(&self) -> Login {
+        Login::of(&self.scenario)
+    }
+
+    /// Gives redrill's own user on real servers this password, in place of one that everybody knows.
+    #[must_use]
+    pub fn with_secret(mut self, secret: String) -> Self {
+        if let Some(servers) = &mut self.scenario.servers {
+            Arc::make_mut(servers).secret = Some(secret);
+        }
+        self
+    }
+
     /// The simulated time until the drill begins, µs; `None` if the cluster does not form. This simulates it.
     #[must_use]
     pub fn time_to_form_us(&self, seed: u64) -> Option<u64> {
@@ -112,9 +136,8 @@ impl LiveDrill {
             !["duration", "weather"].contains(&key) && (key != "step" || !self.script.is_empty())
         });
         let with_step = format!("{before}\n[[step]]\n{at_once}\n{text}\n");
-        let steps = drill::parse("step", "step", &with_step, &[])?
-            .scenario
-            .steps;
+        let file = DrillFile::new("step", "step", with_step);
+        let steps = self.drill.servers.parse(&file, &[])?.scenario.steps;
         match steps.get(self.script.len()..) {
             Some([step]) => Ok(LiveStep {
                 step: step.clone(),
@@ -140,11 +163,36 @@ impl LiveDrill {
         conductor: &mut dyn Conductor,
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
     ) -> Result<Outcome, RunDrillError> {
+        self.run_with(seed, repeat, &[program], conductor, each)
+    }
+
+    /// As [`Self::run`], if the clients are the programs of its servers.
+    ///
+    /// # Errors
+    /// As [`Self::run`].
+    pub fn run_processes(
+        self,
+        seed: u64,
+        repeat: &Path,
+        conductor: &mut dyn Conductor,
+        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
+    ) -> Result<Outcome, RunDrillError> {
+        self.run_with(seed, repeat, &[], conductor, each)
+    }
+
+    fn run_with(
+        self,
+        seed: u64,
+        repeat: &Path,
+        programs: &[Program],
+        conductor: &mut dyn Conductor,
+        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
+    ) -> Result<Outcome, RunDrillError> {
         let mut recording = Recording {
             conductor,
             ordered: Vec::new(),
         };
-        let mut run = run_live(&self.scenario, seed, &[program], &mut recording);
+        let mut run = run_live(&self.scenario, seed, programs, &mut recording);
         let mut scenario = self.scenario;
         let is_of_script = |step: &Step| self.script.iter().any(|it| it.step.action == step.action);
         let mut steps = scenario.steps.iter().chain(&recording.ordered);
@@ -164,15 +212,22 @@ impl LiveDrill {
             &seed.to_string(),
         ]
         .map(str::to_owned);
-        let command = command_line(&command);
+        let command = command_line(&[&command, self.drill.servers.arguments()].concat());
         let summary = judge(&scenario, seed, false, run, &command, each)?;
-        let world = WorldKind::Turmoil.name();
+        let world = live_world(&scenario).name();
         let mut outcome = Outcome::new(&scenario, world, &self.drill.invocation(), vec![summary]);
         for failure in &mut outcome.summary.failures {
             failure.repeat.clone_from(&command);
         }
         Ok(outcome)
     }
+}
+
+fn has_processes(scenario: &Scenario) -> bool {
+    scenario
+        .servers
+        .as_ref()
+        .is_some_and(|it| !it.clients.is_empty())
 }
 
 /// Adds what a stall without `for` lacks. `DEBUG SLEEP` could not be interrupted.
@@ -205,5 +260,9 @@ impl Conductor for Recording<'_> {
 
     fn epoch_ms(&mut self, drawn_ms: i64) -> i64 {
         self.conductor.epoch_ms(drawn_ms)
+    }
+
+    fn respond(&mut self, connection: u64, request: &[u8]) -> Option<Vec<u8>> {
+        self.conductor.respond(connection, request)
     }
 }

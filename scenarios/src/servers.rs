@@ -1,11 +1,11 @@
-//! `--server` and `--load-module`: real servers in place of the built-in nodes.
+//! `--server`, `--load-module` and `--client`: real servers in place of the built-in nodes, and programs beside them.
 
 use std::path::Path;
 use std::sync::Arc;
 
 use redrill_node::Engine;
-use redrill_sim::scenario::servers::{Module, Server, Servers};
-use redrill_sim::{WorldKind, find_module, find_server, ignored_settings};
+use redrill_sim::scenario::servers::{Launch, Module, Server, Servers};
+use redrill_sim::{WorldKind, find_client, find_module, find_server, ignored_settings};
 
 use crate::drill::{Diagnostic, DrillFile, InvalidDrill, Nodes, ParsedDrill};
 
@@ -16,6 +16,7 @@ pub struct RealServers {
     main: Option<Server>,
     named: Vec<(Engine, Server)>,
     modules: Vec<Module>,
+    clients: Vec<Launch>,
     /// As on the command line.
     arguments: Vec<String>,
 }
@@ -65,6 +66,39 @@ impl RealServers {
         Ok(self)
     }
 
+    /// Adds an unmodified program as a client, in simulated time. It finds the cluster in `REDRILL_URL`, and gets `SIGTERM`
+    /// when the drill is over. The command is split into words as by a shell, but no shell runs it.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if there is no such program, or if it cannot be simulated.
+    pub fn client(mut self, command: &str) -> Result<Self, InvalidDrill> {
+        let mut words = shlex::split(command).unwrap_or_default();
+        if words
+            .iter()
+            .any(|it| ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>&1"].contains(&it.as_str()))
+        {
+            return Err(refused(
+                "no shell runs the command of a client. Give one program with its arguments",
+            ));
+        }
+        if words
+            .first()
+            .is_some_and(|it| it.contains('=') && !it.contains('/'))
+        {
+            words.insert(0, "env".to_owned());
+        }
+        let Some((name, arguments)) = words.split_first() else {
+            return Err(refused(
+                "the command of a client is empty, or its quotes do not match. Write it as in --client 'python service.py'",
+            ));
+        };
+        self.clients
+            .push(find_client(name, arguments).map_err(|error| refused(&error.to_string()))?);
+        self.arguments
+            .extend(["--client".to_owned(), command.to_owned()]);
+        Ok(self)
+    }
+
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.arguments.is_empty()
@@ -105,11 +139,20 @@ impl RealServers {
             by_engine,
             modules: self.modules.clone(),
             lines: std::mem::take(&mut parsed.server_lines),
+            clients: self.clients.clone(),
+            secret: None,
         };
         servers
             .check(&parsed.scenario)
             .map_err(|why| refused(&why))?;
         parsed.scenario.servers = Some(Arc::new(servers));
+        for number in 1..=self.clients.len() {
+            let name = match self.clients.len() {
+                1 => "program".to_owned(),
+                _ => format!("program-{number}"),
+            };
+            crate::client::add(&mut parsed.scenario, &name, 0);
+        }
         let ignored = ignored_settings(&parsed.scenario).into_iter();
         parsed.warnings.extend(ignored.map(|(name, why)| {
             Diagnostic::warning_without_position(

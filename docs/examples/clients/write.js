@@ -1,19 +1,23 @@
-// Writes to a cluster with ioredis or node-redis, and prints what the client experienced as JSON.
+// Writes to the cluster in $REDRILL_URL until SIGTERM, and prints what the client experienced as JSON.
 //
-// usage: node write.js ioredis|node-redis HOST:PORT SECONDS [tuned]
+// usage: node write.js ioredis|node-redis [tuned] [check]
+//
+// With `check`, it reads its keys again at the end.
 
 // A write every 20 ms.
 const PAUSE_MS = 20;
 
-const [, , library, address, seconds, setting] = process.argv;
-const tuned = setting === "tuned";
-const [host, port] = address.split(":");
+const [, , library, ...options] = process.argv;
+const [tuned, check] = ["tuned", "check"].map((it) => options.includes(it));
+const url = process.env.REDRILL_URL;
+let isOver = false;
+process.on("SIGTERM", () => (isOver = true));
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 async function connect() {
   if (library === "ioredis") {
     const Redis = require("ioredis");
-    const options = tuned
+    const settings = tuned
       ? {
           // A dead node is noticed after one second, and a failover of up to ten seconds is waited for.
           clusterRetryStrategy: () => 100,
@@ -23,7 +27,7 @@ async function connect() {
           redisOptions: { connectTimeout: 1000, commandTimeout: 10000 },
         }
       : {};
-    const client = new Redis.Cluster([{ host, port: Number(port) }], options);
+    const client = new Redis.Cluster([url], settings);
     client.on("error", () => {});
     return client;
   }
@@ -31,7 +35,7 @@ async function connect() {
   const defaults = tuned ? { socket: { connectTimeout: 1000, reconnectStrategy: () => 100 } } : {};
   const maxCommandRedirections = tuned ? 100 : undefined;
   const client = createCluster({
-    rootNodes: [{ url: `redis://${address}` }],
+    rootNodes: [{ url }],
     defaults,
     ...(tuned ? { maxCommandRedirections } : {}),
   });
@@ -44,17 +48,13 @@ async function main() {
   const client = await connect();
   const stored = [];
   const errors = [];
-  let slowest = 0;
   let gap = 0;
-  const began = Date.now();
-  let last = began;
-  for (let number = 1; Date.now() < began + seconds * 1000; number++) {
-    const sent = Date.now();
+  let last = Date.now();
+  for (let number = 1; !isOver; number++) {
     try {
       await client.set(`node:${number}`, String(number));
       const now = Date.now();
       stored.push(number);
-      slowest = Math.max(slowest, now - sent);
       gap = Math.max(gap, now - last);
       last = now;
     } catch (error) {
@@ -62,17 +62,15 @@ async function main() {
     }
     await sleep(PAUSE_MS);
   }
-  let lost = 0;
-  for (const number of stored) {
+  let lost = check ? 0 : null;
+  for (const number of check ? stored : []) {
     if ((await client.get(`node:${number}`)) === null) lost++;
   }
   const result = {
-    client: library + (tuned ? " (tuned)" : ""),
     writes: stored.length,
     errors: errors.length,
     kinds: [...new Set(errors)].sort(),
     longest_gap_s: gap / 1000,
-    slowest_write_s: slowest / 1000,
     lost,
   };
   console.log(JSON.stringify(result));

@@ -1,65 +1,71 @@
-"""Writes to a cluster with redis-py, and prints what the client experienced as JSON.
+"""Writes to the cluster in $REDRILL_URL until SIGTERM, and prints what the client experienced as JSON.
 
-usage: write.py HOST:PORT SECONDS [tuned]
+usage: write.py redis|valkey [asyncio] [tuned] [check]
+
+With `check`, it reads its keys again at the end.
 """
 
+import asyncio
+import inspect
 import json
+import os
+import signal
 import sys
+import threading
 import time
-
-from redis.backoff import ConstantBackoff
-from redis.cluster import RedisCluster
-from redis.exceptions import RedisError
-from redis.retry import Retry
+from importlib import import_module
+from typing import Any
 
 # A write every 20 ms.
 PAUSE_S = 0.02
 
+LIBRARY, *OPTIONS = sys.argv[1:]
 
-def connect(address: str, tuned: bool) -> RedisCluster:
-    host, port = address.rsplit(":", 1)
-    if not tuned:
-        return RedisCluster(host, int(port))
-    # A dead node is noticed after one second, and a failover of up to ten seconds is waited for.
-    return RedisCluster(
-        host,
-        int(port),
-        socket_timeout=1,
-        socket_connect_timeout=1,
-        retry=Retry(ConstantBackoff(0.1), 100),
+
+def connect() -> Any:
+    package = f"{LIBRARY}.asyncio" if "asyncio" in OPTIONS else LIBRARY
+    options: dict[str, object] = {}
+    if "tuned" in OPTIONS:
+        # A silent node is noticed after one second, and a failover of up to ten seconds is waited for.
+        backoff = import_module(f"{LIBRARY}.backoff").ConstantBackoff(0.1)
+        retry = import_module(f"{package}.retry").Retry(backoff, 100)
+        options = {"socket_timeout": 1, "socket_connect_timeout": 1, "retry": retry}
+    cluster = getattr(import_module(f"{package}.cluster"), f"{LIBRARY.title()}Cluster")
+    return cluster.from_url(os.environ["REDRILL_URL"], **options)
+
+
+async def result_of(call: Any) -> Any:
+    return await call if inspect.isawaitable(call) else call
+
+
+async def main() -> None:
+    is_over = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: is_over.set())
+    client = connect()
+    stored: list[int] = []
+    errors: list[str] = []
+    gap, last, number = 0.0, time.monotonic(), 0
+    while not is_over.is_set():
+        number += 1
+        try:
+            await result_of(client.set(f"python:{number}", number))
+            stored.append(number)
+            gap, last = max(gap, time.monotonic() - last), time.monotonic()
+        except Exception as error:
+            errors.append(type(error).__name__)
+        await asyncio.sleep(PAUSE_S)
+    lost = [it for it in stored if "check" in OPTIONS and await result_of(client.get(f"python:{it}")) is None]
+    print(
+        json.dumps(
+            {
+                "writes": len(stored),
+                "errors": len(errors),
+                "kinds": sorted(set(errors)),
+                "longest_gap_s": round(gap, 2),
+                "lost": len(lost) if "check" in OPTIONS else None,
+            }
+        )
     )
 
 
-def main() -> None:
-    address, seconds, tuned = sys.argv[1], float(sys.argv[2]), "tuned" in sys.argv[3:]
-    client = connect(address, tuned)
-    stored: list[int] = []
-    errors: list[str] = []
-    slowest = gap = 0.0
-    began = last = time.monotonic()
-    number = 0
-    while time.monotonic() < began + seconds:
-        number += 1
-        sent = time.monotonic()
-        try:
-            client.set(f"python:{number}", number)
-            now = time.monotonic()
-            stored.append(number)
-            slowest, gap, last = max(slowest, now - sent), max(gap, now - last), now
-        except RedisError as error:
-            errors.append(type(error).__name__)
-        time.sleep(PAUSE_S)
-    lost = sum(client.get(f"python:{number}") is None for number in stored)
-    result = {
-        "client": "redis-py" + (" (tuned)" if tuned else ""),
-        "writes": len(stored),
-        "errors": len(errors),
-        "kinds": sorted(set(errors)),
-        "longest_gap_s": round(gap, 2),
-        "slowest_write_s": round(slowest, 2),
-        "lost": lost,
-    }
-    print(json.dumps(result))
-
-
-main()
+asyncio.run(main())

@@ -123,6 +123,10 @@ fn of_clients(measure: Measure, trace: &Trace, findings: &Findings) -> Option<St
             Some("no client wrote".to_owned())
         }
         Measure::ReadUnavailability if !has(false) => Some("no client read".to_owned()),
+        Measure::LostAckedWrites if !trace.header.has(Evidence::ClientWrites) => Some(
+            "not checked, because a client used TLS, a write command that redrill does not know, or very large keys"
+                .to_owned(),
+        ),
         Measure::LostAckedWrites if ledger.unchecked > 0 => Some(format!(
             "{} of {} acknowledged writes could not be checked",
             grouped(ledger.unchecked as u64),

@@ -1,5 +1,6 @@
 //! Reads and writes the files of the commands.
 
+use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -13,7 +14,7 @@ use redrill::reports::sweep::{self, Sweep};
 use redrill::reports::theme::Theme;
 use redrill::reports::{html, terminal, timeline};
 use redrill::sim::limits::TEXT_MB;
-use redrill::sim::trace::Trace;
+use redrill::sim::trace::{Event, Trace};
 use redrill::sim::trace_io;
 use redrill::{Drill, FinishedRun};
 use redrill_node::ServerVersion;
@@ -64,7 +65,7 @@ pub(crate) fn write_run(run: &FinishedRun<'_>, folder: &Path) -> Result<(), Stri
         return Ok(());
     };
     write_log(trace, folder)?;
-    write_server_logs(trace, &folder.join("logs"))?;
+    write_outputs(trace, &folder.join("logs"))?;
     let options = timeline::Options::default();
     let svg = timeline::svg(trace, &options).map_err(|error| error.to_string())?;
     write(&folder.join("timeline.svg"), svg.as_bytes())?;
@@ -76,28 +77,25 @@ pub(crate) fn write_run(run: &FinishedRun<'_>, folder: &Path) -> Result<(), Stri
     }
 }
 
-/// Writes the log of each real server.
-fn write_server_logs(trace: &Trace, folder: &Path) -> Result<(), String> {
-    let mut logs = vec![String::new(); trace.header.nodes.len()];
+/// Writes the log of each real server, and the output of each client's process.
+fn write_outputs(trace: &Trace, folder: &Path) -> Result<(), String> {
+    let (nodes, clients) = (&trace.header.nodes, &trace.header.clients);
+    let mut outputs: BTreeMap<&str, String> = BTreeMap::new();
     for record in &trace.records {
-        if let redrill::sim::trace::Event::Logged { node, line } = &record.event
-            && let Some(log) = logs.get_mut(usize::from(*node))
-        {
-            log.extend([line, "\n"]);
-        }
+        let (name, line) = if let Event::Logged { node, line } = &record.event {
+            (nodes.get(usize::from(*node)).map(|it| &it.name), line)
+        } else if let Event::Printed { client, line } = &record.event {
+            (clients.get(usize::from(*client)).map(|it| &it.name), line)
+        } else {
+            continue;
+        };
+        outputs
+            .entry(name.map_or("unknown", |it| it))
+            .or_default()
+            .extend([line, "\n"]);
     }
-    for (node, log) in trace
-        .header
-        .nodes
-        .iter()
-        .zip(logs)
-        .filter(|(_, log)| !log.is_empty())
-    {
-        create_folder(folder)?;
-        write(
-            &folder.join(redrill::file_name(&node.name) + ".log"),
-            log.as_bytes(),
-        )?;
+    for (name, output) in outputs {
+        write_text(&folder.join(redrill::file_name(name) + ".log"), &output)?;
     }
     Ok(())
 }

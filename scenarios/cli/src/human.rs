@@ -269,7 +269,10 @@ impl Page {
                     Some(seed) if !is_single => format!("  seed {seed}: {}", failure.words),
                     Some(_) | None => format!("  {}", failure.words),
                 };
-                self.line(&wrapped(&words, TERMINAL_WIDTH));
+                // Further lines are what a process has printed.
+                let mut lines = words.lines();
+                self.line(&wrapped(lines.next().unwrap_or_default(), TERMINAL_WIDTH));
+                lines.for_each(|line| self.line(&format!("  {line}")));
             }
             for failure in failures.iter().take(1).filter(|_| !is_single) {
                 self.line(&format!("    {}", failure.repeat));

@@ -64,7 +64,7 @@ pub(crate) struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Run(RunArguments),
-    Serve(ServeArguments),
+    Serve(serve::ServeArguments),
     Sweep(SweepArguments),
     Record(RecordArguments),
     Hunt(HuntArguments),
@@ -110,6 +110,10 @@ pub(crate) struct RunArguments {
     engine: Option<ServerVersion>,
     #[command(flatten)]
     servers: servers::ServerArguments,
+    /// Run this program as a client, in simulated time, for example 'python service.py'. It finds the cluster in
+    /// $REDRILL_URL, and gets SIGTERM when the drill is over.
+    #[arg(long, value_name = "COMMAND", requires = "server")]
+    client: Vec<String>,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
@@ -135,47 +139,6 @@ pub(crate) struct RunArguments {
     /// Number of threads; one per core by default. The results do not depend on it.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
-}
-
-/// Run the cluster of a drill on real ports, for clients in any language.
-///
-/// The cluster runs in this process, in real time. As soon as it accepts writes, the first line on standard output
-/// has the addresses of its nodes and a URL, as JSON. The steps of the drill run at their times. Further steps:
-/// `curl URL/steps -d 'crash = "m1"'`, or the same text as a line on standard input. Ctrl-C or `curl -X POST URL/stop`
-/// ends the drill, prints its results, and writes repeat.toml, a drill with all steps that ran. `curl URL/nodes` shows the
-/// roles, and `curl URL/wait -d 'event = "failover"'` waits for a failover.
-#[derive(Debug, clap::Args)]
-pub(crate) struct ServeArguments {
-    /// The drill: a file, or a name from `redrill drills`.
-    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drill: PathBuf,
-    /// The port of the first node; the others follow. 0: any free ports.
-    #[arg(long, default_value_t = 7000, value_name = "PORT")]
-    port: u16,
-    /// The port for control requests. 0: any free port.
-    #[arg(long, default_value_t = 0, value_name = "PORT")]
-    control: u16,
-    /// How much faster than real time the drill runs.
-    #[arg(long, default_value = "1", value_name = "FACTOR")]
-    speed: serve::Speed,
-    /// Run the steps of the drill only on request: an empty line on standard input, or an empty request to /steps.
-    #[arg(long)]
-    manual: bool,
-    /// End the drill when standard input is closed, so that it does not outlive the program that started it.
-    #[arg(long)]
-    until_eof: bool,
-    /// The seed of the simulated network and its random faults.
-    #[arg(long, default_value_t = 0, value_name = "N")]
-    seed: u64,
-    /// The server version whose failover rules the nodes follow. Overrides the drill.
-    #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
-    engine: Option<ServerVersion>,
-    /// Override a value of the drill, for example config.cluster-node-timeout=2000.
-    #[arg(long, value_name = "PATH=VALUE")]
-    set: Vec<String>,
-    /// The folder for the report; redrill-out/DRILL-serve by default.
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
 }
 
 /// Run a drill with many configurations and recommend one of them.

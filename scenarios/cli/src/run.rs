@@ -82,17 +82,21 @@ fn read_drill(arguments: &RunArguments) -> Result<Drill, Exit> {
     files::checked(Drill::from_file_on(
         &arguments.drill,
         &changes,
-        arguments.servers.find()?,
+        arguments.servers.find_with(&arguments.client)?,
     ))
 }
 
 /// The folder for the output files: `--out`, or `redrill-out/DRILL-SEED` for a single run. Runs with other values of the
-/// drill have folders of their own.
+/// drill have folders of their own. With `--client`, many seeds have one too, for the output of the program.
 fn folder(arguments: &RunArguments, drill: &Drill, is_single: bool) -> Option<PathBuf> {
     let default = || {
-        let mut name = format!("{}-{}", drill.file_name(), arguments.seed);
+        let mut name = match is_single {
+            true => format!("{}-{}", drill.file_name(), arguments.seed),
+            false => format!("{}-seeds", drill.file_name()),
+        };
         let mut changes = super::changes(arguments.engine, &arguments.set);
         changes.extend(drill.scenario().builds().map(|builds| builds.to_string()));
+        changes.extend_from_slice(&arguments.client);
         if !changes.is_empty() {
             let digest = xxh3_64(changes.join("\n").as_bytes());
             name.push_str(&format!("-{:06x}", digest & 0xff_ffff));
@@ -101,7 +105,9 @@ fn folder(arguments: &RunArguments, drill: &Drill, is_single: bool) -> Option<Pa
     };
     match &arguments.out {
         Some(folder) => Some(folder.clone()),
-        None => (is_single && arguments.seeds.is_none()).then(default),
+        None => {
+            (is_single && arguments.seeds.is_none() || !arguments.client.is_empty()).then(default)
+        }
     }
 }
 

@@ -20,7 +20,17 @@ pub(crate) struct ServerArguments {
 impl ServerArguments {
     /// Prints the error if a file cannot be used.
     pub(crate) fn find(&self) -> Result<RealServers, Exit> {
-        self.try_find().map_err(|bad| {
+        self.find_with(&[])
+    }
+
+    /// The same with the commands of `--client`.
+    pub(crate) fn find_with(&self, clients: &[String]) -> Result<RealServers, Exit> {
+        let add = |servers| {
+            clients
+                .iter()
+                .try_fold(servers, |it: RealServers, command| it.client(command))
+        };
+        self.try_find().and_then(add).map_err(|bad| {
             output::invalid_drill(&bad);
             Exit::Usage
         })

@@ -10,7 +10,7 @@ use super::tree::Entry;
 
 /// Whether `redis.conf` can have many lines with this name, so that `[config]` takes a list.
 pub(super) fn is_repeated(name: &str) -> bool {
-    ["user", "rename-command"].contains(&name)
+    ConfigLine::OF_ACCESS.contains(&name)
 }
 
 /// One line with the name of `entry`. `node` has it alone.

@@ -1,4 +1,4 @@
-//! Starts a server as a confined process with the shim, and takes turns with it.
+//! Starts a server or a client's program as a confined process with the shim, and takes turns with it.
 //!
 //! This crate has the unsafe code of the simulator's side, and knows nothing of Redis or of simulated time. On platforms
 //! that the shim does not support, it has the same functions, and none of them starts a process.
@@ -8,13 +8,14 @@ mod linux;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;
 
-use std::path::Path;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{OneCore, Process, output_of};
+pub use linux::{OneCore, Process, behind_scripts, output_of};
 pub use redrill_shim as shim;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub use unsupported::{OneCore, Process, output_of};
+pub use unsupported::{OneCore, Process, behind_scripts, output_of};
 
 /// Whether this build can start processes.
 #[must_use]
@@ -23,14 +24,37 @@ pub fn is_supported() -> bool {
 }
 
 /// What to start.
-#[derive(Clone, Copy, Debug)]
-pub struct Start<'a> {
-    pub program: &'a Path,
-    pub arguments: &'a [&'a str],
-    /// Its standard input.
-    pub input: &'a [u8],
-    /// Its working directory, and the only place where it may write.
-    pub folder: &'a Path,
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Launch {
+    pub program: PathBuf,
+    /// The first one is the name of the program.
+    pub arguments: Vec<OsString>,
+    pub environment: Vec<(OsString, OsString)>,
+    /// Its working directory.
+    pub folder: PathBuf,
+    pub role: Role,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Role {
+    /// It obeys the commands of a drill file, so it may write only in its folder.
+    Server,
+    /// It belongs to the user, and may do everything but use the network.
+    Program,
+}
+
+impl Launch {
+    /// It inherits no environment, which could differ between machines.
+    #[must_use]
+    pub fn server(program: &Path, argument: &str, folder: &Path) -> Self {
+        Self {
+            program: program.to_owned(),
+            arguments: vec![program.into(), argument.into()],
+            environment: vec![("TZ".into(), "UTC0".into()), ("LC_ALL".into(), "C".into())],
+            folder: folder.to_owned(),
+            role: Role::Server,
+        }
+    }
 }
 
 /// How a turn ended.

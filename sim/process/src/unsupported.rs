@@ -6,9 +6,13 @@ use std::path::PathBuf;
 
 use redrill_shim::Shared;
 
-use crate::{Ended, Start, Turn};
+use crate::{Ended, Launch, Turn};
 
-pub fn output_of(_: Start<'_>) -> io::Result<Vec<u8>> {
+pub fn behind_scripts(_: &Launch) -> io::Result<Launch> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+pub fn output_of(_: &Launch) -> io::Result<Vec<u8>> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
@@ -24,7 +28,7 @@ impl OneCore {
 pub struct Process(Infallible);
 
 impl Process {
-    pub fn start(_: Start<'_>, _: impl FnOnce(&Shared)) -> io::Result<Self> {
+    pub fn start(_: &Launch, _: &[u8], _: impl FnOnce(&Shared)) -> io::Result<Self> {
         Err(io::ErrorKind::Unsupported.into())
     }
 

@@ -33,7 +33,7 @@ calls! {
     TakeError,
     /// object, whether `TCP_NODELAY` is on
     NoDelay,
-    /// object
+    /// object, whether it can still read
     Shutdown,
     /// host name -> 0, the address as text
     Resolve,
@@ -43,11 +43,13 @@ calls! {
     Counter,
     /// object
     Close,
-    /// object, whether it blocks, length -> length, bytes
+    /// object, whether it blocks, length, deadline -> length, bytes
     Read,
+    /// The same, but the bytes stay.
+    Peek,
     /// object, length: the process has read this much of a [`crate::Shortcut`]
     DidRead,
-    /// object, whether it blocks, bytes -> length
+    /// object, whether it blocks, 0, deadline, bytes -> length
     Write,
     /// object, bytes: a [`crate::Shortcut`] allowed the process to write them
     DidWrite,
@@ -79,6 +81,8 @@ calls! {
     EndThread,
     /// task: it gets no turn again
     Cancel,
+    /// task, signal
+    Signal,
     /// -> the task of a new child, with its simulated process id as bytes
     Fork,
     /// task, real process id, or a negative number if `fork` failed
@@ -97,6 +101,15 @@ calls! {
     StateClosed,
     /// The process has written to its log.
     Logged,
+    /// a [`Refusal`], and a name if there is one
+    Refused,
+}
+
+/// What a process has tried, and cannot do in a simulation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Refusal {
+    UnixSocket,
+    Program,
 }
 
 /// A call with its arguments.

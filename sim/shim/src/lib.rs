@@ -1,4 +1,4 @@
-//! The shim: a library that is preloaded into an unmodified server, and replaces the functions of the C library for time,
+//! The shim: a library that is preloaded into an unmodified server or client program, and replaces the functions of the C library for time,
 //! sockets, threads, children and randomness.
 //!
 //! It decides as little as possible. It turns a function call into a [`Call`], and the simulator, which is safe Rust, plays
@@ -16,7 +16,7 @@ mod call;
 mod preload;
 mod shared;
 
-pub use call::{Call, NO_DEADLINE, Request, Requests};
+pub use call::{Call, NO_DEADLINE, Refusal, Request, Requests};
 pub use shared::{Buffer, OBJECTS, SHARED_FD, SHIM_FD, Shared, Shortcut, TASKS};
 
 /// The shim as a shared library. It is empty on platforms that the shim does not support.

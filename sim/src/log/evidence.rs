@@ -51,6 +51,8 @@ evidence! {
 
     /// `Event::Operation`.
     Operations: "the operations of clients",
+    /// An operation for each command that may write. Otherwise some were encrypted, or unknown to redrill.
+    ClientWrites: "all writes of your clients",
     /// `Event::Audited`.
     Audit: "the final read of all keys",
 

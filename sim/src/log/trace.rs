@@ -319,6 +319,11 @@ pub enum Event {
     /// A real server wrote a line to its log. These records are not part of the trace hash, because a crash report has
     /// registers and addresses that differ between runs.
     Logged { node: NodeNumber, line: Box<str> },
+    /// The process of a client printed a line. These records are not part of the trace hash either.
+    Printed {
+        client: ClientNumber,
+        line: Box<str>,
+    },
     /// Something a reader of the log should know, such as that the cluster did not converge in
     /// time.
     Remark { text: String },

@@ -7,8 +7,9 @@ mod action;
 pub(crate) mod hosts;
 pub(crate) mod latency;
 pub mod limits;
-mod measure;
 #[doc(hidden)]
+pub mod login;
+mod measure;
 pub mod passwords;
 #[cfg(test)]
 pub(crate) mod samples;
@@ -350,6 +351,12 @@ pub struct Expectation {
 }
 
 impl Scenario {
+    /// The clients whose code is the user's own.
+    pub(crate) fn program_clients(&self) -> impl Iterator<Item = hosts::ClientNumber> {
+        let clients = (0..).zip(&self.workload.clients);
+        clients.filter(|it| it.1.is_program).map(|it| it.0)
+    }
+
     /// What the drill expects of its runs.
     #[must_use]
     pub fn expected(&self) -> Expected {

@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use redrill_node::Engine;
+pub use redrill_process::Launch;
 use serde::{Deserialize, Serialize};
 
 use super::{Scenario, StepAction, passwords};
@@ -17,6 +18,11 @@ pub struct Servers {
     pub modules: Vec<Module>,
     /// What `[config]` has for them alone.
     pub lines: Vec<ConfigLine>,
+    /// The processes of the first clients with [`super::ClientSpec::is_program`].
+    pub clients: Vec<Launch>,
+    /// The password of redrill's own user, if strangers can reach the servers. Otherwise it is a fixed one, so that runs
+    /// repeat.
+    pub secret: Option<String>,
 }
 
 /// A line of `redis.conf` that the built-in nodes do not know.
@@ -31,8 +37,11 @@ pub struct ConfigLine {
 }
 
 impl ConfigLine {
+    /// The directives about access. `redis.conf` can have many lines of each.
+    pub const OF_ACCESS: [&str; 2] = ["user", "rename-command"];
+
     pub(crate) fn is_about_access(&self) -> bool {
-        ["user", "rename-command"].contains(&self.name.as_str())
+        Self::OF_ACCESS.contains(&self.name.as_str())
     }
 
     pub(crate) fn passwords(&self) -> impl Iterator<Item = &str> {
@@ -147,8 +156,6 @@ impl Servers {
                 .any(|it| matches!(it, StepAction::Resync { .. }))
         {
             Err("`resync` changes what a replica says to its master, and `tls-replication` encrypts that. Remove one of them".to_owned())
-        } else if scenario.workload.clients.iter().any(|it| it.is_program) {
-            Err("clients with their own code run only with the built-in nodes. Remove the clients or the server".to_owned())
         } else {
             Ok(())
         }

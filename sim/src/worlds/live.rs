@@ -3,13 +3,17 @@
 //! The simulation calls a [`Conductor`] before each tick. The conductor may block until it is time for the tick, and
 //! it can order steps that the drill does not contain.
 
+use std::cell::RefCell;
 use std::net::SocketAddr;
 
+use crate::director::Director;
+use crate::director::world::{World, WorldKind};
+use crate::log::recorder::Recorder;
 use crate::log::state::ClusterState;
 use crate::log::trace::{NodeNumber, Phase, Record};
 use crate::scenario::{Scenario, Step};
 use crate::worlds::program::Program;
-use crate::worlds::run::{Run, RunError, run_turmoil};
+use crate::worlds::run::{Run, RunError, run_conducted};
 
 /// Controls a run while it goes on.
 pub trait Conductor {
@@ -19,6 +23,12 @@ pub trait Conductor {
     /// The Unix time at which the run begins, ms. `drawn_ms` is the one of its seed.
     fn epoch_ms(&mut self, drawn_ms: i64) -> i64 {
         drawn_ms
+    }
+
+    /// A client's process has sent these bytes so far on a connection to `REDRILL_CONTROL`. Called in each tick until it
+    /// returns the response, which ends the connection.
+    fn respond(&mut self, _connection: u64, _request: &[u8]) -> Option<Vec<u8>> {
+        Some(Vec::new())
     }
 }
 
@@ -51,7 +61,42 @@ pub enum Order {
     Abort,
 }
 
-/// Runs a scenario in the turmoil world, controlled by a conductor. The event log is the same as without one, if it
+/// Shows a run to its conductor, and passes the orders on. `address` has the present client address of each node.
+pub(crate) fn conduct(
+    conductor: &mut dyn Conductor,
+    director: &mut Director<'_>,
+    (world, address): (&dyn World, &dyn Fn(NodeNumber) -> SocketAddr),
+    recorder: &RefCell<Recorder>,
+    now_us: u64,
+) {
+    let orders = conductor.tick(Moment {
+        now_us,
+        phase: director.phase(),
+        address: &|node| world.runs(node).then(|| address(node)),
+        records: recorder.borrow().records_from(0),
+        state: &|| director.state(world),
+        is_healthy: &|| director.find_problem(world).is_none(),
+    });
+    for order in orders {
+        match order {
+            Order::Run(step) => director.add_step(now_us, *step),
+            Order::Undo(step) => director.end_step(now_us, step),
+            Order::Abort => director.stop(now_us, "it was aborted".to_owned()),
+            Order::End => director.end_drill(now_us),
+        }
+    }
+}
+
+/// The world of [`run_live`].
+#[must_use]
+pub const fn live_world(scenario: &Scenario) -> WorldKind {
+    match scenario.servers {
+        Some(_) => WorldKind::Real,
+        None => WorldKind::Turmoil,
+    }
+}
+
+/// Runs a scenario, controlled by a conductor. The event log is the same as without one, if it
 /// gives no orders.
 ///
 /// # Errors
@@ -62,7 +107,13 @@ pub fn run_live(
     programs: &[Program],
     conductor: &mut dyn Conductor,
 ) -> Result<Run, RunError> {
-    run_turmoil(scenario, seed, programs, Some(conductor))
+    run_conducted(
+        scenario,
+        seed,
+        live_world(scenario),
+        programs,
+        Some(conductor),
+    )
 }
 
 /// How long the cluster takes to form in [`run_live`], µs. `None` if it does not form.

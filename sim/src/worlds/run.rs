@@ -40,7 +40,7 @@ pub enum RunError {
         trace: Box<Trace>,
     },
     /// The code of a client needs sockets.
-    #[error("clients with their own code run only in the turmoil world")]
+    #[error("clients with their own code do not run in the event world")]
     NeedsSockets,
     /// The simulation itself failed.
     #[error("the {world} world failed: {why}")]
@@ -71,46 +71,33 @@ pub fn run_programs(
     world: WorldKind,
     programs: &[Program],
 ) -> Result<Run, RunError> {
-    match world {
-        WorldKind::Turmoil => run_turmoil(scenario, seed, programs, None),
-        WorldKind::Event | WorldKind::Real if !programs.is_empty() => Err(RunError::NeedsSockets),
-        WorldKind::Real => run_in(scenario, seed, world, |plan, hosts| {
-            worlds::real::run(scenario, plan, hosts)
-        }),
-        WorldKind::Event => run_in(scenario, seed, world, |plan, hosts| {
-            Ok(worlds::event::run(scenario, plan, hosts))
-        }),
-    }
+    run_conducted(scenario, seed, world, programs, None)
 }
 
-/// Runs a scenario in the turmoil world.
-pub(crate) fn run_turmoil(
-    scenario: &Scenario,
-    seed: u64,
-    programs: &[Program],
-    mut conductor: Option<&mut dyn Conductor>,
-) -> Result<Run, RunError> {
-    run_in(scenario, seed, WorldKind::Turmoil, |plan, hosts| {
-        if let Some(conductor) = &mut conductor {
-            plan.epoch_ms = conductor.epoch_ms(plan.epoch_ms);
-        }
-        worlds::turmoil::run(scenario, plan, hosts, programs, conductor)
-    })
-}
-
-fn run_in(
+/// The event world has no conductor.
+pub(crate) fn run_conducted(
     scenario: &Scenario,
     seed: u64,
     world: WorldKind,
-    run: impl FnOnce(&mut Plan, Hosts) -> Result<Ended, String>,
+    programs: &[Program],
+    mut conductor: Option<&mut dyn Conductor>,
 ) -> Result<Run, RunError> {
     check_clients(scenario)?;
     let mut plan = Plan::new(scenario, seed)?;
+    if let Some(conductor) = &mut conductor {
+        plan.epoch_ms = conductor.epoch_ms(plan.epoch_ms);
+    }
     let hosts = Hosts {
         nodes: plan.nodes.len() as u16,
         clients: scenario.workload.clients.len() as u16,
     };
-    let ended = run(&mut plan, hosts).map_err(|why| RunError::World { world, why })?;
+    let ended = match world {
+        WorldKind::Event if !programs.is_empty() => return Err(RunError::NeedsSockets),
+        WorldKind::Event => Ok(worlds::event::run(scenario, &plan, hosts)),
+        WorldKind::Turmoil => worlds::turmoil::run(scenario, &plan, hosts, programs, conductor),
+        WorldKind::Real => worlds::real::run(scenario, &plan, hosts, programs, conductor),
+    };
+    let ended = ended.map_err(|why| RunError::World { world, why })?;
     let header = header(scenario, &plan, seed, world, &ended.evidence);
     let trace = Trace {
         header,

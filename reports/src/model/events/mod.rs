@@ -16,6 +16,9 @@ use serde::Serialize;
 use super::faults::{notable_weather, short_words};
 use super::{NodeLookup, Span};
 
+/// How much of the output of clients is shown. Their log files have all of it.
+const LAST_PRINTED_LINES: usize = 1000;
+
 /// One event as text.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EventLine {
@@ -190,7 +193,13 @@ pub(super) fn lines(trace: &Trace, names: &NodeLookup<'_>, run: Span) -> Vec<Eve
     let mut forming = false;
     let mut lines = Vec::new();
     let mut weather = Weather::new(notable_weather(trace, run));
+    let is_printed = |record: &Record| matches!(record.event, Event::Printed { .. });
+    let mut to_print = trace.records.iter().filter(|it| is_printed(it)).count();
     for record in &trace.records {
+        to_print -= usize::from(is_printed(record));
+        if is_printed(record) && to_print >= LAST_PRINTED_LINES {
+            continue;
+        }
         if let Event::Phase { phase } = record.event {
             forming = phase == Phase::Form;
         }
@@ -313,6 +322,10 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
         node: Some(node),
         ..worst_of_run(kind, importance, text)
     };
+    let name_of = |client: &u16| {
+        let client = trace.header.clients.get(usize::from(*client));
+        client.map_or("?", |it| it.name.as_str())
+    };
     Some(match &record.event {
         Event::Node { node, fact } => return fact_line(names, at_us, *node, fact),
         Event::Phase { phase } => worst_of_run(
@@ -389,6 +402,22 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
                 keys[0], keys[1]
             ),
         ),
+        Event::Printed { client, line } => worst_of_run(
+            EventKind::Clients,
+            Importance::High,
+            format!("{}: {line}", name_of(client)),
+        ),
+        Event::ProgramEnded {
+            client,
+            error: Some(error),
+        } => EventLine {
+            note: Some(error.clone()),
+            ..worst_of_run(
+                EventKind::Clients,
+                Importance::High,
+                format!("{} failed", name_of(client)),
+            )
+        },
         Event::Stopped { why } => worst_of_run(EventKind::Remark, Importance::High, why.clone()),
         Event::Remark { text } => worst_of_run(EventKind::Remark, Importance::Low, text.clone()),
         _ => return None,

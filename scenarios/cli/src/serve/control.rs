@@ -1,6 +1,6 @@
 //! What users can do while a drill runs: HTTP requests, lines on standard input, and signals.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -14,6 +14,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use super::ServeArguments;
 use super::gateway::{self, Tunnels};
 use super::heal::heal;
 use super::requests::Control;
@@ -22,14 +23,40 @@ use crate::output;
 /// The ports of the nodes were free when the command started, so this takes only a moment.
 const BIND_WITHIN: Duration = Duration::from_secs(10);
 
+/// The options that are about real sockets.
+pub(super) struct Outside {
+    port: u16,
+    until_eof: bool,
+    listens_on: Option<IpAddr>,
+    host_name: Option<String>,
+}
+
+impl Outside {
+    pub(super) fn of(arguments: &ServeArguments) -> Self {
+        Self {
+            port: arguments.control,
+            until_eof: arguments.until_eof,
+            listens_on: arguments.listens_on(),
+            host_name: arguments.announced_name().map(str::to_owned),
+        }
+    }
+
+    fn announced(&self, address: SocketAddr) -> String {
+        let by_name = |name| format!("{name}:{}", address.port());
+        self.host_name
+            .as_ref()
+            .map_or_else(|| address.to_string(), by_name)
+    }
+}
+
 /// Runs everything with real sockets until the drill is over.
 #[tokio::main(flavor = "current_thread")]
 pub(super) async fn run_outside(
     control: Arc<Control>,
-    port: u16,
-    until_eof: bool,
+    options: Outside,
     tunnels: Tunnels,
 ) -> Result<(), String> {
+    let port = options.port;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
     let listener = listener.map_err(|error| {
         // The user could not end the drill without this thread, so we end it.
@@ -41,7 +68,13 @@ pub(super) async fn run_outside(
     let (bound, mut all_bound) = watch::channel(0);
     for node in 0..nodes {
         let (status, tunnels) = (control.status.clone(), tunnels.clone());
-        tokio::spawn(gateway::run_port(node, status, tunnels, bound.clone()));
+        tokio::spawn(gateway::run_port(
+            node,
+            options.listens_on,
+            status,
+            tunnels,
+            bound.clone(),
+        ));
     }
     let mut status = control.status.clone();
     let is_formed = (status.wait_for(|status| status.phase != Phase::Form).await).is_ok();
@@ -57,12 +90,12 @@ pub(super) async fn run_outside(
             .borrow()
             .nodes
             .iter()
-            .map(|node| node.address)
+            .map(|node| options.announced(node.address))
             .collect();
         let line = json!({"nodes": addresses, "control": format!("http://{url}")});
         output::result(&format!("{line}\n"));
     }
-    read_lines(Arc::clone(&control), until_eof);
+    read_lines(Arc::clone(&control), options.until_eof);
     tokio::spawn(end_on_interrupt(Arc::clone(&control)));
     answer_requests(&listener, &control).await;
     Ok(())

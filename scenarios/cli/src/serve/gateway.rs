@@ -4,6 +4,7 @@
 //! If the process of a node does not run, its port is closed, and clients are refused as in reality. But the kernel
 //! accepts a connection to a node that is cut off: the client notices only that there is no reply.
 
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -54,9 +55,10 @@ async fn accept(cluster: ClusterAccess, mut arriving: mpsc::UnboundedReceiver<Tu
     }
 }
 
-/// Listens on the port of a node as long as its process runs.
+/// Listens on the port of a node as long as its process runs. `ip` replaces that of the node.
 pub(super) async fn run_port(
     node: usize,
+    ip: Option<IpAddr>,
     mut status: watch::Receiver<Status>,
     tunnels: Tunnels,
     bound: watch::Sender<usize>,
@@ -69,7 +71,8 @@ pub(super) async fn run_port(
             }
             continue;
         };
-        let Ok(listener) = TcpListener::bind(address).await else {
+        let Ok(listener) = TcpListener::bind((ip.unwrap_or(address.ip()), address.port())).await
+        else {
             // Another process may hold the port for a moment.
             tokio::time::sleep(CHECK_EVERY).await;
             continue;

@@ -2,166 +2,196 @@
 //!
 //! The simulation runs on the main thread, in step with the clock. A second thread listens on the real ports: the
 //! [`gateway`] for clients, and the HTTP server of [`control`]. Each connection of a client continues as a [`tunnel`].
+//!
+//! With `--client` there is no second thread and no clock: see [`simulated`].
 
+mod arguments;
 mod browsers;
 mod conductor;
 mod control;
 mod gateway;
 mod heal;
+mod ports;
+mod real_time;
 mod repeat;
 mod requests;
+mod simulated;
 mod status;
 mod tunnel;
 mod wait;
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::path::Path;
-use std::sync::{Arc, Mutex, OnceLock, mpsc};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
 
-use redrill::{Drill, LiveDrill};
+use redrill::{Drill, FinishedRun, LiveDrill, Outcome, RunDrillError};
 use tokio::sync::{oneshot, watch};
 
-use self::conductor::{RealTime, Rehearsal};
+pub(crate) use self::arguments::ServeArguments;
+use self::conductor::Steering;
+use self::control::Outside;
+use self::real_time::{RealTime, Rehearsal};
 use self::repeat::History;
 use self::requests::Control;
+use self::simulated::Simulated;
 use self::status::Status;
-use super::{Exit, ServeArguments, files, human, output};
+use super::{Exit, files, human, output};
 
 /// The name of all clients outside of the simulation together.
 const CLIENT: &str = "outside";
 
-/// The bus port of a node is its client port plus 10000, so the client port cannot be higher than this.
-const HIGHEST_PORT: u16 = 55_535;
+type Each<'a> = &'a (dyn Fn(&FinishedRun<'_>) + Sync);
 
 pub(crate) fn serve(arguments: &ServeArguments) -> Exit {
-    let drill = match files::read_drill(&arguments.drill, arguments.engine, &arguments.set) {
-        Ok(drill) => drill,
-        Err(exit) => return exit,
+    let read = || {
+        let changes = [
+            super::changes(arguments.engine, &arguments.set),
+            arguments.announcing(),
+        ]
+        .concat();
+        let servers = arguments.servers.find_with(arguments.client.as_slice())?;
+        files::checked(Drill::from_file_on(&arguments.drill, &changes, servers))
     };
-    match start(arguments, drill) {
-        Ok(exit) => exit,
-        Err(error) => {
+    let served = read().map(|drill| match arguments.client {
+        Some(_) => in_simulated_time(arguments, drill),
+        None => in_real_time(arguments, drill),
+    });
+    match served {
+        Ok(Ok(exit)) | Err(exit) => exit,
+        Ok(Err(error)) => {
             output::error(&error);
             Exit::Usage
         }
     }
 }
 
-fn start(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
+fn in_real_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
     // Each client needs a descriptor, and the usual limit is 1024. If this fails, the gateway warns when it matters.
     let _ = rlimit::increase_nofile_limit(u64::MAX);
-    let cluster = drill.scenario().cluster.clone();
-    let addresses = addresses(arguments.port, cluster.nodes.len())?;
-    let folder = arguments.out.clone().unwrap_or_else(|| {
-        let name = format!("{}-serve", drill.file_name());
-        Path::new("redrill-out").join(name)
-    });
-    let drill = LiveDrill::new(drill, &addresses, CLIENT, arguments.manual);
-    let history = History::new(&drill, arguments.seed, arguments.manual);
-    let (wishes, wished) = mpsc::channel();
-    let (status, watched) = watch::channel(Status::new(&cluster, &addresses, history));
-    let failure = watch::Sender::new(None);
-    let (tunnels, program) = gateway::program(failure.clone());
+    let scenario = drill.scenario();
+    let addresses = arguments.addresses(scenario.cluster.nodes.len(), scenario.needs_password())?;
+    let default = || Path::new("redrill-out").join(format!("{}-serve", drill.file_name()));
+    let folder = arguments.out.clone().unwrap_or_else(default);
+    let (steering, mut control) = prepare(arguments, drill, &addresses);
+    control.drill = control.drill.with_secret(secret()?);
+    if control.drill.login().tls {
+        let path =
+            std::path::absolute(folder.join("certificate.pem")).map_err(|it| it.to_string())?;
+        files::write_text(&path, redrill::sim::CERTIFICATE)?;
+        control.certificate = Some(path);
+    }
+    let (tunnels, program) = gateway::program(control.failure.clone());
     let (finished, result) = oneshot::channel();
-    let control = Arc::new(Control {
-        drill: drill.clone(),
-        wishes,
-        status: watched.clone(),
-        next_step: 0.into(),
-        is_manual: arguments.manual,
-        failure,
-        result: Some(result).into(),
+    control.result = Some(result).into();
+    let (control, options) = (Arc::new(control), Outside::of(arguments));
+    let outside = std::thread::spawn({
+        let control = Arc::clone(&control);
+        move || control::run_outside(control, options, tunnels)
     });
-    let (port, until_eof) = (arguments.control, arguments.until_eof);
-    let outside =
-        std::thread::spawn(move || control::run_outside(control, port, until_eof, tunnels));
-    let rehearsal = Rehearsal::of(&drill, arguments.seed);
-    let mut conductor = RealTime::new(wished, status, arguments.speed.0, rehearsal);
-    let repeat = folder.join("repeat.toml");
-    let errors: Mutex<Vec<String>> = Mutex::default();
-    let lock = OnceLock::new();
-    let outcome = drill.run(arguments.seed, &repeat, program, &mut conductor, &|run| {
-        lock.get_or_init(|| files::lock_folder(&folder));
-        if let Err(error) = files::write_run(run, &folder) {
-            errors
-                .lock()
-                .unwrap_or_else(std::sync::PoisonError::into_inner)
-                .push(error);
-        }
-    });
-    let outcome = outcome.map_err(|error| error.to_string())?;
-    let summary = &outcome.summary;
-    let json = serde_json::to_string(summary).map_err(|error| error.to_string())?;
-    let mut errors = errors
-        .into_inner()
-        .unwrap_or_else(std::sync::PoisonError::into_inner);
-    errors.extend(files::write_summary(summary, &folder).err());
-    errors.extend(files::write_text(&repeat, &watched.borrow().drill()).err());
-    drop(lock);
+    let rehearsal = Rehearsal::of(&control.drill, arguments.seed);
+    let mut conductor = RealTime::new(steering, arguments.speed.0, rehearsal);
+    let (json, exit) = run_and_report(&control, Some(&folder), |drill, repeat, each| {
+        drill.run(arguments.seed, repeat, program, &mut conductor, each)
+    })?;
     // Sending fails only if the thread with the receiver has ended.
     let _ = finished.send(json);
-    output::styled_message(|style| {
-        human::summary(summary, Some(&folder), &[], style)
-            .trim_end()
-            .to_owned()
-    });
-    output::message(&format!("drill   {}", repeat.display()));
     if let Some(note) = conductor.note() {
         output::message(&note);
     }
-    for error in &errors {
-        output::error(error);
-    }
-    conductor.close();
-    match outside.join() {
-        Ok(Ok(())) if errors.is_empty() => Ok(Exit::of(summary.outcome)),
-        Ok(Ok(())) => Ok(Exit::of(summary.outcome).max(Exit::Usage)),
-        Ok(Err(error)) => Err(error),
-        Err(_) => Err("the thread with the real sockets panicked".to_owned()),
-    }
+    // This tells the other thread that the run is over.
+    drop(conductor);
+    let joined = outside
+        .join()
+        .map_err(|_| "the thread with the real sockets panicked");
+    joined?.map(|()| exit)
 }
 
-/// One free port for each node, from `first` on. 0: any free ports.
-fn addresses(first: u16, nodes: usize) -> Result<Vec<SocketAddr>, String> {
-    let mut reserved: Vec<TcpListener> = Vec::new();
-    let mut port = first;
-    while reserved.len() < nodes {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(|error| {
-            format!("cannot listen on port {port}: {error}; --port 0 uses any free ports")
+fn in_simulated_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
+    let (steering, mut control) = prepare(arguments, drill, &[]);
+    control.is_simulated = true;
+    let mut conductor = Simulated::new(steering, &control);
+    let (json, exit) =
+        run_and_report(&control, arguments.out.as_deref(), |drill, repeat, each| {
+            drill.run_processes(arguments.seed, repeat, &mut conductor, each)
         })?;
-        let bound = listener
-            .local_addr()
-            .map_err(|error| error.to_string())?
-            .port();
-        if bound <= HIGHEST_PORT {
-            reserved.push(listener);
-        } else if first != 0 {
-            return Err(format!(
-                "port {bound} is too high: use one below {}",
-                HIGHEST_PORT + 1
-            ));
-        }
-        if first != 0 {
-            port += 1;
-        }
-    }
-    let bound = reserved.iter().map(TcpListener::local_addr);
-    bound
-        .collect::<Result<_, _>>()
-        .map_err(|error| error.to_string())
+    output::result(&(json + "\n"));
+    Ok(exit)
 }
 
-/// How much faster than real time the drill runs.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Speed(f64);
+/// The two ends between which wishes and the status travel. Without `addresses`, the nodes keep those of the drill.
+fn prepare(
+    arguments: &ServeArguments,
+    drill: Drill,
+    addresses: &[SocketAddr],
+) -> (Steering, Control) {
+    let cluster = drill.scenario().cluster.clone();
+    let drill = LiveDrill::new(drill, addresses, CLIENT, arguments.manual);
+    let history = History::new(&drill, arguments.seed, arguments.manual);
+    let (wishes, wished) = mpsc::channel();
+    let (status, watched) = watch::channel(Status::new(&cluster, history));
+    let control = Control {
+        drill,
+        wishes,
+        status: watched,
+        next_step: 0.into(),
+        is_manual: arguments.manual,
+        is_simulated: false,
+        certificate: None,
+        failure: watch::Sender::new(None),
+        result: None.into(),
+    };
+    (Steering::new(wished, status), control)
+}
 
-impl std::str::FromStr for Speed {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        match text.parse() {
-            Ok(speed) if (0.01..=1000.0).contains(&speed) => Ok(Self(speed)),
-            Ok(_) | Err(_) => Err("expected a number from 0.01 to 1000, such as 10".to_owned()),
+/// Writes the files of the run, and prints its results for people. Returns its summary as JSON.
+fn run_and_report(
+    control: &Control,
+    folder: Option<&Path>,
+    run: impl FnOnce(LiveDrill, &Path, Each<'_>) -> Result<Outcome, RunDrillError>,
+) -> Result<(String, Exit), String> {
+    let repeat = folder
+        .map_or_else(PathBuf::new, Path::to_owned)
+        .join("repeat.toml");
+    let (errors, lock) = (Mutex::<Vec<String>>::default(), OnceLock::new());
+    let outcome = run(control.drill.clone(), &repeat, &|run| {
+        if let Some(folder) = folder {
+            lock.get_or_init(|| files::lock_folder(folder));
+            let written = files::write_run(run, folder);
+            errors
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .extend(written.err());
         }
+    });
+    let summary = outcome.map_err(|error| error.to_string())?.summary;
+    let mut errors = errors.into_inner().unwrap_or_else(PoisonError::into_inner);
+    output::styled_message(|style| {
+        human::summary(&summary, folder, &[], style)
+            .trim_end()
+            .to_owned()
+    });
+    if let Some(folder) = folder {
+        errors.extend(files::write_summary(&summary, folder).err());
+        errors.extend(files::write_text(&repeat, &control.status.borrow().drill()).err());
+        output::message(&format!("drill   {}", repeat.display()));
     }
+    errors.iter().for_each(|error| output::error(error));
+    let exit = Exit::of(summary.outcome);
+    let json = serde_json::to_string(&summary).map_err(|error| error.to_string())?;
+    Ok((
+        json,
+        if errors.is_empty() {
+            exit
+        } else {
+            exit.max(Exit::Usage)
+        },
+    ))
+}
+
+/// A password that nobody can guess.
+fn secret() -> Result<String, String> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes)
+        .map_err(|error| format!("the system gives no random numbers: {error}"))?;
+    Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }

@@ -1,6 +1,7 @@
 //! The answers to control requests.
 
 use std::convert::Infallible;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
@@ -21,7 +22,7 @@ use super::heal::heal;
 use super::status::Status;
 use super::wait::wait;
 
-const ROUTES: &str = "there are GET /, /nodes, /events, /drill and /password, and POST /steps, /heal, /wait and /stop";
+const ROUTES: &str = "there are GET /, /nodes, /events, /drill, /password and /login, and POST /steps, /heal, /wait and /stop";
 
 /// The body of a response, or why there is none.
 pub(super) type Answer = Result<String, Refusal>;
@@ -29,6 +30,11 @@ type Refusal = (StatusCode, String);
 
 pub(super) fn invalid(why: impl ToString) -> Refusal {
     (StatusCode::BAD_REQUEST, why.to_string())
+}
+
+pub(super) fn with_status(answer: Answer) -> (StatusCode, String) {
+    let (code, text) = answer.map_or_else(|refusal| refusal, |text| (StatusCode::OK, text));
+    (code, format!("{}\n", text.trim_end()))
 }
 
 pub(super) fn over() -> Refusal {
@@ -43,6 +49,10 @@ pub(super) struct Control {
     /// With `--manual`, the step of the drill that runs next.
     pub(super) next_step: AtomicUsize,
     pub(super) is_manual: bool,
+    /// Whether requests come from a program in the simulation.
+    pub(super) is_simulated: bool,
+    /// The file that clients need for TLS.
+    pub(super) certificate: Option<PathBuf>,
     pub(super) failure: Failure,
     /// The summary as JSON, at the end.
     pub(super) result: Mutex<Option<oneshot::Receiver<String>>>,
@@ -60,40 +70,55 @@ impl Control {
         &self,
         request: Request<Incoming>,
     ) -> Result<Response<Full<Bytes>>, Infallible> {
-        let (code, text) = match self.answer(request).await {
-            Ok(text) => (StatusCode::OK, text),
-            Err(refusal) => refusal,
-        };
-        let mut response = Response::new(Full::from(format!("{}\n", text.trim_end())));
+        let (code, text) = with_status(self.receive(request).await);
+        let mut response = Response::new(Full::from(text));
         *response.status_mut() = code;
         Ok(response)
     }
 
-    async fn answer(&self, request: Request<Incoming>) -> Answer {
+    async fn receive(&self, request: Request<Incoming>) -> Answer {
         let (head, body) = request.into_parts();
         let body = Limited::new(body, TEXT_MB.most as usize * 1_000_000)
             .collect()
             .await
             .map_err(invalid)?;
         browsers::check(&head.headers).map_err(|why| (StatusCode::FORBIDDEN, why.to_owned()))?;
-        let body = redrill::decode_text(body.to_bytes().into()).map_err(invalid)?;
-        match (head.method.as_str(), head.uri.path()) {
+        self.answer(
+            head.method.as_str(),
+            head.uri.path(),
+            body.to_bytes().into(),
+        )
+        .await
+    }
+
+    pub(super) async fn answer(&self, method: &str, path: &str, body: Vec<u8>) -> Answer {
+        let body = redrill::decode_text(body).map_err(invalid)?;
+        match (method, path) {
             ("GET", "/") => Ok(self.describe()),
             ("GET", "/nodes") => Ok(json!(self.status.borrow().nodes).to_string()),
             ("GET", "/events") => Ok(json!(self.status.borrow().events).to_string()),
             ("GET", "/drill") => Ok(self.status.borrow().drill()),
             ("GET", "/password") => Ok(json!(self.drill.password()).to_string()),
+            ("GET", "/login") => {
+                let mut login = json!(self.drill.login());
+                login["certificate"] =
+                    json!(self.certificate.as_deref().map(|it| it.to_string_lossy()));
+                Ok(login.to_string())
+            }
             ("POST", "/steps") => {
                 let (step, words) = self.run_step(&body).await?;
                 Ok(json!({"running": words, "step": step}).to_string())
             }
             ("POST", "/heal") => heal(&as_toml(&body)?, self).await,
-            ("POST", "/wait") => wait(&as_toml(&body)?, self.status.clone()).await,
+            ("POST", "/wait") => wait(&as_toml(&body)?, self).await,
+            ("POST", "/stop") if self.is_simulated => Err(invalid(
+                "in simulated time, the drill ends when its program does",
+            )),
             ("POST", "/stop") => self.stop(&body).await,
             (
                 _,
-                "/" | "/nodes" | "/events" | "/drill" | "/password" | "/steps" | "/heal" | "/wait"
-                | "/stop",
+                "/" | "/nodes" | "/events" | "/drill" | "/password" | "/login" | "/steps" | "/heal"
+                | "/wait" | "/stop",
             ) => Err((StatusCode::METHOD_NOT_ALLOWED, ROUTES.to_owned())),
             _ => Err((StatusCode::NOT_FOUND, ROUTES.to_owned())),
         }

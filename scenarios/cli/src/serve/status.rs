@@ -1,7 +1,7 @@
 //! What the control requests know about the running drill: its nodes, and what has happened.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 
 use redrill::sim::live::Moment;
 use redrill::sim::scenario::Cluster;
@@ -92,20 +92,17 @@ pub(super) enum Kind {
 }
 
 impl Status {
-    pub(super) fn new(cluster: &Cluster, addresses: &[SocketAddr], history: History) -> Self {
-        let nodes = cluster
-            .nodes
-            .iter()
-            .zip(addresses)
-            .map(|(node, address)| Node {
-                name: node.name.clone(),
-                address: *address,
-                zone: cluster.zones[node.zone].clone(),
-                process: Process::Down,
-                role: "master",
-                replica_of: None,
-                slots: Vec::new(),
-            });
+    pub(super) fn new(cluster: &Cluster, history: History) -> Self {
+        let nodes = cluster.nodes.iter().map(|node| Node {
+            name: node.name.clone(),
+            // It gets the true one when it starts.
+            address: (Ipv4Addr::UNSPECIFIED, node.port).into(),
+            zone: cluster.zones[node.zone].clone(),
+            process: Process::Down,
+            role: "master",
+            replica_of: None,
+            slots: Vec::new(),
+        });
         Self {
             phase: Phase::Form,
             time_ms: 0,

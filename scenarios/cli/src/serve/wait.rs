@@ -6,9 +6,8 @@ use hyper::StatusCode;
 use redrill::sim::trace::Phase;
 use serde::Deserialize;
 use serde_json::json;
-use tokio::sync::watch;
 
-use super::requests::{Answer, invalid, over};
+use super::requests::{Answer, Control, invalid, over};
 use super::status::{Event, Kind, Status};
 
 #[derive(Debug, Deserialize)]
@@ -20,22 +19,32 @@ struct Wanted {
     /// Only events with a higher number count. Past events count too, so a slow caller misses nothing.
     #[serde(default)]
     after: usize,
-    /// In real time.
+    /// In the time of the caller.
     timeout: Option<String>,
 }
 
-pub(super) async fn wait(body: &str, mut status: watch::Receiver<Status>) -> Answer {
+pub(super) async fn wait(body: &str, control: &Control) -> Answer {
+    let mut status = control.status.clone();
     let mut wanted: Wanted = toml::from_str(body).map_err(invalid)?;
     wanted.check(&status.borrow()).map_err(invalid)?;
     let written = wanted.timeout.take().unwrap_or_else(|| "60s".to_owned());
     let patience: Duration = redrill::duration(&written)
         .ok_or_else(|| invalid("`timeout` must be a time such as \"30s\""))?;
+    let until_ms = status
+        .borrow()
+        .time_ms
+        .saturating_add(patience.as_millis() as u64);
     let mut found = None;
     let waiting = status.wait_for(|status| {
         found = wanted.find(status).map(|event| json!(event).to_string());
-        found.is_some() || status.phase != Phase::Disturb
+        let is_late = control.is_simulated && status.time_ms >= until_ms;
+        found.is_some() || status.phase != Phase::Disturb || is_late
     });
-    if tokio::time::timeout(patience, waiting).await.is_ok() {
+    let is_over = match control.is_simulated {
+        true => !waiting.await.is_ok_and(|it| it.phase == Phase::Disturb),
+        false => tokio::time::timeout(patience, waiting).await.is_ok(),
+    };
+    if found.is_some() || is_over {
         return found.ok_or_else(over);
     }
     let last = last_events(&status.borrow());

@@ -3,7 +3,7 @@
 //! `PYTHON` is a Python with the package `redis`, and `NODE_PATH` the folder with `ioredis`. `.ci/run` installs both.
 
 use std::path::PathBuf;
-use std::process::{Command, Output};
+use std::process::Command;
 
 use serde_json::Value;
 
@@ -13,8 +13,15 @@ fn example(name: &str) -> PathBuf {
     crate::docs::root().join("docs/examples/clients").join(name)
 }
 
-/// The JSON that a client of `docs/examples/clients` prints.
-fn experience(output: &Output) -> Value {
+/// The JSON that a client of `docs/examples/clients` prints after eight seconds.
+fn experience([program, file, library]: [&str; 3], served: &Served) -> Value {
+    let mut command = Command::new("timeout");
+    command
+        .args(["8", program])
+        .arg(example(file))
+        .args([library, "check"]);
+    let url = format!("redis://{}", served.nodes[1]);
+    let output = command.env("REDRILL_URL", url).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     let error = String::from_utf8_lossy(&output.stderr);
     serde_json::from_str(&text).unwrap_or_else(|_| panic!("{text}{error}"))
@@ -37,19 +44,14 @@ fn check(experience: &Value, served: Served) {
 fn redis_py_survives_a_failover() {
     let served = Served::start(KILL, &[]);
     let python = std::env::var("PYTHON").unwrap_or_else(|_| "python3".to_owned());
-    let client = Command::new(python)
-        .arg(example("write.py"))
-        .args([&served.nodes[1], "8"])
-        .output();
-    check(&experience(&client.unwrap()), served);
+    check(&experience([&python, "write.py", "redis"], &served), served);
 }
 
 #[test]
 fn ioredis_survives_a_failover() {
     let served = Served::start(KILL, &[]);
-    let client = Command::new("node")
-        .arg(example("write.js"))
-        .args(["ioredis", &served.nodes[1], "8"])
-        .output();
-    check(&experience(&client.unwrap()), served);
+    check(
+        &experience(["node", "write.js", "ioredis"], &served),
+        served,
+    );
 }

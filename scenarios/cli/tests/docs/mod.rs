@@ -9,6 +9,6 @@ mod pages;
 use std::path::{Path, PathBuf};
 
 /// The folder of the repository.
-fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }

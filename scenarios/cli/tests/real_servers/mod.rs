@@ -5,8 +5,10 @@
 mod errors;
 mod findings;
 mod hunts;
+mod programs;
 mod runs;
 mod safety;
+mod served;
 mod settings;
 mod verify;
 

@@ -2,7 +2,7 @@
 //!
 //! An imported drill has the addresses and node ids of a production cluster. A server with that `nodes.conf` and a real
 //! socket would gossip with that cluster. So the process can create no socket and inherits none, or it does not start.
-//! Where the kernel has Landlock, it can also write only in its folder.
+//! Where the kernel has Landlock, a server can also write only in its folder.
 //!
 //! redrill has threads, so the code between `fork` and `exec` only makes system calls: it must not allocate or lock.
 
@@ -33,11 +33,11 @@ const FORBIDDEN: [c_long; 5] = [
 /// each first descriptor of `inherited` under the second number.
 pub(super) fn spawn(
     mut command: Command,
-    folder: &Path,
+    only_folder: Option<&Path>,
     inherited: Vec<(RawFd, RawFd)>,
 ) -> io::Result<Child> {
-    let (filter, rules) = (socket_filter(), writes_only_in(folder)?);
-    let parent = std::process::id();
+    let rules = only_folder.map_or(Ok(None), writes_only_in)?;
+    let (filter, parent) = (socket_filter(), std::process::id());
     let confine = move || {
         end_with(parent)?;
         make_repeatable();

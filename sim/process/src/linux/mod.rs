@@ -1,26 +1,28 @@
-//! A running server with its threads and children.
+//! A running process with its threads and children.
 
 mod confine;
 mod cores;
 mod memory;
+mod scripts;
 mod watch;
 
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
-use std::os::unix::process::ExitStatusExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::PathBuf;
-use std::process::Child;
+use std::process::{Child, Command};
 use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::time::Duration;
 
 pub use cores::OneCore;
 use memory::{Mapping, file_with};
 use redrill_shim::{LIBRARY, SHARED_FD, SHIM_FD, Shared, TASKS};
+pub use scripts::behind_scripts;
 use watch::Watch;
 
-use crate::{Ended, Start, Turn};
+use crate::{Ended, Launch, Role, Turn};
 
 /// How often we look whether a process that has the turn still lives.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
@@ -35,15 +37,16 @@ pub struct Process {
     output: File,
     output_read: u64,
     ended: Option<Ended>,
+    role: Role,
 }
 
 /// Runs a confined program without the shim, for a few seconds at most, and returns what it printed.
 ///
 /// # Errors
 /// If it cannot be started or confined.
-pub fn output_of(start: Start<'_>) -> io::Result<Vec<u8>> {
-    let mut process = Process::spawn(start, Mapping::new()?, None)?;
-    let mut watch = Watch::of(process.id());
+pub fn output_of(launch: &Launch) -> io::Result<Vec<u8>> {
+    let mut process = Process::spawn(command(launch, &[])?, launch, Mapping::new()?, None)?;
+    let mut watch = Watch::of(process.id(), launch.role);
     while watch.look().is_none() {
         std::thread::sleep(LOOK_EVERY);
     }
@@ -52,23 +55,37 @@ pub fn output_of(start: Start<'_>) -> io::Result<Vec<u8>> {
     Ok(output)
 }
 
+fn command(launch: &Launch, input: &[u8]) -> io::Result<Command> {
+    let mut command = Command::new(&launch.program);
+    if let Some((name, arguments)) = launch.arguments.split_first() {
+        command.arg0(name).args(arguments);
+    }
+    command.env_clear().envs(launch.environment.iter().cloned());
+    command.current_dir(&launch.folder);
+    command.stdin(file_with(c"input", input)?);
+    Ok(command)
+}
+
 impl Process {
     /// Starts a process whose main thread has the turn. `prepare` sets its clock and random numbers.
     ///
     /// # Errors
     /// If it cannot be started or confined.
-    pub fn start(start: Start<'_>, prepare: impl FnOnce(&Shared)) -> io::Result<Self> {
-        let memory = Mapping::new()?;
+    pub fn start(launch: &Launch, input: &[u8], prepare: impl FnOnce(&Shared)) -> io::Result<Self> {
+        let (memory, shim) = (Mapping::new()?, file_with(c"redrill-shim", LIBRARY)?);
+        let is_program = launch.role == Role::Program;
+        memory.shared().is_program.store(is_program.into(), Relaxed);
         prepare(memory.shared());
-        Self::spawn(start, memory, Some(&file_with(c"redrill-shim", LIBRARY)?))
+        Self::spawn(command(launch, input)?, launch, memory, Some(&shim))
     }
 
-    fn spawn(start: Start<'_>, mut memory: Mapping, shim: Option<&File>) -> io::Result<Self> {
+    fn spawn(
+        mut command: Command,
+        launch: &Launch,
+        mut memory: Mapping,
+        shim: Option<&File>,
+    ) -> io::Result<Self> {
         let output = file_with(c"output", &[])?;
-        let mut command = std::process::Command::new(start.program);
-        command.args(start.arguments).current_dir(start.folder);
-        command.env_clear().env("TZ", "UTC0").env("LC_ALL", "C");
-        command.stdin(file_with(c"input", start.input)?);
         command
             .stdout(output.try_clone()?)
             .stderr(output.try_clone()?);
@@ -77,8 +94,10 @@ impl Process {
             command.env("LD_PRELOAD", format!("/proc/self/fd/{SHIM_FD}"));
             inherited = vec![(shim.as_raw_fd(), SHIM_FD), (shared.as_raw_fd(), SHARED_FD)];
         }
+        let only_folder = (launch.role == Role::Server).then_some(launch.folder.as_path());
         Ok(Self {
-            child: confine::spawn(command, start.folder, inherited)?,
+            child: confine::spawn(command, only_folder, inherited)?,
+            role: launch.role,
             memory,
             output,
             output_read: 0,
@@ -107,7 +126,7 @@ impl Process {
     /// Waits until the task that has the turn gives it back. `pid` is the real id of its process.
     #[must_use]
     pub fn wait_for_turn(&self, pid: u32) -> Turn {
-        let (turn, mut watch) = (&self.shared().simulator, Watch::of(pid));
+        let (turn, mut watch) = (&self.shared().simulator, Watch::of(pid, self.role));
         while turn.swap(0, Acquire) == 0 {
             if !memory::wait(turn, LOOK_EVERY)
                 && let Some(end) = watch.look()

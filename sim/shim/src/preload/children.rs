@@ -1,12 +1,13 @@
 //! Processes: their start and end, forks and signals. A server sees only simulated process ids, so it cannot send a signal
 //! to another program.
 
+use core::ffi::{CStr, c_char};
 use core::sync::atomic::Ordering::Relaxed;
 
-use super::clock;
 use super::system::{self, kernel, with_errno};
-use super::turn::{call, call_into, give_up_turn, post, shared, wait_for_turn};
-use crate::Call;
+use super::turn::{call, call_into, give_up_turn, is_program, post, shared, wait_for_turn};
+use super::{clock, threads};
+use crate::{Call, Refusal};
 
 #[cfg_attr(preloaded, used, unsafe(link_section = ".init_array"))]
 static AT_START: extern "C" fn() = start;
@@ -16,6 +17,12 @@ extern "C" fn start() {
     system::__cxa_atexit(end, 0, 0);
     // Later, an allocator may read the clock while it holds its lock.
     clock::callers();
+    threads::adopt_main();
+    if is_program() {
+        // Each line of its output then has its true time.
+        // SAFETY: nothing has used the stream yet.
+        unsafe { system::setlinebuf(system::stdout) };
+    }
     // The simulator learns that the shim was loaded.
     call(Call::Compute, [], &[]);
 }
@@ -89,8 +96,49 @@ replace! {
         }
     }
 
-    /// A command must not start a program (`DEBUG RESTART`).
-    fn execve(_path: usize, _arguments: usize, _environment: usize) -> i32 {
-        with_errno(-system::EACCES) as i32
+    fn vfork() -> i32 {
+        // SAFETY: the caller's contract is stricter than that of `fork`.
+        unsafe { fork() }
     }
+
+    fn posix_spawn(_pid: usize, path: *const c_char) -> i32 {
+        // SAFETY: the caller's contract.
+        -unsafe { refuse(path) } as i32
+    }
+
+    fn posix_spawnp(_pid: usize, name: *const c_char) -> i32 {
+        // SAFETY: the caller's contract.
+        -unsafe { refuse(name) } as i32
+    }
+
+    fn popen(command: *const c_char) -> usize {
+        // SAFETY: the caller's contract.
+        with_errno(unsafe { refuse(command) });
+        0
+    }
+}
+
+/// Defines functions that fail. Their first argument names a program.
+macro_rules! refuse {
+    ($($name:ident)*) => {replace! {$(
+        fn $name(program: *const c_char) -> i32 {
+            // SAFETY: the caller's contract.
+            with_errno(unsafe { refuse(program) }) as i32
+        }
+    )*}};
+}
+
+refuse!(execve execv execvp execvpe execl execle execlp system);
+
+/// Another program would run outside of the simulation, and a command must not start one anyway (`DEBUG RESTART`).
+///
+/// # Safety
+/// `program` must be null or a C string.
+unsafe fn refuse(program: *const c_char) -> i64 {
+    if !program.is_null() {
+        // SAFETY: as required above.
+        let name = unsafe { CStr::from_ptr(program) }.to_bytes();
+        post(Call::Refused, [Refusal::Program as i64], name);
+    }
+    -system::EACCES
 }

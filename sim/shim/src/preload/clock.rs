@@ -8,7 +8,7 @@ use core::sync::atomic::AtomicUsize;
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::system::{self, Timespec, with_errno};
-use super::turn::{call, shared};
+use super::turn::{call, is_program, shared};
 use crate::{Call, NO_DEADLINE};
 
 /// How long a reading takes.
@@ -143,8 +143,9 @@ replace! {
     }
 
     fn sleep(seconds: u32) -> u32 {
-        sleep_ns(i64::from(seconds) * 1_000_000_000);
-        0
+        let until_ns = now_ns() + i64::from(seconds) * 1_000_000_000;
+        call(Call::Sleep, [until_ns], &[]);
+        ((until_ns - now_ns()).max(0) / 1_000_000_000) as u32
     }
 
     fn sched_yield() -> i32 {
@@ -152,8 +153,25 @@ replace! {
         0
     }
 
+    /// A server has no reason to wait for a signal, so the real call shows that it hangs.
+    fn pause() -> i32 {
+        with_errno(match is_program() {
+            true => call(Call::Sleep, [NO_DEADLINE], &[]),
+            // SAFETY: it has no arguments.
+            false => unsafe { system::kernel(system::PAUSE, []) },
+        }) as i32
+    }
+
     /// A real timer would interrupt the process at a random place.
     fn setitimer(_which: i32, _new: usize, _old: usize) -> i32 {
+        0
+    }
+
+    fn alarm(_seconds: u32) -> u32 {
+        0
+    }
+
+    fn timer_settime(_timer: usize, _flags: i32, _new: usize, _old: usize) -> i32 {
         0
     }
 }

@@ -7,7 +7,7 @@ use core::sync::atomic::Ordering::Relaxed;
 
 use super::machine::fill_randomly;
 use super::system::{self, Cookie, bytes_mut, kernel, with_errno};
-use super::turn::{call, post, shared};
+use super::turn::{call, is_program, post, shared};
 use crate::Call;
 
 /// Descriptors up to this one are the configuration and the log, which are not on the simulated disk.
@@ -19,7 +19,7 @@ static RANDOM_DEVICE: AtomicI32 = AtomicI32::new(-1);
 
 /// These describe the real machine. Without `/proc/cpuinfo`, servers do not read the processor's counter.
 fn is_hidden(path: &[u8]) -> bool {
-    path.starts_with(b"/proc/") || path.starts_with(b"/sys/")
+    (path.starts_with(b"/proc/") || path.starts_with(b"/sys/")) && !is_program()
 }
 
 /// For a crash report, newer servers list their threads and ask each for its stack. They cannot do that here, so we print
@@ -166,8 +166,12 @@ replace! {
     }
 
     /// All files that a server writes are in its working directory, so it must not leave it (`CONFIG SET dir`).
-    fn chdir(_path: usize) -> i32 {
-        with_errno(-system::EACCES) as i32
+    fn chdir(path: i64) -> i32 {
+        with_errno(match is_program() {
+            // SAFETY: the caller's contract.
+            true => unsafe { kernel(system::CHDIR, [path]) },
+            false => -system::EACCES,
+        }) as i32
     }
 
     /// The real path differs between runs.
@@ -175,7 +179,7 @@ replace! {
         const SHOWN: &[u8] = b"/proc/self/cwd\0";
         // SAFETY: the caller's contract, and the signature of glibc.
         unsafe {
-            if to.is_null() || room < SHOWN.len() {
+            if is_program() || to.is_null() || room < SHOWN.len() {
                 return hidden!(c"getcwd" as fn(*mut u8, usize) -> *mut u8)(to, room);
             }
             bytes_mut(to, SHOWN.len()).copy_from_slice(SHOWN);

@@ -2,8 +2,8 @@
 
 use core::sync::atomic::Ordering::Relaxed;
 
+use super::locks;
 use super::system::{self, bytes_mut, kernel, with_errno};
-use super::threads;
 use super::turn::shared;
 use crate::OBJECTS;
 
@@ -37,7 +37,7 @@ replace! {
         // SAFETY: the caller's contract. Arguments that it did not pass are not used.
         with_errno(unsafe {
             match number {
-                system::FUTEX => threads::futex(a, b as i32, c as u32, d),
+                system::FUTEX => locks::futex(a, b as i32, c as u32, d),
                 system::GETRANDOM => fill_randomly(bytes_mut(a as *mut u8, b as usize)),
                 _ => kernel(number, [a, b, c, d, e, f]),
             }
@@ -57,6 +57,11 @@ replace! {
         }
         // SAFETY: the signature of glibc.
         unsafe { hidden!(c"getrlimit64" as fn(i32, *mut [u64; 2]) -> i32)(resource, limit) }
+    }
+
+    fn getrlimit(resource: i32, limit: &mut [u64; 2]) -> i32 {
+        // SAFETY: the caller's contract.
+        unsafe { getrlimit64(resource, limit) }
     }
 
     fn setrlimit64(_resource: i32, _limit: usize) -> i32 {

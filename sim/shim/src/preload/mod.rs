@@ -29,11 +29,14 @@ mod children;
 mod clock;
 mod descriptors;
 mod files;
+mod locks;
 mod machine;
+mod readiness;
 mod sockets;
 mod system;
 mod threads;
 mod tls;
+mod transfer;
 mod turn;
 
 #[cfg(preloaded)]

@@ -1,14 +1,17 @@
 //! TCP sockets and host names. None of these functions uses a real socket or a resolver.
 
 use core::ffi::{CStr, c_char};
+use core::sync::atomic::Ordering::Relaxed;
 
-use super::descriptors::{Object, adopt};
+use super::descriptors::{Direction, Object, adopt};
 use super::system::{self, bytes, bytes_mut, with_errno};
 use super::turn::{call, call_into, post};
-use crate::Call;
+use crate::{Call, Refusal};
 
+const AF_UNIX: i32 = 1;
 const AF_INET: i32 = 2;
 const AF_INET6: i32 = 10;
+const STREAM: i32 = 1;
 
 /// Room for a `sockaddr_in6`.
 type Address = [u8; 28];
@@ -20,6 +23,16 @@ pub(super) struct Hints(i32, [i32; 3], [usize; 4]);
 
 fn on_socket(fd: i32, work: impl FnOnce(Object) -> i64) -> i32 {
     with_errno(Object::of(fd).map_or(-system::ENOTSOCK, work)) as i32
+}
+
+/// Reads a `struct timeval`, and rounds up.
+fn ms_in(timeval: &[u8]) -> u32 {
+    let &[seconds, us] = timeval.as_chunks().0 else {
+        return 0;
+    };
+    let ms = u64::from_ne_bytes(seconds).saturating_mul(1_000);
+    let ms = ms.saturating_add(u64::from_ne_bytes(us).div_ceil(1_000));
+    ms.try_into().unwrap_or(u32::MAX)
 }
 
 /// Makes a call that returns an address.
@@ -45,9 +58,12 @@ unsafe fn with_address(call: Call, numbers: [i64; 2], to: *mut u8, room: Option<
 
 replace! {
     fn socket(family: i32, kind: i32, _protocol: i32) -> i32 {
-        const STREAM: i32 = 1;
         match (family, kind & 0xf) {
             (AF_INET | AF_INET6, STREAM) => adopt(call(Call::Socket, [], &[]), kind),
+            (AF_UNIX, _) => {
+                post(Call::Refused, [Refusal::UnixSocket as i64], &[]);
+                with_errno(-system::EACCES) as i32
+            }
             _ => with_errno(-system::EACCES) as i32,
         }
     }
@@ -93,38 +109,46 @@ replace! {
         on_socket(fd, |socket| unsafe { with_address(Call::Address, [socket.number, 1], to, room) })
     }
 
-    /// Only `TCP_NODELAY` has an effect in the model of TCP.
+    /// Other options have no effect in the model of TCP.
     fn setsockopt(fd: i32, level: i32, name: i32, value: *const u8, length: u32) -> i32 {
         const TCP_NODELAY: (i32, i32) = (6, 1);
+        const SO_RCVTIMEO: (i32, i32) = (1, 20);
+        const SO_SNDTIMEO: (i32, i32) = (1, 21);
+        // SAFETY: the caller's contract.
+        let value = unsafe { bytes(value, length as usize) };
         on_socket(fd, |socket| {
-            if (level, name) == TCP_NODELAY {
-                // SAFETY: the caller's contract.
-                let is_on = unsafe { bytes(value, length as usize) }.iter().any(|byte| *byte != 0);
-                post(Call::NoDelay, [socket.number, is_on.into()], &[]);
+            match (level, name) {
+                TCP_NODELAY => post(Call::NoDelay, [socket.number, value.iter().any(|byte| *byte != 0).into()], &[]),
+                SO_RCVTIMEO => socket.timeout_ms(Direction::In).store(ms_in(value), Relaxed),
+                SO_SNDTIMEO => socket.timeout_ms(Direction::Out).store(ms_in(value), Relaxed),
+                _ => {}
             }
             0
         })
     }
 
     fn getsockopt(fd: i32, level: i32, name: i32, value: *mut u8, room: &mut u32) -> i32 {
+        const SO_TYPE: (i32, i32) = (1, 3);
         const SO_ERROR: (i32, i32) = (1, 4);
         on_socket(fd, |socket| {
-            let error = match (level, name) {
+            let number = match (level, name) {
+                SO_TYPE => STREAM.into(),
                 SO_ERROR => call(Call::TakeError, [socket.number], &[]),
                 _ => 0,
             };
             *room = (*room).min(4);
             // SAFETY: the caller's contract.
             let to = unsafe { bytes_mut(value, *room as usize) };
-            to.copy_from_slice(&(error as i32).to_ne_bytes()[..*room as usize]);
+            to.copy_from_slice(&(number as i32).to_ne_bytes()[..*room as usize]);
             0
         })
     }
 
     /// Servers shut down both directions, to end a connection that a forked child also holds.
-    fn shutdown(fd: i32, _how: i32) -> i32 {
+    fn shutdown(fd: i32, how: i32) -> i32 {
+        const SHUT_WR: i32 = 1;
         on_socket(fd, |socket| {
-            post(Call::Shutdown, [socket.number], &[]);
+            post(Call::Shutdown, [socket.number, (how == SHUT_WR).into()], &[]);
             0
         })
     }

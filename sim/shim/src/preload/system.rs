@@ -9,21 +9,27 @@ pub(super) const CLOSE: i64 = 3;
 pub(super) const MMAP: i64 = 9;
 pub(super) const IOCTL: i64 = 16;
 pub(super) const DUP: i64 = 32;
+pub(super) const DUP2: i64 = 33;
 pub(super) const PAUSE: i64 = 34;
 pub(super) const GETPID: i64 = 39;
 pub(super) const WAIT4: i64 = 61;
 pub(super) const FCNTL: i64 = 72;
+pub(super) const CHDIR: i64 = 80;
 pub(super) const GETPPID: i64 = 110;
 pub(super) const PRCTL: i64 = 157;
 pub(super) const GETTID: i64 = 186;
 pub(super) const FUTEX: i64 = 202;
 pub(super) const EXIT_GROUP: i64 = 231;
+pub(super) const DUP3: i64 = 292;
 pub(super) const GETRANDOM: i64 = 318;
 
+pub(super) const EPERM: i64 = 1;
 pub(super) const ENOENT: i64 = 2;
+pub(super) const EINTR: i64 = 4;
 pub(super) const EAGAIN: i64 = 11;
 pub(super) const EACCES: i64 = 13;
 pub(super) const EBUSY: i32 = 16;
+pub(super) const EINVAL: i64 = 22;
 pub(super) const EMFILE: i64 = 24;
 pub(super) const ENOSPC: i64 = 28;
 pub(super) const ENOTSOCK: i64 = 88;
@@ -52,10 +58,14 @@ unsafe extern "C" {
         argument: usize,
         library: usize,
     ) -> i32;
+    pub(super) safe fn pthread_self() -> usize;
     safe fn __errno_location() -> *mut i32;
     pub(super) fn dlsym(handle: isize, name: *const c_char) -> *mut u8;
     pub(super) fn backtrace(frames: *mut usize, most: i32) -> i32;
     pub(super) fn backtrace_symbols_fd(frames: *const usize, count: i32, fd: i32);
+    pub(super) static stdout: *mut u8;
+    pub(super) fn setlinebuf(file: *mut u8);
+    pub(super) fn sem_trywait(semaphore: i64) -> i32;
     pub(super) fn fileno(file: *mut u8) -> i32;
     pub(super) fn fopencookie(cookie: usize, mode: *const c_char, functions: Cookie) -> *mut u8;
     pub(super) fn pthread_mutex_timedlock(mutex: *mut u8, until: &[i64; 2]) -> i32;

@@ -1,10 +1,9 @@
 //! Threads are real, but each one runs only while it has the turn. So none may block in the real kernel.
 
 use core::sync::atomic::Ordering::Relaxed;
-use core::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize};
+use core::sync::atomic::{AtomicBool, AtomicUsize};
 
-use super::clock::{deadline_at, now_ns};
-use super::system::{self, EBUSY, Timespec, kernel};
+use super::system::{self, kernel};
 use super::turn::{call, give_up_turn, post, running, wait_for_turn};
 use crate::{Call, NO_DEADLINE, TASKS};
 
@@ -58,53 +57,9 @@ unsafe extern "C" fn run(task: usize) -> usize {
     0
 }
 
-/// Tries to take a lock until no other thread holds it.
-fn lock(mut attempt: impl FnMut() -> i32) -> i32 {
-    loop {
-        match attempt() {
-            EBUSY => call(Call::Contend, [], &[]),
-            result => return result,
-        };
-    }
-}
-
-/// # Safety
-/// The contract of `pthread_cond_wait`.
-unsafe fn wait(condition: i64, mutex: *mut u8, deadline: i64) -> i32 {
-    // SAFETY: as required above.
-    unsafe {
-        system::pthread_mutex_unlock(mutex);
-        let result = call(Call::Wait, [condition, deadline], &[]);
-        pthread_mutex_lock(mutex);
-        -result as i32
-    }
-}
-
-/// # Safety
-/// The contract of the system call `futex`.
-pub(super) unsafe fn futex(address: i64, operation: i32, value: u32, timeout: i64) -> i64 {
-    const WAIT: i32 = 0;
-    const WAIT_BITSET: i32 = 9;
-    let operation = operation & 0x7f;
-    if operation != WAIT && operation != WAIT_BITSET {
-        post(Call::Wake, [address], &[]);
-        return 0;
-    }
-    // SAFETY: as required above.
-    let (word, timeout) = unsafe {
-        (
-            &*(address as *const AtomicU32),
-            (timeout as *const Timespec).as_ref(),
-        )
-    };
-    let deadline = timeout.map_or(NO_DEADLINE, |time| match operation {
-        WAIT => now_ns().saturating_add(time.total_ns()),
-        _ => deadline_at(time),
-    });
-    match word.load(Relaxed) == value {
-        true => call(Call::Wait, [address, deadline], &[]),
-        false => -system::EAGAIN,
-    }
+/// So that other threads can send signals to the main one.
+pub(super) fn adopt_main() {
+    THREADS[0].id.store(system::pthread_self(), Relaxed);
 }
 
 replace! {
@@ -163,50 +118,14 @@ replace! {
         unsafe { hidden!(c"pthread_detach" as fn(usize) -> i32)(id) }
     }
 
-    /// A server that crashes within its crash report relies on `EDEADLK`. Only a lock that may wait reports that, so we try
-    /// one whose time is over.
-    fn pthread_mutex_lock(mutex: *mut u8) -> i32 {
-        const ETIMEDOUT: i32 = 110;
-        // SAFETY: the caller's contract.
-        lock(|| match unsafe { system::pthread_mutex_timedlock(mutex, &[0, 0]) } {
-            ETIMEDOUT => EBUSY,
-            result => result,
-        })
-    }
-
-    fn pthread_rwlock_rdlock(rwlock: *mut u8) -> i32 {
-        // SAFETY: the caller's contract.
-        lock(|| unsafe { system::pthread_rwlock_tryrdlock(rwlock) })
-    }
-
-    fn pthread_rwlock_wrlock(rwlock: *mut u8) -> i32 {
-        // SAFETY: the caller's contract.
-        lock(|| unsafe { system::pthread_rwlock_trywrlock(rwlock) })
-    }
-
-    fn pthread_cond_wait(condition: i64, mutex: *mut u8) -> i32 {
-        // SAFETY: the caller's contract.
-        unsafe { wait(condition, mutex, NO_DEADLINE) }
-    }
-
-    fn pthread_cond_timedwait(condition: i64, mutex: *mut u8, until: &Timespec) -> i32 {
-        // SAFETY: the caller's contract.
-        unsafe { wait(condition, mutex, deadline_at(until)) }
-    }
-
-    fn pthread_cond_clockwait(condition: i64, mutex: *mut u8, _clock: i32, until: &Timespec) -> i32 {
-        // SAFETY: the caller's contract.
-        unsafe { wait(condition, mutex, deadline_at(until)) }
-    }
-
-    fn pthread_cond_broadcast(condition: i64) -> i32 {
-        post(Call::Wake, [condition], &[]);
-        0
-    }
-
-    /// It wakes all threads, which POSIX allows.
-    fn pthread_cond_signal(condition: i64) -> i32 {
-        post(Call::Wake, [condition], &[]);
+    /// A real signal would run its handler in a thread that does not have the turn.
+    fn pthread_kill(id: usize, signal: i32) -> i32 {
+        match Thread::find(id) {
+            _ if signal == 0 => {}
+            _ if id == system::pthread_self() => _ = system::raise(signal),
+            Some((task, _)) => post(Call::Signal, [task as i64, signal.into()], &[]),
+            None => {}
+        }
         0
     }
 }

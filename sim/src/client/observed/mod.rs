@@ -20,6 +20,10 @@ use self::answered::AnsweredWrites;
 use self::request::{Request, RequestKind};
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use crate::scenario::NodeSpec;
+
+/// The first byte that a client sends if it uses TLS.
+pub(crate) const TLS_HANDSHAKE: u8 = 0x16;
 
 /// What a client has sent and received on all its connections.
 #[derive(Debug)]
@@ -56,6 +60,7 @@ pub(crate) struct ObservedConnection {
     writes: AnsweredWrites,
     /// Replies no longer belong to requests, for example after `SUBSCRIBE`.
     is_opaque: bool,
+    has_sent: bool,
 }
 
 /// Who has ended a connection.
@@ -135,11 +140,14 @@ impl ObservedConnection {
             queued: Vec::new(),
             writes: AnsweredWrites::default(),
             is_opaque: false,
+            has_sent: false,
         }
     }
 
     /// The client has sent bytes.
     pub(crate) fn sent(&mut self, now_us: u64, bytes: &[u8]) {
+        let is_first = !std::mem::replace(&mut self.has_sent, true);
+        self.is_opaque |= is_first && bytes.first() == Some(&TLS_HANDSHAKE);
         if self.is_opaque {
             return;
         }
@@ -223,16 +231,6 @@ impl ObservedConnection {
         }
     }
 
-    /// The oldest request without a reply: when it was sent, µs, and its words.
-    pub(crate) fn oldest_unanswered(&self) -> Option<(u64, &str)> {
-        let request = self.unanswered.front()?;
-        Some((request.sent_us, &request.words))
-    }
-
-    pub(crate) const fn node(&self) -> Option<NodeNumber> {
-        self.node
-    }
-
     fn answered(&mut self, request: Request, reply: &Reply, log: &mut Log<'_>) {
         if *reply == Reply::Simple("QUEUED".into()) {
             self.queued.push(request);
@@ -279,6 +277,24 @@ impl ObservedConnection {
             log.recorder.operation(log.now_us, operation);
         }
     }
+}
+
+/// Says which command a client that hangs has sent last.
+pub(crate) fn what_waits<'a>(
+    connections: impl Iterator<Item = &'a ObservedConnection>,
+    now_us: u64,
+    nodes: &[NodeSpec],
+) -> String {
+    let oldest = connections.filter_map(|it| Some((it.unanswered.front()?, it.node)));
+    let Some((request, node)) = oldest.max_by_key(|(it, node)| (it.sent_us, &it.words, *node))
+    else {
+        return "no command was unanswered".to_owned();
+    };
+    let to = node.map_or_else(String::new, |it| {
+        format!(" to {}", nodes[usize::from(it)].name)
+    });
+    let (words, seconds) = (&request.words, (now_us - request.sent_us) as f64 / 1e6);
+    format!("its last unanswered command was `{words}`{to}, sent {seconds:.1} s earlier")
 }
 
 /// Whether the cluster served the request. An error such as `WRONGTYPE` is an answer.

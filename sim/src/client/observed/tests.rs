@@ -189,5 +189,9 @@ fn a_client_without_the_password_fails() {
 fn messages_do_not_show_a_password() {
     let mut connection = ObservedConnection::new(None);
     connection.sent(7, b"HELLO 3 AUTH default secret\r\n");
-    assert_eq!(connection.oldest_unanswered(), Some((7, "HELLO")));
+    let waits = what_waits([&connection].into_iter(), 1_000_007, &[]);
+    assert_eq!(
+        waits,
+        "its last unanswered command was `HELLO`, sent 1.0 s earlier"
+    );
 }

@@ -83,7 +83,7 @@ checks! {
     L PauseEnds "writes continue after a manual failover" reads Drill, Service;
     L MovesIfNeeded "a spare replica moves to a master without replicas" reads Roles, NodeTables, TablesAtStart, Suspicions, FailMarks;
     D FinalValues "each key has a value that a client wrote" reads Operations, Audit;
-    D LossCause "each lost write has an allowed cause" reads Operations, Roles, Executions, DataVersions;
+    D LossCause "each lost write has an allowed cause" reads Operations, ClientWrites, Roles, Executions, DataVersions;
     D WaitCount "WAIT counts only replicas that have the write" reads Roles, Contact, Replication, Executions;
     D Lineage "a replica has only data that a master had" reads Roles, Executions, DataVersions;
     D SameKeys "a replica in sync has the keys of its master" reads ReplicaContents;

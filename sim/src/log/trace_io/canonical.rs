@@ -65,7 +65,7 @@ impl Hasher {
                     }
                 }
             }
-            None if matches!(record.event, Event::Logged { .. }) => {}
+            None if matches!(record.event, Event::Logged { .. } | Event::Printed { .. }) => {}
             None => {
                 self.bytes.0.push(RecordType::Other as u8);
                 self.add(record);

@@ -160,6 +160,14 @@ impl<Owner: Copy> Sockets<Owner> {
         }
     }
 
+    /// Sends a FIN. The socket can still be read.
+    pub(crate) fn shut_down(&mut self, SocketId(index, side): SocketId, now_us: u64) {
+        if let Some(stream) = &mut self.connections[index].stream {
+            stream.tcp.shut_down(side, now_us, &mut self.network);
+            self.update(index, now_us);
+        }
+    }
+
     pub(crate) fn close(&mut self, SocketId(index, side): SocketId, now_us: u64) {
         let entry = &mut self.connections[index];
         let end = &mut entry.ends[side as usize];

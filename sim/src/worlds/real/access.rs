@@ -3,9 +3,9 @@
 use redrill_node::{CommandLine, Word};
 
 use crate::client::Logins;
-use crate::scenario::servers::ConfigLine;
+use crate::scenario::servers::{ConfigLine, Servers};
 
-/// The user of the questions, and its password. It works whatever a drill does with the other users.
+/// The user of the questions. It works whatever a drill does with the other users.
 pub(super) const USER: &str = "redrill";
 
 /// The commands without which we can neither watch a server nor stall it.
@@ -16,6 +16,8 @@ const NEEDED: [&str; 7] = [
 pub(super) struct Access {
     /// The `user` and `rename-command` lines for the servers.
     pub(super) lines: Vec<ConfigLine>,
+    /// The password of [`USER`].
+    pub(super) secret: String,
     pub(super) of_clients: Logins,
     pub(super) of_operator: Logins,
     /// The original name of each renamed command, and its present one.
@@ -23,31 +25,36 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// `logins` are those of the default user.
-    pub(super) fn new(written: &[ConfigLine], logins: &Logins) -> Self {
+    /// `logins` are those of the default user. `hides_debug`: clients must not get to that command by its name.
+    pub(super) fn new(servers: &Servers, logins: &Logins, hides_debug: bool) -> Self {
+        let secret = servers.secret();
         let mut access = Self {
             lines: Vec::new(),
+            secret: secret.to_owned(),
             of_clients: logins.clone(),
             of_operator: logins.clone(),
             names: Vec::new(),
         };
-        let mut has_client = false;
-        for mut line in written.iter().filter(|it| it.is_about_access()).cloned() {
-            match (line.name.as_str(), &mut line.values[..]) {
-                ("rename-command", [old, new]) => access.rename(old, new),
-                ("user", [name, rules @ ..]) => {
-                    access.of_operator = Logins::of_user(USER, USER);
-                    let has = |rule: &str| rules.iter().any(|it| it.eq_ignore_ascii_case(rule));
-                    if has("on") && !std::mem::replace(&mut has_client, true) {
-                        access.of_clients = Logins::of_user(name, USER);
-                        // The drill may have only the hash of the password, so the user gets one more.
-                        let password = (!has("nopass")).then(|| format!(">{USER}"));
-                        line.values.extend(password);
-                    }
-                }
-                _ => {}
+        for written in servers.lines.iter().filter(|it| it.is_about_access()) {
+            let mut line = written.clone();
+            if let ("rename-command", [old, new]) = (line.name.as_str(), &mut line.values[..]) {
+                access.rename(old, new);
+            } else if line.name == "user" {
+                access.of_operator = Logins::of_user(USER, secret);
+            }
+            if servers.users().next() == Some(written) {
+                access.of_clients = Logins::of_user(&line.values[0], secret);
+                // The drill may have only the hash of the password, so the user gets one more.
+                let password = (!line.has_rule("nopass")).then(|| format!(">{secret}"));
+                line.values.extend(password);
             }
             access.lines.push(line);
+        }
+        if hides_debug && access.name_of(b"DEBUG") == b"DEBUG" {
+            let (node, name, mut new) = (None, "rename-command".to_owned(), String::new());
+            access.rename("DEBUG", &mut new);
+            let values = vec!["DEBUG".to_owned(), new];
+            access.lines.push(ConfigLine { node, name, values });
         }
         access
     }
@@ -57,7 +64,7 @@ impl Access {
         let earlier = (self.names.iter()).position(|it| it.1.eq_ignore_ascii_case(old));
         let original = earlier.map_or(old.to_ascii_uppercase(), |it| self.names.remove(it).0);
         if new.is_empty() && NEEDED.contains(&original.as_str()) {
-            *new = format!("{USER}-{original}");
+            *new = format!("{}-{original}", self.secret);
         }
         if !new.is_empty() {
             self.names.push((original, new.clone()));

@@ -1,12 +1,18 @@
 //! Which host has which address, now.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::config::plain_port;
 use crate::director::plan::Plan;
 use crate::director::world::Hosts;
 use crate::log::trace::NodeNumber;
 use crate::machine::network::{HostNumber, Port, Route};
+
+/// Where the connections of users' clients come from. Servers trust a loopback address, which only our own clients have.
+pub(super) const PROGRAM_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
+
+/// Where a client's process reaches the conductor.
+pub(super) const CONTROL: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
 
 pub(super) struct AddressBook {
     /// The client address and the bus port of each node.
@@ -33,6 +39,21 @@ impl AddressBook {
     /// The client address of a node.
     pub(super) fn of(&self, node: NodeNumber) -> SocketAddr {
         self.nodes[usize::from(node)].0
+    }
+
+    pub(super) fn ip_of(&self, host: HostNumber) -> IpAddr {
+        let node = self.nodes.get(usize::from(host));
+        node.map_or(PROGRAM_IP, |it| it.0.ip())
+    }
+
+    /// The node at the end of a route.
+    pub(super) fn node_at(&self, route: Route) -> Option<NodeNumber> {
+        Some(route.acceptor).filter(|it| usize::from(*it) < self.nodes.len())
+    }
+
+    /// Whether a node has this client address at some time.
+    pub(super) fn is_of_cluster(&self, address: SocketAddr) -> bool {
+        self.of_clients.contains(&address)
     }
 
     pub(super) fn change(&mut self, node: NodeNumber, address: SocketAddr) {
@@ -70,8 +91,11 @@ impl AddressBook {
         SocketAddr::new(to.ip(), port.copied().unwrap_or(to.port()))
     }
 
-    /// The simulated DNS knows only the names that nodes announce.
+    /// The simulated DNS knows only `localhost` and the names that nodes announce.
     pub(super) fn resolve(&self, name: &str) -> Option<IpAddr> {
+        if name == "localhost" {
+            return Some(Ipv4Addr::LOCALHOST.into());
+        }
         let node = self
             .hostnames
             .iter()

@@ -1,11 +1,11 @@
-//! Finds the file of a server, and makes sure that it can be simulated.
+//! Finds the file of a server or of a client's program, and makes sure that it can be simulated.
 
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use redrill_node::ServerVersion;
-use redrill_process::Start;
+use redrill_process::{Launch, Role};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::folder::RunFolder;
@@ -14,7 +14,7 @@ use crate::scenario::servers::{Build, Module, Server};
 /// The headers of a program are within this many bytes at its start.
 const HEAD_BYTES: u64 = 16 << 10;
 
-/// Why a file cannot be used as a server or as a module.
+/// Why a file cannot be used as a server, as a module or as a client.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServerError {
@@ -44,6 +44,12 @@ pub enum ServerError {
     NoServer { path: String, answer: String },
     #[error("{0} is older than Redis 6.2, the oldest server that redrill can run")]
     TooOld(String),
+    #[error("there is no program {0} in PATH. Install it, or give its path")]
+    NoClient(String),
+    #[error(
+        "{name} cannot run in the simulation: {why}. `redrill serve` runs the cluster on real ports, for any program"
+    )]
+    ClientNotSimulated { name: String, why: String },
 }
 
 /// Finds a server by its path, or by its name in `PATH`, and asks it for its version.
@@ -55,14 +61,7 @@ pub fn find_server(name: &Path) -> Result<Server, ServerError> {
         return Err(ServerError::Unsupported);
     }
     let shown = name.display().to_string();
-    let path = match name.components().count() {
-        1 if name.is_relative() => {
-            in_path(name).ok_or_else(|| ServerError::NotInPath(shown.clone()))?
-        }
-        _ => name.to_owned(),
-    };
-    // We keep symbolic links: Debian's `redis-server` is one, and the program looks at its own name.
-    let path = std::path::absolute(&path).map_err(|error| unreadable(name, &error))?;
+    let path = locate(name).ok_or_else(|| ServerError::NotInPath(shown.clone()))?;
     let (head, digest) = read(&path)?;
     match has_loader(&head) {
         None => return Err(ServerError::NoProgram(shown)),
@@ -99,11 +98,55 @@ pub fn find_module(path: &Path) -> Result<Module, ServerError> {
     Ok(Module { path, digest })
 }
 
-fn in_path(name: &Path) -> Option<PathBuf> {
+/// Finds the program of a client's command. It gets our environment and our working directory.
+///
+/// # Errors
+/// [`ServerError`] says why it cannot be simulated, and the way out.
+pub fn find_client(name: &str, arguments: &[String]) -> Result<Launch, ServerError> {
+    /// The note with the build id that the linker of Go writes: its type and its name.
+    const GO: &[u8] = b"\x04\0\0\0Go\0\0";
+    let refused = |why: String| ServerError::ClientNotSimulated {
+        name: name.to_owned(),
+        why,
+    };
+    let arguments = [name]
+        .into_iter()
+        .chain(arguments.iter().map(String::as_str));
+    let launch = redrill_process::behind_scripts(&Launch {
+        program: locate(name.as_ref()).ok_or_else(|| ServerError::NoClient(name.to_owned()))?,
+        arguments: arguments.map(Into::into).collect(),
+        environment: std::env::vars_os().collect(),
+        folder: std::env::current_dir().map_err(|error| unreadable(".".as_ref(), &error))?,
+        role: Role::Program,
+    });
+    let launch = launch.map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => unreadable(name.as_ref(), &error),
+        _ => refused(error.to_string()),
+    })?;
+    let (head, _) = read(&launch.program)?;
+    Err(refused(
+        match has_loader(&head) {
+            None => "it is not a program for Linux on x86-64",
+            Some(_) if memchr::memmem::find(&head, GO).is_some() => {
+                "it is written in Go, which asks the kernel itself for the time and for sockets"
+            }
+            Some(false) => {
+                "it is linked statically, so redrill cannot replace its clock and its sockets"
+            }
+            Some(true) => return Ok(launch),
+        }
+        .to_owned(),
+    ))
+}
+
+/// The absolute path of a program. We keep symbolic links: Debian's `redis-server` is one, and looks at its own name.
+fn locate(name: &Path) -> Option<PathBuf> {
+    if name.components().count() != 1 || name.is_absolute() {
+        return std::path::absolute(name).ok();
+    }
     let folders = std::env::var_os("PATH")?;
-    std::env::split_paths(&folders)
-        .map(|it| it.join(name))
-        .find(|it| it.is_file())
+    let mut paths = std::env::split_paths(&folders).map(|it| it.join(name));
+    std::path::absolute(paths.find(|it| it.is_file())?).ok()
 }
 
 fn unreadable(path: &Path, error: &io::Error) -> ServerError {
@@ -146,13 +189,7 @@ fn has_loader(head: &[u8]) -> Option<bool> {
 
 fn version_line(program: &Path) -> io::Result<String> {
     let folder = RunFolder::new()?;
-    let start = Start {
-        program,
-        arguments: &["--version"],
-        input: &[],
-        folder: folder.path(),
-    };
-    let output = redrill_process::output_of(start)?;
+    let output = redrill_process::output_of(&Launch::server(program, "--version", folder.path()))?;
     let line = String::from_utf8_lossy(&output)
         .lines()
         .next()

@@ -24,10 +24,16 @@ struct Connection {
 
 impl Connection {
     fn open(owner: Owner, host: HostNumber, to: SocketAddr, run: &mut Shared<'_>) -> Self {
-        let (route, from) = (run.addresses.route(host, to), Ipv4Addr::LOCALHOST.into());
-        let to = run.addresses.without_tls(route, to);
-        let socket = run.sockets.connect(owner, route, (from, to), run.now_us);
-        run.sockets.set_nodelay(socket, true, run.now_us);
+        let (route, from) = (
+            run.net.addresses.route(host, to),
+            Ipv4Addr::LOCALHOST.into(),
+        );
+        let to = run.net.addresses.without_tls(route, to);
+        let socket = run
+            .net
+            .sockets
+            .connect(owner, route, (from, to), run.now_us);
+        run.net.sockets.set_nodelay(socket, true, run.now_us);
         let (is_open, input) = (false, BytesMut::new());
         Self {
             socket,
@@ -39,12 +45,12 @@ impl Connection {
     fn send(&self, command: &CommandLine, run: &mut Shared<'_>) {
         let mut bytes = BytesMut::new();
         encode_command(&run.access.renamed(command), &mut bytes);
-        run.sockets.write_all(self.socket, &bytes, run.now_us);
+        run.net.sockets.write_all(self.socket, &bytes, run.now_us);
     }
 
     /// The next thing that has happened. After `Broken`, the connection must be closed.
     fn next(&mut self, id: ConnectionId, run: &mut Shared<'_>) -> Option<ClientInput> {
-        let socket = run.sockets.get(self.socket);
+        let socket = run.net.sockets.get(self.socket);
         if socket.is_connected && !std::mem::replace(&mut self.is_open, true) {
             return Some(ClientInput::Connected(id));
         }
@@ -54,7 +60,7 @@ impl Connection {
         );
         if count > 0 {
             self.input.extend_from_slice(&socket.received);
-            run.sockets.consume(self.socket, count, run.now_us);
+            run.net.sockets.consume(self.socket, count, run.now_us);
         }
         match decode_reply(&self.input) {
             Ok(Some((reply, length))) => {
@@ -109,7 +115,7 @@ impl ClientHost {
                 } => {
                     let (owner, to) = (
                         Owner::Client(self.numbers.0, connection),
-                        run.addresses.of_client(address.into()),
+                        run.net.addresses.of_client(address.into()),
                     );
                     self.connections
                         .insert(connection, Connection::open(owner, self.numbers.1, to, run));
@@ -133,7 +139,7 @@ impl ClientHost {
 
     fn close(&mut self, id: ConnectionId, run: &mut Shared<'_>) {
         if let Some(connection) = self.connections.remove(&id) {
-            run.sockets.close(connection.socket, run.now_us);
+            run.net.sockets.close(connection.socket, run.now_us);
         }
     }
 }
@@ -204,7 +210,7 @@ impl Operator {
                     run,
                 ),
                 ClientInput::Broken(_) | ClientInput::Wake => {
-                    let is_refused = run.sockets.get(request.connection.socket).error
+                    let is_refused = run.net.sockets.get(request.connection.socket).error
                         == Some(SocketError::Refused);
                     let text = if is_refused {
                         "cannot connect"
@@ -219,7 +225,7 @@ impl Operator {
 
     fn end(&mut self, id: CommandId, text: String, failed: bool, run: &mut Shared<'_>) {
         if let Some(request) = self.open.remove(&id) {
-            run.sockets.close(request.connection.socket, run.now_us);
+            run.net.sockets.close(request.connection.socket, run.now_us);
             run.recorder
                 .borrow_mut()
                 .answered(id, Answer { text, failed });

@@ -15,7 +15,10 @@ use crate::scenario::Scenario;
 use crate::scenario::servers::ConfigLine;
 
 /// It lies in the folder of the run, above those of the nodes.
-const CERTIFICATE: &str = "certificate.pem";
+pub(super) const CERTIFICATE_FILE: &str = "certificate.pem";
+
+/// The certificate of all servers, with its key and its authority, as PEM. Clients can use it as their own.
+pub const CERTIFICATE: &str = include_str!("certificate.pem");
 
 const FILES: &str = "redrill chooses the files of a server";
 
@@ -99,7 +102,7 @@ pub(super) fn plain_port(config: &Config) -> u16 {
 }
 
 pub(super) fn write_certificate(folder: &Path) -> io::Result<()> {
-    std::fs::write(folder.join(CERTIFICATE), include_str!("certificate.pem"))
+    std::fs::write(folder.join(CERTIFICATE_FILE), CERTIFICATE)
 }
 
 fn tls_lines(config: &Config) -> Vec<String> {
@@ -117,7 +120,9 @@ fn tls_lines(config: &Config) -> Vec<String> {
             format!("cluster-announce-tls-port {own}"),
         ],
     };
-    lines.extend(["cert", "key", "ca-cert"].map(|it| format!("tls-{it}-file ../{CERTIFICATE}")));
+    lines.extend(
+        ["cert", "key", "ca-cert"].map(|it| format!("tls-{it}-file ../{CERTIFICATE_FILE}")),
+    );
     lines
 }
 
@@ -161,9 +166,10 @@ pub(super) fn text(config: &Config, node: NodeNumber, run: &Shared<'_>) -> Strin
     lines.push(match is_redis_6(config.engine) {
         // It has no switches, and would load any library.
         true => "rename-command MODULE \"\"".to_owned(),
-        false => "enable-debug-command yes".to_owned(),
+        // The clients of users have another address than ours.
+        false => "enable-debug-command local".to_owned(),
     });
-    lines.push(format!("user {USER} on >{USER} ~* &* +@all"));
+    lines.push(format!("user {USER} on >{} ~* &* +@all", run.access.secret));
     lines.extend(modules.iter().map(|it| {
         format!(
             "loadmodule {}",

@@ -20,6 +20,7 @@ mod folder;
 mod host;
 mod kernel;
 mod observer;
+mod programs;
 mod questions;
 mod server_log;
 mod world;
@@ -31,34 +32,42 @@ use std::rc::Rc;
 use redrill_node::{Quirk, SavedState};
 use redrill_process::OneCore;
 
+use super::live::{Conductor, conduct};
+use super::program::Program;
 use super::run::Ended;
 use crate::client::{ClientInput, ConnectionId};
 use crate::director::Director;
 use crate::director::plan::Plan;
-use crate::director::world::{CommandId, Hosts};
+use crate::director::world::{CommandId, Hosts, World};
 use crate::log::evidence::Evidence;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{NodeNumber, Phase};
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
-use crate::machine::network::Network;
+use crate::machine::network::{HostNumber, Network};
 use crate::machine::sockets::{News, Sockets};
 use crate::scenario::Scenario;
 use crate::scenario::servers::{ConfigLine, Servers};
 use access::Access;
 use addresses::AddressBook;
-pub use binary::{ServerError, find_module, find_server};
+pub use binary::{ServerError, find_client, find_module, find_server};
 use clients::{ClientHost, Operator};
-pub use config::ignored_settings;
+pub use config::{CERTIFICATE, ignored_settings};
 use folder::{Folder, RunFolder};
 use host::Host;
-use kernel::ObjectId;
+use kernel::{Kernel, ObjectId, Outside, Tap};
 use observer::History;
+use programs::Programs;
+
+/// How often a conductor and the async programs of users get a turn.
+const TICK_US: u64 = 1_000;
 
 /// Who has a socket.
 #[derive(Clone, Copy, Debug)]
 enum Owner {
-    Node(NodeNumber, ObjectId),
+    Process(HostNumber, ObjectId),
+    /// An async program, whose sockets we look at in each tick.
+    Task,
     Client(usize, ConnectionId),
     Operator(CommandId),
 }
@@ -69,12 +78,34 @@ struct Shared<'a> {
     plan: &'a Plan,
     servers: &'a Servers,
     now_us: u64,
-    sockets: Sockets<Owner>,
-    addresses: AddressBook,
+    net: Net,
     access: Access,
     history: History,
     passwords: Vec<String>,
     recorder: Rc<RefCell<Recorder>>,
+}
+
+struct Net {
+    sockets: Sockets<Owner>,
+    addresses: AddressBook,
+}
+
+impl Net {
+    fn outside<'o>(
+        &'o mut self,
+        now_us: u64,
+        folder: Option<&'o mut Folder>,
+        traffic: &'o mut dyn Tap,
+    ) -> Outside<'o> {
+        let Self { sockets, addresses } = self;
+        Outside {
+            now_us,
+            sockets,
+            addresses,
+            folder,
+            traffic,
+        }
+    }
 }
 
 struct RealWorld<'a> {
@@ -84,29 +115,40 @@ struct RealWorld<'a> {
     /// When each host has to run.
     wakes_us: Vec<u64>,
     clients: Vec<ClientHost>,
+    programs: Programs<'a>,
     operator: Operator,
     /// Why the run cannot continue.
     failure: Option<String>,
 }
 
 /// What the log of this world can show.
-fn evidence(scenario: &Scenario) -> Vec<Evidence> {
+fn evidence(scenario: &Scenario, history: &History) -> Vec<Evidence> {
     // We recognize the data of a node by their latest write, which must still exist.
     let mut configs = (0..scenario.cluster.nodes.len()).map(|node| scenario.config_of(node));
     let evicts = configs.any(|it| {
         it.maxmemory_bytes > 0 && it.get("maxmemory-policy").as_deref() != Some("noeviction")
     });
     let keys_vanish = evicts || scenario.workload.ttl_ms.is_some();
-    let all = Evidence::ALL.iter().copied();
-    all.filter(|it| *it != Evidence::Reasons && !(keys_vanish && *it == Evidence::DataVersions))
-        .collect()
+    let is_missing = |kind: &Evidence| match kind {
+        Evidence::Reasons => true,
+        Evidence::DataVersions => keys_vanish,
+        Evidence::ClientWrites => history.misses_writes,
+        _ => false,
+    };
+    Vec::from_iter(Evidence::ALL.iter().copied().filter(|it| !is_missing(it)))
 }
 
 /// Runs a scenario to its end.
 ///
 /// # Errors
 /// A message that says which server cannot run, and the way out.
-pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Result<Ended, String> {
+pub(crate) fn run(
+    scenario: &Scenario,
+    plan: &Plan,
+    hosts: Hosts,
+    programs: &[Program],
+    mut conductor: Option<&mut dyn Conductor>,
+) -> Result<Ended, String> {
     let servers = scenario
         .servers
         .as_deref()
@@ -121,9 +163,23 @@ pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Result<Ende
             .remark(0, format!("`{name}` is not passed to the server: {why}"));
     }
     let shared = Shared::new(scenario, plan, servers, hosts, Rc::clone(&recorder));
-    let mut world = RealWorld::new(shared, hosts, &folder).map_err(folder_error)?;
+    let programs = Programs::new(&shared, hosts, programs, folder.path(), conductor.is_some());
+    let mut world = RealWorld::new(shared, hosts, programs, &folder).map_err(folder_error)?;
+    let mut tick_us = conductor.as_ref().map_or(u64::MAX, |_| 0);
     while !director.is_done() {
-        world.run_until(director.next_wake_us());
+        world.run_until(director.next_wake_us().min(tick_us));
+        if let Some(conductor) = conductor.as_mut().filter(|_| tick_us <= world.run.now_us) {
+            let address = |node| world.run.net.addresses.of(node);
+            conduct(
+                *conductor,
+                &mut director,
+                (&world, &address),
+                &recorder,
+                tick_us,
+            );
+            world.programs.pass_requests(*conductor, &mut world.run);
+            tick_us += TICK_US;
+        }
         if director.is_due(world.run.now_us) {
             world.prepare_statuses(director.phase());
             director.wake(world.run.now_us, &mut world);
@@ -131,13 +187,14 @@ pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Result<Ende
         }
         world.failure.take().map_or(Ok(()), Err)?;
     }
+    world.programs.finish(&world.run);
     let records = recorder.borrow_mut().take_records();
     let not_formed = director.not_formed().map(str::to_owned);
     Ok(Ended {
         records,
         not_formed,
         scheduled_events: None,
-        evidence: evidence(scenario),
+        evidence: evidence(scenario, &world.run.history),
     })
 }
 
@@ -166,17 +223,23 @@ impl<'a> Shared<'a> {
             .nodes
             .iter()
             .filter_map(|it| Some(it.config.masterauth.as_deref()?.to_owned()));
+        // Later servers know which connections are ours.
+        let hides_debug = scenario.program_clients().next().is_some()
+            && (servers.by_engine.iter()).any(|it| config::is_redis_6(it.1.build.engine));
         Self {
             scenario,
             plan,
             servers,
             now_us: 0,
-            sockets: Sockets::new(Network::of(scenario, &plan.streams)),
-            addresses: AddressBook::new(plan, hosts),
-            access: Access::new(&servers.lines, &plan.logins),
+            net: Net {
+                sockets: Sockets::new(Network::of(scenario, &plan.streams)),
+                addresses: AddressBook::new(plan, hosts),
+            },
+            access: Access::new(servers, &plan.logins, hides_debug),
             history: History::new(plan.nodes.iter().map(|node| node.id)),
             passwords: logins
                 .chain(of_replicas)
+                .chain(servers.secret.clone())
                 .chain(
                     servers
                         .lines
@@ -192,7 +255,12 @@ impl<'a> Shared<'a> {
 }
 
 impl<'a> RealWorld<'a> {
-    fn new(run: Shared<'a>, numbers: Hosts, folder: &RunFolder) -> io::Result<Self> {
+    fn new(
+        run: Shared<'a>,
+        numbers: Hosts,
+        programs: Programs<'a>,
+        folder: &RunFolder,
+    ) -> io::Result<Self> {
         config::write_certificate(folder.path())?;
         let hosts = (0..).zip(&run.plan.nodes).map(|(node, planned)| {
             let disk = HostDisk::new(u64::from(node), run.scenario.disk.fsync, &run.plan.streams);
@@ -217,6 +285,7 @@ impl<'a> RealWorld<'a> {
             run,
             numbers,
             clients: Vec::new(),
+            programs,
             operator: Operator::default(),
             failure: None,
         })
@@ -227,8 +296,9 @@ impl<'a> RealWorld<'a> {
         let of_clients = self.clients.iter().map(|it| it.client.next_wake_us());
         let others = [
             limit_us,
-            self.run.sockets.next_us(),
+            self.run.net.sockets.next_us(),
             self.operator.next_us(),
+            self.programs.next_us(),
         ];
         let next_us = (self
             .wakes_us
@@ -239,7 +309,7 @@ impl<'a> RealWorld<'a> {
         .min();
         let now_us = next_us.unwrap_or(limit_us).max(self.run.now_us);
         self.run.now_us = now_us;
-        self.run.sockets.run_due(now_us);
+        self.run.net.sockets.run_due(now_us);
         self.pass_news();
         for client in self
             .clients
@@ -249,6 +319,9 @@ impl<'a> RealWorld<'a> {
             client.handle(ClientInput::Wake, &mut self.run);
         }
         self.operator.give_up_late_commands(&mut self.run);
+        if let Err(why) = self.programs.run_due(&mut self.run) {
+            self.failure = Some(why);
+        }
         for node in 0..self.numbers.nodes {
             if self.wakes_us[usize::from(node)] <= now_us {
                 self.on_host(node, Host::run);
@@ -258,22 +331,26 @@ impl<'a> RealWorld<'a> {
 
     /// Tells the owners of sockets what has happened to them.
     fn pass_news(&mut self) {
-        while let Some(news) = self.run.sockets.take_news() {
+        while let Some(news) = self.run.net.sockets.take_news() {
             match news {
                 News::Changed(Owner::Client(index, id)) => {
                     self.clients[index].notice(id, &mut self.run)
                 }
                 News::Changed(Owner::Operator(id)) => self.operator.notice(id, &mut self.run),
-                News::Changed(Owner::Node(node, object))
-                | News::Accepted(Owner::Node(node, object), _) => {
-                    let host = &mut self.hosts[usize::from(node)];
-                    host.with_kernel(&mut self.run, |kernel, outside| match news {
+                News::Changed(Owner::Process(number, object))
+                | News::Accepted(Owner::Process(number, object), _) => {
+                    let tell = |kernel: &mut Kernel, outside: &mut Outside<'_>| match news {
                         News::Changed(_) => kernel.notice(object, outside),
                         News::Accepted(_, socket) => kernel.enqueue(object, socket, outside),
-                    });
-                    self.wakes_us[usize::from(node)] = host.next_us(self.run.now_us);
+                    };
+                    let Some(host) = self.hosts.get_mut(usize::from(number)) else {
+                        self.programs.with_kernel(number, &mut self.run, tell);
+                        continue;
+                    };
+                    host.with_kernel(&mut self.run, tell);
+                    self.wakes_us[usize::from(number)] = host.next_us(self.run.now_us);
                 }
-                News::Accepted(..) => {}
+                News::Changed(Owner::Task) | News::Accepted(..) => {}
             }
         }
     }
@@ -304,7 +381,7 @@ impl<'a> RealWorld<'a> {
     fn prepare_statuses(&mut self, phase: Phase) {
         let needs_more =
             phase == Phase::Audit || phase == Phase::Converge && self.run.scenario.has_exam;
-        let needs_keys = phase == Phase::Audit && self.clients.iter().all(|it| it.client.is_idle());
+        let needs_keys = phase == Phase::Audit && self.clients_are_idle();
         for node in 0..self.numbers.nodes {
             if needs_more {
                 self.on_host(node, |host, run| host.observe(true, run));

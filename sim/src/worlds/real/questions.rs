@@ -37,6 +37,14 @@ pub(super) struct Questions<'a, 'o> {
     pub(super) failure: Option<Turn>,
 }
 
+pub(super) struct KeyDescription {
+    /// See [`Questions::value_digests`].
+    pub(super) digest: u64,
+    pub(super) bytes: i64,
+    /// From this time on it may be gone.
+    pub(super) expires_us: u64,
+}
+
 /// Why there is no status.
 pub(super) enum NoStatus {
     Silent,
@@ -123,10 +131,44 @@ impl Questions<'_, '_> {
     ) -> Option<Vec<u64>> {
         let start: [&[u8]; 2] = [b"DEBUG", b"DIGEST-VALUE"];
         let command: Vec<&[u8]> = start.into_iter().chain(keys.map(AsRef::as_ref)).collect();
+        if command.len() == start.len() {
+            return Some(Vec::new());
+        }
         match self.ask(&[command])?.pop()? {
             Reply::Array(digests) => digests.iter().map(digest_in).collect(),
             _ => None,
         }
+    }
+
+    pub(super) fn describe_keys(&mut self, keys: &[&Word]) -> Option<Vec<KeyDescription>> {
+        let commands = keys.iter().flat_map(|key| -> [Vec<&[u8]>; 3] {
+            [
+                vec![b"PTTL", key],
+                vec![b"MEMORY", b"USAGE", key],
+                vec![b"DEBUG", b"DIGEST-VALUE", key],
+            ]
+        });
+        let (replies, now_us) = (self.ask(&Vec::from_iter(commands))?, self.outside.now_us);
+        let each = replies.as_chunks().0.iter().map(|[ttl, bytes, digest]| {
+            Some(KeyDescription {
+                digest: match digest {
+                    Reply::Array(digests) => digest_in(digests.first()?)?,
+                    _ => return None,
+                },
+                bytes: match bytes {
+                    Reply::Integer(bytes) => *bytes,
+                    _ => 0,
+                },
+                expires_us: match ttl {
+                    Reply::Integer(..0) => u64::MAX,
+                    Reply::Integer(ms) => {
+                        now_us.saturating_add((*ms as u64).saturating_sub(2).saturating_mul(1_000))
+                    }
+                    _ => now_us,
+                },
+            })
+        });
+        each.collect()
     }
 
     pub(super) fn keyspace_digest(&mut self) -> Option<u64> {
@@ -163,7 +205,10 @@ impl Questions<'_, '_> {
                 Some(open).filter(|_| connection.late == 0)?
             }
             None => {
-                encode_command(&self.access.renamed(&["AUTH", USER, USER]), &mut bytes);
+                encode_command(
+                    &self.access.renamed(&["AUTH", USER, &self.access.secret]),
+                    &mut bytes,
+                );
                 connection.late = 1;
                 *connection
                     .open

@@ -79,23 +79,22 @@ impl ServerLog {
         }
     }
 
-    /// The end of a message about a server.
     pub(super) fn last_lines(&self) -> String {
-        let printable = |line: &String| {
-            line.chars()
-                .filter(|it| !it.is_control())
-                .take(200)
-                .collect::<String>()
-        };
-        let lines: String = self
-            .last
-            .iter()
-            .map(|line| format!("\n  {}", printable(line)))
-            .collect();
-        match lines.is_empty() {
-            true => "It printed nothing.".to_owned(),
-            false => format!("Its last lines:{lines}"),
-        }
+        last_lines(&self.last)
+    }
+}
+
+/// The end of a message about a process.
+pub(super) fn last_lines(lines: &VecDeque<String>) -> String {
+    let printable =
+        |line: &str| String::from_iter(line.chars().filter(|it| !it.is_control()).take(200));
+    let lines: String = lines
+        .iter()
+        .map(|line| format!("\n  {}", printable(line)))
+        .collect();
+    match lines.is_empty() {
+        true => "It printed nothing.".to_owned(),
+        false => format!("Its last lines:{lines}"),
     }
 }
 

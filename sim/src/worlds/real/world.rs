@@ -11,7 +11,7 @@ use super::{RealWorld, folder_error};
 use crate::client::{Client, Setup, WrittenKey};
 use crate::director::status::NodeStatus;
 use crate::director::world::{CommandId, KeyReply, KeyRequest, World};
-use crate::log::trace::NodeNumber;
+use crate::log::trace::{ClientNumber, NodeNumber};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, Network};
 use crate::scenario::{CrashKind, NodeChange};
@@ -111,7 +111,7 @@ impl World for RealWorld<'_> {
             }
             if change.new_address {
                 host.config.announce_ip = Some(address.ip());
-                run.addresses.change(node, address);
+                run.net.addresses.change(node, address);
             }
             match change.empty_disk {
                 true => host.folder.erase().map_err(folder_error),
@@ -121,7 +121,7 @@ impl World for RealWorld<'_> {
     }
 
     fn start(&mut self, node: NodeNumber) {
-        self.run.sockets.network.set_powered_off(node, false);
+        self.run.net.sockets.network.set_powered_off(node, false);
         self.on_host(node, Host::start);
     }
 
@@ -131,7 +131,7 @@ impl World for RealWorld<'_> {
                 self.on_host(node, Host::record_last_data);
                 return self.on_server(node, |server| server.kernel.terminate());
             }
-            CrashKind::PowerOff => self.run.sockets.lose_power(node, self.run.now_us),
+            CrashKind::PowerOff => self.run.net.sockets.lose_power(node, self.run.now_us),
             CrashKind::Kill => {}
         }
         self.on_host(node, |host, run| host.kill(how, run));
@@ -154,7 +154,7 @@ impl World for RealWorld<'_> {
     }
 
     fn change_network(&mut self, change: &mut dyn FnMut(&mut Network)) {
-        let (sockets, now_us) = (&mut self.run.sockets, self.run.now_us);
+        let (sockets, now_us) = (&mut self.run.net.sockets, self.run.now_us);
         sockets.update_all(now_us);
         change(&mut sockets.network);
         (self.run.recorder.borrow_mut()).contact(now_us, &sockets.network, self.numbers.nodes);
@@ -179,7 +179,7 @@ impl World for RealWorld<'_> {
 
     fn operate(&mut self, id: CommandId, node: NodeNumber, command: CommandLine, timeout_us: u64) {
         let command = self.translate(node, command);
-        let route = (self.numbers.operator(), self.run.addresses.of(node));
+        let route = (self.numbers.operator(), self.run.net.addresses.of(node));
         self.operator
             .send(id, route, command, timeout_us, &mut self.run);
     }
@@ -187,7 +187,8 @@ impl World for RealWorld<'_> {
     fn start_clients(&mut self) {
         let (scenario, plan) = (self.run.scenario, self.run.plan);
         let (addresses, hostnames) = (plan.addresses(), plan.hostnames());
-        for (number, spec) in (0..).zip(&scenario.workload.clients) {
+        let clients = (0..).zip(&scenario.workload.clients);
+        for (number, spec) in clients.filter(|(_, spec)| !spec.is_program) {
             let mut client = Client::new(Setup {
                 number,
                 spec,
@@ -201,9 +202,12 @@ impl World for RealWorld<'_> {
             client.log_in_with(self.run.access.of_clients.clone());
             self.clients.push(ClientHost::new(
                 client,
-                number.into(),
+                self.clients.len(),
                 self.numbers.client(number),
             ));
+        }
+        if let Err(why) = self.programs.start(&self.run) {
+            self.failure = Some(why);
         }
     }
 
@@ -214,7 +218,15 @@ impl World for RealWorld<'_> {
     }
 
     fn clients_are_idle(&self) -> bool {
-        self.clients.iter().all(|it| it.client.is_idle())
+        self.clients.iter().all(|it| it.client.is_idle()) && self.programs.have_ended()
+    }
+
+    fn end_programs(&mut self) {
+        self.programs.end();
+    }
+
+    fn unfinished_programs(&mut self) -> Vec<(ClientNumber, String)> {
+        self.programs.unfinished(&mut self.run)
     }
 
     fn take_written(&mut self) -> Vec<WrittenKey> {

@@ -4,7 +4,6 @@
 //! It is much slower than the event world, but it tests the code that `redrill-server` uses on a
 //! real network. Both worlds must agree on what happens in a drill.
 
-mod client_stream;
 mod clients;
 mod host;
 mod programs;
@@ -31,14 +30,12 @@ use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, Network};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::worlds::built_in;
-use crate::worlds::live::{Conductor, Moment, Order};
-use crate::worlds::program::{ClusterAccess, Program};
+use crate::worlds::live::{Conductor, conduct};
+use crate::worlds::program::Program;
+use crate::worlds::program::host::{self as program_host, ProgramHost};
 use crate::worlds::run::Ended;
-pub use client_stream::{ClientStream, Replies};
 use clients::{Request, RequestQueue, SharedClient};
 use host::{NodeHost, RunContext};
-use programs::ProgramHost;
-pub use programs::connect;
 use socket::AddressBook;
 use tcp_layer::{SharedTcpLayer, TcpLayer};
 use time::TICK_US;
@@ -75,26 +72,14 @@ pub(crate) fn run(
     let mut director = Director::new(scenario, plan, hosts, Rc::clone(&recorder));
     loop {
         if let Some(conductor) = &mut conductor {
-            let orders = conductor.tick(Moment {
-                now_us: world.now_us,
-                phase: director.phase(),
-                address: &|node| {
-                    world
-                        .runs(node)
-                        .then(|| world.address_book.client_address(node))
-                },
-                records: recorder.borrow().records_from(0),
-                state: &|| director.state(&world),
-                is_healthy: &|| director.find_problem(&world).is_none(),
-            });
-            for order in orders {
-                match order {
-                    Order::Run(step) => director.add_step(world.now_us, *step),
-                    Order::Undo(step) => director.end_step(world.now_us, step),
-                    Order::Abort => director.stop(world.now_us, "it was aborted".to_owned()),
-                    Order::End => director.end_drill(world.now_us),
-                }
-            }
+            let address = |node| world.address_book.client_address(node);
+            conduct(
+                *conductor,
+                &mut director,
+                (&world, &address),
+                &recorder,
+                world.now_us,
+            );
         }
         if director.is_due(world.now_us) {
             director.wake(world.now_us, &mut world);
@@ -107,7 +92,7 @@ pub(crate) fn run(
         world.note_pauses();
     }
     world.tcp_layer.borrow_mut().end();
-    programs::record_panics(world.now_us, &world.programs);
+    program_host::record_panics(world.now_us, &world.programs);
     let ended = Ended {
         not_formed: director.not_formed().map(str::to_owned),
         records: recorder.borrow_mut().take_records(),
@@ -115,7 +100,7 @@ pub(crate) fn run(
         scheduled_events: None,
     };
     drop((director, world, sim));
-    programs::clear();
+    program_host::clear();
     Ok(ended)
 }
 
@@ -182,13 +167,14 @@ impl<'a> TurmoilWorld<'a> {
             });
             nodes.push(host);
         }
-        let programs = program_hosts(scenario, plan, hosts, programs);
-        for host in &programs {
+        let programs = ProgramHost::all(scenario, plan, programs);
+        for (host, kernel) in programs.iter().zip(outside + 1..) {
             let (host, run) = (Rc::clone(host), run.clone());
-            sim.host(format!("client-{}", host.kernel()), move || {
+            let numbers = (hosts.client(host.client), kernel);
+            sim.host(format!("client-{kernel}"), move || {
                 let (host, run) = (Rc::clone(&host), run.clone());
                 async move {
-                    programs::run_program_host(host, run).await;
+                    programs::run_host(host, numbers, run).await;
                     Ok(())
                 }
             });
@@ -417,10 +403,10 @@ impl World for TurmoilWorld<'_> {
     }
 
     fn unfinished_programs(&mut self) -> Vec<(ClientNumber, String)> {
-        let name = |node: NodeNumber| self.scenario.cluster.nodes[usize::from(node)].name.clone();
+        let nodes = &self.scenario.cluster.nodes;
         let programs = self.programs.iter();
         programs
-            .filter_map(|program| program.unfinished(self.now_us, name))
+            .filter_map(|program| program.unfinished(self.now_us, nodes))
             .collect()
     }
 
@@ -430,33 +416,6 @@ impl World for TurmoilWorld<'_> {
             .flat_map(|client| client.state.borrow_mut().take_written())
             .collect()
     }
-}
-
-fn program_hosts(
-    scenario: &Scenario,
-    plan: &Plan,
-    hosts: Hosts,
-    programs: &[Program],
-) -> Vec<Rc<ProgramHost>> {
-    let addresses: Vec<SocketAddr> = plan.nodes.iter().map(|node| node.address).collect();
-    let clients = (0..).zip(&scenario.workload.clients);
-    let clients = clients.filter(|(_, spec)| spec.is_program);
-    // The kernels after those of the nodes and of the host `outside`.
-    let kernels = usize::from(hosts.nodes) + 1..;
-    let programs = clients.zip(programs).zip(kernels);
-    let programs = programs.map(|(((client, _), program), kernel)| {
-        let (password, seed) = (scenario.config.requirepass.as_deref(), plan.streams.seed());
-        let cluster = ClusterAccess::new(addresses.clone(), password, plan.epoch_ms, seed);
-        let host = hosts.client(client);
-        Rc::new(ProgramHost::new(
-            client,
-            program.clone(),
-            cluster,
-            host,
-            kernel,
-        ))
-    });
-    programs.collect()
 }
 
 fn addresses(client: SocketAddr, bus_port: u16) -> [SocketAddr; 2] {

@@ -3,7 +3,7 @@
 mod records;
 
 use redrill_node::{Config, KeyspaceChange, SavedState};
-use redrill_process::Start;
+use redrill_process::Launch;
 
 use super::folder::{Folder, STATE_FILE};
 use super::kernel::{Boot, Kernel, Outside};
@@ -80,19 +80,14 @@ impl Host {
         let mut config = self.config.clone();
         config.set_engine(server.build.engine);
         let text = config::text(&config, self.node, run);
-        let start = Start {
-            program: &server.path,
-            arguments: &["-"],
-            input: text.as_bytes(),
-            folder: &self.folder.path,
-        };
+        let launch = Launch::server(&server.path, "-", &self.folder.path);
         let seed = run.plan.node_seed(self.node, self.starts).0;
         let boot = Boot {
             now_us: run.now_us,
             wall_ms: self.clock.at(0).wall.0,
             seed: xxhash_rust::xxh3::xxh3_64(&seed),
         };
-        let kernel = Kernel::start(self.node, start, boot);
+        let kernel = Kernel::start(self.node, &launch, text.as_bytes(), boot);
         let kernel =
             kernel.map_err(|error| format!("cannot start {}: {error}", server.path.display()))?;
         let content = self.folder.disk.read(STATE_FILE);
@@ -147,6 +142,7 @@ impl Host {
         server
             .observer
             .listen(&mut server.traffic, &run.access, run.now_us);
+        run.history.misses_writes |= server.traffic.has_encrypted_program;
         let should_ask =
             server.kernel.can_be_asked() && server.observer.should_ask(server.kernel.take_timers());
         self.record_log(run);
@@ -242,18 +238,10 @@ impl Host {
         work: impl FnOnce(&mut Kernel, &mut Outside<'_>) -> T,
     ) -> Option<T> {
         let server = self.server.as_mut()?;
-        let (now_us, sockets, addresses) = (run.now_us, &mut run.sockets, &run.addresses);
-        let (folder, traffic) = (&mut self.folder, &mut server.traffic);
-        Some(work(
-            &mut server.kernel,
-            &mut Outside {
-                now_us,
-                sockets,
-                addresses,
-                folder,
-                traffic,
-            },
-        ))
+        let mut outside = run
+            .net
+            .outside(run.now_us, Some(&mut self.folder), &mut server.traffic);
+        Some(work(&mut server.kernel, &mut outside))
     }
 
     pub(super) fn ask<T>(
@@ -264,20 +252,15 @@ impl Host {
         let Some(server) = &mut self.server else {
             return Ok(None);
         };
-        let (now_us, sockets, addresses) = (run.now_us, &mut run.sockets, &run.addresses);
-        let (folder, traffic) = (&mut self.folder, &mut server.traffic);
+        let port = run.net.addresses.plain_port(self.node);
         let mut questions = Questions {
             kernel: &mut server.kernel,
-            outside: &mut Outside {
-                now_us,
-                sockets,
-                addresses,
-                folder,
-                traffic,
-            },
+            outside: &mut run
+                .net
+                .outside(run.now_us, Some(&mut self.folder), &mut server.traffic),
             connections: &mut server.connections,
             access: &run.access,
-            port: run.addresses.plain_port(self.node),
+            port,
             failure: None,
         };
         let result = work(&mut questions, &mut server.observer, &mut run.history);

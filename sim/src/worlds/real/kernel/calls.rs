@@ -1,11 +1,16 @@
 //! Passes each call of the shim to the code that answers it.
 
-use redrill_process::shim::{Call, NO_DEADLINE, Request};
+use std::sync::atomic::Ordering::Relaxed;
+
+use redrill_process::Role;
+use redrill_process::shim::{Call, NO_DEADLINE, Refusal, Request};
 
 use super::errno::{EAGAIN, EINTR, EINVAL, ETIMEDOUT};
 use super::tasks::MAIN;
-use super::{Kernel, Outside, ns};
-use crate::worlds::real::observer::Layer;
+use super::{Kernel, Layer, Outside, ns};
+
+/// What each call of a program takes. Otherwise a loop of calls that do not wait would stop the clock.
+const CALL_OF_PROGRAM_NS: i64 = 5_000;
 
 /// How long a call keeps the event loop busy. Redis 7.0.15 needs 12 µs to read a request and write the reply, and 50 µs
 /// to accept a connection and close it.
@@ -43,13 +48,18 @@ impl Kernel {
         let (Some(pid), object) = (self.tasks.get(task).map(|it| it.pid), first as usize) else {
             return;
         };
-        if task == MAIN {
+        if self.role == Role::Program {
+            self.process
+                .shared()
+                .now_ns
+                .fetch_add(CALL_OF_PROGRAM_NS, Relaxed);
+        } else if task == MAIN {
             self.spend(work_ns(call));
         }
         match call {
             Call::Bind => self.bind(object, bytes),
             Call::NoDelay => self.set_nodelay(object, second != 0, outside),
-            Call::Shutdown => self.shut_down(object, outside),
+            Call::Shutdown => self.shut_down(object, second != 0, outside),
             Call::Close => self.close(pid, object, outside),
             Call::DidRead => self.consume(object, second as usize, outside),
             Call::DidWrite => _ = self.write(object, bytes, true, outside),
@@ -63,19 +73,34 @@ impl Kernel {
             Call::Cancel => self.cancel(pid, first as usize),
             Call::Forked => self.forked(first as usize, second, outside),
             Call::Exit => self.end_member(pid, outside),
-            Call::StateClosed => outside.folder.read_state(),
+            Call::Signal => self.signal(pid, object, second as u32),
+            Call::Refused if first == Refusal::UnixSocket as i64 => {
+                self.refuse("open a Unix socket".to_owned());
+            }
+            Call::Refused => {
+                let name = bytes
+                    .rsplit(|byte| *byte == b'/')
+                    .next()
+                    .unwrap_or_default();
+                self.refuse(format!("start `{}`", String::from_utf8_lossy(name)));
+            }
+            Call::StateClosed => outside.folder.iter_mut().for_each(|it| it.read_state()),
             Call::Logged => self.has_logged = true,
             _ => self.begin_waiting(task, request, outside),
         }
     }
 
     fn begin_waiting(&mut self, task: usize, request: Request<'_>, outside: &mut Outside<'_>) {
-        let [first, second, ..] = request.numbers;
+        let [first, second, _, fourth] = request.numbers;
         let deadline_ns = match request.call {
             Call::Sleep | Call::Poll => first,
             Call::Wait => second,
-            Call::EpollWait => self.deadline_of_epoll(second, request.numbers[3] != 0),
-            Call::Sync => self.now_ns() + ns(outside.folder.disk.sync_time_us(outside.now_us)),
+            Call::Read | Call::Peek | Call::Write if second != 0 => fourth,
+            Call::EpollWait => self.deadline_of_epoll(second, fourth != 0),
+            Call::Sync => {
+                let disk = outside.folder.as_mut().map(|it| &mut it.disk);
+                self.now_ns() + ns(disk.map_or(0, |it| it.sync_time_us(outside.now_us)))
+            }
             Call::AwaitSync => {
                 let mut tasks = self.tasks.iter();
                 let sync =
@@ -101,6 +126,8 @@ impl Kernel {
         let result = match call {
             Call::Compute => 0,
             Call::Contend => return (self.progress > waiting.progress).then_some(0),
+            // A new child waits without an address.
+            Call::Wait if is_interrupted && first != 0 => return Some(EINTR),
             Call::Wait => return is_due.then_some(ETIMEDOUT),
             Call::AwaitSync => return is_due.then_some(0),
             Call::Sync => return is_due.then(|| self.end_sync(pid, first as i32, outside)),
@@ -117,6 +144,7 @@ impl Kernel {
             Call::WaitChild => self.wait_for_child(first, blocks),
             Call::Kill => self.kill_child(first as u32, second as u32, outside),
             Call::Read => self.read(object, third as usize, outside),
+            Call::Peek => self.peek(object, third as usize, outside),
             Call::Accept => self.accept(pid, object, outside),
             _ => {
                 let bytes = std::mem::take(&mut self.tasks[task].bytes);
@@ -125,7 +153,8 @@ impl Kernel {
                 result
             }
         };
-        let may_block = blocks || matches!(call, Call::Sleep | Call::EpollWait | Call::Poll);
+        let may_block =
+            blocks && !is_due || matches!(call, Call::Sleep | Call::EpollWait | Call::Poll);
         match result == EAGAIN && may_block {
             true => is_interrupted.then_some(EINTR),
             false => Some(result),
@@ -158,9 +187,17 @@ impl Kernel {
     }
 
     fn end_sync(&mut self, pid: u32, fd: i32, outside: &mut Outside<'_>) -> i64 {
-        outside
-            .folder
-            .synced(&self.process.file_of(self.real_pid(pid), fd));
+        if let Some(folder) = &mut outside.folder {
+            folder.synced(&self.process.file_of(self.real_pid(pid), fd));
+        }
         0
+    }
+
+    /// `what` follows "it tried to".
+    pub(super) fn refuse(&mut self, what: String) {
+        const MOST: usize = 3;
+        if self.refused.len() < MOST {
+            self.refused.insert(what);
+        }
     }
 }

@@ -14,12 +14,13 @@ pub(super) const EPIPE: i64 = -32;
 pub(super) const EISCONN: i64 = -106;
 pub(super) const ENOTCONN: i64 = -107;
 pub(super) const ETIMEDOUT: i64 = -110;
+pub(super) const ECONNREFUSED: i64 = -111;
 pub(super) const EALREADY: i64 = -114;
 pub(super) const EINPROGRESS: i64 = -115;
 
 pub(super) const fn of(error: SocketError) -> i64 {
     match error {
-        SocketError::Refused => -111,
+        SocketError::Refused => ECONNREFUSED,
         SocketError::Broken(ConnectionError::Reset) => -104,
         SocketError::Broken(ConnectionError::TimedOut) => ETIMEDOUT,
     }

@@ -1,4 +1,4 @@
-//! The kernel of a host with a real server: it answers the calls of the shim.
+//! The kernel of a host with a real server or a client's program: it answers the calls of the shim.
 //!
 //! Each thread and each forked child is a task, which always waits for the result of one call. We try that call again
 //! whenever something has changed, and give the task the turn as soon as it has a result. So the order in which tasks run
@@ -6,29 +6,34 @@
 
 mod calls;
 mod errno;
+mod local;
 mod network;
 mod objects;
 mod private;
 mod readiness;
 mod tasks;
 
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 
 use redrill_process::shim::{Call, NO_DEADLINE, Requests};
-use redrill_process::{Ended, Process, Start, Turn};
+use redrill_process::{Ended, Launch, Process, Role, Turn};
 use slab::Slab;
 
 use super::Owner;
 use super::addresses::AddressBook;
 use super::folder::Folder;
-use super::observer::Traffic;
-use crate::log::trace::NodeNumber;
+use crate::client::observed::ClosedBy;
+use crate::machine::network::{HostNumber, Route};
 use crate::machine::sockets::Sockets;
 use crate::machine::tcp::NEVER;
 pub(super) use objects::ObjectId;
 use objects::Objects;
 pub(super) use private::PrivateConnection;
+pub(super) use tasks::SIGTERM;
 use tasks::{MAIN, Member, Task};
 
 /// A host's clock may run this far ahead of the others before they must catch up.
@@ -36,12 +41,13 @@ const AHEAD_NS: i64 = 1_000_000;
 
 pub(super) struct Kernel {
     process: Process,
-    node: NodeNumber,
+    host: HostNumber,
+    role: Role,
     tasks: Slab<Task>,
     /// The server and its children.
     members: Vec<Member>,
     objects: Objects,
-    /// The task that ran last. It continues if it can, as on a real core.
+    /// The task that ran last. In a server it continues if it can, as on a real core.
     last: usize,
     /// Counts the turns after which a lock may be free.
     progress: u64,
@@ -53,6 +59,9 @@ pub(super) struct Kernel {
     was_blocked: bool,
     pub(super) has_logged: bool,
     pub(super) ended: Option<Ended>,
+    /// What the process has tried, and cannot do in a simulation.
+    pub(super) refused: BTreeSet<String>,
+    control: local::Control,
     /// Buffers that each turn reuses.
     requests: Vec<u8>,
     reply: Vec<u8>,
@@ -63,8 +72,30 @@ pub(super) struct Outside<'a> {
     pub(super) now_us: u64,
     pub(super) sockets: &'a mut Sockets<Owner>,
     pub(super) addresses: &'a AddressBook,
-    pub(super) folder: &'a mut Folder,
-    pub(super) traffic: &'a mut Traffic,
+    /// `None` for a client's program.
+    pub(super) folder: Option<&'a mut Folder>,
+    pub(super) traffic: &'a mut dyn Tap,
+}
+
+/// Hears what a process reads from the network and writes to it.
+pub(super) trait Tap {
+    fn opened(&mut self, object: ObjectId, route: Route, peer: SocketAddr, is_own: bool);
+    fn read(&mut self, object: ObjectId, layer: Layer, bytes: &[u8], now_us: u64);
+    fn wrote(&mut self, object: ObjectId, layer: Layer, bytes: &[u8]);
+    fn closed(&mut self, object: ObjectId, by: ClosedBy);
+
+    /// The bytes that are sent for those that the process writes. They have the same length.
+    fn rewritten<'b>(&mut self, bytes: &'b [u8]) -> Cow<'b, [u8]> {
+        Cow::Borrowed(bytes)
+    }
+}
+
+/// Where we have heard some bytes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Layer {
+    Socket,
+    /// Above OpenSSL.
+    Tls,
 }
 
 /// What the main thread does while the host waits.
@@ -92,9 +123,14 @@ pub(super) struct Boot {
 
 impl Kernel {
     /// Starts a process, and lets it run until the shim has made its first call.
-    pub(super) fn start(node: NodeNumber, start: Start<'_>, boot: Boot) -> io::Result<Self> {
+    pub(super) fn start(
+        host: HostNumber,
+        launch: &Launch,
+        input: &[u8],
+        boot: Boot,
+    ) -> io::Result<Self> {
         let pid = 100 + (boot.seed % 30_000) as u32;
-        let process = Process::start(start, |shared| {
+        let process = Process::start(launch, input, |shared| {
             shared.pid.store(pid, Relaxed);
             shared.random.store(boot.seed, Relaxed);
             shared.now_ns.store(ns(boot.now_us), Relaxed);
@@ -104,14 +140,17 @@ impl Kernel {
                 .store(boot.wall_ms.saturating_mul(1_000_000), Relaxed);
         })?;
         Ok(Self {
-            node,
+            host,
+            role: launch.role,
+            refused: BTreeSet::new(),
+            control: local::Control::default(),
             tasks: Slab::from_iter([(MAIN, Task::running(pid))]),
             members: vec![Member::new(pid, process.id())],
             objects: Objects::default(),
             last: MAIN,
             progress: 0,
             next_pid: pid + 1,
-            waits: readiness::Waits::default(),
+            waits: readiness::Waits::of_new_process(),
             is_asking: false,
             was_blocked: false,
             has_logged: false,
@@ -129,9 +168,8 @@ impl Kernel {
     /// If a task spins or hangs.
     pub(super) fn run(&mut self, outside: &mut Outside<'_>) -> Result<(), Turn> {
         let (shared, now_ns) = (self.process.shared(), ns(outside.now_us));
-        shared
-            .disk_is_full
-            .store(outside.folder.disk.is_full().into(), Relaxed);
+        let is_full = outside.folder.as_ref().is_some_and(|it| it.disk.is_full());
+        shared.disk_is_full.store(is_full.into(), Relaxed);
         if !self.is_asking {
             shared.now_ns.fetch_max(now_ns, Relaxed);
             shared.turn_ends_ns.store(now_ns + AHEAD_NS, Relaxed);
@@ -207,13 +245,14 @@ impl Kernel {
 
     /// Gives the turn to the first task whose call has a result.
     fn resume_one(&mut self, outside: &mut Outside<'_>) -> Option<usize> {
+        let (last, count) = (self.last, self.tasks.capacity());
         let (first, others) = match self.is_asking {
-            true => (MAIN, 0..0),
-            false => (self.last, 0..self.tasks.capacity()),
+            true => (MAIN..MAIN + 1, 0..0),
+            // Its threads take turns, because one may wait for another in a loop.
+            false if self.role == Role::Program => (last + 1..count, 0..count),
+            false => (last..last + 1, 0..count),
         };
-        let mut tasks = [first]
-            .into_iter()
-            .chain(others.filter(|task| *task != first));
+        let mut tasks = first.clone().chain(others.filter(|it| !first.contains(it)));
         let resumed = tasks.find(|task| self.resume(*task, outside));
         if !self.is_asking {
             self.waits.may_continue =

@@ -4,13 +4,16 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::errno::{self, EAGAIN, EALREADY, EINPROGRESS, EINVAL, EISCONN, ENOTCONN};
 use super::objects::{Object, PipeEnd};
-use super::{Kernel, ObjectId, Outside};
+use super::{Kernel, Layer, ObjectId, Outside};
+use crate::client::observed::ClosedBy;
 use crate::machine::sockets::SocketId;
 use crate::worlds::real::Owner;
-use crate::worlds::real::observer::Layer;
 
 const AF_INET: u16 = 2;
 const AF_INET6: u16 = 10;
+
+/// For a socket that asks for any port.
+const FIRST_FREE_PORT: u16 = 32_768;
 
 impl Kernel {
     /// A socket of the host has changed.
@@ -33,12 +36,12 @@ impl Kernel {
         };
         outside
             .sockets
-            .adopt(socket, Owner::Node(self.node, object));
+            .adopt(socket, Owner::Process(self.host, object));
         let (route, peer) = (
             outside.sockets.route(socket),
             outside.sockets.get(socket).peer,
         );
-        outside.traffic.opened(object, route.port, peer, false);
+        outside.traffic.opened(object, route, peer, false);
         self.allow_shortcut(object, socket, outside);
         match self.objects.get_mut(listener) {
             Some(Object::Listener { waiting, .. }) => waiting.push_back(object),
@@ -55,7 +58,8 @@ impl Kernel {
 
     pub(super) fn bind(&mut self, object: ObjectId, address: &[u8]) {
         if let Some(Object::Fresh { port, .. }) = self.objects.get_mut(object) {
-            *port = decode(address).map_or(0, |address| address.port());
+            let asked = decode(address).map(|it| it.port()).filter(|it| *it != 0);
+            *port = asked.unwrap_or(FIRST_FREE_PORT + object as u16);
         }
     }
 
@@ -67,7 +71,7 @@ impl Kernel {
         *socket = Object::Listener { port, waiting };
         outside
             .sockets
-            .listen(self.node, port, Owner::Node(self.node, object));
+            .listen(self.host, port, Owner::Process(self.host, object));
         0
     }
 
@@ -93,18 +97,22 @@ impl Kernel {
         blocks: bool,
         outside: &mut Outside<'_>,
     ) -> i64 {
-        match (self.objects.get_mut(object), decode(address)) {
+        let to = decode(address);
+        if let Some(result) = to.and_then(|to| self.connect_locally(object, to, outside)) {
+            return result;
+        }
+        match (self.objects.get_mut(object), to) {
             (Some(fresh @ &mut Object::Fresh { nodelay, .. }), Some(to)) => {
                 let (route, from) = (
-                    outside.addresses.route(self.node, to),
-                    outside.addresses.of(self.node).ip(),
+                    outside.addresses.route(self.host, to),
+                    outside.addresses.ip_of(self.host),
                 );
-                let owner = Owner::Node(self.node, object);
+                let owner = Owner::Process(self.host, object);
                 let socket = outside
                     .sockets
                     .connect(owner, route, (from, to), outside.now_us);
                 outside.sockets.set_nodelay(socket, nodelay, outside.now_us);
-                outside.traffic.opened(object, route.port, to, true);
+                outside.traffic.opened(object, route, to, true);
                 *fresh = Object::Stream(socket);
                 if blocks { EAGAIN } else { EINPROGRESS }
             }
@@ -162,12 +170,14 @@ impl Kernel {
         }
     }
 
-    /// Closes the connection for all processes. What remains is like a pipe without a writer.
-    pub(super) fn shut_down(&mut self, object: ObjectId, outside: &mut Outside<'_>) {
+    /// Unless it still reads, this closes the connection for all processes. What remains is like a pipe without a writer.
+    pub(super) fn shut_down(&mut self, object: ObjectId, reads: bool, outside: &mut Outside<'_>) {
         if let Some(stream @ &mut Object::Stream(socket)) = self.objects.get_mut(object) {
+            if reads {
+                return outside.sockets.shut_down(socket, outside.now_us);
+            }
             *stream = Object::Pipe(PipeEnd::default());
-            outside.sockets.close(socket, outside.now_us);
-            outside.traffic.closed(object);
+            outside.close(object, socket);
             self.set_writable(object, false);
             self.touch(object);
         }
@@ -185,7 +195,8 @@ impl Kernel {
                 socket if socket.is_connected => socket.peer,
                 _ => return ENOTCONN,
             },
-            Some(Object::Listener { port, .. }) => {
+            Some(Object::Fresh { .. }) if of_peer => return ENOTCONN,
+            Some(Object::Listener { port, .. } | Object::Fresh { port, .. }) => {
                 SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), *port)
             }
             _ => SocketAddr::new(Ipv4Addr::LOCALHOST.into(), 1),
@@ -205,7 +216,11 @@ impl Kernel {
     }
 
     pub(super) fn resolve(&mut self, name: &[u8], outside: &Outside<'_>) -> i64 {
-        let ip = outside.addresses.resolve(&String::from_utf8_lossy(name));
+        let name = String::from_utf8_lossy(name);
+        let ip = outside.addresses.resolve(&name);
+        if ip.is_none() && name.parse::<IpAddr>().is_err() {
+            self.refuse(format!("look up {name}"));
+        }
         ip.map_or(EINVAL, |ip| {
             self.reply.extend(ip.to_string().bytes());
             0
@@ -221,11 +236,23 @@ impl Kernel {
     }
 }
 
+impl Outside<'_> {
+    pub(super) fn close(&mut self, object: ObjectId, socket: SocketId) {
+        let end = self.sockets.get(socket);
+        let by = match end.is_at_end || end.error.is_some() {
+            true => ClosedBy::Peer,
+            false => ClosedBy::Client,
+        };
+        self.sockets.close(socket, self.now_us);
+        self.traffic.closed(object, by);
+    }
+}
+
 /// Reads a `sockaddr_in` or a `sockaddr_in6`.
 fn decode(bytes: &[u8]) -> Option<SocketAddr> {
     let ip = match u16::from_ne_bytes(*bytes.first_chunk()?) {
         AF_INET => IpAddr::from(*bytes.get(4..)?.first_chunk::<4>()?),
-        AF_INET6 => IpAddr::from(*bytes.get(8..)?.first_chunk::<16>()?),
+        AF_INET6 => IpAddr::from(*bytes.get(8..)?.first_chunk::<16>()?).to_canonical(),
         _ => return None,
     };
     Some(SocketAddr::new(

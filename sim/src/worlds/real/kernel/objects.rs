@@ -9,9 +9,8 @@ use slab::Slab;
 
 use super::errno::{self, EAGAIN, EBADF, EMFILE, EPIPE};
 use super::readiness::Epoll;
-use super::{Kernel, Outside};
+use super::{Kernel, Layer, Outside};
 use crate::machine::sockets::SocketId;
-use crate::worlds::real::observer::Layer;
 
 pub(in crate::worlds::real) type ObjectId = usize;
 
@@ -87,6 +86,11 @@ impl Objects {
         Some(ends)
     }
 
+    pub(super) fn listener_at(&self, wanted: u16) -> Option<ObjectId> {
+        let is_it = |it: &Object| matches!(it, Object::Listener { port, .. } if *port == wanted);
+        self.all.iter().find(|it| is_it(it.1)).map(|it| it.0)
+    }
+
     pub(super) fn pipe_end(&mut self, object: ObjectId) -> Option<&mut PipeEnd> {
         match self.all.get_mut(object) {
             Some(Object::Pipe(end)) => Some(end),
@@ -132,12 +136,9 @@ impl Kernel {
         self.forget_watches(object);
         self.set_writable(object, false);
         match self.objects.all.try_remove(object) {
-            Some(Object::Stream(socket)) => {
-                outside.sockets.close(socket, outside.now_us);
-                outside.traffic.closed(object);
-            }
+            Some(Object::Stream(socket)) => outside.close(object, socket),
             Some(Object::Listener { port, waiting }) => {
-                outside.sockets.stop_listening(self.node, port);
+                outside.sockets.stop_listening(self.host, port);
                 waiting.into_iter().for_each(|it| self.destroy(it, outside));
             }
             Some(Object::Pipe(PipeEnd {
@@ -180,19 +181,21 @@ impl Kernel {
                 8
             };
         }
+        let result = self.peek(object, most, outside);
+        if result > 0 {
+            self.consume(object, result as usize, outside);
+        }
+        result
+    }
+
+    pub(super) fn peek(&mut self, object: ObjectId, most: usize, outside: &Outside<'_>) -> i64 {
         let mut reply = std::mem::take(&mut self.reply);
         let count = self.readable(object, outside).map(|bytes| {
             reply.extend_from_slice(&bytes[..bytes.len().min(most).min(Buffer::CAPACITY)]);
-            reply.len()
+            reply.len() as i64
         });
         self.reply = reply;
-        count.map_or_else(
-            |result| result,
-            |count| {
-                self.consume(object, count, outside);
-                count as i64
-            },
-        )
+        count.unwrap_or_else(|result| result)
     }
 
     /// The process has read this many bytes.

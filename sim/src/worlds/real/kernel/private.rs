@@ -23,8 +23,7 @@ impl Kernel {
         &mut self,
         to: u16,
     ) -> Option<PrivateConnection> {
-        let is_listener = |it: &ObjectId| matches!(self.objects.get(*it), Some(Object::Listener { port, .. }) if *port == to);
-        let listener = self.objects.ids().into_iter().find(is_listener)?;
+        let listener = self.objects.listener_at(to)?;
         let [ours, theirs] = self.objects.insert_pipe(true)?;
         if let Some(Object::Listener { waiting, .. }) = self.objects.get_mut(listener) {
             waiting.push_back(theirs);

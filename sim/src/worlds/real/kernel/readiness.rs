@@ -21,6 +21,9 @@ const IN: u32 = 0x1;
 const OUT: u32 = 0x4;
 const ERROR: u32 = 0x8;
 const HANGUP: u32 = 0x10;
+const READ_HANGUP: u32 = 0x2000;
+const ONE_SHOT: u32 = 1 << 30;
+const EDGE_TRIGGERED: u32 = 1 << 31;
 
 /// A timeout ends this much later. Then two runs of a server's cron are as far apart as on real hosts.
 const LATE_NS: i64 = ns(CRON_TAKES_US as u64);
@@ -49,6 +52,15 @@ pub(super) struct Waits {
     has_run_timers: bool,
     /// How long the last `epoll_wait` without a timeout took.
     poll_ns: i64,
+}
+
+impl Waits {
+    pub(super) fn of_new_process() -> Self {
+        Self {
+            may_continue: true,
+            ..Self::default()
+        }
+    }
 }
 
 impl Kernel {
@@ -178,7 +190,11 @@ impl Kernel {
                 self.offer(object, outside);
                 reported += 1;
             }
-            again.extend((events != 0 || self.waits.flushed.contains(&object)).then_some(object));
+            if events != 0 && wanted & ONE_SHOT != 0 {
+                epoll.watches.remove(&object);
+            }
+            let stays = events != 0 && wanted & EDGE_TRIGGERED == 0;
+            again.extend((stays || self.waits.flushed.contains(&object)).then_some(object));
             false
         });
         epoll.ready.extend(again);
@@ -253,6 +269,7 @@ impl Kernel {
             Some(Object::Stream(socket)) => {
                 let socket = outside.sockets.get(*socket);
                 when(!socket.received.is_empty() || socket.is_at_end, IN)
+                    | when(socket.is_at_end, READ_HANGUP)
                     | when(socket.is_connected && !socket.is_full, OUT)
                     | when(socket.error.is_some(), IN | OUT | ERROR | HANGUP)
             }
@@ -261,7 +278,7 @@ impl Kernel {
                 let is_full = matches!(other, Some(Object::Pipe(it)) if !it.is_private && it.received.len() + 4096 > PIPE_BYTES);
                 when(!end.received.is_empty(), IN)
                     | when(!is_full, OUT)
-                    | when(other.is_none(), HANGUP)
+                    | when(other.is_none(), HANGUP | READ_HANGUP)
             }
             Some(Object::Listener { waiting, .. }) => when(!waiting.is_empty(), IN),
             Some(Object::Counter(value)) => when(*value > 0, IN) | OUT,

@@ -11,7 +11,7 @@ use super::{Kernel, ObjectId, Outside};
 pub(super) const MAIN: usize = 0;
 
 const SIGKILL: u32 = 9;
-const SIGTERM: u32 = 15;
+pub(in crate::worlds::real) const SIGTERM: u32 = 15;
 
 pub(super) struct Task {
     /// The simulated id of its process.
@@ -120,6 +120,12 @@ impl Kernel {
     pub(super) fn cancel(&mut self, pid: u32, task: usize) {
         if self.tasks.get(task).is_some_and(|it| it.pid == pid) {
             self.tasks.remove(task);
+        }
+    }
+
+    pub(super) fn signal(&mut self, pid: u32, task: usize, signal: u32) {
+        if let Some(task) = self.tasks.get_mut(task).filter(|it| it.pid == pid) {
+            task.signal = signal;
         }
     }
 

@@ -34,6 +34,7 @@ impl Observer {
             };
             self.facts.extend(fact);
         }
+        self.record_served(history, questions);
         for (write, replicas) in self.waits.drain(..) {
             let offset = history.offset_of(self.node, write);
             self.facts
@@ -76,6 +77,7 @@ impl Observer {
         };
         if is_released && keys == 0 && (self.copies > 0 || myself.slots.is_empty()) {
             self.record_deletion(myself.slots.is_empty());
+            history.begin_line(self.node, 0);
         }
         let has_lost_slots = before.is_some_and(|it| it.slots.len() > myself.slots.len());
         if has_lost_slots && is_master(myself) && keys < self.keys && self.commands.is_empty() {
@@ -101,10 +103,10 @@ impl Observer {
     pub(in crate::worlds::real) fn record_version(
         &mut self,
         why: KeyspaceChange,
-        history: &History,
+        history: &mut History,
         questions: &mut Questions<'_, '_>,
     ) {
-        let version = history.version_of(self.node, questions);
+        let version = history.version_after(why, self.node, questions);
         self.facts
             .extend(version.map(|version| Fact::Keyspace { version, why }));
     }

@@ -14,6 +14,7 @@ mod explanations;
 mod failures;
 mod history;
 mod packets;
+mod programs;
 mod table;
 mod traffic;
 
@@ -35,13 +36,16 @@ pub(super) use history::History;
 use packets::Packets;
 use table::{Table, is_master};
 use traffic::Heard;
-pub(super) use traffic::{Layer, Traffic, is};
+pub(super) use traffic::{Traffic, is};
 
 /// We ask at least this often, in case something has changed without any sign.
 const SEEN_WITHIN_US: u64 = 5_000_000;
 
 /// The commands of clients, which change nothing that we ask for.
-const ORDINARY: [&[&str]; 7] = [
+const ORDINARY: [&[&str]; 10] = [
+    &["PING"],
+    &["HELLO"],
+    &["CLIENT", "SETINFO"],
     &["SET"],
     &["GET"],
     &["WAIT"],
@@ -88,6 +92,8 @@ pub(super) struct Observer {
     // Since its last answer:
     commands: Vec<CommandLine>,
     executed: Vec<(CommandLine, Reply)>,
+    /// The same for the clients of users, without what only reads.
+    served: Vec<CommandLine>,
     /// The answers to `WAIT`, each with the write that it was about.
     waits: Vec<(u64, u16)>,
     requests_for_votes: Vec<Message>,
@@ -189,6 +195,7 @@ impl Observer {
                 }),
                 Heard::Asked(command) => self.asked(access.original(command)),
                 Heard::Answered(command, reply) => self.answered(access.original(command), reply),
+                Heard::Served(command, reply) => self.served(access.original(command), reply),
                 Heard::Waited(write, replicas) => self.waits.push((write, replicas)),
                 Heard::Sync { is_full } => {
                     self.copies += u16::from(is_full && self.copies < u16::MAX);

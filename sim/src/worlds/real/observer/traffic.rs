@@ -10,10 +10,13 @@ use std::net::SocketAddr;
 use bytes::{Buf, BytesMut};
 use memchr::memmem::find;
 use redrill_node::formats::resp::{RequestDecoder, decode_reply};
-use redrill_node::{CommandLine, Message, MessageKind, Reply, bus, write_digest};
+use redrill_node::{CommandLine, Message, MessageKind, Reply, bus, key_of_command, write_digest};
 
-use crate::machine::network::Port;
-use crate::worlds::real::kernel::ObjectId;
+use super::programs::Transaction;
+use crate::client::observed::{ClosedBy, TLS_HANDSHAKE};
+use crate::machine::network::{Port, Route};
+use crate::worlds::real::addresses::PROGRAM_IP;
+use crate::worlds::real::kernel::{Layer, ObjectId, Tap};
 
 #[derive(Default)]
 pub(in crate::worlds::real) struct Traffic {
@@ -24,14 +27,8 @@ pub(in crate::worlds::real) struct Traffic {
     pub(in crate::worlds::real) forgets_history: bool,
     /// How much the server has sent and received through TLS, by [`Layer`].
     tls_bytes: [usize; 2],
-}
-
-/// Where we have heard some bytes.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::worlds::real) enum Layer {
-    Socket,
-    /// Above OpenSSL.
-    Tls,
+    /// Whether a client of the user has used TLS.
+    pub(in crate::worlds::real) has_encrypted_program: bool,
 }
 
 pub(super) enum Heard {
@@ -42,6 +39,8 @@ pub(super) enum Heard {
     Undecodable(String),
     Asked(CommandLine),
     Answered(CommandLine, Reply),
+    /// The node has executed a command of a user's client.
+    Served(CommandLine, Reply),
     /// The node has answered `WAIT`: the digest of the client's last write, and the number of replicas.
     Waited(u64, u16),
     /// A master has answered the `PSYNC` of this node.
@@ -60,6 +59,8 @@ struct Link {
     written: BytesMut,
     /// The digest of the last `SET` that the node has executed for this client.
     last_write: Option<u64>,
+    /// Only the clients of users have one.
+    transaction: Option<Transaction>,
 }
 
 enum Kind {
@@ -73,14 +74,28 @@ enum Kind {
 }
 
 impl Traffic {
-    pub(in crate::worlds::real) fn opened(
-        &mut self,
-        object: ObjectId,
-        port: Port,
-        peer: SocketAddr,
-        is_own: bool,
-    ) {
-        let kind = match (port, is_own) {
+    /// Whether the server uses TLS in a way that the shim does not see.
+    pub(in crate::worlds::real) fn is_unreadable(&self) -> bool {
+        // The first handshakes of a node with many peers come before any packet.
+        let [encrypted, plain] = self.tls_bytes;
+        plain == 0 && encrypted > 20_000 * (self.links.len() + 1)
+    }
+
+    /// Whether these bytes of a link are plain text that we want to hear.
+    fn is_plain(&mut self, object: ObjectId, layer: Layer, bytes: &[u8]) -> bool {
+        let Some((link, first)) = self.links.get_mut(&object).zip(bytes.first()) else {
+            return false;
+        };
+        let is_encrypted = *link.is_encrypted.get_or_insert(*first == TLS_HANDSHAKE);
+        self.has_encrypted_program |= is_encrypted && link.transaction.is_some();
+        self.tls_bytes[layer as usize] += usize::from(is_encrypted) * bytes.len();
+        is_encrypted == (layer == Layer::Tls)
+    }
+}
+
+impl Tap for Traffic {
+    fn opened(&mut self, object: ObjectId, route: Route, peer: SocketAddr, is_own: bool) {
+        let kind = match (route.port, is_own) {
             (Port::Bus, _) => Kind::Bus,
             (Port::Client, true) => Kind::Outgoing { has_asked: false },
             (Port::Client, false) => Kind::Client(RequestDecoder::new(), VecDeque::new()),
@@ -95,39 +110,16 @@ impl Traffic {
                 read,
                 written,
                 last_write: None,
+                transaction: (peer.ip() == PROGRAM_IP).then(Transaction::default),
             },
         );
     }
 
-    pub(in crate::worlds::real) fn closed(&mut self, object: ObjectId) {
+    fn closed(&mut self, object: ObjectId, _: ClosedBy) {
         self.links.remove(&object);
     }
 
-    /// Whether the server uses TLS in a way that the shim does not see.
-    pub(in crate::worlds::real) fn is_unreadable(&self) -> bool {
-        // The first handshakes of a node with many peers come before any packet.
-        let [encrypted, plain] = self.tls_bytes;
-        plain == 0 && encrypted > 20_000 * (self.links.len() + 1)
-    }
-
-    /// Whether these bytes of a link are plain text that we want to hear.
-    fn is_plain(&mut self, object: ObjectId, layer: Layer, bytes: &[u8]) -> bool {
-        const HANDSHAKE: u8 = 0x16;
-        let Some((link, first)) = self.links.get_mut(&object).zip(bytes.first()) else {
-            return false;
-        };
-        let is_encrypted = *link.is_encrypted.get_or_insert(*first == HANDSHAKE);
-        self.tls_bytes[layer as usize] += usize::from(is_encrypted) * bytes.len();
-        is_encrypted == (layer == Layer::Tls)
-    }
-
-    pub(in crate::worlds::real) fn read(
-        &mut self,
-        object: ObjectId,
-        layer: Layer,
-        bytes: &[u8],
-        now_us: u64,
-    ) {
+    fn read(&mut self, object: ObjectId, layer: Layer, bytes: &[u8], now_us: u64) {
         let is_plain = self.is_plain(object, layer, bytes);
         let Some(link) = self.links.get_mut(&object).filter(|_| is_plain) else {
             return;
@@ -142,9 +134,13 @@ impl Traffic {
                     }));
                 false
             }
-            Kind::Client(decoder, open) => {
-                read_commands(decoder, &mut link.read, open, &mut self.heard)
-            }
+            Kind::Client(decoder, open) => read_commands(
+                decoder,
+                &mut link.read,
+                open,
+                &mut self.heard,
+                link.transaction.is_some(),
+            ),
             Kind::Outgoing { has_asked } => {
                 let read = std::mem::take(&mut link.read);
                 let answer = read.trim_ascii_start();
@@ -160,7 +156,7 @@ impl Traffic {
         }
     }
 
-    pub(in crate::worlds::real) fn wrote(&mut self, object: ObjectId, layer: Layer, bytes: &[u8]) {
+    fn wrote(&mut self, object: ObjectId, layer: Layer, bytes: &[u8]) {
         let is_plain = self.is_plain(object, layer, bytes);
         let Some(link) = self.links.get_mut(&object).filter(|_| is_plain) else {
             return;
@@ -181,18 +177,25 @@ impl Traffic {
                 link.written.extend_from_slice(bytes);
                 while let Ok(Some((reply, length))) = decode_reply(&link.written) {
                     link.written.advance(length);
-                    let answered = open.pop_front();
-                    self.heard.extend(
-                        answered.and_then(|command| answer(command, reply, &mut link.last_write)),
-                    );
+                    let Some(command) = (!matches!(reply, Reply::Push(_)))
+                        .then(|| open.pop_front())
+                        .flatten()
+                    else {
+                        continue;
+                    };
+                    match &mut link.transaction {
+                        Some(transaction) => transaction.answered(command, reply, &mut self.heard),
+                        None => self
+                            .heard
+                            .extend(answer(command, reply, &mut link.last_write)),
+                    }
                 }
             }
             Kind::Outgoing { has_asked } => *has_asked |= bytes.starts_with(PSYNC),
         }
     }
 
-    /// The bytes that are sent for those that the server writes. They have the same length.
-    pub(in crate::worlds::real) fn rewritten<'b>(&mut self, bytes: &'b [u8]) -> Cow<'b, [u8]> {
+    fn rewritten<'b>(&mut self, bytes: &'b [u8]) -> Cow<'b, [u8]> {
         const ID: &[u8] = b"$40\r\n";
         let mut bytes = Cow::Borrowed(bytes);
         if bytes.starts_with(PSYNC) && std::mem::take(&mut self.forgets_history) {
@@ -223,12 +226,13 @@ fn answer(command: CommandLine, reply: Reply, last_write: &mut Option<u64>) -> O
     Some(Heard::Answered(command, reply))
 }
 
-/// Returns whether the client is a replica. What follows on its connection are no replies.
+/// Returns whether the client is a replica or a subscriber. What follows on its connection are no replies.
 fn read_commands(
     decoder: &mut RequestDecoder,
     bytes: &mut BytesMut,
     open: &mut VecDeque<CommandLine>,
     heard: &mut Vec<Heard>,
+    is_of_program: bool,
 ) -> bool {
     loop {
         let command = match decoder.next(bytes) {
@@ -236,14 +240,25 @@ fn read_commands(
             Ok(None) => return false,
             Err(_) => return true,
         };
-        if ["REPLCONF", "PSYNC", "SYNC"]
-            .iter()
-            .any(|name| is(&command, &[name]))
+        if [
+            "REPLCONF",
+            "PSYNC",
+            "SYNC",
+            "SUBSCRIBE",
+            "PSUBSCRIBE",
+            "SSUBSCRIBE",
+            "MONITOR",
+        ]
+        .iter()
+        .any(|name| is(&command, &[name]))
             || is(&command, &["CLUSTER", "SYNCSLOTS"])
+            || is(&command, &["CLIENT", "REPLY"])
         {
             return true;
         }
-        heard.push(Heard::Asked(command.clone()));
+        if !is_of_program || key_of_command(&command).is_none() {
+            heard.push(Heard::Asked(command.clone()));
+        }
         open.push_back(command);
     }
 }

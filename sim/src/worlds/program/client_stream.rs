@@ -12,10 +12,10 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::programs::ProgramHost;
-use super::socket::Socket;
-use crate::client::observed::{ClosedBy, Log, ObservedConnection};
+use super::host::{ProgramHost, Socket};
+use crate::client::observed::{ClosedBy, Log, ObservedConnection, what_waits};
 use crate::log::trace::NodeNumber;
+use crate::scenario::NodeSpec;
 
 thread_local! {
     static STREAMS: RefCell<BTreeMap<u64, ObservedSocket>> = const { RefCell::new(BTreeMap::new()) };
@@ -43,7 +43,7 @@ pub struct Awaited<F: Fn() -> Vec<u8>> {
 #[derive(Debug)]
 struct ObservedSocket {
     host: Rc<ProgramHost>,
-    socket: Socket,
+    socket: Box<dyn Socket>,
     connection: ObservedConnection,
     /// See [`ClientStream::relay`].
     is_relayed: bool,
@@ -55,15 +55,11 @@ pub(super) fn clear() {
     drop(STREAMS.take());
 }
 
-/// The command of a host that has waited for the shortest time: when it was sent, µs, its words, and its node.
-pub(super) fn last_unanswered(host: &ProgramHost) -> Option<(u64, String, Option<NodeNumber>)> {
+/// See [`what_waits`].
+pub(super) fn what_waits_in(host: &ProgramHost, now_us: u64, nodes: &[NodeSpec]) -> String {
     STREAMS.with_borrow(|streams| {
         let own = streams.values().filter(|it| std::ptr::eq(&*it.host, host));
-        let unanswered = own.filter_map(|ObservedSocket { connection, .. }| {
-            let (sent_us, words) = connection.oldest_unanswered()?;
-            Some((sent_us, words.to_owned(), connection.node()))
-        });
-        unanswered.max()
+        what_waits(own.map(|it| &it.connection), now_us, nodes)
     })
 }
 
@@ -87,7 +83,11 @@ impl ObservedSocket {
 }
 
 impl ClientStream {
-    pub(super) fn new(host: Rc<ProgramHost>, socket: Socket, node: Option<NodeNumber>) -> Self {
+    pub(super) fn new(
+        host: Rc<ProgramHost>,
+        socket: Box<dyn Socket>,
+        node: Option<NodeNumber>,
+    ) -> Self {
         let stream = ObservedSocket {
             host,
             socket,

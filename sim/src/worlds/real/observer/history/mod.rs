@@ -3,6 +3,10 @@
 //! A real server has no version of its data, and its replication offset is only a claim. But its data are the result of
 //! the writes of its shard up to some point, and each write has its own value. So we ask for the keys of the latest
 //! writes, going back until it has one. The version of that write is the version of its data.
+//!
+//! The writes of a user's client do not have their own values. [`lines`] has what they need.
+
+mod lines;
 
 use std::collections::BTreeMap;
 
@@ -10,6 +14,7 @@ use redrill_node::{Fact, NodeId, Word, key_digest, write_digest};
 use rustc_hash::FxHashMap;
 use sha1::{Digest, Sha1};
 
+use self::lines::Lines;
 use crate::log::trace::NodeNumber;
 use crate::worlds::real::questions::Questions;
 
@@ -21,13 +26,25 @@ pub(in crate::worlds::real) struct History {
     /// The same number for nodes that have ever replicated from each other.
     shards: Vec<NodeNumber>,
     pub(super) numbers: BTreeMap<NodeId, NodeNumber>,
+    lines: Lines,
+    /// Whether a user's client has written something that is not in here.
+    pub(in crate::worlds::real) misses_writes: bool,
 }
 
 struct Execution {
     node: NodeNumber,
+    line: usize,
     write: u64,
-    /// The key, and the digest of its value; `None` if all keys were deleted.
-    set: Option<(Word, u64)>,
+    /// Its keys afterwards. None if all keys were deleted.
+    keys: Vec<KeyState>,
+}
+
+pub(super) struct KeyState {
+    key: Word,
+    /// Of its value; 0 if it does not exist.
+    digest: u64,
+    /// From this time on it may be gone.
+    expires_us: u64,
 }
 
 impl History {
@@ -36,6 +53,8 @@ impl History {
         Self {
             executions: Vec::new(),
             writes: FxHashMap::default(),
+            lines: Lines::new(numbers.len()),
+            misses_writes: false,
             shards: (0..numbers.len() as NodeNumber).collect(),
             numbers,
         }
@@ -55,6 +74,7 @@ impl History {
 
     pub(super) fn replicates(&mut self, node: NodeNumber, master: NodeId) {
         if let Some(master) = self.numbers.get(&master) {
+            self.lines.masters[usize::from(node)] = *master;
             let [old, new] = [node, *master].map(|it| self.shards[usize::from(it)]);
             self.shards
                 .iter_mut()
@@ -72,17 +92,17 @@ impl History {
     ) -> Fact {
         let (write, digest) = (write_digest(key, value), value_digest(value, expires));
         self.writes.insert((key_digest(key), digest), write);
-        self.executed(node, write, Some((Word::copy_from_slice(key), digest)))
+        self.executed(node, write, KeyState::of(key, digest))
     }
 
     /// A key with this digest of its value has moved to a node.
     pub(super) fn restored(&mut self, node: NodeNumber, key: &Word, digest: u64) -> Option<Fact> {
         let write = self.write_of(key, digest)?;
-        Some(self.executed(node, write, Some((Word::copy_from_slice(key), digest))))
+        Some(self.executed(node, write, KeyState::of(key, digest)))
     }
 
     pub(super) fn flushed(&mut self, node: NodeNumber) -> Fact {
-        self.executed(node, 0, None)
+        self.executed(node, 0, Vec::new())
     }
 
     /// The write that gave a key a value.
@@ -90,8 +110,14 @@ impl History {
         self.writes.get(&(key_digest(key), value_digest)).copied()
     }
 
-    fn executed(&mut self, node: NodeNumber, write: u64, set: Option<(Word, u64)>) -> Fact {
-        self.executions.push(Execution { node, write, set });
+    fn executed(&mut self, node: NodeNumber, write: u64, keys: Vec<KeyState>) -> Fact {
+        let line = self.lines.of(node);
+        self.executions.push(Execution {
+            node,
+            line,
+            write,
+            keys,
+        });
         let (offset, version) = (self.offset(), self.offset());
         Fact::Wrote {
             write,
@@ -101,31 +127,38 @@ impl History {
     }
 
     /// The version of the data of a node; `None` if it does not answer.
-    pub(super) fn version_of(
-        &self,
-        node: NodeNumber,
-        questions: &mut Questions<'_, '_>,
-    ) -> Option<u64> {
+    fn version_of(&self, node: NodeNumber, questions: &mut Questions<'_, '_>) -> Option<u64> {
         let shard = |node: NodeNumber| self.shards[usize::from(node)];
         let of_shard = || {
             let all = self.executions.iter().enumerate().rev();
             all.filter(|(_, it)| shard(it.node) == shard(node))
         };
-        let mut sets = of_shard().filter_map(|(index, it)| Some((index, it.set.as_ref()?)));
+        let mut sets = of_shard().filter_map(|(index, it)| Some((index, it.keys.first()?)));
         let mut count = 8;
         loop {
             let asked: Vec<_> = sets.by_ref().take(count).collect();
             if asked.is_empty() {
-                let flush = of_shard().find(|(_, it)| it.set.is_none());
+                let flush = of_shard().find(|(_, it)| it.keys.is_empty());
                 return Some(flush.map_or(0, |(index, _)| index as u64 + 1));
             }
-            let found = questions.value_digests(asked.iter().map(|(_, (key, _))| key))?;
+            let found = questions.value_digests(asked.iter().map(|(_, it)| &it.key))?;
             let mut asked = asked.iter().zip(found);
-            if let Some(((index, _), _)) = asked.find(|((_, (_, digest)), found)| digest == found) {
+            if let Some(((index, _), _)) = asked.find(|((_, it), found)| it.digest == *found) {
                 return Some(*index as u64 + 1);
             }
             count = (4 * count).min(2048);
         }
+    }
+}
+
+impl KeyState {
+    fn of(key: &[u8], digest: u64) -> Vec<Self> {
+        let (key, expires_us) = (Word::copy_from_slice(key), u64::MAX);
+        vec![Self {
+            key,
+            digest,
+            expires_us,
+        }]
     }
 }
 

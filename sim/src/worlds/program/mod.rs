@@ -1,11 +1,14 @@
 //! Clients whose code the user wrote.
 //!
-//! The code is an ordinary async function. It runs in the turmoil world, on a host of its own, and its connections
+//! The code is an ordinary async function. It runs on a host of its own, in the turmoil world or beside real servers, and its connections
 //! go through the simulated network: faults affect it like any other client. Everything that it does with tokio's
 //! clock happens in simulated time.
 //!
 //! We observe its connections to know what it wrote, see [`crate::client`]. An audit cannot read its keys, because a
 //! service overwrites, deletes and expires them. A write counts as lost if the final master never executed it.
+
+mod client_stream;
+pub(crate) mod host;
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -17,7 +20,8 @@ use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 
-pub use crate::worlds::turmoil::{ClientStream, Replies, connect};
+pub use client_stream::{ClientStream, Replies};
+pub use host::connect;
 
 /// What a program returns: an error fails the run.
 pub type ProgramFuture = Pin<Box<dyn Future<Output = Result<(), String>>>>;

@@ -1,0 +1,99 @@
+//! Where the nodes listen, and what they tell their clients.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
+
+use super::ServeArguments;
+
+/// The bus port of a node is its client port plus 10000, so the client port cannot be higher than this.
+const HIGHEST_PORT: u16 = 55_535;
+
+const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+
+impl ServeArguments {
+    /// The host name of `--announce`.
+    pub(super) fn announced_name(&self) -> Option<&str> {
+        self.announce
+            .as_deref()
+            .filter(|it| it.parse::<IpAddr>().is_err())
+    }
+
+    /// The overrides with which nodes announce that name.
+    pub(super) fn announcing(&self) -> Vec<String> {
+        let each = self.announced_name().into_iter().flat_map(|name| {
+            [
+                format!(
+                    "config.cluster-announce-hostname={}",
+                    toml::Value::from(name)
+                ),
+                "config.cluster-preferred-endpoint-type=hostname".to_owned(),
+            ]
+        });
+        each.collect()
+    }
+
+    /// The addresses that the nodes have in the simulation. `needs_password`: no node lets a client in without one.
+    pub(super) fn addresses(
+        &self,
+        nodes: usize,
+        needs_password: bool,
+    ) -> Result<Vec<SocketAddr>, String> {
+        let bind = self.bind.unwrap_or(LOCALHOST);
+        if !bind.is_loopback() && !needs_password {
+            return Err(format!(
+                "with --bind {bind}, other hosts can connect, so every user needs a password. Add --set config.requirepass=PASSWORD"
+            ));
+        }
+        let ip = match (
+            self.announce.as_deref().map(str::parse),
+            bind.is_unspecified(),
+        ) {
+            (Some(Ok(ip)), _) => ip,
+            (_, false) => bind,
+            (Some(Err(_)), true) => LOCALHOST,
+            (None, true) => {
+                return Err(format!(
+                    "clients cannot be redirected to {bind}. Add --announce with the address or the name that they use"
+                ));
+            }
+        };
+        let ports = free_ports(bind, self.port, nodes)?.into_iter();
+        Ok(ports.map(|port| SocketAddr::new(ip, port)).collect())
+    }
+
+    /// Where the real port of a node is, if not at its simulated address.
+    pub(super) fn listens_on(&self) -> Option<IpAddr> {
+        self.bind.or(self.announce.as_ref().map(|_| LOCALHOST))
+    }
+}
+
+/// One free port for each node, from `first` on. 0: any free ports.
+fn free_ports(ip: IpAddr, first: u16, nodes: usize) -> Result<Vec<u16>, String> {
+    let mut reserved: Vec<TcpListener> = Vec::new();
+    let mut port = first;
+    while reserved.len() < nodes {
+        let listener = TcpListener::bind((ip, port)).map_err(|error| {
+            format!("cannot listen on port {port} of {ip}: {error}; --port 0 uses any free ports")
+        })?;
+        let bound = listener
+            .local_addr()
+            .map_err(|error| error.to_string())?
+            .port();
+        if bound <= HIGHEST_PORT {
+            reserved.push(listener);
+        } else if first != 0 {
+            return Err(format!(
+                "port {bound} is too high: use one below {}",
+                HIGHEST_PORT + 1
+            ));
+        }
+        if first != 0 {
+            port += 1;
+        }
+    }
+    let bound = reserved
+        .iter()
+        .map(|it| it.local_addr().map(|it| it.port()));
+    bound
+        .collect::<Result<_, _>>()
+        .map_err(|error| error.to_string())
+}

@@ -1,0 +1,187 @@
+//! `--client`: unmodified programs in simulated time. `PYTHON` is a Python with the package `redis`.
+
+use std::net::TcpListener;
+
+use serde_json::Value;
+
+use super::{Drill, KILL};
+
+const PYTHON_BEGINS: &str = "import asyncio, os, random, socket, subprocess, sys, threading, time, redis\n\
+    URL = os.environ['REDRILL_URL']\n";
+
+/// m3, which has the slot of `{a}`, cannot reach its replica for a second, and then dies.
+const LOSS: &str = "[[step]]\nat = \"1s\"\npartition = [\"m3\", \"r3\"]\nfor = \"1s\"\nport = \"client\"\n\
+    [[step]]\nat = \"1900ms\"\ncrash = \"m3\"\nhow = \"power-off\"\nrestart-after = \"4s\"\n";
+
+impl Drill {
+    /// The command of a Python program with this code.
+    fn python(&self, code: &str) -> String {
+        std::fs::write(
+            self.0.path().join("service.py"),
+            format!("{PYTHON_BEGINS}{code}"),
+        )
+        .unwrap();
+        let python = std::env::var("PYTHON").unwrap_or_else(|_| "python3".to_owned());
+        format!("{python} service.py")
+    }
+
+    /// The summary of a run whose only client is a program.
+    #[track_caller]
+    fn with_client(&self, code: i32, command: &str) -> Value {
+        let more = [
+            "--set",
+            "workload.clients=[]",
+            "--format",
+            "json",
+            "--client",
+            command,
+        ];
+        let done = self.run("redis-server", &more);
+        assert_eq!(done.code, code, "{}{}", done.out, done.err);
+        serde_json::from_str::<Value>(&done.out).unwrap()["runs"][0].take()
+    }
+}
+
+#[test]
+fn threads_clocks_and_random_numbers_repeat_with_the_seed() {
+    let drill = Drill::new("");
+    let command = drill.python(
+        "client = redis.RedisCluster.from_url(URL)
+def work(name):
+    while True:
+        time.sleep(random.random())
+        print(name, time.time(), client.incr('{a}' + name))
+for name in 'xy': threading.Thread(target=work, args=[name]).start()",
+    );
+    let run = || {
+        let (summary, output) = (
+            drill.with_client(0, &command),
+            drill.read("o/logs/program.log"),
+        );
+        (summary["trace_hash"].clone(), output)
+    };
+    let first = run();
+    assert!(
+        first.1.contains("x 17") && first.1.contains("y 17"),
+        "{}",
+        first.1
+    );
+    assert_eq!(first, run());
+}
+
+#[test]
+fn the_writes_that_redrill_finds_lost_are_those_that_the_program_misses() {
+    let drill = Drill::new(LOSS);
+    let command = drill.python(
+        "async def main():
+    client = redis.asyncio.RedisCluster.from_url(URL, socket_timeout=0.2)
+    await client.set('{a}flag', 1)
+    acknowledged, until = 0, time.monotonic() + 1.7
+    while time.monotonic() < until:
+        await client.incr('{a}count'); await client.get('{a}count'); await client.set('{a}flag', 1)
+        acknowledged += 1
+        await asyncio.sleep(0.1)
+    await asyncio.sleep(6)
+    client = redis.asyncio.RedisCluster.from_url(URL)
+    print('missing', acknowledged - int(await client.get('{a}count')))
+import redis.asyncio
+asyncio.run(main())",
+    );
+    let run = drill.with_client(0, &command);
+    let lost = run["lost_acked_writes"].as_u64().unwrap();
+    let output = drill.read("o/logs/program.log");
+    assert!(
+        lost > 3 && output.contains(&format!("missing {lost}\n")),
+        "{lost}, {output}"
+    );
+    assert_eq!(run["lower_bounds"]["lost-acked-writes"], Value::Null);
+}
+
+#[test]
+fn a_program_that_fails_misses_an_expectation_and_the_report_has_its_output() {
+    let drill = Drill::new(KILL);
+    let command = drill.python("time.sleep(2); print('<b>paid</b>'); sys.exit(3)");
+    let printed = drill.ends_with(100, &["--client", &command]);
+    assert!(
+        printed.contains("exited with code 3") && printed.contains("<b>paid</b>"),
+        "{printed}"
+    );
+    let report = drill.read("o/report.html");
+    assert!(report.contains("paid") && !report.contains("<b>paid"));
+}
+
+#[test]
+fn a_program_that_ignores_sigterm_is_reported_with_its_unanswered_command() {
+    let drill = Drill::new(KILL);
+    let code = "import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN)\n\
+        redis.RedisCluster.from_url(URL, socket_timeout=None).blpop('{a}jobs')";
+    let error = drill.with_client(100, &drill.python(code))["client_errors"].to_string();
+    assert!(
+        error.contains("did not end after SIGTERM") && error.contains("`BLPOP {a}jobs` to m3"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_program_reaches_no_real_service_and_the_message_names_serve() {
+    let (drill, service) = (Drill::new(KILL), TcpListener::bind("127.0.0.1:0").unwrap());
+    let port = service.local_addr().unwrap().port();
+    let code = format!(
+        "try: subprocess.run(['true'])\nexcept OSError: socket.create_connection(('localhost', {port}))"
+    );
+    let error = drill.with_client(100, &drill.python(&code))["client_errors"].to_string();
+    for part in [
+        &format!("connect to 127.0.0.1:{port}"),
+        "start `true`",
+        "redrill serve",
+    ] {
+        assert!(error.contains(part), "{error}");
+    }
+    service.set_nonblocking(true).unwrap();
+    assert!(service.accept().is_err());
+}
+
+#[test]
+fn a_script_is_followed_to_its_program_and_others_are_refused_before_the_run() {
+    let drill = Drill::new(KILL);
+    let code = "#include <stdio.h>\n#include <stdlib.h>\nint main() { return puts(getenv(\"WORD\")) < 0; }";
+    drill.compile("program", "-O0", code);
+    drill.with_client(0, "sh -c 'export WORD=$(echo found); exec ./program'");
+    assert_eq!(drill.read("o/logs/program.log"), "found\n");
+    drill.compile("static", "-static", code);
+    for (command, why) in [("./static", "statically"), ("sh -c 'true; true'", "`exec`")] {
+        let printed = drill.ends_with(2, &["--client", command]);
+        assert!(
+            printed.contains(why) && printed.contains("redrill serve"),
+            "{printed}"
+        );
+    }
+}
+
+#[test]
+fn with_tls_a_program_works_and_its_lost_writes_are_not_checked() {
+    let drill = Drill::new(
+        "tls-cluster = \"yes\"\ntls-replication = \"yes\"\nuser = [\"app on >S3cret ~* +@all\"]\n",
+    );
+    let command = drill.python(
+        "file = os.environ['REDRILL_CERTIFICATE']
+client = redis.RedisCluster.from_url(URL, ssl_ca_certs=file, ssl_certfile=file)
+print(client.set('a', 1), client.acl_whoami(target_nodes='default-node'))",
+    );
+    let run = drill.with_client(0, &command);
+    assert_eq!(drill.read("o/logs/program.log"), "True app\n");
+    let why = run["lower_bounds"]["lost-acked-writes"].to_string();
+    assert!(why.contains("not checked"), "{run}");
+}
+
+#[test]
+fn node_js_runs_in_simulated_time() {
+    let (drill, example) = (
+        Drill::new(KILL),
+        crate::docs::root().join("docs/examples/clients/write.js"),
+    );
+    let run = drill.with_client(0, &format!("node {} ioredis", example.display()));
+    let printed: Value = serde_json::from_str(&drill.read("o/logs/program.log")).unwrap();
+    assert!(printed["writes"].as_u64() > Some(100), "{printed}");
+    assert_eq!(printed["writes"], run["operations"]["ok"]);
+}
