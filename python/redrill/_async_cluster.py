@@ -50,6 +50,14 @@ class AsyncCluster:
         return self._cluster.port
 
     @property
+    def user(self) -> str | None:
+        return self._cluster.user
+
+    @property
+    def certificate(self) -> str | None:
+        return self._cluster.certificate
+
+    @property
     def password(self) -> str | None:
         return self._cluster.password
 

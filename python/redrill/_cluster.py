@@ -6,23 +6,18 @@ import json
 import os
 import subprocess
 import tempfile
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import fields
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any, TypeVar
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
-from ._command import find_command
+from . import _serve
 from ._results import DrillError, Event, EventKind, Fault, Node, Result
 from ._waiting import PAUSE_S, Waiting, begin
-
-WITHOUT_STEPS = Path(__file__).with_name("cluster.toml")
-
-# What drills of the library expect of their own clients, which do not run here.
-CLIENT_MEASURES = ("write-gap", "failed-operations", "dual-master-time")
 
 Reply = TypeVar("Reply", Event, Node)
 
@@ -43,39 +38,61 @@ class Cluster:
         speed: float = 1,
         seed: int = 0,
         engine: str | None = None,
-        overrides: Mapping[str, str | float | bool] | None = None,
+        overrides: Mapping[str, object] | None = None,
         port: int = 0,
         out: str | os.PathLike[str] | None = None,
+        server: _serve.File | Sequence[_serve.File] | None = None,
+        load_module: _serve.File | Sequence[_serve.File] | None = None,
+        bind: str | None = None,
+        announce: str | None = None,
     ) -> None:
-        drill = WITHOUT_STEPS if drill is None else drill
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._folder = Path(out or Path("redrill-out", f"{Path(drill).stem}-serve")).absolute()
+        self._folder = Path(out or Path("redrill-out", f"{Path(drill or 'cluster').stem}-serve")).absolute()
         self._result: Result | None = None
+        command = _serve.command(
+            drill,
+            manual=manual,
+            overrides=overrides,
+            until_eof=True,
+            port=port,
+            speed=speed,
+            seed=seed,
+            engine=engine,
+            out=self._folder,
+            server=server,
+            load_module=load_module,
+            bind=bind,
+            announce=announce,
+        )
+        ready = self._start(command)
+        self._connect(ready["control"], ready["nodes"])
+
+    def _connect(self, control: str, addresses: list[str]) -> None:
+        self._loop: asyncio.AbstractEventLoop | None = None
         self._last_seen: dict[tuple[str | None, ...], int] = {}
-        options = {"port": port, "speed": speed, "seed": seed, "engine": engine, "out": self._folder}
-        arguments = [f"--{name}={value}" for name, value in options.items() if value is not None]
-        if not Path(drill).is_file():
-            # With `manual` the test chooses the steps, so no limit of the drill fits.
-            arguments += ["--set=expect={}"] if manual else [f"--set=expect.{name}=[]" for name in CLIENT_MEASURES]
-        arguments += [f"--set={path}={json.dumps(to, ensure_ascii=False)}" for path, to in (overrides or {}).items()]
-        arguments += ["--manual"] if manual else []
-        ready = self._start([*arguments, "--", os.fspath(drill)])
-        self._control: str = ready["control"].removeprefix("http://")
-        self.addresses: list[str] = ready["nodes"]
+        self._control = control.removeprefix("http://")
+        self.addresses: list[str] = addresses
         """`host:port` of all nodes."""
         # Drills mostly kill masters, so a replica is the better node to start from.
-        replicas = [node.address for node in self.nodes().values() if node.role == "replica"]
-        host, _, last_port = (replicas or self.addresses[:1])[-1].rpartition(":")
+        replicas = [it for it, node in zip(addresses, self.nodes().values(), strict=True) if node.role == "replica"]
+        address = (replicas or addresses[:1])[-1]
+        host, _, port = address.rpartition(":")
         self.host: str = host
-        self.port: int = int(last_port)
-        self.password: str | None = self._request("GET", "/password")
-        """The `requirepass` of the drill. `url` contains it."""
-        login = f":{quote(self.password, safe='')}@" if self.password else ""
-        self.url: str = f"redis://{login}{self.host}:{self.port}"
+        self.port: int = int(port)
+        login = self._request("GET", "/login")
+        self.user: str | None = login["user"]
+        """The first ACL user of the drill that is `on`."""
+        self.password: str | None = login["password"]
+        """That of `user`, or the `requirepass` of the drill."""
+        self.certificate: str | None = login["certificate"] or os.environ.get("REDRILL_CERTIFICATE")
+        """With TLS, a file with the authority, a certificate for clients, and its key."""
+        user, password = (quote(it or "", safe="") for it in (self.user, self.password))
+        place = f"{user}:{password}@{address}" if password else address
+        files = urlencode(dict.fromkeys(("ssl_ca_certs", "ssl_certfile"), self.certificate))
+        self.url: str = f"rediss://{place}?{files}" if login["tls"] else f"redis://{place}"
+        """For `from_url` of redis-py and valkey-py, with all of the above."""
 
-    def _start(self, arguments: list[str]) -> Any:
+    def _start(self, command: list[str]) -> Any:
         """Returns the first line of the command."""
-        command = [find_command(), "serve", "--until-eof", *arguments]
         with ExitStack() as resources:
             # A pipe that nobody reads could block the command.
             self._messages = resources.enter_context(tempfile.TemporaryFile("a+", encoding="utf-8"))
@@ -136,7 +153,7 @@ class Cluster:
 
         "healthy" returns as soon as the cluster is healthy. `meanwhile` is called again and again, the last time after
         the event; all calls of an async function share one event loop. Raises TimeoutError after `timeout` seconds of
-        real time.
+        the test's own time.
         """
         waiting = self._waiting(event, node, text, timeout)
         while True:
@@ -212,6 +229,21 @@ class Cluster:
     def _text(self) -> str:
         self._messages.seek(0)
         return self._messages.read()
+
+
+class SurroundingCluster(Cluster):
+    """The cluster of the simulation in which this process runs."""
+
+    def __init__(self) -> None:
+        self._resources = ExitStack()
+        self._messages = self._resources.enter_context(tempfile.TemporaryFile("a+", encoding="utf-8"))  # noqa: SIM115
+        self._connect(os.environ["REDRILL_CONTROL"], os.environ["REDRILL_NODES"].split(","))
+
+    def __exit__(self, error: type[BaseException] | None, *_: object) -> None:
+        self._resources.close()
+
+    def stop(self, *, failed: str | None = None) -> Result:
+        raise DrillError("in simulated time, the drill ends when the test returns, and is judged then")
 
 
 def _read(kind: type[Reply], values: Mapping[str, Any]) -> Reply:

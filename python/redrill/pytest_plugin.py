@@ -5,39 +5,63 @@ pytest loads this file in every run, also for tests without a drill. So it uses 
 
 from __future__ import annotations
 
+import os
 import re
 import zlib
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from . import _serve, _simulated
 from ._async_cluster import AsyncCluster
-from ._cluster import Cluster
+from ._cluster import Cluster, SurroundingCluster
 from ._results import DrillError
 
 # For each test that has not returned: its cluster, and how many writes it may lose.
 RUNNING: dict[pytest.Item, tuple[Cluster, int | None]] = {}
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
-        "markers", "drill(name=None, max_lost_writes=0, **options): sets up the fixture `drill`; see redrill.Cluster"
+        "markers",
+        "drill(name=None, max_lost_writes=0, simulated=False, seeds=1, **options): sets up the fixture `drill`; "
+        "see redrill.Cluster",
     )
+    if _simulated.is_inside():
+        # pytest-xdist cannot start its workers here, and the reports belong to the outer pytest.
+        vars(config.option).update(dist="no", xmlpath=None, usepdb=False)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    for index, test in enumerate(items):
+        marker = test.get_closest_marker("drill")
+        if marker and marker.kwargs.get("simulated") and test.parent and not _simulated.is_inside():
+            plan = partial(_plan, test)
+            items[index] = _simulated.SimulatedTest.from_parent(test.parent, name=test.name, test=test, plan=plan)
+
+
+def pytest_runtest_logreport(report: pytest.TestReport) -> None:
+    if _simulated.is_inside():
+        _simulated.write_report(report)
 
 
 @pytest.fixture
 def drill(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """The cluster of the drill that `@pytest.mark.drill` names. The test fails if it loses acknowledged writes."""
-    marker = request.node.get_closest_marker("drill") or pytest.mark.drill.mark
-    if len(marker.args) > 1:
-        pytest.fail('name one drill for this test, such as @pytest.mark.drill("kill-master")', pytrace=False)
-    options = {"out": _folder(request.node), **marker.kwargs}
-    max_lost_writes = options.pop("max_lost_writes", 0)
-    name = marker.args[0] if marker.args else options.pop("name", None)
+    if _simulated.is_inside():
+        with SurroundingCluster() as surrounding:
+            yield surrounding
+        return
     try:
-        cluster = _start(request.node, name, max_lost_writes, options)
+        name, max_lost_writes, options = _marked(request.node)
+        if "seeds" in options:
+            raise DrillError("in real time, a test runs once: add simulated=True, or remove `seeds`")
+        cluster = Cluster(name, **options)
     except DrillError as error:
         raise pytest.fail.Exception(str(error), pytrace=False) from None
     with cluster:
@@ -63,17 +87,38 @@ def pytest_runtest_call(item: pytest.Item) -> None:
             pytest.fail(problem, pytrace=False)
 
 
-def _start(test: pytest.Item, name: str | None, max_lost_writes: int | None, options: dict[str, Any]) -> Cluster:
-    root = test.config.rootpath
-    # pytest 7 has renamed `fspath`.
-    folders = (Path(getattr(test, "path", None) or test.fspath).parent, root, Path.cwd())
+def _marked(test: pytest.Item) -> tuple[str | Path | None, int | None, dict[str, Any]]:
+    """The drill of a test, how many writes it may lose, and the other options."""
+    marker = test.get_closest_marker("drill") or pytest.mark.drill.mark
+    if len(marker.args) > 1:
+        raise DrillError('name one drill for this test, such as @pytest.mark.drill("kill-master")')
+    options = {"out": _folder(test), **marker.kwargs}
+    options.pop("simulated", None)
+    max_lost_writes = options.pop("max_lost_writes", 0)
+    name = marker.args[0] if marker.args else options.pop("name", None)
+    folders = (_simulated.file_of(test).parent, test.config.rootpath, Path.cwd())
     for file in (folder / name for folder in folders if name):
         if file.is_file():
-            return Cluster(file, **options)
+            return file, max_lost_writes, options
     # The limit of the test replaces that of a library drill, so that the report has the verdict of the test.
     limits = [] if max_lost_writes is None else [f"max <= {max_lost_writes}"]
-    overrides = {"expect.lost-acked-writes": limits, **(options.pop("overrides", None) or {})}
-    return Cluster(name, overrides=overrides, **options)
+    options["overrides"] = {"expect.lost-acked-writes": limits, **(options.get("overrides") or {})}
+    return name, max_lost_writes, options
+
+
+def _plan(test: pytest.Item) -> _simulated.Plan:
+    name, max_lost_writes, options = _marked(test)
+    if not options.get("server"):
+        raise DrillError('simulated=True needs a real server, such as server="redis-server"')
+    first, seeds, only = options.pop("seed", 0), options.pop("seeds", 1), os.environ.get("REDRILL_SEED")
+    if only and not only.strip().isdecimal():
+        raise DrillError(f"REDRILL_SEED is {only!r}, but it must be a seed such as 17")
+    first, seeds = (int(only), 1) if only else (first, seeds)
+    seeds = range(first, first + seeds) if isinstance(seeds, int) else seeds
+    if not isinstance(seeds, range) or not seeds:
+        raise DrillError("`seeds` must be a number from 1, or a range")
+    folder = Path(options.pop("out")).absolute()
+    return _simulated.Plan(partial(_serve.command, name, **options), seeds, max_lost_writes, folder)
 
 
 def _folder(test: pytest.Item) -> Path:

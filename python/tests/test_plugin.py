@@ -43,7 +43,7 @@ def test_the_first_example_of_the_readme_reads_from_the_new_master(pytester: pyt
 
 
 def test_the_async_example_of_the_readme_passes(pytester: pytest.Pytester) -> None:
-    example = README[1].replace("def test_orders_work_on_a_slow_link", "def example")
+    example = README[2].replace("def test_orders_work_on_a_slow_link", "def example")
     pytester.makepyfile(f"import asyncio\n{example}\ndef test_it(async_drill): asyncio.run(example(async_drill))")
     pytester.runpytest().assert_outcomes(passed=1)
 
@@ -62,3 +62,51 @@ def test_a_test_of_latency_alone_passes(drill: Cluster) -> None:
     drill.step(degrade={"between": ["clients", "all"], "delay": "20ms"})
     with RedisCluster.from_url(drill.url) as redis:
         redis.set("foo", "bar")
+
+
+SIMULATED = """
+import os, random, time, pytest
+
+@pytest.fixture
+def began():
+    return time.monotonic()
+
+@pytest.mark.drill(server="redis-server", simulated=True, seeds=3, overrides={"config.repl-diskless-sync-delay": 0})
+def test_waits(drill, began):
+    with pytest.raises(TimeoutError):
+        drill.wait_for_failover(timeout=20)
+    assert round(time.monotonic() - began) == 20
+    seed = int(os.environ["REDRILL_SEED"])
+    assert seed != 1
+"""
+
+
+def test_a_simulated_test_names_its_failing_seed_with_the_assertion(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pytester.makepyfile(test_it=SIMULATED)
+    result = pytester.runpytest()
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(
+        ["1 of 3 seeds failed: 1", "E * assert 1 != 1", "repeat it with: REDRILL_SEED=1 pytest test_it.py::test_waits"]
+    )
+    assert len(list(pytester.path.glob("redrill-out/*/report.html"))) == 1
+    monkeypatch.setenv("REDRILL_SEED", "2")
+    pytester.runpytest().assert_outcomes(passed=1)
+
+
+def test_the_simulated_example_of_the_readme_passes(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(README[1].replace("seeds=50", "seeds=1"))
+    pytester.runpytest().assert_outcomes(passed=1)
+
+
+@pytest.mark.drill(
+    server="redis-server",
+    overrides={"config.tls-cluster": "yes", "config.tls-replication": "yes", "config.user": ["app on >p@ss ~* +@all"]},
+    max_lost_writes=None,
+)
+def test_the_url_has_the_user_and_the_certificate(drill: Cluster) -> None:
+    with RedisCluster.from_url(drill.url) as redis:
+        assert drill.url.startswith("rediss://")
+        assert redis.acl_whoami(target_nodes="default-node") == "app"
+    assert "not checked" in (drill.stop().lost_writes_unknown or "")
