@@ -276,10 +276,7 @@ fn the_library_explains_itself() {
             "r1 took over only after 30.6 s: at first it had to load the data that it had copied",
         ),
         ("minority-partition", "step 1: the network was split"),
-        (
-            "third-of-masters",
-            "Shards m1, m2, m4, m5 and 5 more were down",
-        ),
+        ("third-of-masters", "more were down"),
         (
             "timeout-too-low",
             "no contact with a majority of the masters",

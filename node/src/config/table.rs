@@ -88,7 +88,7 @@ pub(super) static DIRECTIVES: &[Directive] = &[
     // Persistence
     yes_no("rdbchecksum", START, "yes"),
     yes_no("rdbcompression", RUN, "yes"),
-    yes_no("rdb-del-sync-files", RUN, "no"),
+    yes_no("rdb-del-sync-files", RUN, "no").acts(),
     yes_no("stop-writes-on-bgsave-error", RUN, "yes").acts(),
     yes_no("aof-rewrite-incremental-fsync", RUN, "yes"),
     yes_no("no-appendfsync-on-rewrite", RUN, "no").acts(),

@@ -48,7 +48,7 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "redis-1547", 730;
     "redis-2285", 10;
     "redis-2694", 38;
-    "redis-6029", 146;
+    "redis-6029", 43;
     "redis-6339", 641;
     "redis-7216", 1;
     "redis-8752", 3;
@@ -65,12 +65,12 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "valkey-1274", 1748;
     "valkey-1307", 5082;
     "valkey-2169", 14;
-    "valkey-2811", 92;
+    "valkey-2811", 3;
     "valkey-4286", 914004115;
-    "valkey-4655", 24;
+    "valkey-4655", 91;
     "valkey-885", 1042;
     "valkey-965", 67;
-    "valkey-969", 18;
+    "valkey-969", 25;
     "vote-before-save", 83027311769;
     "writable-delay-both-ways", 0;
 };

@@ -45,6 +45,7 @@ impl Process {
             bus_port: free_port(),
             cluster_node_timeout_ms: 600,
             repl_diskless_sync_delay_s: 0,
+            dir: directory.to_string_lossy().into(),
             ..Config::default()
         };
         let control = Control::new();

@@ -406,14 +406,29 @@ pub(super) fn save_at_once(data: &mut Data) {
         begin_rewrite(data, 0);
     }
     if !data.config.save.is_empty() {
-        let save = Save {
-            snapshot: snapshot(data),
-            replication: data.replication.saved_position(),
-            used_memory_bytes: data.store.used_bytes() as u64,
-            beside: false,
-        };
-        data.immediate(Action::ToDisk(ToDisk::Save(Box::new(save))));
+        write_snapshot(data);
     }
+}
+
+/// A replica has loaded the file with the snapshot of its master. That file stays as its own, also without save points, and
+/// ends a save that still runs (`readSyncBulkPayload`).
+pub(crate) fn keep_received_snapshot(data: &mut Data) {
+    let has_persistence =
+        !data.config.save.is_empty() || data.persistence.aof.state != AofState::Off;
+    if has_persistence || !super::flag(&data.config, "rdb-del-sync-files") {
+        data.persistence.jobs.incomplete_save = None;
+        write_snapshot(data);
+    }
+}
+
+fn write_snapshot(data: &mut Data) {
+    let save = Save {
+        snapshot: snapshot(data),
+        replication: data.replication.saved_position(),
+        used_memory_bytes: data.store.used_bytes() as u64,
+        beside: false,
+    };
+    data.immediate(Action::ToDisk(ToDisk::Save(Box::new(save))));
 }
 
 /// Begins a rewrite (`rewriteAppendOnlyFileBackground`).

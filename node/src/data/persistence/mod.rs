@@ -20,8 +20,8 @@ use crate::formats::resp::command_len;
 use crate::word::Word;
 
 pub(crate) use self::jobs::{
-    Shutdown, answered, client_gone, cron, flushed, last_save_s, rewrite_command,
-    save_beside_command, save_command, set_appendonly, shutdown, sync_began,
+    Shutdown, answered, client_gone, cron, flushed, keep_received_snapshot, last_save_s,
+    rewrite_command, save_beside_command, save_command, set_appendonly, shutdown, sync_began,
 };
 pub use self::load::{LoadedFrom, ReplayError};
 

@@ -306,6 +306,7 @@ pub(crate) fn refuse_snapshot(data: &mut Data, fault: &RdbFault) {
 
 /// Replaces the keyspace by the snapshot of the master.
 pub(crate) fn load(node: &mut Node, snapshot: &Snapshot) {
+    let came_as_file = !loads_while_receiving(&node.data);
     let Some((id, offset)) = node
         .data
         .replication
@@ -344,6 +345,9 @@ pub(crate) fn load(node: &mut Node, snapshot: &Snapshot) {
     let keys = node.data.store.len() as u64;
     node.data.note(Fact::FullResyncDone { id, offset, keys });
     (node.data).set_version(snapshot.stream_digest, KeyspaceChange::Copied);
+    if came_as_file {
+        persistence::keep_received_snapshot(&mut node.data);
+    }
     if restarts_aof {
         persistence::sync_began(&mut node.data);
     }
