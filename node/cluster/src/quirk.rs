@@ -90,6 +90,9 @@ quirks! {
     /// A master with an append-only file adds 1 to its replication offset for each write, even if it has never had a
     /// replica. Before, this offset stayed 0.
     CountsUnsentWrites = "counts-unsent-writes", since Redis72 and Valkey72, "redis#11713, replicationFeedSlaves";
+    /// `WAIT` is about the last command of its client that has written something. Before, it was about all writes of all
+    /// clients up to that client's last command.
+    WaitsForOwnWrites = "waits-for-own-writes", since Redis72 and Valkey72, "redis#11713, call";
     /// The only master of a cluster marks a silent node FAIL at once, because no other master could
     /// report it.
     SoleMasterMarksFail = "sole-master-marks-fail", since Redis72(5) and Valkey72(6), "redis#12824, clusterCron";

@@ -62,7 +62,7 @@ mod watching;
 
 use std::net::SocketAddr;
 
-use redrill_cluster::{ClientId, Engine};
+use redrill_cluster::{ClientId, Engine, Quirk};
 
 use crate::word::Word;
 
@@ -456,6 +456,7 @@ fn perform(
 ) -> Option<Reply> {
     let client = origin.client()?;
     let peer = node.data.clients.get(client).map(|client| client.peer);
+    let offset_before = node.data.replication.own_offset();
     let Done {
         answer,
         effect,
@@ -483,7 +484,10 @@ fn perform(
         }
     };
     Done::propagate(effect, written, node, words);
-    clients::has_written(&mut node.data, client);
+    let has_written = node.data.replication.own_offset() != offset_before;
+    if has_written || !node.data.has_quirk(Quirk::WaitsForOwnWrites) {
+        clients::has_written(&mut node.data, client);
+    }
     answer
 }
 

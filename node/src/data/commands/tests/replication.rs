@@ -1,6 +1,6 @@
 //! Tests what replicas receive, and which commands wait for them.
 
-use redrill_cluster::{DataPlane, command_digest, write_digest};
+use redrill_cluster::{DataPlane, Engine, command_digest, write_digest};
 
 use super::*;
 use crate::contract::input::FromMaster;
@@ -274,6 +274,18 @@ fn wait_only_concerns_writes_of_the_same_client() {
     lone.ask_as(BOB, "SET l v");
     assert_eq!(lone.ask("WAIT 1 0"), "1");
     assert_eq!(lone.ask_as(BOB, "WAIT 1 0"), "");
+}
+
+#[test]
+fn wait_after_a_read_concerns_the_writes_of_others_only_before_redis_7_2() {
+    for (engine, reply) in [(Engine::Redis70, ""), (Engine::Redis72, "1")] {
+        let mut lone = followed();
+        lone.node.data.config.set_engine(engine);
+        acknowledge(&mut lone);
+        lone.ask_as(BOB, "SET l v");
+        lone.ask("GET l");
+        assert_eq!(lone.ask("WAIT 1 0"), reply, "{engine:?}");
+    }
 }
 
 #[test]
