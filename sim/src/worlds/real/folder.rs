@@ -1,7 +1,8 @@
 //! The files of a node. They are real files in a private folder, and we remember what a loss of power would leave of them.
 //!
-//! The state file goes through the same [`HostDisk`] as in the other worlds, because Redis 7.0 overwrites it in place. All
-//! other files only grow, so their length at the last sync is enough.
+//! The state file goes through the same [`HostDisk`] as in the other worlds, because Redis 7.0 overwrites it in place. It does
+//! not truncate the file first, so we assume that a loss of power leaves the last synced content. All other files only
+//! grow, so their length at the last sync is enough.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -108,7 +109,7 @@ impl Folder {
             self.disk.replace(STATE_FILE, content);
             self.note_save(is_synced);
         } else if self.disk.read(STATE_FILE) != Some(&content) {
-            self.disk.overwrite(STATE_FILE, content);
+            self.disk.replace(STATE_FILE, content);
             self.note_save(false);
         }
     }
