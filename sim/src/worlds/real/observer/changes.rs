@@ -55,6 +55,19 @@ impl Observer {
             |from, to, slots| self.why_moved(from, to, slots, (myself, replaced)),
             &mut facts,
         );
+        for fact in &mut facts {
+            // A node can give slots to one that it still lists as a replica. Its table then has the epoch of that one's master.
+            if let Fact::SlotsOwned {
+                owner: Some(owner),
+                epoch,
+                ..
+            } = fact
+                && new.nodes.get(owner).is_some_and(|it| !is_master(it))
+                && let Some(claimed) = self.claimed_epochs.get(owner)
+            {
+                *epoch = *claimed;
+            }
+        }
         new.migration_changes(old, &mut facts);
         self.facts = facts;
         self.compare_peers(old, new);

@@ -88,6 +88,8 @@ pub(super) struct Observer {
     known: Known,
     /// The header of each peer's last packet, and when the node read it, µs.
     last_packets: BTreeMap<NodeId, (Header, u64)>,
+    /// The highest config epoch that each peer has sent as a master. Its last packet can be an older one.
+    claimed_epochs: BTreeMap<NodeId, u64>,
 
     // Since its last answer:
     commands: Vec<CommandLine>,
@@ -215,6 +217,13 @@ impl Observer {
         if let Body::Update { node, .. } = message.body {
             self.updates.push(node);
         }
+        if message.header.replica_of.is_none() {
+            let epoch = self
+                .claimed_epochs
+                .entry(message.header.sender)
+                .or_default();
+            *epoch = message.header.config_epoch.max(*epoch);
+        }
         self.last_packets
             .insert(message.header.sender, (message.header, at_us));
     }
@@ -325,7 +334,11 @@ impl Observer {
         }
         let refusals = match table.myself().slots.is_empty() {
             true => WriteRefusals::default(),
-            false => questions.refusals(table.myself()).unwrap_or(self.refusals),
+            // The write got an answer, if only that the cluster is down. So writes are not paused.
+            false => questions.refusals(table.myself()).unwrap_or(WriteRefusals {
+                paused: false,
+                ..self.refusals
+            }),
         };
         if std::mem::replace(&mut self.refusals, refusals) != refusals {
             self.facts.push(Fact::Service { refusals });
