@@ -152,6 +152,14 @@ impl Drill {
         self.parse_again()
     }
 
+    /// Takes the nodes, zones and settings from another drill, like `--cluster` on the command line.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the file cannot be read, or if the steps do not fit its cluster.
+    pub fn on_cluster(self, file: impl AsRef<Path>) -> Result<Self, InvalidDrill> {
+        self.set(&drill::on_cluster(file.as_ref()))
+    }
+
     /// Runs a real server in place of the built-in nodes, like `--server` on the command line: its path, or a name in
     /// `PATH`. The engine of the drill becomes that of the server. This needs Linux on x86-64.
     ///

@@ -70,7 +70,7 @@ mod written;
 
 pub use builder::{Drill, RunDrillError};
 pub use client::Cluster;
-pub use drill::{Diagnostic, InvalidDrill, TextStyle};
+pub use drill::{Diagnostic, InvalidDrill, TextStyle, on_cluster};
 pub use finished_run::FinishedRun;
 pub use judge::replay;
 pub use library::{LIBRARY, LibraryDrill};

@@ -177,8 +177,7 @@ fn phases(failover: &Failover) -> Vec<(&'static str, f64)> {
 }
 
 /// Sixty nodes take minutes in the turmoil world.
-const FEWER_MASTERS: [&str; 4] = [
-    "step.1.crash=['m1', 'm2']",
+const FEWER_MASTERS: [&str; 3] = [
     "step.1.restart-after=40s",
     "expect.failovers=min >= 1",
     "cluster.masters=6",
@@ -215,6 +214,11 @@ fn shortened(drill: Drill) -> Drill {
         Trigger::After { .. } => None,
     };
     let scenario = drill.scenario();
+    if drill.text().contains("\nthen ") {
+        let written = drill.text().matches("[[step]]").count();
+        let sooner = (1..=written).map(|step| format!("step.{step}.then=9s"));
+        return with(drill, sooner.chain(["duration=90s".to_owned()]).collect());
+    }
     let Some(times) = scenario.steps.iter().map(times).collect::<Option<Vec<_>>>() else {
         return drill;
     };

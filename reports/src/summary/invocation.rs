@@ -20,6 +20,9 @@ pub struct Invocation {
 /// The environment variable with the only seed that a test runs.
 pub const SEED_VARIABLE: &str = "REDRILL_SEED";
 
+/// The key of a drill that names the file with its cluster. The option `--cluster` sets it.
+pub const ON_CLUSTER: &str = "on-cluster";
+
 impl Invocation {
     /// The command that repeats one run.
     #[must_use]
@@ -52,15 +55,29 @@ impl Invocation {
         }
     }
 
+    /// The options for the overrides.
+    #[must_use]
+    pub fn overrides(&self) -> Vec<String> {
+        let option = |set: &String| {
+            // The value is a TOML string. Without escapes, the quotes are all that differs from the path.
+            let file = set
+                .strip_prefix(ON_CLUSTER)
+                .and_then(|it| it.strip_prefix("=\"")?.strip_suffix('"'));
+            match file.filter(|it| !it.contains(['\\', '"'])) {
+                Some(file) => ["--cluster".to_owned(), file.to_owned()],
+                None => ["--set".to_owned(), set.clone()],
+            }
+        };
+        self.set.iter().flat_map(option).collect()
+    }
+
     fn command(&self, seeds: &[String]) -> String {
         let mut words = vec!["redrill".to_owned(), "run".into(), self.drill.clone()];
         words.extend_from_slice(seeds);
         if let Some(world) = &self.world {
             words.extend(["--world".into(), world.clone()]);
         }
-        for set in &self.set {
-            words.extend(["--set".into(), set.clone()]);
-        }
+        words.extend(self.overrides());
         words.extend_from_slice(&self.further);
         command_line(&words)
     }

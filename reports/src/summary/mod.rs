@@ -29,7 +29,7 @@ pub use explanations::explanations;
 use failures::unexpected_outages;
 pub use failures::{Failure, measured};
 pub use invariants::{PASSED, by_result};
-pub use invocation::{Invocation, SEED_VARIABLE, command_line};
+pub use invocation::{Invocation, ON_CLUSTER, SEED_VARIABLE, command_line};
 
 /// Version of the format. A change of meaning requires a new version.
 pub const SCHEMA_VERSION: u32 = 2;

@@ -6,7 +6,14 @@ use redrill::{Drill, RunDrillError};
 use super::{CheckArguments, Exit, changes, files, output};
 
 pub(crate) fn check(arguments: &CheckArguments) -> Exit {
-    let (mut exit, changes) = (Exit::Pass, changes(arguments.engine, &arguments.set));
+    let (mut exit, changes) = (
+        Exit::Pass,
+        changes(
+            arguments.cluster.as_deref(),
+            arguments.engine,
+            &arguments.set,
+        ),
+    );
     let servers = match arguments.servers.find() {
         Ok(servers) => servers,
         Err(exit) => return exit,

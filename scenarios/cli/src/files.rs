@@ -31,7 +31,7 @@ pub(crate) fn read_drill(
     engine: Option<ServerVersion>,
     set: &[String],
 ) -> Result<Drill, Exit> {
-    checked(Drill::from_file_with(path, &changes(engine, set)))
+    checked(Drill::from_file_with(path, &changes(None, engine, set)))
 }
 
 /// Prints the errors or the warnings of a drill that was read.

@@ -32,7 +32,7 @@ mod upgrade;
 mod verify;
 
 use std::num::{NonZeroU32, NonZeroU64, NonZeroUsize};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{CommandFactory, Parser, Subcommand};
@@ -96,6 +96,10 @@ pub(crate) struct RunArguments {
     /// The drill: a file, or a name from `redrill drills`.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drill: PathBuf,
+    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Times and limits follow its
+    /// node-timeout.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
     /// The seed. The same seed always gives the same run.
     #[arg(long, default_value_t = 0, value_name = "N", conflicts_with = "seeds")]
     seed: u64,
@@ -153,6 +157,10 @@ pub(crate) struct SweepArguments {
     /// below.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drill: PathBuf,
+    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Times and limits follow its
+    /// node-timeout.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
     /// The value to vary, for example config.cluster-node-timeout=1000..15000:log8,
     /// 1000..5000:step500, or a list separated by commas. Can be given twice. With a single value
     /// it is an override, as in run.
@@ -425,10 +433,15 @@ fn one_of<T: Copy + Send + Sync + 'static>(
     })
 }
 
-/// The overrides of `--engine` and `--set`, in the form `path=value`.
-fn changes(engine: Option<ServerVersion>, set: &[String]) -> Vec<String> {
+/// The overrides of `--cluster`, `--engine` and `--set`, in the form `path=value`.
+fn changes(cluster: Option<&Path>, engine: Option<ServerVersion>, set: &[String]) -> Vec<String> {
     let engine = engine.map(|engine| format!("engine={engine}"));
-    engine.into_iter().chain(set.iter().cloned()).collect()
+    let cluster = cluster.map(redrill::on_cluster);
+    cluster
+        .into_iter()
+        .chain(engine)
+        .chain(set.iter().cloned())
+        .collect()
 }
 
 /// Validate drills, and describe what a run will do.
@@ -437,6 +450,10 @@ pub(crate) struct CheckArguments {
     /// The drills: files, or names from `redrill drills`.
     #[arg(required = true, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drills: Vec<PathBuf>,
+    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Times and limits follow its
+    /// node-timeout.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
     #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
     engine: Option<ServerVersion>,

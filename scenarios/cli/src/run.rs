@@ -78,7 +78,11 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
 }
 
 fn read_drill(arguments: &RunArguments) -> Result<Drill, Exit> {
-    let changes = super::changes(arguments.engine, &arguments.set);
+    let changes = super::changes(
+        arguments.cluster.as_deref(),
+        arguments.engine,
+        &arguments.set,
+    );
     files::checked(Drill::from_file_on(
         &arguments.drill,
         &changes,
@@ -94,7 +98,11 @@ fn folder(arguments: &RunArguments, drill: &Drill, is_single: bool) -> Option<Pa
             true => format!("{}-{}", drill.file_name(), arguments.seed),
             false => format!("{}-seeds", drill.file_name()),
         };
-        let mut changes = super::changes(arguments.engine, &arguments.set);
+        let mut changes = super::changes(
+            arguments.cluster.as_deref(),
+            arguments.engine,
+            &arguments.set,
+        );
         changes.extend(drill.scenario().builds().map(|builds| builds.to_string()));
         changes.extend_from_slice(&arguments.client);
         if !changes.is_empty() {

@@ -60,7 +60,7 @@ impl FromStr for FailuresPerYear {
 
 pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
     let mut options = Options {
-        set: arguments.set.clone(),
+        set: super::changes(arguments.cluster.as_deref(), None, &arguments.set),
         engines: arguments.engine.clone(),
         seeds: arguments.seeds.as_ref().map(|seeds| seeds.0.clone()),
         slo: arguments.slo.clone(),
@@ -352,6 +352,9 @@ fn command(arguments: &SweepArguments) -> String {
     let mut words = vec!["redrill".to_owned(), "sweep".into()];
     words.push(arguments.drill.display().to_string());
     let mut option = |name: &str, value: String| words.extend([name.to_owned(), value]);
+    if let Some(file) = &arguments.cluster {
+        option("--cluster", file.display().to_string());
+    }
     for set in &arguments.set {
         option("--set", set.clone());
     }

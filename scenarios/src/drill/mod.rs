@@ -1,5 +1,6 @@
 //! The drill language: parses TOML into a validated [`Scenario`], or reports all errors at once.
 
+mod assembly;
 pub(crate) mod assumed;
 pub(crate) mod describe;
 mod diagnostic;
@@ -29,10 +30,12 @@ mod weather_traces;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use redrill_reports::summary::ON_CLUSTER;
 use redrill_sim::limits::{OVERRIDES, TEXT_MB};
 use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::servers::ConfigLine;
 
+pub use assembly::on_cluster;
 pub use diagnostic::{Diagnostic, InvalidDrill, TextStyle};
 pub(crate) use diagnostic::{Diagnostics, Draft};
 pub(crate) use directives::is_simulated;
@@ -55,6 +58,8 @@ pub struct ParsedDrill {
     pub(crate) sweep: SweepTable,
     /// What `[config]` has for real servers alone.
     pub(crate) server_lines: Vec<ConfigLine>,
+    /// The file of `on-cluster`.
+    pub(crate) cluster_text: Option<String>,
 }
 
 /// What will run a drill. Real servers have more directives and log lines.
@@ -138,11 +143,12 @@ fn parse_for(
         return Err(InvalidDrill::new(errors, warnings));
     }
     OVERRIDES.check(overrides.len() as u64)?;
-    for argument in overrides {
-        let span = sources.add("--set", argument);
-        tree::set(&mut root, argument, span, &mut diagnostics);
-    }
-    if validate::has_long_lists(&root, &mut diagnostics) {
+    let folder = Path::new(shown).parent().unwrap_or(Path::new(""));
+    let cluster_text =
+        assembly::assemble(&mut root, overrides, folder, &mut sources, &mut diagnostics);
+    // Without its cluster, all names of a drill would be reported too.
+    let lacks_cluster = diagnostics.any() && root.get(ON_CLUSTER).is_some();
+    if lacks_cluster || validate::has_long_lists(&root, &mut diagnostics) {
         let (errors, warnings) = diagnostics.resolve(&sources);
         return Err(InvalidDrill::new(errors, warnings));
     }
@@ -152,7 +158,6 @@ fn parse_for(
         diagnostics: &mut diagnostics,
     };
     let drill = schema::Drill::from_node(&node, &mut context).unwrap_or_default();
-    let folder = Path::new(shown).parent().unwrap_or(Path::new(""));
     let traces = weather_traces::read(&drill, folder, &mut sources, &mut diagnostics);
     let sweep = drill.sweep.as_ref().map_or_else(SweepTable::default, |it| {
         let (sources, diagnostics) = (&sources, &mut diagnostics);
@@ -182,6 +187,7 @@ fn parse_for(
             warnings,
             sweep,
             server_lines: checked.server_lines,
+            cluster_text,
         });
     }
     Err(InvalidDrill::new(errors, warnings))

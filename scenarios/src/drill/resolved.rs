@@ -10,15 +10,9 @@ use super::tree::{self, Table, Value};
 pub(crate) fn resolved(shown: &str, text: &str, overrides: &[String]) -> toml::Table {
     let (mut sources, mut diagnostics) = (Sources::default(), Diagnostics::default());
     let mut root = tree::parse(text, sources.add(shown, text), &mut diagnostics);
-    for argument in overrides {
-        tree::set(
-            &mut root,
-            argument,
-            sources.add("--set", argument),
-            &mut diagnostics,
-        );
-    }
-    table(&root, Path::new(shown).parent().unwrap_or(Path::new("")))
+    let folder = Path::new(shown).parent().unwrap_or(Path::new(""));
+    super::assembly::assemble(&mut root, overrides, folder, &mut sources, &mut diagnostics);
+    table(&root, folder)
 }
 
 fn table(table: &Table, folder: &Path) -> toml::Table {

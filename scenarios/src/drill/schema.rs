@@ -65,6 +65,7 @@ section! {
         schema: u64 = "schema",
         name: String = "name",
         question: String = "question",
+        on_cluster: String = "on-cluster",
         engine: String = "engine",
         runs_on: String = "runs-on",
         bugs: OneOrMany<String> = "bugs",
@@ -256,7 +257,9 @@ section! {
 section! {
     /// `[[step]]`
     Step, "[[step]]" {
+        each: String = "each",
         at: Duration = "at",
+        then: Duration = "then",
         jitter: Duration = "jitter",
         after: String = "after",
         nth: u64 = "nth",

@@ -315,6 +315,14 @@ impl Reader<'_> {
             "minority" => Ok(Selector::Minority),
             "rest" => Ok(Selector::Rest),
             "" => Err(invalid("empty selector", "expected a name or a role")),
+            "each" if self.names.find(text).is_none() => {
+                let help = "add each = \"masters\" or each = \"replicas\" to this step";
+                Err(invalid("each of what?", "no `each` key").help(Some(help.to_owned())))
+            }
+            names if names.contains(',') && self.names.find(names).is_none() => {
+                let each = names.split(',').map(|name| self.name(name.trim()));
+                Ok(Selector::Union(each.collect::<Result<_, _>>()?))
+            }
             name => self.name(name),
         }
     }
@@ -344,6 +352,7 @@ impl Reader<'_> {
                 let of = Box::new(self.selector(rest)?);
                 Ok(Selector::One(of))
             }
+            share if share.contains('/') => self.share(share, rest),
             other => {
                 let help = nearest(other, PREFIXES.iter().copied()).map_or_else(
                     || format!("known: {}:", PREFIXES.join(":, ")),
@@ -355,6 +364,36 @@ impl Reader<'_> {
                 )
                 .help(Some(help)))
             }
+        }
+    }
+
+    /// `1/3:masters`: the first ones of those that have this role at the start, and at least one.
+    fn share(&self, share: &str, role: &str) -> Result<Selector, SelectorError> {
+        let number = |text: &str| text.trim().parse::<u16>().ok().map(usize::from);
+        let share = share
+            .split_once('/')
+            .and_then(|(a, b)| number(a).zip(number(b)));
+        let share = share.filter(|(part, whole)| (1..=*whole).contains(part));
+        let (Some((part, whole)), "masters" | "replicas") = (share, role) else {
+            return Err(invalid(
+                "invalid share",
+                "expected a share such as `1/3:masters`",
+            ));
+        };
+        let has_role = |it: &&NodeSpec| match role {
+            "masters" => !it.slots.is_empty(),
+            _ => it.replica_of.is_some(),
+        };
+        let nodes = self.names.cluster.nodes.iter().filter(has_role);
+        let mut all = Vec::from_iter(nodes.map(|it| Selector::Name(it.name.clone())));
+        all.truncate((all.len() * part / whole).max(1));
+        match (all.is_empty(), self.names.complete) {
+            (false, _) => Ok(Selector::Union(all)),
+            (true, true) => Err(invalid(
+                "this selector matches nothing",
+                format!("the drill has no {role}"),
+            )),
+            (true, false) => Err(SelectorError::ClusterInvalid),
         }
     }
 

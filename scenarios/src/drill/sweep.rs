@@ -3,6 +3,7 @@
 
 use std::ops::Range;
 
+use redrill_reports::summary::ON_CLUSTER;
 use redrill_reports::sweep::Goal;
 use redrill_sim::scenario::passwords;
 
@@ -179,8 +180,10 @@ impl Arguments {
                 arguments.fixed.push(set.clone());
                 continue;
             };
-            if !passwords::in_override(set).is_empty() {
-                // Commas and dots in a password do not make it a list or a range.
+            if !passwords::in_override(set).is_empty()
+                || set.starts_with(&format!("{ON_CLUSTER}=\""))
+            {
+                // Commas and dots in a password or a path do not make it a list or a range.
                 arguments.fixed.push(set.clone());
                 continue;
             }

@@ -39,7 +39,47 @@ pub(crate) struct Entry {
     pub(crate) value: Node,
 }
 
+impl Node {
+    /// Calls `change` for each text inside, with the key that it belongs to.
+    pub(super) fn change_texts(
+        &mut self,
+        key: &str,
+        change: &mut dyn FnMut(&str, &mut String, Span),
+    ) {
+        if let Value::Text(text) = &mut self.value {
+            change(key, text, self.span);
+        } else if let Value::List(items) = &mut self.value {
+            items.iter_mut().for_each(|it| it.change_texts(key, change));
+        } else if let Value::Table(table) = &mut self.value {
+            for entry in &mut table.entries {
+                entry.value.change_texts(&entry.key.value, change);
+            }
+        }
+    }
+}
+
 impl Value {
+    pub(super) const fn as_table(&self) -> Option<&Table> {
+        let Self::Table(table) = self else {
+            return None;
+        };
+        Some(table)
+    }
+
+    pub(super) const fn as_table_mut(&mut self) -> Option<&mut Table> {
+        let Self::Table(table) = self else {
+            return None;
+        };
+        Some(table)
+    }
+
+    pub(super) fn as_text(&self) -> Option<&str> {
+        let Self::Text(text) = self else {
+            return None;
+        };
+        Some(text)
+    }
+
     /// The name of this type of value in messages.
     pub(crate) fn kind(&self) -> &'static str {
         match self {
@@ -60,8 +100,17 @@ impl Table {
         self.entries.iter().find(|entry| entry.key.value == key)
     }
 
-    fn get_mut(&mut self, key: &str) -> Option<&mut Entry> {
+    pub(super) fn get_mut(&mut self, key: &str) -> Option<&mut Entry> {
         (self.entries.iter_mut()).find(|entry| entry.key.value == key)
+    }
+
+    pub(super) fn table(&self, key: &str) -> Option<&Self> {
+        self.get(key)?.value.value.as_table()
+    }
+
+    pub(super) fn remove(&mut self, key: &str) -> Option<Entry> {
+        let index = self.entries.iter().position(|it| it.key.value == key)?;
+        Some(self.entries.remove(index))
     }
 }
 

@@ -146,7 +146,10 @@ impl Sweep {
                 .axes
                 .extend(Arguments::read(&[TIMEOUTS.to_owned()], None, &[])?.axes);
         }
-        let axes = axes(&base, &arguments)?;
+        let mut axes = axes(&base, &arguments)?;
+        if base.cluster_text.is_some() {
+            add_own_timeout(&mut axes, &base.scenario, &arguments);
+        }
         let configurations = configurations(&axes, &arguments.fixed, load)?;
         let goals = match arguments.goals.is_empty() {
             true => base.sweep.goals,
@@ -171,7 +174,7 @@ impl Sweep {
             base: base.scenario,
             configurations,
             warnings: base.warnings,
-            text: file.text,
+            text: file.text + base.cluster_text.as_deref().unwrap_or_default(),
             shown: file.shown,
         })
     }

@@ -21,6 +21,10 @@ pub(crate) struct ServeArguments {
     /// The drill: a file, or a name from `redrill drills`.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     pub(super) drill: PathBuf,
+    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Times and limits follow its
+    /// node-timeout.
+    #[arg(long, value_name = "FILE")]
+    pub(super) cluster: Option<PathBuf>,
     /// The port of the first node; the others follow. 0: any free ports.
     #[arg(long, default_value_t = 7000, value_name = "PORT")]
     pub(super) port: u16,

@@ -45,7 +45,11 @@ type Each<'a> = &'a (dyn Fn(&FinishedRun<'_>) + Sync);
 pub(crate) fn serve(arguments: &ServeArguments) -> Exit {
     let read = || {
         let changes = [
-            super::changes(arguments.engine, &arguments.set),
+            super::changes(
+                arguments.cluster.as_deref(),
+                arguments.engine,
+                &arguments.set,
+            ),
             arguments.announcing(),
         ]
         .concat();

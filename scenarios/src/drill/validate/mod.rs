@@ -26,12 +26,12 @@ use super::Nodes;
 use super::diagnostic::{Diagnostics, Draft};
 use super::directives::{self, Directives};
 use super::expectations;
-use super::read::OneOrMany;
+use super::read::{FromNode, OneOrMany};
 use super::schema;
 use super::selector::Names;
 use super::source::{Sources, Span, Spanned};
 use super::suggest::did_you_mean;
-use super::tree::Value;
+use super::tree::{Table, Value};
 use super::units::{MAX_DURATION_US, SECOND_US, duration_text};
 use super::weather_traces::WeatherTraces;
 
@@ -57,7 +57,18 @@ pub(super) struct Checker<'a, 'b> {
     unknown_servers: Vec<UnknownServer>,
 }
 
-impl Checker<'_, '_> {
+impl<'a, 'b> Checker<'a, 'b> {
+    const fn new(nodes: Nodes, sources: &'b Sources, diagnostics: &'a mut Diagnostics) -> Self {
+        Self {
+            diagnostics,
+            sources,
+            nodes,
+            cluster_is_invalid: false,
+            unowned: None,
+            unknown_servers: Vec::new(),
+        }
+    }
+
     fn add(&mut self, draft: Draft) {
         self.diagnostics.add(draft);
     }
@@ -120,6 +131,18 @@ pub(super) struct Checked {
     pub(super) server_lines: Vec<ConfigLine>,
 }
 
+/// The nodes and zones of a drill; `None` if they have errors, which a later check reports.
+pub(super) fn layout(drill: &Table, sources: &Sources) -> Option<Cluster> {
+    let mut diagnostics = Diagnostics::default();
+    let mut checker = Checker::new(Nodes::BuiltIn, sources, &mut diagnostics);
+    let written = drill.get("cluster").and_then(|it| {
+        let section = schema::Cluster::from_node(&it.value, &mut checker.context())?;
+        Some(Spanned::new(section, it.value.span))
+    });
+    let cluster = cluster::cluster(written.as_ref(), &mut checker);
+    (!diagnostics.any()).then_some(cluster)
+}
+
 /// Turns a parsed drill into a scenario. It is only usable if `diagnostics` has no errors.
 pub(super) fn scenario(
     drill: &schema::Drill,
@@ -129,14 +152,7 @@ pub(super) fn scenario(
     sources: &Sources,
     diagnostics: &mut Diagnostics,
 ) -> Checked {
-    let mut checker = Checker {
-        diagnostics,
-        sources,
-        nodes,
-        cluster_is_invalid: false,
-        unowned: None,
-        unknown_servers: Vec::new(),
-    };
+    let mut checker = Checker::new(nodes, sources, diagnostics);
     check_schema(drill, &mut checker);
     let engine = engine(drill, &mut checker);
     let mut cluster = cluster::cluster(drill.cluster.as_ref(), &mut checker);

@@ -92,7 +92,7 @@ fn trigger(
             None
         }
         (None, None)
-            if ["at", "after"]
+            if ["at", "then", "after"]
                 .iter()
                 .any(|key| written.unreadable.contains(key)) =>
         {

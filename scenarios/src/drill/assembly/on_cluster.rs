@@ -1,0 +1,114 @@
+//! `on-cluster`: the steps of one drill on the cluster of another.
+
+use std::path::Path;
+
+use redrill_reports::summary::ON_CLUSTER;
+
+use super::layout::Renaming;
+use super::times;
+use crate::drill::DrillFile;
+use crate::drill::diagnostic::{Diagnostics, Draft};
+use crate::drill::source::{Sources, Span};
+use crate::drill::tree::{self, Entry, Table, Value};
+use crate::drill::validate::{has_long_lists, layout};
+
+/// What a cluster is. If its file lacks one of these, the default applies, and not the value of the drill.
+const OF_CLUSTER: [&str; 7] = [
+    "engine", "runs-on", "bugs", "fixes", "cluster", "network", "config",
+];
+
+/// An import does not always know these, and some drills are about them.
+const OF_CLUSTER_IF_KNOWN: [&str; 2] = ["disk", "data"];
+
+/// Replaces the cluster of a drill by the one that it names. Returns the text of that file.
+pub(super) fn merge(
+    drill: &mut Table,
+    folder: &Path,
+    sources: &mut Sources,
+    diagnostics: &mut Diagnostics,
+) -> Option<String> {
+    let named = &drill.get(ON_CLUSTER)?.value;
+    let (Value::Text(path), span) = (&named.value, named.span) else {
+        return None;
+    };
+    let path = match span.in_file() {
+        true => folder.join(path),
+        false => path.into(),
+    };
+    let (mut cluster, text) = read(&path, span, sources, diagnostics)?;
+    drill.remove(ON_CLUSTER);
+    if has_long_lists(&cluster, diagnostics) || has_long_lists(drill, &mut Diagnostics::default()) {
+        return None;
+    }
+    if let (Some(own), Some(other)) = (layout(drill, sources), layout(&cluster, sources)) {
+        Renaming::new(&own, &other).apply(drill, diagnostics);
+    }
+    times::follow(drill, &cluster);
+    if drill.get("cluster").is_some() {
+        times::drop_limits_of_own_cluster(drill, diagnostics);
+    }
+    warn_of_lost_settings(drill, &cluster, diagnostics);
+    for key in OF_CLUSTER.into_iter().chain(OF_CLUSTER_IF_KNOWN) {
+        let entry = cluster.remove(key);
+        if entry.is_some() || OF_CLUSTER.contains(&key) {
+            drill.remove(key);
+        }
+        drill.entries.extend(entry);
+    }
+    if drill.get("workload").is_none() {
+        drill.entries.extend(cluster.remove("workload"));
+    }
+    Some(text)
+}
+
+fn read(
+    path: &Path,
+    span: Span,
+    sources: &mut Sources,
+    diagnostics: &mut Diagnostics,
+) -> Option<(Table, String)> {
+    const HELP: &str = "give a drill with the cluster, as `redrill import` writes it";
+    let file = match DrillFile::find(path) {
+        Ok(file) => file,
+        Err(bad) => {
+            let why = bad.errors.first().map_or("", |it| it.message());
+            diagnostics.add(Draft::error(why, span, "the file of the cluster").help(HELP));
+            return None;
+        }
+    };
+    let (whole, errors) = (sources.add(&file.shown, &file.text), diagnostics.count());
+    let cluster = tree::parse(&file.text, whole, diagnostics);
+    if diagnostics.count() > errors {
+        diagnostics.add(Draft::error("the cluster is not a drill", span, "this file").help(HELP));
+        return None;
+    }
+    if let Some(further) = cluster.get(ON_CLUSTER) {
+        let draft = Draft::error(
+            "this drill has no cluster of its own",
+            further.key.span,
+            "here",
+        );
+        diagnostics.add(draft.help("name the file that has the cluster"));
+        return None;
+    }
+    Some((cluster, file.text))
+}
+
+/// Some drills are about a setting or a version. On another cluster they show something else.
+fn warn_of_lost_settings(drill: &Table, cluster: &Table, diagnostics: &mut Diagnostics) {
+    let differs = |entry: &&Entry, others: Option<&Table>| {
+        let other = others.and_then(|it| it.get(&entry.key.value));
+        other.is_none_or(|it| it.value.value != entry.value.value)
+    };
+    let settings = drill.table("config").into_iter().flat_map(|it| &it.entries);
+    let settings = settings
+        .filter(|it| it.key.value != times::NODE_TIMEOUT && differs(it, cluster.table("config")));
+    let engine = drill.get("engine").filter(|it| differs(it, Some(cluster)));
+    for entry in engine.into_iter().chain(settings) {
+        let key = &entry.key.value;
+        let path = if key == "engine" { "" } else { "config." };
+        let message = format!("`{key}` is that of the cluster, not that of the drill");
+        let draft = Draft::warning(message, entry.value.span, "not used");
+        diagnostics.add(draft.help(format!("to try it, add --set {path}{key}=VALUE")));
+    }
+}

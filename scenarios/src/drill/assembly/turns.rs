@@ -1,0 +1,100 @@
+//! `each` and `then`: steps for one node after another, at times that follow from the step before.
+
+use redrill_sim::limits::STEPS;
+use redrill_sim::scenario::NodeSpec;
+
+use super::layout::with_names;
+use super::times::{time_text, time_us};
+use crate::drill::diagnostic::{Diagnostics, Draft};
+use crate::drill::source::Sources;
+use crate::drill::tree::{Node, Table, Value};
+use crate::drill::validate::layout;
+
+const EACH: &str = "each";
+
+/// Rewrites the steps with names in place of `each`, and `at` in place of `then`.
+pub(super) fn expand(drill: &mut Table, sources: &Sources, diagnostics: &mut Diagnostics) {
+    let Some(Value::List(written)) = drill.get("step").map(|it| &it.value.value) else {
+        return;
+    };
+    let has_turns = written.iter().any(|it| each(it).is_some());
+    let cluster = has_turns.then(|| layout(drill, sources)).flatten();
+    let nodes = cluster.map_or_else(Vec::new, |it| it.nodes);
+    let mut steps: Vec<Node> = Vec::new();
+    for block in written.chunk_by(|a, b| each(a).map(|it| &it.value) == each(b).map(|it| &it.value))
+    {
+        let Some(group) = each(&block[0]) else {
+            steps.extend_from_slice(block);
+            continue;
+        };
+        let names = members(group, &nodes, diagnostics).into_iter();
+        let turns = names.flat_map(|name| block.iter().map(move |step| for_node(step, name)));
+        // One more than the limit is enough for the message.
+        steps.extend(turns.take((STEPS.most as usize + 1).saturating_sub(steps.len())));
+    }
+    let mut previous_us = Some(0.0);
+    for step in steps.iter_mut().filter_map(|it| it.value.as_table_mut()) {
+        previous_us = set_time(step, previous_us, diagnostics);
+    }
+    if let Some(entry) = drill.get_mut("step") {
+        entry.value.value = Value::List(steps);
+    }
+}
+
+fn each(step: &Node) -> Option<&Node> {
+    Some(&step.value.as_table()?.get(EACH)?.value)
+}
+
+/// The roles are those at the start of the drill.
+fn members<'n>(group: &Node, nodes: &'n [NodeSpec], diagnostics: &mut Diagnostics) -> Vec<&'n str> {
+    let is_member: fn(&&NodeSpec) -> bool = match group.value.as_text() {
+        Some("masters") => |it| !it.slots.is_empty(),
+        Some("replicas") => |it| it.replica_of.is_some(),
+        _ => {
+            let draft = Draft::error("unknown value for `each`", group.span, "not allowed here");
+            diagnostics.add(draft.help("write \"masters\" or \"replicas\""));
+            return Vec::new();
+        }
+    };
+    let members = nodes.iter().filter(is_member);
+    members.map(|it| it.name.as_str()).collect()
+}
+
+fn for_node(step: &Node, name: &str) -> Node {
+    let mut step = step.clone();
+    step.value.as_table_mut().map(|it| it.remove(EACH));
+    step.change_texts("", &mut |_, text, _| {
+        *text = with_names(text, |word| (word == EACH).then_some(name));
+    });
+    step
+}
+
+/// Returns the time of the step, if it is known before the run.
+fn set_time(
+    step: &mut Table,
+    previous_us: Option<f64>,
+    diagnostics: &mut Diagnostics,
+) -> Option<f64> {
+    let other = step.get("at").or_else(|| step.get("after"));
+    let (at_us, other) = (
+        other.and_then(|it| time_us(&it.value)),
+        other.map(|it| it.value.span),
+    );
+    let Some(then) = step.get_mut("then") else {
+        return at_us;
+    };
+    let (span, delay_us) = (then.value.span, time_us(&then.value)?);
+    if let Some(other) = other {
+        let draft = Draft::error("this step has two triggers", span, "second trigger");
+        diagnostics.add(draft.also(other, "first trigger"));
+        return at_us;
+    }
+    if previous_us.is_none() {
+        let draft = Draft::error("the step before has no time", span, "counts from that step");
+        diagnostics.add(draft.help("`then` follows a step with `at` or `then`"));
+    }
+    let at_us = previous_us.unwrap_or(0.0) + delay_us;
+    "at".clone_into(&mut then.key.value);
+    then.value.value = Value::Text(time_text(at_us));
+    Some(at_us)
+}
