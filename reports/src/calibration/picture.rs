@@ -2,7 +2,8 @@
 
 use super::table::number;
 use super::{Comparison, Row, Side, WIDENED_BY};
-use crate::drawing::scale::round_ticks;
+use crate::drawing::plot::Direction;
+use crate::drawing::scale::Scale;
 use crate::drawing::sheet::{Anchor, Rect, Sheet, TextStyle};
 use crate::drawing::{DrawError, sheet_png, sheet_svg};
 use crate::statistics::quantile;
@@ -97,30 +98,48 @@ fn panel(sheet: &mut Sheet, row: &Row, left: f64, width: f64) {
     let top = sheet.y + ABOVE;
     let plot = Rect::new(left + LEFT, top, left + width, top + PLOT);
     title(sheet, row, left, left + width);
-    let scale = Scale::of(row, plot);
-    for share in [0.0, 0.5, 1.0] {
-        let y = scale.y(share);
-        sheet.line((plot.left, y), (plot.right, y), RULE, 1.0);
-        let style = TextStyle::new(11.0).soft().anchor(Anchor::Right);
+    let scales = (
+        scale(row, plot),
+        Scale::linear((0.0, 1.0), (plot.bottom, plot.top)),
+    );
+    let style = TextStyle::new(11.0).soft();
+    for (share, y) in sheet.grid(plot, (&scales.1, Direction::Upwards), 2.0, RULE) {
+        let at = (plot.left - 5.0, y + 4.0);
         sheet.text(
             format!("{:.0} %", share * 100.0),
-            (plot.left - 5.0, y + 4.0),
-            style,
+            at,
+            style.anchor(Anchor::Right),
         );
     }
-    for (x, words) in scale.ticks(row.quantity.is_count()) {
-        sheet.line((x, plot.top), (x, plot.bottom), RULE, 1.0);
-        let style = TextStyle::new(11.0).soft().anchor(Anchor::Middle);
-        sheet.text(words, (x, plot.bottom + 15.0), style);
+    let ticks = sheet.grid(plot, (&scales.0, Direction::Across), 5.0, RULE);
+    let is_count = row.quantity.is_count();
+    let digits = usize::from(!is_count && ticks.iter().any(|it| it.0.fract() != 0.0));
+    for (value, x) in ticks
+        .into_iter()
+        .filter(|it| !is_count || it.0.fract() == 0.0)
+    {
+        sheet.text(
+            format!("{value:.digits$}"),
+            (x, plot.bottom + 15.0),
+            style.anchor(Anchor::Middle),
+        );
     }
     if row.is_judged {
         let widened = row.median_interval.widened(WIDENED_BY);
-        let (low, high) = (scale.x(widened.low), scale.x(widened.high));
-        let y = scale.y(0.5);
+        let (low, high, y) = (
+            scales.0.at(widened.low),
+            scales.0.at(widened.high),
+            scales.1.at(0.5),
+        );
         band(sheet, Rect::new(low, y - 5.0, high.max(low + 2.0), y + 5.0));
     }
-    steps(sheet, &row.measured, &scale, MEASURED, MEASURED_PX);
-    steps(sheet, &row.simulated, &scale, SIMULATED, SIMULATED_PX);
+    sheet.series(&steps(&row.measured, &scales), None, MEASURED, MEASURED_PX);
+    sheet.series(
+        &steps(&row.simulated, &scales),
+        None,
+        SIMULATED,
+        SIMULATED_PX,
+    );
 }
 
 fn title(sheet: &mut Sheet, row: &Row, left: f64, right: f64) {
@@ -151,17 +170,15 @@ fn title(sheet: &mut Sheet, row: &Row, left: f64, right: f64) {
     sheet.text(words, (left, baseline + 17.0), TextStyle::new(11.0).soft());
 }
 
-/// Draws the empirical distribution function of one side.
-fn steps(sheet: &mut Sheet, side: &Side, scale: &Scale, colour: Colour, width: f64) {
-    let of = side.values.len() as f64;
-    let mut at = (scale.plot.left, scale.y(0.0));
-    for (value, number) in side.values.iter().zip(1_u32..) {
-        let next = (scale.x(*value), scale.y(f64::from(number) / of));
-        sheet.line(at, (next.0, at.1), colour, width);
-        sheet.line((next.0, at.1), next, colour, width);
-        at = next;
+/// The corners of the empirical distribution function of one side.
+fn steps(side: &Side, (values, shares): &(Scale, Scale)) -> Vec<(f64, f64)> {
+    let y = |number: usize| shares.at(number as f64 / side.values.len() as f64);
+    let mut corners = vec![(values.at(f64::NEG_INFINITY), y(0))];
+    for (number, value) in side.values.iter().enumerate() {
+        corners.extend([y(number), y(number + 1)].map(|y| (values.at(*value), y)));
     }
-    sheet.line(at, (scale.plot.right, at.1), colour, width);
+    corners.push((values.at(f64::INFINITY), y(side.values.len())));
+    corners
 }
 
 fn shares(sheet: &mut Sheet, comparison: &Comparison) {
@@ -190,48 +207,14 @@ fn shares(sheet: &mut Sheet, comparison: &Comparison) {
     sheet.y = baseline + 18.0;
 }
 
-/// Maps values to positions in a plot.
-struct Scale {
-    plot: Rect,
-    low: f64,
-    high: f64,
-}
-
-impl Scale {
-    /// Covers all measured values, and the simulated ones from the 1st to the 99th percentile.
-    fn of(row: &Row, plot: Rect) -> Self {
-        let (measured, simulated) = (&row.measured.values, &row.simulated.values);
-        let ends = |share: f64| quantile(simulated, share).into_iter();
-        let low = measured.first().copied().into_iter().chain(ends(0.01));
-        let high = measured.last().copied().into_iter().chain(ends(0.99));
-        let low = low.fold(f64::INFINITY, f64::min);
-        let high = high.fold(f64::NEG_INFINITY, f64::max);
-        let padding = ((high - low) * 0.06).max(0.5);
-        Self {
-            plot,
-            low: low - padding,
-            high: high + padding,
-        }
-    }
-
-    fn x(&self, value: f64) -> f64 {
-        let share = (value - self.low) / (self.high - self.low);
-        self.plot.left + share.clamp(0.0, 1.0) * (self.plot.right - self.plot.left)
-    }
-
-    fn y(&self, share: f64) -> f64 {
-        self.plot.bottom - share * (self.plot.bottom - self.plot.top)
-    }
-
-    fn ticks(&self, is_count: bool) -> Vec<(f64, String)> {
-        const MAX: f64 = 5.0;
-        let ticks = round_ticks(self.low, self.high, MAX, is_count);
-        let is_fine = ticks.windows(2).any(|pair| pair[1] - pair[0] < 1.0);
-        let words = |value: f64| match is_fine {
-            true => format!("{value:.1}"),
-            false => format!("{value:.0}"),
-        };
-        let ticks = ticks.into_iter();
-        ticks.map(|value| (self.x(value), words(value))).collect()
-    }
+/// Covers all measured values, and the simulated ones from the 1st to the 99th percentile.
+fn scale(row: &Row, plot: Rect) -> Scale {
+    let (measured, simulated) = (&row.measured.values, &row.simulated.values);
+    let ends = |share: f64| quantile(simulated, share).into_iter();
+    let low = measured.first().copied().into_iter().chain(ends(0.01));
+    let high = measured.last().copied().into_iter().chain(ends(0.99));
+    let low = low.fold(f64::INFINITY, f64::min);
+    let high = high.fold(f64::NEG_INFINITY, f64::max);
+    let padding = ((high - low) * 0.06).max(0.5);
+    Scale::linear((low - padding, high + padding), (plot.left, plot.right))
 }

@@ -3,6 +3,7 @@
 use super::Theme;
 use crate::drawing::font;
 use crate::drawing::labels::OccupiedAreas;
+use crate::drawing::plot::Direction;
 use crate::drawing::scale::Scale;
 use crate::drawing::sheet::{Anchor, Item, Rect, Sheet, TextStyle};
 use crate::theme::{Colour, Shape};
@@ -60,17 +61,17 @@ pub(super) struct Frame {
     taken: OccupiedAreas,
 }
 
-/// The dash pattern of a line: lengths of dashes and gaps.
+/// The lengths of the dashes and the gaps of a line.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(super) struct Dash(&'static [f64]);
+pub(super) struct Dash(Option<(f64, f64)>);
 
 impl Dash {
-    pub(super) const SOLID: Self = Self(&[]);
-    pub(super) const DASHED: Self = Self(&[8.0, 4.0]);
-    pub(super) const DOTTED: Self = Self(&[2.0, 3.0]);
-    pub(super) const DASH_DOT: Self = Self(&[9.0, 3.0, 2.0, 3.0]);
-    pub(super) const LONG: Self = Self(&[14.0, 5.0]);
-    pub(super) const DASH_DOT_DOT: Self = Self(&[9.0, 3.0, 2.0, 3.0, 2.0, 3.0]);
+    pub(super) const SOLID: Self = Self(None);
+    pub(super) const DASHED: Self = Self(Some((8.0, 4.0)));
+    pub(super) const DOTTED: Self = Self(Some((2.0, 3.0)));
+    pub(super) const SPARSE: Self = Self(Some((4.0, 7.0)));
+    pub(super) const LONG: Self = Self(Some((14.0, 5.0)));
+    pub(super) const DENSE: Self = Self(Some((5.0, 2.0)));
 }
 
 /// The style of a series. No two series of a chart differ by colour alone.
@@ -92,9 +93,9 @@ impl SeriesStyle {
             Dash::SOLID,
             Dash::DASHED,
             Dash::DOTTED,
-            Dash::DASH_DOT,
+            Dash::SPARSE,
             Dash::LONG,
-            Dash::DASH_DOT_DOT,
+            Dash::DENSE,
         ];
         const SHAPES: [Shape; SeriesStyle::COUNT] = [
             Shape::Disc,
@@ -304,16 +305,14 @@ impl Frame {
 
     /// Draws a line through points. The dash pattern continues around corners.
     pub(super) fn dashed(&mut self, points: &[(f64, f64)], dash: Dash, colour: Colour, width: f64) {
-        for part in dashes(points, dash.0) {
-            self.sheet.items.push(Item::Path(part, colour, width));
-        }
+        self.sheet.series(points, dash.0, colour, width);
     }
 
     /// Fills the area between two lines that have the same number of points.
     pub(super) fn band(&mut self, low: &[(f64, f64)], high: &[(f64, f64)], colour: Colour) {
         let outline: Vec<(f64, f64)> = low.iter().chain(high.iter().rev()).copied().collect();
         if low.len() > 1 {
-            self.sheet.items.push(Item::Polygon(outline, colour, BAND));
+            self.sheet.polygon(&outline, colour, BAND);
         }
     }
 
@@ -321,15 +320,13 @@ impl Frame {
     /// without an upper bound.
     pub(super) fn mark(&mut self, at: (f64, f64), shape: Shape, colour: Colour, hollow: bool) {
         let paper = self.theme.paper;
-        let mut layer = |size: f64, colour: Colour| {
-            let item = match corners(shape) {
-                Some(corners) => {
-                    let place = |(dx, dy): &(f64, f64)| (at.0 + dx * size, at.1 + dy * size);
-                    Item::Polygon(corners.iter().map(place).collect(), colour, 1.0)
-                }
-                None => Item::Disc(at, size, colour),
-            };
-            self.sheet.items.push(item);
+        let mut layer = |size: f64, colour: Colour| match corners(shape) {
+            Some(corners) => {
+                let place = |(dx, dy): &(f64, f64)| (at.0 + dx * size, at.1 + dy * size);
+                self.sheet
+                    .polygon(&Vec::from_iter(corners.iter().map(place)), colour, 1.0);
+            }
+            None => self.sheet.dot(at, size, colour),
         };
         layer(MARK + 1.4, paper);
         layer(MARK, colour);
@@ -361,9 +358,7 @@ impl Frame {
                 (to.0 + HEAD * 0.7, to.1 - dy * HEAD),
             ],
         };
-        self.sheet
-            .items
-            .push(Item::Polygon(vec![to, wings[0], wings[1]], colour, 1.0));
+        self.sheet.polygon(&[to, wings[0], wings[1]], colour, 1.0);
         self.reserve(Rect::new(
             from.0.min(to.0) - 1.0,
             from.1.min(to.1) - 1.0,
@@ -380,10 +375,11 @@ impl Frame {
         words: impl Fn(f64) -> String,
     ) {
         let style = self.soft(11.0).anchor(Anchor::Right);
-        for value in scale.ticks((plot.bottom - plot.top) / 34.0) {
-            let y = scale.at(value);
-            let rule = self.theme.rule;
-            self.sheet.line((plot.left, y), (plot.right, y), rule, 1.0);
+        let most = (plot.bottom - plot.top) / 34.0;
+        for (value, y) in self
+            .sheet
+            .grid(plot, (scale, Direction::Upwards), most, self.theme.rule)
+        {
             let at = (plot.left - 8.0, y + 4.0);
             self.shortened(&words(value), at, style, self.look.left - 10.0);
         }
@@ -397,10 +393,11 @@ impl Frame {
         words: impl Fn(f64) -> String,
     ) {
         let style = self.soft(11.0).anchor(Anchor::Middle);
-        for value in scale.ticks((plot.right - plot.left) / 54.0) {
-            let x = scale.at(value);
-            let rule = self.theme.rule;
-            self.sheet.line((x, plot.top), (x, plot.bottom), rule, 1.0);
+        let most = (plot.right - plot.left) / 54.0;
+        for (value, x) in self
+            .sheet
+            .grid(plot, (scale, Direction::Across), most, self.theme.rule)
+        {
             self.text(&words(value), (x, plot.bottom + 15.0), style);
         }
     }
@@ -450,68 +447,5 @@ fn corners(shape: Shape) -> Option<&'static [(f64, f64)]> {
         Shape::Diamond => Some(DIAMOND),
         Shape::Star | Shape::Cross => Some(STAR),
         Shape::Ring | Shape::Disc | Shape::Clock | Shape::Dot => None,
-    }
-}
-
-/// Splits a line into dashes. The pattern continues around corners.
-fn dashes(points: &[(f64, f64)], pattern: &[f64]) -> Vec<Vec<(f64, f64)>> {
-    if points.len() < 2 {
-        return Vec::new();
-    }
-    if pattern.is_empty() {
-        return vec![points.to_vec()];
-    }
-    let mut parts = Vec::new();
-    let mut part = vec![points[0]];
-    let (mut index, mut left) = (0, pattern[0]);
-    for ends in points.windows(2) {
-        let (from, to) = (ends[0], ends[1]);
-        let length = (to.0 - from.0).hypot(to.1 - from.1);
-        let mut done = 0.0;
-        while length - done > left {
-            done += left;
-            let share = done / length;
-            let at = (
-                from.0 + (to.0 - from.0) * share,
-                from.1 + (to.1 - from.1) * share,
-            );
-            if index % 2 == 0 {
-                part.push(at);
-                parts.push(std::mem::take(&mut part));
-            } else {
-                part = vec![at];
-            }
-            index = (index + 1) % pattern.len();
-            left = pattern[index];
-        }
-        left -= length - done;
-        if index % 2 == 0 {
-            part.push(to);
-        }
-    }
-    if part.len() > 1 {
-        parts.push(part);
-    }
-    parts
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn dashes_continue_around_corners() {
-        let points = [(0.0, 0.0), (10.0, 0.0), (10.0, 10.0)];
-        let parts = dashes(&points, &[6.0, 2.0]);
-        assert_eq!(
-            parts,
-            [
-                vec![(0.0, 0.0), (6.0, 0.0)],
-                vec![(8.0, 0.0), (10.0, 0.0), (10.0, 4.0)],
-                vec![(10.0, 6.0), (10.0, 10.0)],
-            ]
-        );
-        assert_eq!(dashes(&points, &[]), [points.to_vec()]);
-        assert!(dashes(&points[..1], &[6.0, 2.0]).is_empty());
     }
 }

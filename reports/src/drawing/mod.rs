@@ -10,6 +10,7 @@ pub(crate) mod font;
 mod hatch;
 pub(crate) mod labels;
 mod pixels;
+pub(crate) mod plot;
 pub(crate) mod scale;
 pub(crate) mod sheet;
 mod svg;

@@ -1,4 +1,12 @@
-//! Maps values to pixel positions, linearly or logarithmically.
+//! Chooses the range of an axis. `plotters` maps its values to positions, and finds round ones.
+
+use std::ops::Range;
+
+use plotters::coord::combinators::{IntoLogRange, LogCoord};
+use plotters::coord::ranged1d::{DefaultFormatting, KeyPointHint, Ranged};
+use plotters::coord::types::RangedCoordf64;
+
+use super::plot::{fine, px};
 
 /// Maps values between `low` and `high` to positions between two pixels.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -62,9 +70,15 @@ impl Scale {
             true => f64::NEG_INFINITY,
             false => value,
         };
-        let share = ((value - self.low) / (self.high - self.low)).clamp(0.0, 1.0);
-        let share = if share.is_nan() { 0.0 } else { share };
-        self.from_px + share * (self.to_px - self.from_px)
+        let value = if value.is_nan() {
+            self.low
+        } else {
+            value.clamp(self.low, self.high)
+        };
+        // `plotters` rounds down, and expects the lower pixel first.
+        let length = fine((self.to_px - self.from_px).abs());
+        let offset = px(RangedCoordf64::from(self.low..self.high).map(&value, (0, length)));
+        self.from_px + offset.copysign(self.to_px - self.from_px)
     }
 
     /// Whether a value lies between the ends.
@@ -77,7 +91,43 @@ impl Scale {
     pub(crate) fn ticks(&self, most: f64) -> Vec<f64> {
         match self.is_log {
             true => log_ticks(self.low, self.high, most),
-            false => round_ticks(self.low, self.high, most, false),
+            false if (self.high - self.low).is_finite() => {
+                let ticks = RangedCoordf64::from(self.low..self.high).key_points(most as usize + 1);
+                // They are sums of steps, so a whole number can be a little off.
+                let whole = |it: f64| {
+                    if (it - it.round()).abs() < 1e-9 {
+                        it.round() + 0.0
+                    } else {
+                        it
+                    }
+                };
+                ticks.into_iter().map(whole).collect()
+            }
+            false => Vec::new(),
+        }
+    }
+}
+
+impl Ranged for Scale {
+    type FormatOption = DefaultFormatting;
+    type ValueType = f64;
+
+    /// A scale has its own pixels, which may leave a margin in the plot.
+    fn map(&self, value: &f64, _: (i32, i32)) -> i32 {
+        fine(self.at(*value))
+    }
+
+    fn key_points<Hint: KeyPointHint>(&self, hint: Hint) -> Vec<f64> {
+        match hint.max_num_points() {
+            0 => Vec::new(),
+            most => self.ticks(most as f64),
+        }
+    }
+
+    fn range(&self) -> Range<f64> {
+        match self.is_log {
+            true => 10_f64.powf(self.low)..10_f64.powf(self.high),
+            false => self.low..self.high,
         }
     }
 }
@@ -85,26 +135,6 @@ impl Scale {
 /// Whether a scale between these ends should be logarithmic: if they are more than a decade apart.
 pub(crate) fn spans_decades((low, high): (f64, f64)) -> bool {
     low > 0.0 && high.is_finite() && (high / low).log10() > DECADES_FOR_LOG
-}
-
-/// At most `most + 1` round values between `low` and `high`; integers if `whole`.
-pub(crate) fn round_ticks(low: f64, high: f64, most: f64, whole: bool) -> Vec<f64> {
-    let span = high - low;
-    if !span.is_finite() || span <= 0.0 {
-        return Vec::new();
-    }
-    let least = 10_f64.powf((span / most).log10().floor());
-    let mut steps = [1.0, 2.0, 5.0, 10.0, 20.0, 50.0]
-        .into_iter()
-        .map(|by| by * least)
-        .filter(|step| !whole || *step >= 1.0);
-    let step = steps.find(|step| span / step <= most).unwrap_or(span);
-    let (first, last) = ((low / step).ceil(), (high / step).floor());
-    // For very large numbers, neighbouring ticks may be equal.
-    let count = (last - first).clamp(-1.0, 100.0) as i64;
-    (0..=count)
-        .map(|index| (first + index as f64) * step)
-        .collect()
 }
 
 /// Ticks at 1, 2 and 5 of each decade if there is room, otherwise fewer, down to one per several
@@ -117,11 +147,14 @@ fn log_ticks(low: f64, high: f64, most: f64) -> Vec<f64> {
         room if room >= 2.0 => &[1.0, 3.0],
         _ => &[1.0],
     };
-    let every = (decades / most).ceil().max(1.0) as i32;
-    let (first, last) = (low.floor() as i32, high.ceil() as i32);
-    (first..=last)
-        .filter(|power| power.rem_euclid(every) == 0)
-        .flat_map(|power| factors.iter().map(move |by| by * 10_f64.powi(power)))
+    // `plotters` begins at a power of ten, and with room for ten ticks in a decade it adds others.
+    let (first, last) = (low.floor().max(-150.0), high.ceil().min(150.0));
+    let powers = LogCoord::from((10_f64.powf(first) * 0.9..10_f64.powf(last) * 1.1).log_scale());
+    let most = most * (last - first) / decades;
+    let powers = powers.key_points(most.clamp(1.0, 9.0) as usize).into_iter();
+    let powers = powers.map(|power| 10_f64.powi(power.log10().round() as i32));
+    powers
+        .flat_map(|power| factors.iter().map(move |by| by * power))
         .filter(|value| (low - PADDING..=high + PADDING).contains(&value.log10()))
         .collect()
 }
@@ -164,6 +197,11 @@ mod tests {
 
     #[test]
     fn ticks_are_round_and_few() {
+        assert!(
+            Scale::linear((-0.5, 0.5), (0.0, 1.0))
+                .ticks(5.0)
+                .contains(&0.0)
+        );
         assert_eq!(
             Scale::linear((0.0, 9.0), (0.0, 1.0)).ticks(5.0),
             [0.0, 2.0, 4.0, 6.0, 8.0]
@@ -174,7 +212,6 @@ mod tests {
         );
         let wide = Scale::log((1e-12, 1e12), (0.0, 1.0)).ticks(6.0);
         assert!((4..=8).contains(&wide.len()), "{wide:?}");
-        assert_eq!(round_ticks(0.0, 2.0, 5.0, true), [0.0, 1.0, 2.0]);
     }
 
     #[test]
