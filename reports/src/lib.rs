@@ -12,6 +12,8 @@ pub mod expectations;
 pub mod html;
 #[doc(hidden)]
 pub mod junit;
+#[doc(hidden)]
+pub mod lead;
 pub mod measures;
 #[doc(hidden)]
 pub mod model;

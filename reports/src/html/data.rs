@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use super::moments::Moments;
 use crate::model::{
     Bucket, ClientActivity, EventKind, EventLine, Importance, Model, NodeTimeline, Problem, Role,
     SlotGroup, Span,
@@ -13,7 +14,7 @@ use crate::theme::{INK, SOFT_INK, mark, rank};
 use crate::timeline::MAX_FAILOVERS;
 use redrill_node::LogLevel;
 use redrill_sim::scenario::CrashKind;
-use redrill_sim::trace::{NodeNumber, PauseKind};
+use redrill_sim::trace::{NodeNumber, PauseKind, Trace};
 
 /// With more events than this, details are omitted to keep the file small.
 const MAX_EVENTS: usize = 12_000;
@@ -46,6 +47,7 @@ pub(super) struct Data {
     kinds: Vec<(EventKind, &'static str, String, u8, &'static str)>,
     events: Vec<EventData>,
     strings: Vec<String>,
+    moments: Option<Moments>,
     /// Number of events that were omitted.
     #[serde(skip)]
     pub(super) left_out: usize,
@@ -142,7 +144,7 @@ impl Strings {
 }
 
 impl Data {
-    pub(super) fn of(model: &Model) -> Self {
+    pub(super) fn of(model: &Model, trace: &Trace) -> Self {
         let mut strings = Strings::default();
         let mut nodes: Vec<(NodeNumber, NodeData)> = model
             .nodes()
@@ -188,6 +190,7 @@ impl Data {
             kinds: EventKind::ALL.iter().map(|&kind| kind_data(kind)).collect(),
             events,
             strings: strings.texts,
+            moments: Moments::of(trace),
             left_out,
         }
     }

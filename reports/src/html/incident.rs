@@ -7,7 +7,9 @@ use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
 use super::sections::{self, Column::Words};
+use crate::lead::Lead;
 use crate::measures::Measures;
+use crate::text::rough_time;
 
 /// The content of the page.
 #[derive(Clone, Copy, Debug)]
@@ -144,10 +146,11 @@ pub fn incident_page(incident: &IncidentReport<'_>, details: &IncidentDetails<'_
                     div.command { code { (incident.command) } }
                 }
                 main {
+                    (super::lead::lead(&lead(incident)))
+                    @if let Some(it) = details.timeline { (timeline(it)) }
                     section.explanations aria-label="What happened" {
                         @for explanation in incident.explanations { p { (explanation) } }
                     }
-                    @if let Some(it) = details.timeline { (timeline(it)) }
                     (statements(&places, "course", "Course", incident.course))
                     (statements(&places, "lost", "Lost data", incident.losses))
                     (list("unknown", "What the logs do not show", incident.unknown))
@@ -160,6 +163,38 @@ pub fn incident_page(incident: &IncidentReport<'_>, details: &IncidentDetails<'_
         }
     }
     .into_string()
+}
+
+/// Logs give lower bounds, and never prove that nothing was lost.
+fn lead(incident: &IncidentReport<'_>) -> Lead {
+    let longest_ms = incident
+        .measures
+        .outages
+        .iter()
+        .map(|it| it.lasted_ms)
+        .fold(0.0, f64::max);
+    let first = incident.explanations.first().map_or("", String::as_str);
+    let or_unknown =
+        |text: Option<String>| text.unwrap_or_else(|| "the logs do not say".to_owned());
+    Lead {
+        headline: first
+            .split_inclusive(". ")
+            .next()
+            .unwrap_or(first)
+            .trim_end()
+            .to_owned(),
+        is_alarm: false,
+        writes_stopped: or_unknown(
+            (longest_ms > 0.0).then(|| format!("for at least {}", rough_time(longest_ms))),
+        ),
+        data_lost: or_unknown(incident.losses.first().map(|it| it.text.clone())),
+        to_do: match incident.course {
+            [] => "Read what is remarkable below.",
+            _ => "Add --drill to get a drill of this outage, and try what would have helped.",
+        }
+        .to_owned(),
+        basis: "This is no simulation. It follows from the logs of real servers.".to_owned(),
+    }
 }
 
 const STYLE: &str = "

@@ -6,6 +6,9 @@
 mod data;
 mod histogram;
 mod incident;
+mod lead;
+mod moments;
+mod rehearsal;
 mod runs;
 mod sections;
 mod sweep;
@@ -15,6 +18,7 @@ use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
 use crate::expectations::{EvaluatedExpectation, EvaluatedStep};
+use crate::lead::Lead;
 use crate::measures::Measures;
 use crate::model::Model;
 use crate::summary::DrillOutcome;
@@ -67,7 +71,7 @@ fn head(title: &str, policy: &str, styles: &str) -> Markup {
 #[must_use]
 pub fn report(run: &RunReport<'_>) -> String {
     let model = Model::new(run.trace, run.findings, run.measures);
-    let data = Data::of(&model);
+    let data = Data::of(&model, run.trace);
     let left_out = data.left_out;
     // Serializing numbers, strings and lists cannot fail.
     let json = data.to_json().unwrap_or_else(|_| "null".to_owned());
@@ -80,8 +84,9 @@ pub fn report(run: &RunReport<'_>) -> String {
                 a.skip href="#timeline" { "To the timeline" }
                 (sections::head(&model, run))
                 main {
-                    (sections::verdicts(&model, run))
+                    (lead::lead(&lead_of(run)))
                     (timeline_section(&model))
+                    (sections::verdicts(&model, run))
                     (sections::rules(&model, run))
                     (sections::expectations(run))
                     (sections::measures(&model, run))
@@ -99,6 +104,17 @@ pub fn report(run: &RunReport<'_>) -> String {
         }
     }
     .into_string()
+}
+
+fn lead_of(run: &RunReport<'_>) -> Lead {
+    let broken = run.findings.violations.first().map(|it| it.words.as_str());
+    let missed = run.outcome == DrillOutcome::ExpectationMissed;
+    Lead::of_runs(
+        &[run.measures],
+        broken,
+        missed,
+        &run.trace.header.nodes_in_words(),
+    )
 }
 
 /// The page cannot load anything, whatever the names in a drill contain.
@@ -132,6 +148,10 @@ fn timeline_section(model: &Model) -> Markup {
                 div.tip #tip hidden {}
                 (sections::legend(model))
                 noscript { (PreEscaped(still.unwrap_or_default())) }
+            }
+            figure.moment #moment hidden {
+                svg role="img" aria-label="The cluster at the moment under the cursor" viewBox="0 0 220 150" {}
+                figcaption {}
             }
             p.note #how {
                 "Drag to move. Use " kbd { "Ctrl" } " and the mouse wheel to zoom. Point at or tap anything for details. "

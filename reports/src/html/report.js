@@ -540,6 +540,38 @@
     overview.innerHTML = out;
   };
 
+  // -- the cluster at one moment ------------------------------------------------------------
+  const moment = by("moment");
+  const drawMoment = (us) => {
+    if (!D.moments) return;
+    const now = (spans, from) => spans.filter((span) => span[from] <= us && us < span[from + 1]);
+    const order = D.zones.flatMap((zone) => zone.nodes);
+    const place = (number, radius = 1) => {
+      const angle = 2 * Math.PI * (order.indexOf(number) + .5) / order.length;
+      return [110 + 72 * radius * Math.sin(angle), 75 - 52 * radius * Math.cos(angle)];
+    };
+    // Each direction has the half of the line that is nearer to its end.
+    const arrow = ([from, to], start, colour, more) => {
+      const [[x1, y1], [x2, y2]] = [place(from), place(to)], end = 1 - 10 / Math.hypot(x2 - x1, y2 - y1);
+      return line(x1 + (x2 - x1) * start, y1 + (y2 - y1) * start, x1 + (x2 - x1) * end, y1 + (y2 - y1) * end, colour, more);
+    };
+    const cuts = now(D.moments.cuts, 2), suspicions = now(D.moments.suspicions, 2);
+    let out = `<marker id="head" viewBox="0 0 6 6" refX="5" refY="3" markerWidth="5" markerHeight="5" orient="auto"><path d="M0 0 6 3 0 6z" fill="var(--fault)"/></marker>`;
+    for (const cut of cuts) out += arrow(cut, .5, "var(--soft)", 'stroke-width="3" stroke-dasharray="2 3"');
+    for (const suspicion of suspicions) out += arrow(suspicion, 0, "var(--fault)", 'stroke-width="1.3" marker-end="url(#head)"');
+    for (const number of order) {
+      const node = D.nodes[number], [px, py] = place(number), [tx, ty] = place(number, 1.3);
+      const [role] = now(node.roles, 1), [problem] = now(node.problems, 1);
+      const shape = (fill) => role && role[0] === 2 ? `<circle cx="${px}" cy="${py}" r="8" fill="${fill}"/>` : rect(px - 8, py - 8, px + 8, py + 8, fill);
+      out += shape(problem && problem[0] < 2 || !role ? "var(--gone)" : ROLE[role[0]]) + (problem && problem[0] < 2 ? shape(`url(#h-${PROBLEM[problem[0]]})`) : "");
+      out += text(tx, ty + 4, fit(node.short, 36, false, 10, true), "", "middle", 10);
+    }
+    moment.firstElementChild.innerHTML = out;
+    moment.lastElementChild.textContent = `${at(us)}. Square: master. Circle: replica. Arrow: suspects. Dotted: cut link.`;
+    moment.classList.toggle("aside", x(us) > (left + right) / 2);
+    moment.hidden = false;
+  };
+
   // -- mouse, touch and keyboard ------------------------------------------------------------
   let cursor = null, details = false;
   const LEVEL = ["", ".", "-", "*", "#"];
@@ -593,6 +625,7 @@
       }
     }
     showTip(hitAt(px, py), px, py);
+    drawMoment(clamp(time(px), view.from, view.to));
   });
   main.addEventListener("pointerup", (event) => {
     main.classList.remove("panning");
@@ -601,6 +634,7 @@
       const hit = hitAt(px, py);
       if (hit && hit.events) { cursor = hit.events[0]; scheduleDraw(); }
       showTip(hit, px, py);
+      drawMoment(clamp(time(px), view.from, view.to));
     }
     drag = null;
   });
@@ -659,6 +693,7 @@
     draw();
     const hit = hits.find((hit) => hit.events && hit.events.includes(event));
     if (hit) showTip({ events: [event] }, hit.px, hit.py);
+    drawMoment(event.time);
     announcer.textContent = (event.node < 0 ? "" : D.nodes[event.node].name + ", ") + at(event.time) + ": " + event.text + (event.note ? " (" + event.note + ")" : "");
   };
   main.addEventListener("keydown", (event) => {

@@ -10,6 +10,7 @@ use super::data::Data;
 use super::histogram::histogram;
 use super::sections::{Column, card, table};
 use super::{POLICY, RunReport, SCRIPT, events_section, head, outcome_words, timeline_section};
+use crate::lead::Lead;
 use crate::measures::Measures;
 use crate::model::Model;
 use crate::summary::{DrillOutcome, Failure, PASSED, Summary, by_result, measure_key};
@@ -46,7 +47,7 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
     let summary = report.summary;
     let worst = report.worst.map(|run| {
         let model = Model::new(run.trace, run.findings, run.measures);
-        let data = Data::of(&model);
+        let data = Data::of(&model, run.trace);
         (model, data)
     });
     let title = format!("{} ({} seeds)", summary.drill, summary.seeds.len());
@@ -58,9 +59,10 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
                 a.skip href="#distributions" { "To the distributions" }
                 (page_head(summary, report.command))
                 main {
-                    (verdicts(summary))
+                    (super::lead::lead(&lead(summary)))
                     (failed_seeds(summary))
                     (distributions(summary))
+                    (verdicts(summary))
                     @if let Some((model, data)) = &worst {
                         (worst_seed(model, data))
                     }
@@ -81,6 +83,18 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
         }
     }
     .into_string()
+}
+
+fn lead(summary: &Summary) -> Lead {
+    let runs = Vec::from_iter(summary.runs.iter().filter_map(|it| it.measures.as_ref()));
+    let broken = summary.runs.iter().find_map(|it| it.violations.first());
+    let missed = summary.outcome == DrillOutcome::ExpectationMissed;
+    Lead::of_runs(
+        &runs,
+        broken.map(|it| it.words.as_str()),
+        missed,
+        &summary.engine,
+    )
 }
 
 fn page_head(summary: &Summary, command: &str) -> Markup {
@@ -119,6 +133,7 @@ fn verdicts(summary: &Summary) -> Markup {
     let measures = || summary.runs.iter().filter_map(|run| run.measures.as_ref());
     let unresolved = measures().filter(|run| run.unresolved_outages().next().is_some());
     html! {
+        h2 { "What happened" }
         @if !summary.explanations.is_empty() {
             section.explanations aria-label="What happened" {
                 @for explanation in &summary.explanations { p { (explanation) } }

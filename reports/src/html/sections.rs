@@ -47,6 +47,7 @@ pub(super) fn verdicts(model: &Model, run: &RunReport<'_>) -> Markup {
     let (class, sign, words) = super::outcome_words(run.outcome);
     let ledger = &run.findings.ledger;
     html! {
+        h2 { "What happened" }
         @if !run.explanations.is_empty() {
             section.explanations aria-label="What happened" {
                 @for explanation in run.explanations { p { (explanation) } }
@@ -182,16 +183,21 @@ fn failover_card(model: &Model, failover: &Failover) -> Markup {
                     ": " b.invalid { "✗ false failover" }
                 }
             }
+            div.lengths aria-hidden="true" {
+                @for (phase, span) in failover.phases() {
+                    div style=(format!("background:var(--{});flex-grow:{}", phase.name(), span.length_us())) {}
+                }
+            }
             @for (phase, span) in failover.phases() {
                 div.part {
-                    div.bar style=(format!("background:var(--{})", phase.name())) {}
+                    div.key style=(format!("background:var(--{})", phase.name())) {}
                     div.name { (phase.name()) }
                     div.value { (length(span.length_us())) }
                 }
             }
             @if let Some(gap_ms) = measured.write_gap_ms {
                 div.part {
-                    div.bar {}
+                    div.key {}
                     div.name { "write gap" }
                     div.value { @if measured.write_gap_is_open { "≥ " } (length_ms(gap_ms)) }
                 }

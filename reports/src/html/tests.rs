@@ -80,7 +80,7 @@ fn a_report_shows_the_phases_of_a_failover() {
         "detection2.11 s",
         "agreement706 ms",
         "election706 ms",
-        "promotion43 ms",
+        "convergence43 ms",
         "write gap3.62 s",
     ];
     assert_eq!(parts, expected);

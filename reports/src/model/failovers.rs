@@ -42,7 +42,7 @@ impl FailoverPhase {
             Self::Detection => "detection",
             Self::Agreement => "agreement",
             Self::Election => "election",
-            Self::Promotion => "promotion",
+            Self::Promotion => "convergence",
         }
     }
 }

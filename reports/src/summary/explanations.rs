@@ -1,6 +1,9 @@
 //! What happened to the cluster, and why, in a few sentences.
 
+use std::collections::BTreeSet;
+
 use super::RunSummary;
+use crate::lead::Spread;
 use crate::measures::{Aftermath, Measures, Problem, ShardOutage};
 
 /// Number of explanations in the summary.
@@ -12,22 +15,44 @@ type Line = (f64, String);
 /// A cluster that does not recover is worse than any outage that ended.
 const DOWN: f64 = 1e15;
 
-/// The worst first: a cluster that is still down, outages without a failover, the longest other ones, damage that
-/// remains, and side effects. With several runs, one for each of the worst seeds. At the end, the assumptions on which the result depends.
+/// The worst first: broken invariants, a cluster that is still down, outages without a failover, the longest other ones, damage
+/// that remains, and side effects. With several runs, the worst seed of each kind, and the range of all. At the end, the
+/// assumptions on which the result depends.
 #[must_use]
 pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
     let mut worst: Vec<Line> = Vec::new();
     for run in runs {
-        let lines = run.measures.iter().flat_map(lines);
+        let broken = run.violations.first();
+        let broken = broken.map(|it| {
+            (
+                2.0 * DOWN,
+                format!(
+                    "Invariant {} broke: {}.",
+                    it.code,
+                    it.words.trim_end_matches('.')
+                ),
+            )
+        });
+        let lines = broken
+            .into_iter()
+            .chain(run.measures.iter().flat_map(lines));
         match runs.len() {
             1 => worst.extend(lines),
-            _ => worst.extend(lines.take(1).map(|(badness, text)| {
-                let text = format!("Seed {}: {text}", run.seed);
-                (badness, text)
-            })),
+            _ => worst.extend(lines.take(1 + run.violations.len().min(1)).map(
+                |(badness, text)| {
+                    let text = format!("Seed {}: {text}", run.seed);
+                    (badness, text)
+                },
+            )),
         }
     }
     worst.sort_by(|one, other| other.0.total_cmp(&one.0));
+    if runs.len() > 1 {
+        let mut kinds = BTreeSet::new();
+        worst.retain(|(_, text)| kinds.insert(kind(text)));
+        let after_alarms = worst.partition_point(|it| it.0 >= DOWN);
+        worst.splice(after_alarms..after_alarms, range(runs).map(|it| (0.0, it)));
+    }
     worst.truncate(MAX_EXPLANATIONS);
     let mut sentences: Vec<String> = worst.into_iter().map(|(_, text)| text).collect();
     sentences.extend(super::unknown_servers(runs).iter().map(ToString::to_string));
@@ -37,6 +62,21 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
         }
     }
     sentences
+}
+
+/// A sentence without its times, the numbers of its nodes, and what other shards did.
+fn kind(sentence: &str) -> String {
+    let sentence = sentence.split(" Meanwhile").next().unwrap_or(sentence);
+    let words = sentence
+        .split(' ')
+        .filter(|it| !it.contains(|c: char| c.is_ascii_digit()));
+    words.map(|it| it.replace("ms", "s")).collect()
+}
+
+fn range(runs: &[RunSummary]) -> Option<String> {
+    let runs = Vec::from_iter(runs.iter().filter_map(|it| it.measures.as_ref()));
+    let stops = Spread::of_stops(&runs).filter(|_| runs.iter().any(|it| !it.outages.is_empty()))?;
+    Some(format!("Writes stopped for {}.", stops.words()))
 }
 
 /// Everything worth saying about a run, the worst first.
