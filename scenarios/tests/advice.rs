@@ -34,7 +34,10 @@ fn assert_advice(swept: &SweepResult, timeout: &str) {
     let advice = &swept.advice;
     let index = advice.chosen.or(advice.preferred).expect(&text);
     assert_eq!(swept.data.configurations[index].label, timeout, "{text}");
-    let named = format!("Take cluster-node-timeout {timeout}:");
+    let named = match advice.chosen {
+        Some(_) => format!("Take cluster-node-timeout {timeout}:"),
+        None => format!("The best candidate is\ncluster-node-timeout {timeout}."),
+    };
     assert!(text.contains(&named), "{text}");
     let widest = text.lines().map(|line| line.chars().count()).max();
     assert!(widest <= Some(80), "{text}");
@@ -61,6 +64,65 @@ fn with_noisy_neighbours_the_timeout_must_be_longer_than_the_pauses() {
     let swept = swept(&noisy, "1000,5000,15000", OBJECTIVES, 8);
     assert_eq!(swept.advice.judgement(0), Some(Judgement::Missed));
     assert_advice(&swept, "5000");
+}
+
+#[test]
+fn rounds_give_their_seeds_to_the_value_that_is_taken_and_none_to_one_that_clearly_misses() {
+    let drill = format!(
+        "{}\n[[weather.pause]]\non = 'masters'\ncause = 'vm-steal'\nrate = '1/h'\nlength = 'uniform(1200ms, 1500ms)'\n\
+         [sweep]\nset = {{ 'config.cluster-node-timeout' = '500,2000,3000' }}\nslo = 'write-gap p90 < 9s, false-failovers < 1/day'",
+        FAILURE
+            .replace("60s", "14s")
+            .replace("20s", "1s")
+            .replace("30s", "7s")
+    );
+    let sweep = Sweep::parse(&drill, &Options::default())
+        .unwrap()
+        .for_rounds()
+        .unwrap();
+    let (mut finished, stop) = (
+        Finished::default(),
+        std::sync::atomic::AtomicBool::new(false),
+    );
+    let mut run = || {
+        sweep
+            .run_in_rounds(&mut finished, &stop, |_| (), |_, _| Ok(()))
+            .unwrap()
+            .unwrap()
+    };
+    let swept = run();
+    assert_advice(&swept, "2000");
+    let seeds = Vec::from_iter(swept.data.configurations.iter().map(|it| it.runs.len()));
+    assert_eq!(seeds, [24, 48, 24]);
+    let text = table::render_advice(&swept, false);
+    let first: String = text.lines().take(10).collect();
+    assert!(
+        first.contains("CONFIG SET cluster-node-timeout 2000") && !text.contains("Undecided"),
+        "{text}"
+    );
+    assert!(
+        swept.total(1).unwrap().estimate < swept.total(2).unwrap().low,
+        "{text}"
+    );
+    assert_eq!(run(), swept);
+    let saved = redrill::reports::saved::sweep(serde_json::to_value(&swept).unwrap());
+    assert_eq!(SweepResult::new(saved.unwrap()), swept);
+}
+
+#[test]
+fn a_sweep_without_weather_says_so_before_it_runs_and_its_example_is_valid() {
+    let options = Options {
+        set: vec!["config.cluster-node-timeout=1000,2000".to_owned()],
+        slo: vec![OBJECTIVES.to_owned()],
+        ..Options::default()
+    };
+    let warning = Sweep::parse(FAILURE, &options)
+        .unwrap()
+        .forewarning()
+        .unwrap();
+    let example = &warning[warning.find("[[weather").unwrap()..];
+    let mended = Sweep::parse(&format!("{FAILURE}{example}"), &options).unwrap();
+    assert_eq!(mended.forewarning(), None);
 }
 
 #[test]

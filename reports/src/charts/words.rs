@@ -48,9 +48,9 @@ pub(super) fn axes(sweep: &Sweep) -> String {
 pub(super) fn facts(sweep: &Sweep) -> String {
     let data = &sweep.data;
     format!(
-        "{}, {} seeds, {} world",
+        "{}, {}, {} world",
         axes(sweep),
-        grouped(data.seeds.len() as u64),
+        data.seeds_in_words(),
         data.world
     )
 }

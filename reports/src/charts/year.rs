@@ -29,14 +29,21 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
     let costs = &layout.sweep.advice.costs;
     let by_failures = |it: &YearlyCosts| it.failure_minutes;
     let by_mistakes = |it: &YearlyCosts| it.false_failover_minutes;
-    let sum = |it: &YearlyCosts| Some(by_failures(it).unwrap_or(0.0) + by_mistakes(it)?);
+    let totals = layout.lines_of(true, |index| {
+        let total = layout.sweep.total(index).filter(|it| it.estimate > 0.0)?;
+        Some(Point {
+            estimate: Some(total.estimate),
+            low: Some(total.low),
+            high: total.high,
+        })
+    });
     let lines = |of: &dyn Fn(&YearlyCosts) -> Option<f64>| {
         layout.lines_of(true, |index| {
             of(&costs[index]).filter(|it| *it > 0.0).map(exact)
         })
     };
-    let named = |name: &str, style: usize, of: &dyn Fn(&YearlyCosts) -> Option<f64>| {
-        let named = lines(of).into_iter().map(|line| Line {
+    let named = |name: &str, style: usize, lines: Vec<Line>| {
+        let named = lines.into_iter().map(|line| Line {
             name: name.to_owned(),
             line_style: SeriesStyle::of(layout.theme, style),
             ..line
@@ -45,15 +52,15 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
     };
     let lines = match layout.series.len() {
         1 => [
-            named("both", 0, &sum),
-            named("real failures", 1, &by_failures),
-            named("mistakes", 2, &by_mistakes),
+            named("both", 0, totals),
+            named("real failures", 1, lines(&by_failures)),
+            named("false failovers", 2, lines(&by_mistakes)),
         ]
         .concat(),
-        _ => lines(&sum),
+        _ => totals,
     };
     Panel {
-        title: "minutes per year in which a shard accepts no writes".to_owned(),
+        title: "minutes per year in which a shard is down".to_owned(),
         lines,
         goals: Vec::new(),
         references: Vec::new(),

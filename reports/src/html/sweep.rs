@@ -7,7 +7,7 @@ use super::sections::{Column, table};
 use crate::charts::{Chart, ReferencePoint, charts, narrow_charts};
 use crate::drawing::font_faces;
 use crate::sweep::Sweep;
-use crate::sweep::table::{Part, parts};
+use crate::sweep::table::{Part, answer, parts};
 use crate::theme::Theme;
 
 /// The page cannot load anything, whatever the names in a drill contain.
@@ -31,7 +31,7 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
         Some((head, rest)) => (Some(head), rest),
         None => (None, &[][..]),
     };
-    // Show the advice before the charts and the detailed tables.
+    // The advice comes before the further charts and the detailed tables.
     let is_answer = |it: &&Section<'_>| ANSWERS.contains(&it.title) || it.title.is_empty();
     let variants = [
         ("light wide", charts(sweep, references, Theme::LIGHT)),
@@ -65,6 +65,8 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
                     div.command { code { (command) } }
                 }
                 main {
+                    (super::lead::lead(&answer(sweep)))
+                    @if !variants[0].1.is_empty() { (figure(&variants, 0)) }
                     @for title in ANSWERS {
                         @for section in sections.iter().filter(|it| it.title == title) {
                             (section.markup())
@@ -72,7 +74,7 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
                     }
                     section aria-labelledby="charts" {
                         h2 #charts { "Charts" }
-                        @for number in 0..variants[0].1.len() {
+                        @for number in 1..variants[0].1.len() {
                             (figure(&variants, number))
                         }
                     }
@@ -116,6 +118,8 @@ figure.sweep .dark, figure.sweep .narrow { display: none; }
 .command code { white-space: pre-wrap; overflow-wrap: anywhere; }
 main table { width: auto; }
 main th, main td { padding-right: 26px; }
+.lead + figure.sweep { margin-top: 22px; }
+@media screen and (max-width: 700px) { main th, main td { padding-right: 8px; } main th.number { white-space: normal; } }
 p.words { white-space: pre-line; max-width: 100ch; overflow-wrap: anywhere; }
 p.words + p.words, div.scroll + p.words { margin-top: 8px; }
 section[aria-labelledby=advice] p.words { font-size: 16px; }

@@ -7,7 +7,7 @@ use super::goal::{Judged, Judgement};
 use super::record::{RecordEvidence, is_too_short};
 use super::statistics::Statistics;
 use super::tested::{can_miss, not_tested};
-use super::{Configuration, Goal, GoalStatistic, Independence, SweepData, YearlyCosts};
+use super::{Configuration, Goal, GoalStatistic, Independence, SweepData, Total, YearlyCosts};
 use crate::measures::Measures;
 
 /// Costs that differ by less than this share are the same in practice.
@@ -21,7 +21,7 @@ pub struct Advice {
     /// The best trade-offs between fast and false failovers.
     pub pareto: Pareto,
     /// Index of the recommended configuration: among those that meet every objective, the one with
-    /// the largest margin.
+    /// the lowest [`Total`], or without totals the one with the largest margin.
     pub chosen: Option<usize>,
     /// The margin: the highest upper bound of the recommended configuration, as a share of its
     /// limit.
@@ -110,22 +110,30 @@ impl Advice {
         let justified: Vec<usize> = (0..judged.len())
             .filter(|index| record.as_ref().is_none_or(|it| it.justifies[*index]))
             .collect();
-        let best = (justified.iter().copied())
-            .filter(|_| not_tested.is_empty())
-            .filter_map(|index| Some((index, highest_share_of_limit(&data.goals, &judged[index])?)))
-            .min_by(|one, other| one.1.total_cmp(&other.1));
-        let costs = data.configurations.iter().zip(statistics);
+        let each = || data.configurations.iter().zip(statistics);
+        let costs = Vec::from_iter(
+            each().map(|(it, statistics)| YearlyCosts::of(&it.runs, statistics, data)),
+        );
+        let totals = each()
+            .zip(&costs)
+            .map(|((it, statistics), costs)| Total::of(&it.runs, costs, statistics, data));
+        let totals = Vec::from_iter(totals);
+        let share = |index: usize| highest_share_of_limit(&data.goals, &judged[index]);
+        let mut met = justified.clone();
+        met.retain(|index| not_tested.is_empty() && share(*index).is_some());
+        met.sort_by(|one, other| {
+            share(*one)
+                .unwrap_or(0.0)
+                .total_cmp(&share(*other).unwrap_or(0.0))
+        });
+        let chosen = cheapest(&met, &totals, data.current);
         let mut advice = Self {
+            uses_of_limit: chosen.and_then(share),
             judged,
             pareto: Pareto::of(statistics),
-            chosen: best.map(|(index, _)| index),
-            uses_of_limit: best.map(|(_, share)| share),
+            chosen,
             preferred: None,
-            costs: costs
-                .map(|(configuration, statistics)| {
-                    YearlyCosts::of(&configuration.runs, statistics, data)
-                })
-                .collect(),
+            costs,
             not_tested,
             record,
         };
@@ -133,41 +141,9 @@ impl Advice {
             let undecided: Vec<usize> = (justified.into_iter())
                 .filter(|index| advice.judgement(*index) < Some(Judgement::Missed))
                 .collect();
-            advice.preferred = advice.cheapest(&undecided, statistics, data.current);
+            advice.preferred = cheapest(&safest(undecided, statistics), &totals, data.current);
         }
         advice
-    }
-
-    /// The configuration with the shortest outages after real failures, without those that clearly
-    /// have more false failovers than another one. Pauses do not count, because they last equally
-    /// long with every configuration. The current configuration wins a tie, because a change would
-    /// bring nothing.
-    fn cheapest(
-        &self,
-        candidates: &[usize],
-        statistics: &[Statistics],
-        current: Option<usize>,
-    ) -> Option<usize> {
-        let false_failovers = |index: usize| {
-            let rate = statistics[index].measure(Measure::FalseFailovers)?.rate()?;
-            Some((rate.low, rate.high.unwrap_or(f64::INFINITY)))
-        };
-        let safest = (candidates.iter())
-            .filter_map(|index| Some(false_failovers(*index)?.1))
-            .fold(f64::INFINITY, f64::min);
-        let is_safe = |index: &usize| false_failovers(*index).is_none_or(|it| it.0 <= safest);
-        let minutes = |index: usize| match self.costs[index].is_at_least {
-            true => f64::INFINITY,
-            false => self.costs[index].failure_minutes.unwrap_or(0.0),
-        };
-        let safe = || candidates.iter().copied().filter(|index| is_safe(index));
-        let best = safe().min_by(|one, other| minutes(*one).total_cmp(&minutes(*other)))?;
-        let as_good = |index: &usize| minutes(*index) <= minutes(best) * (1.0 + SAME_COSTS);
-        Some(
-            current
-                .filter(|it| safe().any(|index| index == *it) && as_good(it))
-                .unwrap_or(best),
-        )
     }
 
     /// The worst result of all objectives for a configuration. `None` without objectives.
@@ -193,6 +169,39 @@ impl Advice {
         let mut open = open.filter(|goal| goal.judgement == Judgement::Inconclusive);
         open.try_fold(0, |most: u64, goal| Some(most.max(goal.more_runs?)))
     }
+}
+
+/// Leaves out the configurations that clearly have more false failovers than another one.
+fn safest(mut candidates: Vec<usize>, statistics: &[Statistics]) -> Vec<usize> {
+    let rate = |index: &usize| statistics[*index].measure(Measure::FalseFailovers)?.rate();
+    let highs = candidates.iter().filter_map(|index| rate(index)?.high);
+    let lowest = highs.fold(f64::INFINITY, f64::min);
+    candidates.retain(|index| rate(index).is_none_or(|it| it.low <= lowest));
+    candidates
+}
+
+/// The current configuration wins a tie, because a change would bring nothing. Without totals, the first one wins.
+fn cheapest(
+    candidates: &[usize],
+    totals: &[Option<Total>],
+    current: Option<usize>,
+) -> Option<usize> {
+    let minutes = |index: &usize| {
+        totals[*index].map_or(0.0, |it| {
+            if it.is_at_least {
+                f64::INFINITY
+            } else {
+                it.estimate
+            }
+        })
+    };
+    let best = *candidates
+        .iter()
+        .min_by(|one, other| minutes(one).total_cmp(&minutes(other)))?;
+    let is_as_good = |index: &usize| {
+        candidates.contains(index) && minutes(index) <= minutes(&best) * (1.0 + SAME_COSTS)
+    };
+    Some(current.filter(is_as_good).unwrap_or(best))
 }
 
 fn measures_of(configuration: &Configuration) -> Vec<&Measures> {

@@ -18,6 +18,7 @@ pub mod table;
 mod tested;
 #[cfg(test)]
 mod tests;
+mod total;
 mod weather_runs;
 
 use std::collections::BTreeMap;
@@ -29,6 +30,7 @@ use crate::measures::Measures;
 use crate::parts::{self, Part};
 use crate::statistics::{Compared, Difference, compare_paired};
 use crate::summary::{DrillOutcome, RunSummary};
+use crate::text::counted;
 
 pub use advice::{Advice, Pareto, ParetoPoint};
 pub use costs::{FAILURES_PER_YEAR, YearlyCosts};
@@ -39,13 +41,17 @@ pub use merge::MergeError;
 pub use record::RecordEvidence;
 pub use statistics::{MeasureStatistics, PerDay, QuantileEstimate, Share, Statistics, values};
 pub use tested::Faults;
+pub use total::Total;
 pub(crate) use weather_runs::DAYS_PER_YEAR;
 pub use weather_runs::{Harm, WeatherRun, WeatherRunKind};
 
 use statistics::independence_of;
 
-/// Version of the format of `sweep.json`. A change of meaning requires a new version.
+/// Version of the format of `sweep.json` if every configuration ran all seeds. A change of meaning requires a new version.
 pub const SCHEMA_VERSION: u32 = 1;
+
+/// The version in which a configuration may have run only the first seeds.
+pub const SCHEMA_VERSION_OF_ROUNDS: u32 = 2;
 
 /// The setting that trades fast failovers for false ones.
 #[doc(hidden)]
@@ -72,7 +78,7 @@ pub struct Sweep {
 /// The configurations and their runs.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct SweepData {
-    /// Always [`SCHEMA_VERSION`].
+    /// [`SCHEMA_VERSION`] or [`SCHEMA_VERSION_OF_ROUNDS`].
     pub schema_version: u32,
     /// Identifies the file as a sweep.
     pub kind: Kind,
@@ -85,7 +91,7 @@ pub struct SweepData {
     pub axes: Vec<Axis>,
     /// Index of the current configuration, which is that of the drill file, if it was swept.
     pub current: Option<usize>,
-    /// The seeds in ascending order. Every configuration ran all of them.
+    /// The seeds in ascending order. Every configuration ran all of them, or in version 2 the first ones.
     pub seeds: Vec<u64>,
     /// The parts that these runs are, if other machines ran the rest. Empty for a whole sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -186,6 +192,16 @@ impl Axis {
 }
 
 impl SweepData {
+    /// `300 seeds`, or `24 to 300 seeds` after rounds.
+    #[must_use]
+    pub fn seeds_in_words(&self) -> String {
+        let all = counted(self.seeds.len() as u64, "seed");
+        match self.configurations.iter().map(|it| it.runs.len()).min() {
+            Some(least @ 1..) if least < self.seeds.len() => format!("{least} to {all}"),
+            Some(_) | None => all,
+        }
+    }
+
     /// A sentence that names the parts that other machines have; `None` for a whole sweep.
     #[must_use]
     pub fn missing_parts(&self) -> Option<String> {
@@ -232,6 +248,17 @@ impl Sweep {
             base,
             advice,
         }
+    }
+
+    /// The time per year in which a shard is down for a failover, by which the advice compares configurations.
+    #[must_use]
+    pub fn total(&self, configuration: usize) -> Option<Total> {
+        let runs = &self.data.configurations.get(configuration)?.runs;
+        let (costs, statistics) = (
+            self.advice.costs.get(configuration)?,
+            self.statistics.get(configuration)?,
+        );
+        Total::of(runs, costs, statistics, &self.data)
     }
 
     /// The overall result: whether every run was valid, and whether some configuration meets the

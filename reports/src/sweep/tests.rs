@@ -144,12 +144,11 @@ fn the_configuration_that_meets_every_objective_is_chosen() {
 }
 
 #[test]
-fn of_several_configurations_the_one_with_the_largest_margin_is_chosen() {
+fn of_several_configurations_that_meet_the_objectives_the_cheapest_is_chosen() {
     let swept = trade(400, vec![GAP(20_000.0), FALSE(0.6)]);
-    // The first one is close to the limit of false failovers, the last one to half of the limit of
-    // the gap.
-    assert_eq!(swept.advice.chosen, Some(1));
-    assert!(swept.advice.uses_of_limit.is_some_and(|share| share < 0.25));
+    let minutes = [0, 1, 2].map(|index| swept.total(index).unwrap().estimate);
+    assert!(minutes.is_sorted(), "{minutes:?}");
+    assert_eq!(swept.advice.chosen, Some(0));
 }
 
 #[test]
@@ -456,10 +455,9 @@ fn what_the_drill_cannot_miss_is_not_tested() {
             (swept.outcome(), swept.advice.recommended()),
             (DrillOutcome::Inconclusive, None)
         );
-        let text = table::render(&swept, false);
-        let advice = text.split("\nAdvice\n").nth(1).unwrap();
+        let advice = table::render(&swept, false);
         assert!(
-            advice.starts_with("  Not tested: false-failovers."),
+            advice.starts_with("Not tested: false-failovers."),
             "{advice}"
         );
         assert!(

@@ -173,7 +173,8 @@ pub(crate) struct SweepArguments {
     /// Server versions to compare, separated by commas.
     #[arg(long, value_name = "ENGINE,...")]
     engine: Option<String>,
-    /// The number of seeds per configuration, or a range of seeds: 500, 100..600.
+    /// The number of seeds per configuration, or a range of seeds: 500, 100..600. Without it, each configuration runs as
+    /// many as the objectives need.
     #[arg(long, value_name = "N|A..B")]
     seeds: Option<sweep::Seeds>,
     /// The objectives, for example "write-gap p99 < 10s, false-failovers < 0.01/day".
@@ -196,6 +197,9 @@ pub(crate) struct SweepArguments {
     /// array jobs, GitLab and indexed Kubernetes jobs need no option.
     #[arg(long, value_name = "K/N")]
     shard: Option<Shard>,
+    /// Print all tables of a sweep, not only the advice.
+    #[arg(long)]
+    details: bool,
     /// The folder for the output files; redrill-out/DRILL-sweep-DIGEST by default.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
@@ -287,6 +291,9 @@ pub(crate) struct MergeArguments {
     /// The folders of the parts.
     #[arg(required = true, value_name = "DIR")]
     parts: Vec<PathBuf>,
+    /// Print all tables of a sweep, not only the advice.
+    #[arg(long)]
+    details: bool,
     /// The folder for the combined results.
     #[arg(long, value_name = "DIR")]
     out: PathBuf,

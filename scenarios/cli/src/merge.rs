@@ -64,7 +64,7 @@ fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Exit {
     let _lock = files::lock_folder(folder);
     let written = files::write_sweep(&sweep, folder)
         .and_then(|()| files::write_charts(&sweep, &[], &command(arguments), folder));
-    super::sweep::print_tables(&sweep, Some(folder));
+    super::sweep::print_tables(&sweep, arguments.details, Some(folder));
     Exit::of(sweep.outcome()).max(end(written, sweep.data.missing_parts()))
 }
 

@@ -13,7 +13,7 @@ use redrill::reports::charts::ReferencePoint;
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::sweep::{NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, wrapped};
-use redrill::sweep::{Journal, Options, Sweep, SweepError};
+use redrill::sweep::{Finished, Journal, Options, Sweep, SweepError};
 
 use super::output::Styled;
 use super::{Exit, Format, SweepArguments, files, interrupt, output};
@@ -88,6 +88,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
         }
     };
     output::warnings(sweep.warnings());
+    sweep.forewarning().inspect(|it| output::message(it));
     let folder = match &arguments.out {
         Some(folder) => folder.clone(),
         None if options.shard.is_whole() => default_folder(&sweep),
@@ -113,15 +114,13 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
     };
     let _lock = files::lock_folder(&folder);
     let stop = interrupt::flag();
-    match run(&sweep, &folder, &stop) {
-        Ok((swept, _))
-            if swept.data.seeds.len() as u64 * swept.data.configurations.len() as u64
-                == sweep.run_count() =>
-        {
+    let in_rounds = sweep.for_rounds().filter(|_| arguments.shard.is_none());
+    match run(&sweep, in_rounds.as_ref(), &folder, &stop) {
+        Ok((swept, None)) => {
             let written = write(arguments, &swept, &references, &folder);
             written.max(print(arguments, &swept, Some(&folder)))
         }
-        Ok((swept, why)) => report_incomplete(arguments, &swept, &sweep, &folder, why),
+        Ok((swept, Some(why))) => report_incomplete(arguments, &swept, &sweep, &folder, why),
         Err(error) => {
             output::error(&error.to_string());
             match error {
@@ -178,17 +177,24 @@ enum Missing {
 /// The results. If runs are missing, also why.
 fn run(
     sweep: &Sweep,
+    in_rounds: Option<&Sweep>,
     folder: &Path,
     stop: &AtomicBool,
-) -> Result<(SweepResult, Missing), SweepError> {
+) -> Result<(SweepResult, Option<Missing>), SweepError> {
     let (journal, mut finished) = Journal::open(folder, sweep)?;
+    // Rounds would show only a part of the runs of an older simulation, and could not add any.
+    let in_rounds = in_rounds.filter(|_| Sweep::can_continue(&finished));
     let total = sweep.run_count();
     let done = sweep.count_of(&finished);
     if done > 0 {
+        let of = if in_rounds.is_some() {
+            String::new()
+        } else {
+            format!(" of {}", grouped(total))
+        };
         output::message(&format!(
-            "{} of {} runs are already in {}",
+            "{}{of} runs are already in {}",
             grouped(done),
-            grouped(total),
             folder.display()
         ));
     }
@@ -199,10 +205,15 @@ fn run(
              may differ because of that. Sweep again with an empty --out to be sure",
         );
     }
+    if let Some(sweep) = in_rounds
+        && let Some(swept) = run_in_rounds(sweep, &journal, &mut finished, stop)?
+    {
+        return Ok((swept, None));
+    }
     if done < total && !Sweep::can_continue(&finished) {
         let none = AtomicBool::new(true);
         let swept = sweep.run_until(&finished, &none, |_, _| Ok(()))?;
-        return Ok((swept, Missing::OtherSimulation));
+        return Ok((swept, Some(Missing::OtherSimulation)));
     }
     let started = Instant::now();
     let first = sweep.first_runs(&finished, stop, |index, run| journal.append(index, run))?;
@@ -227,7 +238,26 @@ fn run(
             started.elapsed().as_secs_f64()
         ));
     }
-    Ok((swept?, Missing::Interrupted))
+    let swept = swept?;
+    let is_complete = swept.data.seeds.len() as u64 == sweep.seed_count();
+    Ok((swept, (!is_complete).then_some(Missing::Interrupted)))
+}
+
+/// `None` if it was interrupted.
+fn run_in_rounds(
+    sweep: &Sweep,
+    journal: &Journal,
+    finished: &mut Finished,
+    stop: &AtomicBool,
+) -> Result<Option<SweepResult>, SweepError> {
+    let progress = progress(0, 0);
+    let round = |runs: usize| progress.inc_length(runs as u64);
+    let swept = sweep.run_in_rounds(finished, stop, round, |configuration, run| {
+        progress.inc(1);
+        journal.append(configuration, run)
+    });
+    progress.finish_and_clear();
+    swept
 }
 
 /// The size of a sweep and the time that it will probably take.
@@ -284,7 +314,7 @@ fn write(
 fn print(arguments: &SweepArguments, swept: &SweepResult, folder: Option<&Path>) -> Exit {
     let printed = match arguments.format {
         Format::Human => {
-            print_tables(swept, folder);
+            print_tables(swept, arguments.details, folder);
             return Exit::of(swept.outcome());
         }
         Format::Json => serde_json::to_string_pretty(swept).map(|text| text + "\n"),
@@ -294,8 +324,13 @@ fn print(arguments: &SweepArguments, swept: &SweepResult, folder: Option<&Path>)
 }
 
 /// `folder` contains the files, if they were written.
-pub(super) fn print_tables(swept: &SweepResult, folder: Option<&Path>) {
-    Styled::new(|style| table::render(swept, style.color)).print();
+pub(super) fn print_tables(swept: &SweepResult, details: bool, folder: Option<&Path>) {
+    let render = if details {
+        table::render
+    } else {
+        table::render_advice
+    };
+    Styled::new(|style| render(swept, style.color)).print();
     if let Some(folder) = folder {
         output::result(&format!(
             "\nresults  {}\nreport   {}\n",

@@ -22,6 +22,7 @@
 mod identity;
 mod journal;
 mod plan;
+mod rounds;
 mod runner;
 mod weather_runs;
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use redrill_reports::sweep::{FAILURES_PER_YEAR, Goal};
+use redrill_reports::sweep::{FAILURES_PER_YEAR, Goal, NODE_TIMEOUT};
 use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
 use redrill_sim::scenario::{Scenario, passwords};
@@ -16,6 +16,9 @@ use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedD
 
 /// Default seeds of each configuration.
 const DEFAULT_SEEDS: Range<u64> = 0..100;
+
+/// The same for rounds. A 99th percentile needs 299.
+const PLANNED_SEEDS: Range<u64> = 0..384;
 
 /// What a sweep with records varies by default.
 const TIMEOUTS: &str = "config.cluster-node-timeout=1000..15000:log8";
@@ -57,6 +60,8 @@ pub struct Sweep {
     pub(super) axes: Vec<Axis>,
     pub(super) goals: Vec<Goal>,
     pub(super) seeds: Range<u64>,
+    /// The seeds that rounds plan with; `None` if the options decide which ones run.
+    pub(super) planned_seeds: Option<Range<u64>>,
     pub(super) failures_per_year: f64,
     pub(super) world: WorldKind,
     pub(super) servers: RealServers,
@@ -64,7 +69,7 @@ pub struct Sweep {
     pub(super) shard: Shard,
     pub(super) base: Scenario,
     pub(super) configurations: Vec<PlannedConfiguration>,
-    warnings: Vec<Diagnostic>,
+    pub(super) warnings: Vec<Diagnostic>,
 }
 
 /// A configuration of a sweep.
@@ -155,6 +160,8 @@ impl Sweep {
             true => base.sweep.goals,
             false => arguments.goals,
         };
+        let is_free = options.seeds.is_none() && options.shard.is_whole();
+        let planned_seeds = is_free.then(|| base.sweep.seeds.clone().unwrap_or(PLANNED_SEEDS));
         let seeds = options.seeds.clone().or(base.sweep.seeds);
         let own = options
             .shard
@@ -166,6 +173,7 @@ impl Sweep {
             axes,
             goals,
             seeds: seeds.unwrap_or(DEFAULT_SEEDS),
+            planned_seeds,
             failures_per_year: failures_per_year.unwrap_or(FAILURES_PER_YEAR),
             world: servers.world_instead_of(options.world),
             servers,
@@ -312,6 +320,26 @@ fn axes(base: &ParsedDrill, arguments: &Arguments) -> Result<Vec<Axis>, InvalidD
         );
     }
     Ok(axes)
+}
+
+/// A drill that runs on another cluster does not know that one's node-timeout, with which the advice compares.
+fn add_own_timeout(axes: &mut [Axis], cluster: &Scenario, arguments: &Arguments) {
+    let is_timeout = |axis: &Axis| axis.path == NODE_TIMEOUT;
+    let own = cluster.config.cluster_node_timeout_ms;
+    let axis = axes.iter_mut().find(|it| is_timeout(it));
+    if let Some(axis) = axis.filter(|_| !arguments.axes.iter().any(is_timeout)) {
+        let position = |value: &String| grid::position(value);
+        if !axis
+            .values
+            .iter()
+            .any(|it| position(it) == Some(own as f64))
+        {
+            let index = axis
+                .values
+                .partition_point(|it| position(it) < Some(own as f64));
+            axis.values.insert(index, own.to_string());
+        }
+    }
 }
 
 /// Parses the drill for every combination of values. Reports each error once.

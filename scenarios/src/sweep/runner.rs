@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_reports::sweep::{
     Axis, AxisValue, Configuration, Faults, Kind, NODE_TIMEOUT, SCHEMA_VERSION,
-    Sweep as SweepResult, SweepData,
+    SCHEMA_VERSION_OF_ROUNDS, Sweep as SweepResult, SweepData, table,
 };
 use redrill_sim::trace::SIMULATION;
 use redrill_sim::{RunError, in_parallel, run};
@@ -149,7 +149,7 @@ impl Sweep {
         }
     }
 
-    fn make(
+    pub(super) fn make(
         &self,
         wanted: &[(usize, u64)],
         stop: &AtomicBool,
@@ -203,7 +203,18 @@ impl Sweep {
         }
     }
 
-    fn data(&self, seeds: Vec<u64>, runs: Vec<Vec<RunSummary>>) -> SweepData {
+    /// What no number of runs can decide, if there is such a thing.
+    #[must_use]
+    pub fn forewarning(&self) -> Option<String> {
+        let runs = vec![Vec::new(); self.configurations.len()];
+        table::forewarning(&self.data(Vec::new(), runs))
+    }
+
+    pub(super) fn data(&self, seeds: Vec<u64>, runs: Vec<Vec<RunSummary>>) -> SweepData {
+        let schema_version = match runs.iter().all(|it| it.len() == seeds.len()) {
+            true => SCHEMA_VERSION,
+            false => SCHEMA_VERSION_OF_ROUNDS,
+        };
         let value = |text: &String| AxisValue {
             text: text.clone(),
             position: Self::position(text),
@@ -236,7 +247,7 @@ impl Sweep {
                     runs,
                 });
         SweepData {
-            schema_version: SCHEMA_VERSION,
+            schema_version,
             kind: Kind::Sweep,
             drill: self.base.name.clone(),
             question: self.base.question.clone(),

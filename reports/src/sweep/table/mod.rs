@@ -1,6 +1,7 @@
 //! A finished sweep as text: tables, notes and advice. The terminal and the HTML report both use
 //! it.
 
+mod answer;
 mod recommendation;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,8 @@ use crate::statistics::{Bound, Compared, Difference, Finding, runs_for_upper_bou
 use crate::summary::RunSummary;
 use crate::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, counted, gap, grouped, in_unit, percent, time, wrapped};
+
+pub use answer::{answer, forewarning};
 
 const BOLD: &str = "1";
 const GREEN: &str = "1;32";
@@ -59,23 +62,45 @@ pub enum Part {
 /// Renders the sweep for the terminal, at most 80 columns wide.
 #[must_use]
 pub fn render(sweep: &Sweep, color: bool) -> String {
-    let parts = parts(sweep, color);
-    parts.iter().map(|part| part.text(color)).collect()
+    with_answer(sweep, color, &parts(sweep, color))
 }
 
-/// Returns the parts of the text in their order.
+/// The same with only the advice, its table and the notes. Without objectives, the other tables are the result.
+#[must_use]
+pub fn render_advice(sweep: &Sweep, color: bool) -> String {
+    if sweep.data.goals.is_empty() {
+        return render(sweep, color);
+    }
+    let mut page = Page::new(sweep, color);
+    page.head();
+    page.advice();
+    page.notes();
+    page.line("\n--details prints all tables. The report has them too.");
+    with_answer(sweep, color, &page.parts)
+}
+
+fn with_answer(sweep: &Sweep, color: bool, parts: &[Part]) -> String {
+    let rest: String = parts.iter().map(|part| part.text(color)).collect();
+    if sweep.data.goals.is_empty() {
+        return rest;
+    }
+    let [headline, lines] = answer::lines(sweep);
+    let colour = if sweep.advice.chosen.is_some() {
+        GREEN
+    } else {
+        YELLOW
+    };
+    format!("{}\n{lines}\n{rest}", paint(color, colour, &headline))
+}
+
+/// Returns the parts of the text after the [`answer`], in their order.
 #[must_use]
 pub fn parts(sweep: &Sweep, color: bool) -> Vec<Part> {
-    let mut page = Page {
-        sweep,
-        color,
-        parts: Vec::new(),
-        has_numbers: needs_numbers(sweep),
-        has_open_bounds: false,
-        has_open_differences: false,
-        has_no_difference: false,
-    };
+    let mut page = Page::new(sweep, color);
     page.head();
+    page.advice();
+    page.trade_offs();
+    page.goals();
     page.gaps();
     page.survived();
     page.phases();
@@ -83,8 +108,6 @@ pub fn parts(sweep: &Sweep, color: bool) -> Vec<Part> {
     page.costs();
     page.differences();
     page.notes();
-    page.goals();
-    page.advice();
     page.parts
 }
 
@@ -146,7 +169,19 @@ struct Page<'a> {
     has_no_difference: bool,
 }
 
-impl Page<'_> {
+impl<'a> Page<'a> {
+    fn new(sweep: &'a Sweep, color: bool) -> Self {
+        Self {
+            sweep,
+            color,
+            parts: Vec::new(),
+            has_numbers: needs_numbers(sweep),
+            has_open_bounds: false,
+            has_open_differences: false,
+            has_no_difference: false,
+        }
+    }
+
     fn line(&mut self, line: &str) {
         self.parts.push(Part::Line(line.trim_end().to_owned()));
     }
@@ -183,7 +218,7 @@ impl Page<'_> {
             engines.join(", "),
             data.world,
             counted(count as u64, "configuration"),
-            counted(data.seeds.len() as u64, "seed")
+            data.seeds_in_words()
         );
         self.line(&line);
         if self.has_numbers {

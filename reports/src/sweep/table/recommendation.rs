@@ -1,10 +1,11 @@
-//! The section "Advice": which configuration to take, and what each of them costs.
+//! The section "Advice": what each configuration costs, and what is still open.
 
 use std::collections::BTreeMap;
 
 use redrill_sim::scenario::{Measure, Per};
 
-use super::{GREEN, NONE, Page, RED, paint, percent_of};
+use super::answer::total_words;
+use super::{NONE, Page};
 use crate::measures::Value;
 use crate::sweep::goal::Judgement;
 use crate::sweep::record::{is_too_short, limits_false_failovers, needed_ms, node_timeouts};
@@ -12,9 +13,10 @@ use crate::sweep::{DAYS_PER_YEAR, Faults, Sweep, YearlyCosts};
 use crate::text::{grouped, time};
 
 /// Weather as an example.
-const PAUSES: [&str; 4] = [
+pub(super) const PAUSES: [&str; 5] = [
     "[[weather.pause]]",
     "on = \"all\"",
+    "cause = \"vm-steal\"",
     "rate = \"1/h\"",
     "length = \"lognormal(p50 = 200ms, p99 = 3s)\"",
 ];
@@ -30,60 +32,11 @@ impl Page<'_> {
             self.record();
             self.yearly_costs();
         } else {
-            self.choice();
+            self.not_tested();
             self.record();
             self.yearly_costs();
-            self.decided();
             self.undecided();
             self.missing_data();
-        }
-        self.trade_offs();
-    }
-
-    fn choice(&mut self) {
-        let advice = &self.sweep.advice;
-        if !advice.not_tested.is_empty() {
-            self.not_tested();
-        } else if let Some(chosen) = advice.chosen {
-            let words = paint(self.color, GREEN, &self.words(chosen));
-            let used = percent_of(advice.uses_of_limit.unwrap_or(1.0));
-            let met = self.judged(Judgement::Met).len();
-            self.line(&match met {
-                1 => format!("  Take {words}: only this configuration meets every objective."),
-                _ => format!("  Take {words}: it meets every objective with the largest margin."),
-            });
-            self.line(&match self.sweep.data.goals.len() {
-                1 => format!("  Its upper 95 % bound is {used} of the limit."),
-                _ => format!("  Its upper 95 % bounds are at most {used} of their limits."),
-            });
-        } else if let Some(preferred) = advice.preferred {
-            let words = paint(self.color, GREEN, &self.words(preferred));
-            let reason = match self.judged(Judgement::Inconclusive).len() {
-                1 => "it is the only configuration that may meet every objective",
-                _ if advice.record.is_some() => {
-                    "of the configurations that the record justifies, it has the shortest outages \
-                     after failures"
-                }
-                _ => {
-                    "of the configurations that may meet every objective, it has the shortest \
-                     outages after failures without clearly more false failovers"
-                }
-            };
-            self.line(&format!("  Take {words}: {reason}."));
-        } else if advice.record.is_some() && advice.best() != Some(Judgement::Missed) {
-            let title = paint(self.color, RED, "Do not lower cluster-node-timeout yet.");
-            let why = match self.sweep.data.goals.iter().any(limits_false_failovers) {
-                true => "This sweep cannot show that false failovers would be rare enough.",
-                false => {
-                    "No objective limits the rate of false failovers, so the shortest one always \
-                     looks best. Add one to --slo, such as \"false-failovers < 1/month\"."
-                }
-            };
-            self.line(&format!("  {title} {why}"));
-        } else {
-            let none = "None of these configurations meets every objective.";
-            let none = paint(self.color, RED, none);
-            self.line(&format!("  {none} Compare what each one costs."));
         }
     }
 
@@ -135,23 +88,17 @@ impl Page<'_> {
     /// Says what the drill cannot show, and how to change that.
     fn not_tested(&mut self) {
         let advice = &self.sweep.advice;
-        let names: Vec<&str> = advice.not_tested.iter().map(|it| it.name()).collect();
-        let title = paint(
-            self.color,
-            RED,
-            &format!("Not tested: {}.", names.join(", ")),
-        );
+        if advice.not_tested.is_empty() {
+            return;
+        }
         let no_faults = self.sweep.data.faults == Some(Faults::None);
         if no_faults {
-            self.line(&format!(
-                "  {title} Nothing fails in this drill, so every configuration looks good. Add a [[step]] that crashes a \
-                 master, and weather such as"
-            ));
+            self.line("  Every configuration looks good. Add a [[step]] that crashes a master, and weather such as");
         } else {
-            self.line(&format!(
-                "  {title} Nothing in this drill could replace a healthy master, so the shortest cluster-node-timeout \
-                 always looks best. Add weather, which are the disturbances of your machines, and sweep again:"
-            ));
+            self.line(
+                "  Nothing in this drill could replace a healthy master, so the shortest cluster-node-timeout \
+                 always looks best. Add weather, which are the disturbances of your machines, and sweep again:",
+            );
         }
         for line in PAUSES {
             self.line(&format!("      {line}"));
@@ -166,7 +113,7 @@ impl Page<'_> {
     }
 
     /// The configurations with this result.
-    fn judged(&self, wanted: Judgement) -> Vec<usize> {
+    pub(super) fn judged(&self, wanted: Judgement) -> Vec<usize> {
         let advice = &self.sweep.advice;
         (0..advice.judged.len())
             .filter(|index| advice.judgement(*index) == Some(wanted))
@@ -179,21 +126,9 @@ impl Page<'_> {
         names.join("; ")
     }
 
-    fn decided(&mut self) {
-        for (wanted, words) in [
-            (Judgement::Met, "Objectives met"),
-            (Judgement::Missed, "Objectives missed"),
-        ] {
-            let found = self.judged(wanted);
-            if !found.is_empty() {
-                self.line(&format!("  {words}: {}.", self.names(&found)));
-            }
-        }
-    }
-
     fn undecided(&mut self) {
         let mut undecided: BTreeMap<Option<u64>, Vec<usize>> = BTreeMap::new();
-        if !self.sweep.advice.not_tested.is_empty() {
+        if !self.sweep.advice.not_tested.is_empty() || self.sweep.advice.chosen.is_some() {
             return;
         }
         let (by_record, by_seeds): (Vec<usize>, Vec<usize>) =
@@ -267,7 +202,7 @@ impl Page<'_> {
         }
     }
 
-    fn trade_offs(&mut self) {
+    pub(super) fn trade_offs(&mut self) {
         let pareto = &self.sweep.advice.pareto;
         if pareto.rate_not_tested {
             // Nothing in the drill could cause a false failover, so there is no trade-off to show.
@@ -305,35 +240,45 @@ impl Page<'_> {
     }
 
     fn yearly_costs(&mut self) {
-        let data = &self.sweep.data;
-        self.line(&format!(
-            "  One year{}. Times are those in which a shard accepts no writes{}:",
-            match data.failures_per_year {
-                0.0 => String::new(),
-                failures => format!(
-                    " of a cluster in which {} masters really fail (--failures-per-year)",
-                    number(failures)
-                ),
-            },
-            match (data.has_weather, data.has_yearly_rates) {
-                (true, false) => "; pauses include false failovers",
-                (true, true) | (false, _) => "",
-            }
-        ));
         let sweep = self.sweep;
-        let titles: &[&str] = match data.has_yearly_rates {
-            true => &[
-                "by failures",
-                "by false failovers",
-                "by pauses",
-                "false failovers",
-                "lost writes",
-            ],
-            false => &["by failures", "by pauses", "false failovers", "lost writes"],
+        let data = &sweep.data;
+        let failures = match data.failures_per_year {
+            0.0 => String::new(),
+            failures => format!(
+                " in which {} masters really fail (--failures-per-year)",
+                number(failures)
+            ),
         };
-        self.rows(titles, |configuration| {
-            cells(&sweep.advice.costs[configuration], data.has_yearly_rates)
+        self.line(&format!("  One year{failures}. A shard is down for real and false failovers, with 95 % intervals:"));
+        let mut titles = Vec::from_iter((!data.goals.is_empty()).then_some("SLO"));
+        titles.extend(["minutes down", "false failovers", "lost writes"]);
+        self.rows(&titles, |index| {
+            let total = sweep
+                .total(index)
+                .map_or_else(|| NONE.to_owned(), total_words);
+            let judgement = sweep.advice.judgement(index).map(|it| match it {
+                Judgement::Met => "met",
+                Judgement::Inconclusive => "open",
+                Judgement::Missed => "missed",
+            });
+            let cells = std::iter::once(total).chain(cells(&sweep.advice.costs[index]));
+            judgement
+                .map(str::to_owned)
+                .into_iter()
+                .chain(cells)
+                .collect()
         });
+        let pauses =
+            sweep.advice.costs.iter().filter_map(|it| {
+                Some(it.pause_minutes? - it.false_failover_minutes.unwrap_or(0.0))
+            });
+        let pauses = Vec::from_iter(pauses);
+        if pauses.iter().any(|it| *it > 0.0) {
+            let mean = long_time(pauses.iter().sum::<f64>() / pauses.len() as f64 * 60_000.0);
+            self.line(&format!(
+                "  Pauses without a failover add about {mean}, nearly the same with each value."
+            ));
+        }
         if !data.has_weather && self.sweep.advice.not_tested.is_empty() {
             self.line(
                 "  No background fault hit a master in these runs, so they cannot show false \
@@ -343,39 +288,22 @@ impl Page<'_> {
     }
 }
 
-fn cells(costs: &YearlyCosts, has_yearly_rates: bool) -> Vec<String> {
-    let or_none = |value: Option<String>| value.unwrap_or_else(|| NONE.to_owned());
-    let sign = if costs.is_at_least { ">= " } else { "" };
-    let minutes = |minutes: f64| long_time(minutes * 60_000.0);
-    let by_failures = costs
-        .failure_minutes
-        .map(|it| format!("{sign}{}", minutes(it)));
-    let mistaken = costs.false_failover_minutes.filter(|_| has_yearly_rates);
-    let pauses = costs.pause_minutes.map(|all| all - mistaken.unwrap_or(0.0));
-    let false_failovers =
-        (costs.false_failovers).map(|estimate| expected(estimate, costs.false_failovers_at_most));
-    let mut cells = vec![or_none(by_failures)];
-    if has_yearly_rates {
-        cells.push(or_none(mistaken.map(|it| {
-            match (it > 0.0, costs.false_failover_minutes_below) {
-                (false, Some(below)) => format!("< {}", minutes(below)),
-                (false, None) if costs.false_failovers_at_most > Some(0.0) => NONE.to_owned(),
-                _ => minutes(it),
-            }
-        })));
-    }
-    cells.push(or_none(pauses.map(minutes)));
-    cells.push(or_none(false_failovers));
+fn cells(costs: &YearlyCosts) -> [String; 2] {
+    let false_failovers = costs
+        .false_failovers
+        .map(|it| expected(it, costs.false_failovers_at_most));
     let lost = Value {
         value: costs.lost_writes,
         at_least: costs.lost_writes_is_at_least,
     };
-    cells.push(lost.marked(">= ", expected(lost.value, costs.lost_writes_at_most)));
-    cells
+    [
+        false_failovers.unwrap_or_else(|| NONE.to_owned()),
+        lost.marked(">= ", expected(lost.value, costs.lost_writes_at_most)),
+    ]
 }
 
 /// An expected number, or its upper bound if nothing was observed. Only what is impossible is 0.
-fn expected(estimate: f64, at_most: Option<f64>) -> String {
+pub(super) fn expected(estimate: f64, at_most: Option<f64>) -> String {
     match (estimate > 0.0, at_most) {
         (false, Some(high)) if high > 0.0 => format!("< {}", number(high)),
         _ => number(estimate),
@@ -383,7 +311,7 @@ fn expected(estimate: f64, at_most: Option<f64>) -> String {
 }
 
 /// Formats a duration in ms that may take days: `27.30 s`, `14 min`, `3.2 h`, `12 days`.
-fn long_time(ms: f64) -> String {
+pub(super) fn long_time(ms: f64) -> String {
     match ms / 60_000.0 {
         0.0 => "0 s".to_owned(),
         minutes if minutes < 1.0 => time(ms),
@@ -395,7 +323,7 @@ fn long_time(ms: f64) -> String {
 }
 
 /// Formats a time in ms that a record needs at least: `89 h`, `111 days`.
-fn rounded_up(ms: f64) -> String {
+pub(super) fn rounded_up(ms: f64) -> String {
     match (ms / 3_600_000.0).ceil() as u64 {
         hours @ ..=168 => format!("{hours} h"),
         hours => format!("{} days", grouped(hours.div_ceil(24))),
@@ -403,9 +331,9 @@ fn rounded_up(ms: f64) -> String {
 }
 
 /// Formats an expected number with the precision that it deserves.
-fn number(value: f64) -> String {
+pub(super) fn number(value: f64) -> String {
     match value {
-        small if small > 0.0 && small < 0.1 => format!("{small:.3}"),
+        small if small > 0.0 && small < 0.0995 => format!("{small:.3}"),
         small if small > 0.0 && small < 10.0 && small.fract() != 0.0 => format!("{small:.1}"),
         other => grouped(other.round() as u64),
     }

@@ -378,13 +378,17 @@ fn a_finished_sweep_is_not_run_again() {
         "out",
         "--slo",
         "write-gap p50 < 5s, false-failovers < 2000/day",
+        "--details",
     ];
     let done = redrill(folder.path(), &arguments);
     assert_eq!(done.code, 0, "{}", done.err);
-    let begins =
-        "two-faults\nWhat do two faults cost?\nredis-7.0, event world, 3 configurations x 12";
-    assert!(done.out.starts_with(begins), "{}", done.out);
+    assert!(
+        done.out.starts_with("Take cluster-node-timeout"),
+        "{}",
+        done.out
+    );
     for title in [
+        "two-faults\nWhat do two faults cost?\nredis-7.0, event world, 3 configurations x 12",
         "Write gap",
         "Read gap",
         "Where a failover's time goes",
@@ -392,7 +396,7 @@ fn a_finished_sweep_is_not_run_again() {
         "What it costs",
         "Compared with cluster-node-timeout 2000\nThis is the current configuration",
         "Objectives",
-        "Advice\n  Take cluster-node-timeout",
+        "Advice",
     ] {
         assert!(
             done.out.contains(&format!("\n{title}")),

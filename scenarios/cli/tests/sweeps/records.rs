@@ -115,8 +115,13 @@ fn assert_advice(swept: &SweepResult, timeout: Option<&str>, sentences: &[&str])
     let said = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let index = swept.advice.chosen.or(swept.advice.preferred);
     let label = index.map(|it| swept.data.configurations[it].label.as_str());
-    let taken = said.split_once("Take cluster-node-timeout ");
-    let taken = taken.and_then(|(_, rest)| rest.split(':').next());
+    let start = match swept.advice.chosen {
+        Some(_) => "Take cluster-node-timeout ",
+        None => "The best candidate is cluster-node-timeout ",
+    };
+    let taken = said
+        .split_once(start)
+        .and_then(|(_, rest)| rest.split([':', '.']).next());
     assert_eq!((label, taken), (timeout, timeout), "{text}");
     for sentence in sentences {
         assert!(said.contains(sentence), "{sentence}\n{text}");
