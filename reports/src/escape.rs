@@ -28,7 +28,8 @@ fn is_command(letter: char) -> bool {
 }
 
 /// Markdown that shows this text in one line, also at the start of a paragraph and in a table.
-pub(crate) fn markdown(text: &str) -> String {
+#[must_use]
+pub fn markdown(text: &str) -> String {
     let letters: Vec<char> = one_line(text).chars().collect();
     let digits = letters.iter().take_while(|it| it.is_ascii_digit()).count();
     let mut escaped = String::new();

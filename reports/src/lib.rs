@@ -20,6 +20,8 @@ pub mod model;
 pub mod parts;
 #[doc(hidden)]
 pub mod perfetto;
+#[doc(hidden)]
+pub mod rehearsal;
 #[cfg(test)]
 mod sample;
 pub mod saved;

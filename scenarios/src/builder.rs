@@ -476,6 +476,10 @@ impl Drill {
         Ok(())
     }
 
+    pub(crate) const fn first_seed(&self) -> u64 {
+        self.seeds.start
+    }
+
     /// The path of the drill file as given.
     pub(crate) fn shown(&self) -> &str {
         &self.file.shown

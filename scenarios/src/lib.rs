@@ -56,6 +56,9 @@ mod old_names;
 mod outcome;
 #[doc(hidden)]
 pub mod record;
+#[doc(hidden)]
+pub mod rehearsal;
+mod runbook;
 mod servers;
 mod shard;
 mod stand_ins;

@@ -28,6 +28,7 @@ pub use incident::{
     Bar, BarKind, IncidentDetails, IncidentReport, Lane, LogLine, Statement, Timeline,
     incident_page, incident_report,
 };
+pub use rehearsal::rehearsal_report;
 pub use runs::{RunsReport, runs_report, seed_folder};
 pub use sweep::sweep_report;
 

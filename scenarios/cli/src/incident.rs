@@ -28,7 +28,16 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Exit {
         Ok(known) => known,
         Err(exit) => return exit,
     };
-    match explain(arguments, &known) {
+    if arguments.against.is_none() && arguments.prediction.are_given() {
+        output::error("--cluster, --set and --seeds are for the drill of --against");
+        return Exit::Usage;
+    }
+    let read = Incidents::read(&arguments.logs, &known);
+    let explained = read.and_then(|incidents| {
+        let compared = compare(arguments, &incidents).unwrap_or_else(|exit| exit);
+        Ok(compared.max(explain(arguments, &incidents)?))
+    });
+    match explained {
         Ok(exit) => exit,
         Err(error) => {
             output::error(&error.to_string());
@@ -70,8 +79,22 @@ fn knowledge(arguments: &IncidentArguments) -> Result<Knowledge, Exit> {
     Ok(known)
 }
 
-fn explain(arguments: &IncidentArguments, known: &Knowledge) -> Result<Exit, IncidentError> {
-    let incidents = Incidents::read(&arguments.logs, known)?;
+/// `--against`
+fn compare(arguments: &IncidentArguments, incidents: &Incidents) -> Result<Exit, Exit> {
+    let Some(path) = &arguments.against else {
+        return Ok(Exit::Pass);
+    };
+    let drill = arguments.prediction.read(path)?;
+    let outcome = drill.run_with(|_| ()).map_err(|error| {
+        output::error(&error.to_string());
+        Exit::NothingRan
+    })?;
+    let prediction = incidents.against(drill.scenario(), &outcome.summary);
+    output::result(&(prediction.text() + "\n"));
+    Ok(Exit::of(prediction.outcome()))
+}
+
+fn explain(arguments: &IncidentArguments, incidents: &Incidents) -> Result<Exit, IncidentError> {
     let chosen = match &arguments.at {
         Some(time) => incidents.at(time)?,
         None => incidents.longest(),
@@ -90,12 +113,12 @@ fn explain(arguments: &IncidentArguments, known: &Knowledge) -> Result<Exit, Inc
         });
     };
     let incident = incidents.explain(chosen)?;
-    let mut text = outages(&incidents, chosen);
+    let mut text = outages(incidents, chosen);
     text += &summary(&incident);
     output::result(&text);
     let mut exit = write_page(arguments, &incident);
     if let Some(path) = &arguments.drill {
-        exit = exit.max(write_drill(&incidents, &incident, path));
+        exit = exit.max(write_drill(incidents, &incident, path));
     }
     Ok(exit)
 }

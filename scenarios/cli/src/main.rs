@@ -22,8 +22,10 @@ mod merge;
 mod museum;
 mod output;
 mod record;
+mod rehearse;
 mod replay;
 mod run;
+mod runbook;
 mod saved;
 mod serve;
 mod servers;
@@ -63,6 +65,8 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    Rehearse(rehearse::RehearseArguments),
+    Runbook(runbook::RunbookArguments),
     Run(RunArguments),
     Serve(serve::ServeArguments),
     Sweep(SweepArguments),
@@ -508,30 +512,14 @@ pub(crate) struct InitArguments {
 /// settings and load, with CLUSTER NODES, INFO and CONFIG GET. It changes nothing.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ImportArguments {
-    /// HOST:PORT, a redis:// or rediss:// URL, or a file with what redis-cli printed for CLUSTER NODES, CLUSTER SHARDS,
-    /// --cluster check or --cluster call, or a nodes.conf; - reads standard input. Prompts and other text around the
-    /// nodes are ignored.
-    #[arg(value_name = "HOST:PORT|FILE")]
-    source: PathBuf,
-    /// The settings of the nodes: a redis.conf, or the output of CONFIG GET. Can be given several times, for example for
-    /// included files.
-    #[arg(long, value_name = "redis.conf")]
-    config: Vec<PathBuf>,
-    /// The version of the servers.
-    #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
-    engine: Option<ServerVersion>,
-    /// The nodes of a zone: a=10.1.0.0/16 or a=10.1. by address, or a list of hosts, host:port,
-    /// ports or names in the drill. In a host, * matches any characters.
-    #[arg(long, value_name = "NAME=NODES")]
-    zone: Vec<ZoneRule>,
+    #[command(flatten)]
+    source: import::SourceArguments,
     /// The name of the drill.
     #[arg(long)]
     name: Option<String>,
     /// The file to create. By default the drill is printed. Existing files are never overwritten.
     #[arg(long, short, value_name = "DRILL.toml")]
     out: Option<PathBuf>,
-    #[command(flatten)]
-    access: import::AccessArguments,
 }
 
 /// Explain a real outage from the logs of the servers.
@@ -560,6 +548,12 @@ pub(crate) struct IncidentArguments {
     /// Write a drill that repeats the incident, to try what would have helped. Existing files are never overwritten.
     #[arg(long, value_name = "DRILL.toml")]
     drill: Option<PathBuf>,
+    /// Say first whether the logs show what this drill predicts, as after a rehearsal by `redrill runbook`. The exit code
+    /// is 100 if they do not.
+    #[arg(long, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true, conflicts_with = "hide_addresses")]
+    against: Option<PathBuf>,
+    #[command(flatten)]
+    prediction: runbook::PredictionArguments,
     /// Leave out addresses, host names, clients and the names of nodes and files, so that you can show the page to others.
     #[arg(long)]
     hide_addresses: bool,
@@ -642,6 +636,8 @@ fn main() -> Exit {
         }
     };
     match cli.command {
+        Command::Rehearse(arguments) => rehearse::rehearse(&arguments),
+        Command::Runbook(arguments) => runbook::runbook(&arguments),
         Command::Run(arguments) => run::run(&arguments),
         Command::Serve(arguments) => serve::serve(&arguments),
         Command::Sweep(arguments) => sweep::sweep(&arguments),

@@ -120,7 +120,7 @@ fn folder(arguments: &RunArguments, drill: &Drill, is_single: bool) -> Option<Pa
 }
 
 /// A progress bar on standard error, hidden if that is not a terminal.
-fn progress(seeds: u64, is_single: bool) -> ProgressBar {
+pub(crate) fn progress(seeds: u64, is_single: bool) -> ProgressBar {
     if is_single {
         return ProgressBar::hidden();
     }

@@ -15,6 +15,7 @@ mod import;
 mod library;
 mod passwords;
 mod real_servers;
+mod rehearsals;
 mod released;
 mod restarts;
 mod runs;

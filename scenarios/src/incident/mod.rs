@@ -12,6 +12,7 @@
 //! | what follows from them | `clues`, `absences`, `lengths`, `outages`, `notables` |
 //! | put it into words | `deeds`, `course`, `story`, `losses`, `unknowns`, `explained`, `event_log` |
 //! | repeat it, with assumptions | `stand_in`, `drill` |
+//! | compare it with a drill | `prediction` |
 
 #![expect(
     clippy::wildcard_enum_match_arm,
@@ -36,6 +37,7 @@ mod names;
 mod nodes;
 mod notables;
 mod outages;
+mod prediction;
 mod processes;
 mod stand_in;
 mod story;
@@ -55,6 +57,7 @@ use outages::Episode;
 
 pub use drill::{RepeatError, Repetition};
 pub use explained::{Evidence, Incident, LogLine};
+pub use prediction::Prediction;
 
 /// The logs of a cluster, and the outages that they show.
 #[derive(Debug)]

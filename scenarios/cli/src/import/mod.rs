@@ -6,32 +6,86 @@ mod running;
 mod target;
 mod tls;
 
-use std::path::Path;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
 
-use redrill::import::RealCluster;
+use redrill::import::{RealCluster, ZoneRule};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::limits::TEXT_MB;
 use redrill::{InvalidDrill, decode_text, read_file, read_stream};
+use redrill_node::ServerVersion;
 
-use super::{Exit, ImportArguments, init, output};
-pub(crate) use access::AccessArguments;
+use super::{Exit, ImportArguments, engines, init, output};
+use access::AccessArguments;
 use target::Target;
 
-pub(crate) fn import(arguments: &ImportArguments) -> Exit {
-    let target = match running_node(arguments) {
-        Ok(target) => target,
-        Err(why) => {
-            output::error(&why);
-            return Exit::Usage;
-        }
-    };
-    match drill_text(arguments, target.as_ref()) {
-        Ok(text) => write(arguments, &text),
-        Err(bad) => {
-            output::invalid_drill(&bad);
-            Exit::InvalidDrill
-        }
+/// Where a real cluster is, and what is known about it besides.
+#[derive(Debug, clap::Args)]
+pub(crate) struct SourceArguments {
+    /// HOST:PORT, a redis:// or rediss:// URL, or a file with what redis-cli printed for CLUSTER NODES, CLUSTER SHARDS,
+    /// --cluster check or --cluster call, or a nodes.conf; - reads standard input. Prompts and other text around the
+    /// nodes are ignored.
+    #[arg(value_name = "HOST:PORT|FILE")]
+    source: PathBuf,
+    /// The settings of the nodes: a redis.conf, or the output of CONFIG GET. Can be given several times, for example for
+    /// included files.
+    #[arg(long, value_name = "redis.conf")]
+    config: Vec<PathBuf>,
+    /// The version of the servers.
+    #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
+    engine: Option<ServerVersion>,
+    /// The nodes of a zone: a=10.1.0.0/16 or a=10.1. by address, or a list of hosts, host:port,
+    /// ports or names in the drill. In a host, * matches any characters.
+    #[arg(long, value_name = "NAME=NODES")]
+    zone: Vec<ZoneRule>,
+    #[command(flatten)]
+    access: AccessArguments,
+}
+
+impl SourceArguments {
+    /// A word of the command line. Of a URL, only the address stays.
+    pub(crate) fn without_password(&self, word: &OsStr) -> String {
+        let target = running_node(self)
+            .ok()
+            .flatten()
+            .filter(|_| self.source == word);
+        target.map_or_else(|| word.to_string_lossy().into_owned(), |it| it.address)
     }
+
+    /// The source, if it is a drill already.
+    pub(crate) fn drill(&self) -> Result<Option<&Path>, Exit> {
+        let is_drill = self
+            .source
+            .extension()
+            .is_some_and(|it| it.eq_ignore_ascii_case("toml"));
+        if is_drill && (self.engine.is_some() || !self.config.is_empty() || !self.zone.is_empty()) {
+            output::error(
+                "--config, --engine and --zone are for an import. A drill has these in its file",
+            );
+            return Err(Exit::Usage);
+        }
+        Ok(is_drill.then_some(&self.source))
+    }
+}
+
+pub(crate) fn import(arguments: &ImportArguments) -> Exit {
+    let name = arguments.name.as_deref().unwrap_or("imported");
+    match drill_text(&arguments.source, name) {
+        Ok(text) => write(arguments, &text),
+        Err(exit) => exit,
+    }
+}
+
+/// Prints all errors and warnings.
+pub(crate) fn drill_text(arguments: &SourceArguments, name: &str) -> Result<String, Exit> {
+    let target = running_node(arguments).map_err(|why| {
+        output::error(&why);
+        Exit::Usage
+    })?;
+    imported(arguments, target.as_ref(), name).map_err(|bad| {
+        output::invalid_drill(&bad);
+        Exit::InvalidDrill
+    })
 }
 
 fn write(arguments: &ImportArguments, text: &str) -> Exit {
@@ -51,9 +105,10 @@ fn write(arguments: &ImportArguments, text: &str) -> Exit {
     }
 }
 
-fn drill_text(
-    arguments: &ImportArguments,
+fn imported(
+    arguments: &SourceArguments,
     target: Option<&Target>,
+    name: &str,
 ) -> Result<String, InvalidDrill> {
     let (shown, text, mut cluster) = match target {
         Some(target) => ask(target, arguments)?,
@@ -68,7 +123,6 @@ fn drill_text(
     if let Some(version) = arguments.engine {
         cluster = cluster.with_version(version);
     }
-    let name = arguments.name.as_deref().unwrap_or("imported");
     let drill = cluster
         .drill(name, &arguments.zone)
         .map_err(|error| error.explain(&shown, &text))?;
@@ -89,7 +143,7 @@ fn drill_text(
 }
 
 /// The running node that the arguments name, unless there is a file of this name.
-fn running_node(arguments: &ImportArguments) -> Result<Option<Target>, String> {
+fn running_node(arguments: &SourceArguments) -> Result<Option<Target>, String> {
     let source = &arguments.source;
     let target = match source.exists() {
         true => None,
@@ -103,7 +157,7 @@ fn running_node(arguments: &ImportArguments) -> Result<Option<Target>, String> {
 /// Asks a running cluster. Returns the name of the source in messages, the list of nodes, and the cluster.
 fn ask(
     target: &Target,
-    arguments: &ImportArguments,
+    arguments: &SourceArguments,
 ) -> Result<(String, String, RealCluster), InvalidDrill> {
     let address = &target.address;
     let failed = |why: String| InvalidDrill::about_server(address, &why);

@@ -20,7 +20,8 @@ use redrill_sim::weather::WeatherKind;
 pub(crate) use obstacle::{Obstacle, no_majority_text};
 pub(crate) use redrill_sim::succession::quorum;
 use simulated::Simulated;
-pub(crate) use survival::{find_hosts, survival};
+pub(crate) use simulated::takeovers;
+pub(crate) use survival::{Host, find_hosts, hosts, survival};
 
 /// Some selectors draw a node per seed. A failover is reported only if it is impossible with each
 /// of these seeds.

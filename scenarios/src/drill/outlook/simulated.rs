@@ -401,7 +401,7 @@ impl<'a> Simulated<'a> {
 }
 
 /// Who takes over for each master among these nodes if they fail together, in a healthy cluster.
-pub(super) fn takeovers(
+pub(crate) fn takeovers(
     scenario: &Scenario,
     lost: &BTreeSet<usize>,
 ) -> Vec<(usize, Result<usize, Obstacle>)> {

@@ -113,7 +113,7 @@ fn lacks_replicas(scenario: &Scenario, leader: usize, lost: &BTreeSet<usize>) ->
 }
 
 /// Nodes with the same address share a host.
-fn hosts(scenario: &Scenario, given: &[Host]) -> Vec<Host> {
+pub(crate) fn hosts(scenario: &Scenario, given: &[Host]) -> Vec<Host> {
     let mut hosts: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
     for (index, node) in scenario.cluster.nodes.iter().enumerate() {
         let is_given = given.iter().any(|(_, nodes)| nodes.contains(&index));

@@ -1,0 +1,56 @@
+//! `redrill runbook`: a drill for people.
+
+use std::num::NonZeroU64;
+use std::path::{Path, PathBuf};
+
+use redrill::Drill;
+
+use super::completions::DrillPath;
+use super::{Exit, files, output};
+
+/// Write a drill as a runbook in Markdown, for a rehearsal on real servers.
+///
+/// It has the checks before, the commands with the real addresses, the log lines to expect and their times, when to abort,
+/// and how to fail back. redrill sends nothing to the cluster. Afterwards, `redrill incident LOGS --against DRILL` says
+/// whether it went as predicted.
+#[derive(Debug, clap::Args)]
+pub(crate) struct RunbookArguments {
+    /// The drill: a file, or a name from `redrill drills`.
+    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    drill: PathBuf,
+    #[command(flatten)]
+    prediction: PredictionArguments,
+}
+
+/// How a drill predicts a real rehearsal.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PredictionArguments {
+    /// The cluster for the drill, as `redrill import` writes it.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+    /// Override a value of the drill, for example step.1.crash=m2.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// The number of runs of the drill; 40 by default.
+    #[arg(long, value_name = "N")]
+    seeds: Option<NonZeroU64>,
+}
+
+impl PredictionArguments {
+    pub(crate) const fn are_given(&self) -> bool {
+        self.cluster.is_some() || !self.set.is_empty() || self.seeds.is_some()
+    }
+
+    pub(crate) fn read(&self, drill: &Path) -> Result<Drill, Exit> {
+        let changes = super::changes(self.cluster.as_deref(), None, &self.set);
+        let drill = files::checked(Drill::from_file_with(drill, &changes))?;
+        Ok(drill.seeds(0..self.seeds.map_or(40, u64::from)))
+    }
+}
+
+pub(crate) fn runbook(arguments: &RunbookArguments) -> Exit {
+    match arguments.prediction.read(&arguments.drill) {
+        Ok(drill) => output::print_result(drill.runbook(), Exit::NothingRan),
+        Err(exit) => exit,
+    }
+}

@@ -1,0 +1,265 @@
+//! What a person does to cause a fault on real machines, and to end it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_reports::escape::markdown;
+use redrill_reports::summary::command_line;
+use redrill_sim::network::Port;
+use redrill_sim::operator::{self, Placeholder};
+use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, StepAction, passwords};
+use redrill_sim::trace::FaultTargets;
+
+use crate::rehearsal::cli;
+
+/// Paragraphs in Markdown.
+pub(super) struct Action {
+    pub(super) begin: String,
+    pub(super) end: Option<String>,
+}
+
+/// A block of commands. It is indented, so that no text in it can end it.
+pub(super) fn code(lines: &[String]) -> String {
+    let lines = lines.iter().flat_map(|it| it.lines());
+    lines.map(|it| format!("    {it}\n")).collect()
+}
+
+pub(super) fn action(scenario: &Scenario, action: &StepAction, targets: &FaultTargets) -> Action {
+    let nodes = Nodes { scenario, targets };
+    let names = nodes.names();
+    let hint = |begin: &str, end: &str| Action {
+        begin: format!("On the hosts of {names}: {begin}\n"),
+        end: (!end.is_empty()).then(|| format!("On the hosts of {names}: {end}\n")),
+    };
+    match action {
+        StepAction::Crash { how, change, .. } => Action {
+            begin: match how {
+                CrashKind::Kill => nodes.signal("KILL"),
+                CrashKind::Shutdown => nodes.signal("TERM"),
+                CrashKind::PowerOff => {
+                    format!("Cut the power of the hosts of {names}, without a shutdown.\n")
+                }
+            },
+            end: Some(start(&names, *change)),
+        },
+        StepAction::Restart { change, .. } => Action {
+            begin: format!("{}\n{}", nodes.signal("TERM"), start(&names, *change)),
+            end: None,
+        },
+        StepAction::Stall { .. } => Action {
+            begin: nodes.signal("STOP"),
+            end: Some(
+                nodes.on_hosts(|node| vec![format!("kill -CONT \"$pid{node}\"")])
+                    + "\nUse the same shell as before.\n",
+            ),
+        },
+        StepAction::Partition { port, .. }
+        | StepAction::Isolate { port, .. }
+        | StepAction::Block { port, .. } => Action {
+            begin: nodes.firewall("-I", *port),
+            end: Some(nodes.firewall("-D", *port)),
+        },
+        StepAction::Run { command, .. } => Action {
+            begin: nodes.run(command),
+            end: None,
+        },
+        StepAction::Degrade { loss, delay_us, .. } => hint(
+            &format!(
+                "`tc qdisc add dev DEVICE root netem loss {}% delay {delay_us}us`, with a filter for these links.",
+                loss * 100.0
+            ),
+            "`tc qdisc del dev DEVICE root`.",
+        ),
+        StepAction::Mtu { bytes, .. } => hint(
+            &format!(
+                "drop long packets of these links, with `iptables -I INPUT -s ADDRESS -m length ! --length 0:{bytes} -j DROP`."
+            ),
+            "remove the rules, with `-D` in place of `-I`.",
+        ),
+        StepAction::Overload { .. } => hint(
+            "limit the processor time of the server, for example with its cgroup's `cpu.max`.",
+            "remove the limit.",
+        ),
+        StepAction::Clock { jump_ms, .. } => hint(
+            &format!("stop the time service, and move the clock by {jump_ms} ms."),
+            "",
+        ),
+        StepAction::SlowDisk { .. } => hint(
+            "delay the device of the data folder, for example with `dm-delay`.",
+            "remove the delay.",
+        ),
+        StepAction::FullDisk { .. } => hint(
+            "fill the disk of the data folder, with `fallocate`.",
+            "remove that file.",
+        ),
+        StepAction::HangDisk { .. } => hint(
+            "`fsfreeze --freeze` the data folder.",
+            "`fsfreeze --unfreeze` it.",
+        ),
+        StepAction::Resync { .. } => hint(
+            "`DEBUG CHANGE-REPL-ID` on the master, then `CLIENT KILL TYPE master` on the replica.",
+            "",
+        ),
+        StepAction::MoveSlots { .. } => {
+            hint("move the slots with `redis-cli --cluster reshard`.", "")
+        }
+        StepAction::Load { factor } => Action {
+            begin: format!("Multiply the load of your clients by {factor}.\n"),
+            end: Some("Return to the usual load.\n".to_owned()),
+        },
+    }
+}
+
+fn start(names: &str, change: NodeChange) -> String {
+    let changes = [
+        change.engine.map(|it| format!(", with {}", it.name())),
+        change
+            .new_address
+            .then(|| ", with another IP address".to_owned()),
+        change
+            .empty_disk
+            .then(|| ", with an empty data folder".to_owned()),
+    ];
+    format!(
+        "Start {names} as you always do{}.\n",
+        changes.into_iter().flatten().collect::<String>()
+    )
+}
+
+/// The nodes that a step has hit.
+struct Nodes<'a> {
+    scenario: &'a Scenario,
+    targets: &'a FaultTargets,
+}
+
+impl Nodes<'_> {
+    fn all(&self) -> impl Iterator<Item = usize> {
+        self.targets.nodes.iter().map(|it| usize::from(*it))
+    }
+
+    fn names(&self) -> String {
+        let names = self
+            .all()
+            .map(|it| markdown(&self.scenario.cluster.nodes[it].name));
+        Vec::from_iter(names).join(", ")
+    }
+
+    fn host(&self, node: usize) -> String {
+        let ip = self.scenario.cluster.nodes[node].ip;
+        ip.map_or_else(|| "127.0.0.1".to_owned(), |ip| ip.to_string())
+    }
+
+    fn on_hosts(&self, commands: impl Fn(usize) -> Vec<String>) -> String {
+        let mut by_host: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for node in self.all() {
+            by_host
+                .entry(self.host(node))
+                .or_default()
+                .extend(commands(node));
+        }
+        paragraphs(&by_host)
+    }
+
+    fn signal(&self, signal: &str) -> String {
+        self.on_hosts(|node| {
+            let cli = cli(self.scenario, node);
+            vec![
+                format!("pid{node}=$({cli} INFO server | grep process_id | tr -dc 0-9)"),
+                format!("kill -{signal} \"$pid{node}\""),
+            ]
+        })
+    }
+
+    fn run(&self, command: &str) -> String {
+        let nodes = &self.scenario.cluster.nodes;
+        let fill_in = |placeholder, name: &str| {
+            let node = nodes.iter().position(|it| it.name == name)?;
+            Some(match placeholder {
+                Placeholder::Id => nodes[node]
+                    .id
+                    .map_or_else(|| format!("ID-OF-{name}"), |id| id.to_string()),
+                Placeholder::Address => format!("{} {}", self.host(node), nodes[node].port),
+            })
+        };
+        let words =
+            operator::parse(&passwords::shown_command(command), fill_in).unwrap_or_default();
+        let words = Vec::from_iter(
+            words
+                .iter()
+                .map(|it| String::from_utf8_lossy(it).into_owned()),
+        );
+        let commands = self
+            .all()
+            .map(|it| format!("{} {}", cli(self.scenario, it), command_line(&words)));
+        code(&Vec::from_iter(commands))
+    }
+
+    /// Each host drops what it must not receive. The links of clients are left to the reader, who knows their addresses.
+    fn firewall(&self, change: &str, port: Option<Port>) -> String {
+        let nodes = &self.scenario.cluster.nodes;
+        let links = self
+            .targets
+            .cut
+            .iter()
+            .map(|(from, to)| (usize::from(*from), usize::from(*to)));
+        let (cut, of_clients): (BTreeSet<_>, BTreeSet<_>) =
+            links.partition(|(from, to)| *from.max(to) < nodes.len());
+        let mut senders: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for (from, to) in &cut {
+            senders
+                .entry(self.host(*to))
+                .or_default()
+                .insert(self.host(*from));
+        }
+        let is_dropped = |from: usize, to: usize| {
+            senders
+                .get(&self.host(to))
+                .is_some_and(|it| it.contains(&self.host(from)))
+        };
+        let mut pairs =
+            (0..nodes.len()).flat_map(|from| (0..nodes.len()).map(move |to| (from, to)));
+        if pairs.any(|(from, to)| from != to && is_dropped(from, to) && !cut.contains(&(from, to)))
+        {
+            return "Nodes on different sides of this cut share an address, so no firewall rule can do it. Give each node its own \
+                    address, or stall the nodes instead.\n".to_owned();
+        }
+        let offset = if port == Some(Port::Bus) { 10_000 } else { 0 };
+        let ports: BTreeSet<String> = nodes
+            .iter()
+            .map(|it| (u32::from(it.port) + offset).to_string())
+            .collect();
+        let ports = port.map(|_| {
+            format!(
+                " -p tcp -m multiport --ports {}",
+                Vec::from_iter(ports).join(",")
+            )
+        });
+        let rules = senders.into_iter().map(|(host, from)| {
+            let (program, from) = (
+                if host.contains(':') {
+                    "ip6tables"
+                } else {
+                    "iptables"
+                },
+                Vec::from_iter(from).join(","),
+            );
+            let rule = format!(
+                "{program} {change} INPUT -s {from} -d {host}{} -j DROP",
+                ports.as_deref().unwrap_or_default()
+            );
+            (host, vec![rule])
+        });
+        let clients = if of_clients.is_empty() {
+            ""
+        } else {
+            "\nDo the same for the addresses of the clients that this step cuts off.\n"
+        };
+        paragraphs(&rules.collect()) + clients
+    }
+}
+
+fn paragraphs(by_host: &BTreeMap<String, Vec<String>>) -> String {
+    let each = by_host
+        .iter()
+        .map(|(host, commands)| format!("On {host}:\n\n{}", code(commands)));
+    Vec::from_iter(each).join("\n")
+}
