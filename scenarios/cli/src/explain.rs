@@ -1,9 +1,11 @@
-//! `redrill explain`: describes a rule, a cause of lost writes, or a bug with a run that shows it.
+//! `redrill explain`: describes a measure, a rule, a cause of lost writes, an engine, or a bug with a run that shows it.
 
 use redrill::hunt::Exhibit;
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::WorldKind;
+use redrill::sim::scenario::{Measure, Per, Unit};
+use redrill::upgrade::Differences;
 use redrill_node::{Bug, Engine};
 
 use super::{Exit, ExplainArguments, files, output};
@@ -18,6 +20,10 @@ pub(crate) fn explain(arguments: &ExplainArguments) -> Exit {
     };
     if let Some(section) = section(name) {
         output::result(&format!("{}\n", section.trim_end()));
+        return Exit::Pass;
+    }
+    if let Some(text) = measure(name).or_else(|| engine(name)) {
+        output::result(&format!("{name}\n\n{}\n", wrapped(&text, TERMINAL_WIDTH)));
         return Exit::Pass;
     }
     let Some(bug) = Bug::from_name(name) else {
@@ -53,6 +59,40 @@ fn section(name: &str) -> Option<&'static str> {
     })
 }
 
+fn measure(name: &str) -> Option<String> {
+    let measure = Measure::ALL.into_iter().find(|it| it.name() == name)?;
+    let per = match measure.per() {
+        Per::Run => "run",
+        Per::Failover => "failover",
+        Per::Mistake => "false suspicion",
+    };
+    let limit = match measure.unit() {
+        Unit::Time => "max < 10s",
+        Unit::Number => "max == 0",
+        Unit::Share => "max < 1%",
+        Unit::ByteRate => "max < 10000",
+    };
+    let meaning = measure.meaning();
+    Some(format!(
+        "A measure with one value for each {per}: {meaning}. Under [expect], a drill can limit it: {name} = \"{limit}\"."
+    ))
+}
+
+fn engine(name: &str) -> Option<String> {
+    let rules = Differences::between(Engine::Redis70, Engine::from_name(name)?);
+    let sentence = |start: &str, rules: &[&str]| {
+        (!rules.is_empty()).then(|| format!(" {start} redis-7.0: {}.", rules.join(", ")))
+    };
+    let (new, old) = (
+        sentence("It has these rules beyond those of", &rules.new_rules),
+        sentence("It lacks these rules of", &rules.old_rules),
+    );
+    let rules: String = new.into_iter().chain(old).collect();
+    Some(format!(
+        "An engine: the built-in nodes follow the failover rules of this release line.{rules} docs/engines.md describes the rules."
+    ))
+}
+
 fn list() -> String {
     let mut table = Table::new(&[
         ("bug", Side::Left),
@@ -67,8 +107,12 @@ fn list() -> String {
         ]);
     }
     format!(
-        "{}\nThe letters are rules: `redrill explain V1`. A1 to A5 are causes of lost writes.\n",
-        table.render("")
+        "{}\nThe letters are rules: `redrill explain V1`. A1 to A5 are causes of lost writes.\n\n{}\n",
+        table.render(""),
+        wrapped(
+            &format!("Measures: {}.", Measure::ALL.map(Measure::name).join(", ")),
+            TERMINAL_WIDTH
+        )
     )
 }
 

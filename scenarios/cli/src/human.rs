@@ -123,7 +123,11 @@ impl Page {
         self.line(&line);
         if !operations.failed.is_empty() {
             let failed: Vec<String> = (operations.failed.iter())
-                .map(|(outcome, count)| format!("{} {outcome}", grouped(*count)))
+                .map(|(outcome, count)| match outcome.as_str() {
+                    // Everywhere else, "lost" is about data.
+                    "lost" => format!("{} disconnected", grouped(*count)),
+                    outcome => format!("{} {outcome}", grouped(*count)),
+                })
                 .collect();
             let line = format!("  failed: {}", failed.join(", "));
             self.line(&wrapped(&line, TERMINAL_WIDTH));

@@ -11,6 +11,7 @@ mod exit;
 mod explain;
 mod files;
 mod findings;
+mod help;
 mod human;
 mod hunt;
 mod import;
@@ -37,7 +38,7 @@ use std::num::{NonZeroU32, NonZeroU64, NonZeroUsize};
 use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use redrill::Shard;
 use redrill::import::ZoneRule;
 use redrill::sim::WorldKind;
@@ -303,10 +304,11 @@ pub(crate) struct MergeArguments {
     out: PathBuf,
 }
 
-/// Describe a rule, a cause of lost writes, or a bug of servers, and show what it does.
+/// Describe a measure, an invariant, a cause of lost writes, an engine, or a bug of servers.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ExplainArguments {
-    /// A rule (V1 to P), a cause of lost writes (A1 to A5) or a bug. Without it, all bugs are listed.
+    /// A measure (write-gap), an invariant (V1 to P), a cause of lost writes (A1 to A5), an engine or a bug. Without it,
+    /// all bugs and measures are listed.
     name: Option<String>,
 }
 
@@ -624,7 +626,8 @@ pub(crate) struct CompletionsArguments {
 
 /// Runs the command line and returns the exit code.
 fn main() -> Exit {
-    let cli = match Cli::try_parse() {
+    let matches = help::by_task(Cli::command()).try_get_matches();
+    let cli = match matches.and_then(|it| Cli::from_arg_matches(&it)) {
         Ok(cli) => cli,
         Err(error) => {
             let printed = error.print();

@@ -273,23 +273,34 @@ fn completions_exist_for_every_shell() {
 }
 
 #[test]
-fn check_lists_the_differences_of_an_engine() {
+fn explain_knows_the_rules_of_an_engine_and_every_measure() {
     let folder = folder();
     write(
         &folder,
         "mine.toml",
         "[[step]]\nat = \"1s\"\ncrash = \"m1\"\n",
     );
-    let check = |engine: &str| {
-        let done = redrill(folder.path(), &["check", "mine.toml", "--engine", engine]);
-        assert_eq!((done.code, done.err.as_str()), (0, ""), "{engine}");
-        done.out
+    let explain = |name: &str| {
+        let done = redrill(folder.path(), &["explain", name]);
+        assert_eq!((done.code, done.err.as_str()), (0, ""), "{name}");
+        done.out.replace('\n', " ")
     };
-    assert!(!check("redis-7.0").contains("differs from"));
-    assert!(check("redis-7.2").contains("differs from redis-7.0: shard-ids, gossips-forget,"));
-    let newest = check("valkey-9.0");
-    assert!(newest.contains("delay-scales-with-timeout"), "{newest}");
-    assert!(check("redis-8").contains("imports-slots-at-once"));
+    assert!(!explain("redis-7.0").contains("beyond"));
+    assert!(explain("redis-7.2").contains("beyond those of redis-7.0: shard-ids, gossips-forget,"));
+    assert!(explain("valkey-9.0").contains("delay-scales-with-timeout"));
+    for measure in redrill::sim::scenario::Measure::ALL {
+        let text = explain(measure.name());
+        let example = text
+            .split_once("can limit it: ")
+            .unwrap()
+            .1
+            .trim()
+            .trim_end_matches('.');
+        assert!(
+            redrill::Drill::parse(&format!("[expect]\n{example}")).is_ok(),
+            "{example}"
+        );
+    }
     let done = redrill(
         folder.path(),
         &["run", "mine.toml", "--engine", "redis-old"],

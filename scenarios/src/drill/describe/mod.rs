@@ -4,7 +4,6 @@ mod weather;
 
 use std::fmt::Write;
 
-use redrill_node::Engine;
 use redrill_node::formats::rdb::Version;
 use redrill_reports::text::counted;
 use redrill_sim::scenario::{Formation, Keys, Measure, Scenario, Step, StepExpectation, Trigger};
@@ -13,7 +12,6 @@ use redrill_sim::words::latency_text;
 use super::outlook::outlook;
 use super::units::{duration_text, number_text};
 use super::{assumed, feasibility};
-use crate::upgrade::Differences;
 
 pub(crate) fn describe(scenario: &Scenario) -> String {
     let mut text = String::new();
@@ -127,7 +125,6 @@ fn cluster(scenario: &Scenario) -> String {
 fn engines(scenario: &Scenario) -> String {
     let mut text = String::new();
     let engines = scenario.engines();
-    let several = engines.len() > 1;
     let pairs = engines
         .iter()
         .flat_map(|master| engines.iter().map(move |replica| (master, replica)));
@@ -146,16 +143,6 @@ fn engines(scenario: &Scenario) -> String {
         let own: Vec<String> = own.map(|node| node.name.clone()).collect();
         if !own.is_empty() {
             let _ = writeln!(text, "  {}: {}", engine.name(), name_list(&own));
-        }
-        let name = if several { engine.name() } else { "" };
-        let space = if several { " " } else { "" };
-        let rules = Differences::between(Engine::Redis70, engine);
-        let (with, without) = (rules.new_rules.join(", "), rules.old_rules.join(", "));
-        if !with.is_empty() {
-            let _ = writeln!(text, "  {name}{space}differs from redis-7.0: {with}");
-        }
-        if !without.is_empty() {
-            let _ = writeln!(text, "  {name}{space}lacks rules of redis-7.0: {without}");
         }
     }
     text
