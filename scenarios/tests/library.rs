@@ -27,17 +27,18 @@ fn a_lower_node_timeout_gives_a_faster_failover() {
     assert!(low < 5000.0 && high > 6000.0, "{low} {high}");
 }
 
+/// With `CONFORMANCE_SEEDS`, each drill runs with all later engines.
 #[test]
-fn every_drill_of_the_library_passes_with_every_engine_from_its_own_on() {
+fn every_drill_of_the_library_passes_with_its_own_engine_and_a_third_of_the_later_ones() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("drills");
     let files = std::fs::read_dir(folder).unwrap();
     let drills: Vec<_> = files.map(|entry| entry.unwrap().path()).collect();
     drills
         .par_iter()
-        .for_each(|path| passes_with_every_engine(path));
+        .for_each(|path| passes_with_later_engines(path));
 }
 
-fn passes_with_every_engine(path: &Path) {
+fn passes_with_later_engines(path: &Path) {
     let stem = path.file_stem().unwrap().to_str().unwrap();
     let text = std::fs::read_to_string(path).unwrap();
     // Older engines lack behaviour that a drill shows.
@@ -51,7 +52,11 @@ fn passes_with_every_engine(path: &Path) {
         false => **engine >= own,
     });
     // One seed for each engine, because most rules are the same in several of them.
-    for (seed, engine) in (0_u64..).zip(later) {
+    let takes_all = std::env::var_os("CONFORMANCE_SEEDS").is_some();
+    // The drills take different thirds, so that each engine gets about ten of them.
+    let is_taken =
+        |seed: u64| takes_all || seed == 0 || (seed + stem.len() as u64).is_multiple_of(3);
+    for (seed, engine) in (0_u64..).zip(later).filter(|it| is_taken(it.0)) {
         let engine = engine.name();
         let drill = Drill::from_file(path).unwrap();
         let drill = drill.set(&format!("engine={engine}")).unwrap();
