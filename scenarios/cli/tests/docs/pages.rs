@@ -89,7 +89,7 @@ fn every_key_in_a_table_is_a_key_of_the_language() {
         ("docs/drills.md", "key"),
         ("docs/drills.md", "trigger"),
         ("docs/drills.md", "action"),
-        ("docs/weather.md", "key"),
+        ("docs/sweeps.md", "key"),
     ] {
         let names = first_cells(page, heading);
         let names = names
@@ -193,6 +193,36 @@ fn the_first_run_and_its_timeline_are_up_to_date() {
     let printed = printed(folder.path(), &["run", drill, "--timeline"], 0);
     assert_printed(&shown("README.md"), &printed);
     assert_printed(&shown("docs/running.md"), &printed);
+    let read = |path: &Path| std::fs::read(path).unwrap();
+    let drawn = read(
+        &folder
+            .path()
+            .join("redrill-out/debug-sleep-master-0/timeline.svg"),
+    );
+    assert!(
+        drawn == read(&root().join("docs/pictures/timeline.svg")),
+        "copy the timeline.svg of `redrill run {drill}` to docs/pictures"
+    );
+}
+
+#[test]
+fn the_commands_of_the_guides_for_rehearsals_and_tuning_run() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = "cluster.zones = ['x', 'y', 'z']\nconfig.cluster-node-timeout = 1000";
+    std::fs::write(folder.path().join("mine.toml"), cluster).unwrap();
+    let blocks = ["docs/rehearsals.md", "docs/tuning.md"].map(|page| blocks(page, "# ", "console"));
+    // The others need a running cluster, or a week.
+    let commands = blocks
+        .iter()
+        .flatten()
+        .filter(|it| it.contains("mine.toml") && !it.contains("--records"));
+    assert_eq!(commands.clone().count(), 4);
+    for command in commands {
+        let mut words = Vec::from_iter(command.split(' ').skip(2));
+        let is_sweep = words[0] == "sweep";
+        words.extend(is_sweep.then_some("--seeds=2"));
+        printed(folder.path(), &words, if is_sweep { 103 } else { 0 });
+    }
 }
 
 #[test]
@@ -239,8 +269,8 @@ fn the_example_of_recorded_weather_is_a_valid_drill() {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     let heading = "## Recorded weather";
-    write("drill.toml", &blocks("docs/weather.md", heading, "toml")[0]);
-    let recordings = blocks("docs/weather.md", heading, "csv");
+    write("drill.toml", &blocks("docs/sweeps.md", heading, "toml")[0]);
+    let recordings = blocks("docs/sweeps.md", heading, "csv");
     write("pauses.csv", &recordings[0]);
     write("rtt.csv", &recordings[1]);
     let printed = printed(folder.path(), &["check", "drill.toml"], 0);

@@ -252,7 +252,7 @@ impl RecordedLink {
 }
 
 impl PauseCause {
-    /// In the order of the reference in `docs/weather.md`.
+    /// In the order of the reference in `docs/sweeps.md`.
     pub const ALL: [Self; 5] = [
         Self::Fork,
         Self::SlowCommand,
