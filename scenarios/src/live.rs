@@ -20,7 +20,7 @@ use crate::{Drill, client};
 /// A drill without an end runs for at most this time, one day, in microseconds.
 const LONGEST_US: u64 = 86_400_000_000;
 
-/// In simulated time, nobody ends a drill whose program hangs. It gets ten minutes more than the drill's own duration, µs.
+/// In simulated time, a program that hangs would never end its drill. We end it this long after its duration, µs.
 const OVERTIME_US: u64 = 600_000_000;
 
 /// A drill that is prepared for clients outside of the simulation.

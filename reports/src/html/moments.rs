@@ -1,4 +1,4 @@
-//! For the small picture of the cluster beside the timeline: who suspects whom, and which links are cut, at any time.
+//! Collects all suspicions and cut links with their times, for the small picture of the cluster beside the timeline.
 
 use std::collections::BTreeMap;
 

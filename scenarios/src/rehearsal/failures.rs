@@ -14,7 +14,7 @@ use crate::{NewDrill, NewStep};
 /// Writes per second to each shard.
 pub(super) const RATE: u32 = 20;
 
-/// Of more hosts or zones, one stands for all that have the same kinds of nodes and the same fate.
+/// With more hosts or zones than this, we try only one of those with the same kinds of nodes and the same result.
 const MOST_PLACES: usize = 6;
 
 /// A host or a zone.
@@ -154,7 +154,7 @@ fn time(ms: u64) -> String {
 pub(super) fn drill(failure: &Failure, scenario: &Scenario, cluster: &Path) -> String {
     let name = |node: &usize| scenario.cluster.nodes[*node].name.as_str();
     let times = Times::of(scenario);
-    // Split votes take four more node-timeouts. That must not look as if nobody took over.
+    // After a split vote, a replica retries only four node-timeouts later. The fault must last until it has won.
     let masters = |nodes: &BTreeSet<usize>| takeovers(scenario, nodes).len();
     let elections = failure
         .kind

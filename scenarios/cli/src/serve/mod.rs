@@ -192,7 +192,7 @@ fn run_and_report(
     ))
 }
 
-/// A password that nobody can guess.
+/// A random password of 128 bits.
 fn secret() -> Result<String, String> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes)

@@ -1,6 +1,6 @@
 //! P: a node starts again with the role, the slots and the config epoch that it had.
 //!
-//! Otherwise a promoted replica comes back as a replica, and nobody serves its slots. A power loss can undo unsynced
+//! Otherwise a promoted replica comes back as a replica, and its slots have no master. A power loss can undo unsynced
 //! changes, so after one we check only a config epoch that the node has raised itself.
 
 use std::collections::BTreeMap;
