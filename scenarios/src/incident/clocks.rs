@@ -17,7 +17,7 @@ const MESSAGE_MS: i64 = 150;
 /// Two events are at different times if they are this far apart, ms.
 const APART_MS: i64 = 400;
 
-/// A clock is not corrected by less than this, ms.
+/// A clock is corrected only by more than this, ms.
 const NOTABLE_MS: i64 = 100;
 
 /// Limits the number of events of a log that are compared, and of the times of each.
@@ -28,92 +28,141 @@ const COMPARED: usize = 200;
 enum Shared {
     Mark(Id),
     Election(u32),
-    Resync(History),
-    Resumption(u64),
+    Resync(History, Side),
+    Resumption(u64, Side),
+}
+
+/// The end of a replication link. Several replicas ask for the same history and offset, each at its own time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Side {
+    Replica,
+    Master,
 }
 
 impl Shared {
+    /// The same event in another log.
+    const fn counterpart(self) -> Self {
+        match self {
+            Self::Mark(_) | Self::Election(_) => self,
+            Self::Resync(history, side) => Self::Resync(history, side.other()),
+            Self::Resumption(offset, side) => Self::Resumption(offset, side.other()),
+        }
+    }
+
     /// Higher if it is less likely that a node logs it late. Before a resync, both nodes have just answered each other.
     const fn reliability(self) -> u8 {
         match self {
             Self::Mark(_) => 0,
             Self::Election(_) => 1,
-            Self::Resync(_) | Self::Resumption(_) => 2,
+            Self::Resync(..) | Self::Resumption(..) => 2,
         }
     }
 }
 
-/// The times of events by the clock of a group of logs.
-type Times = BTreeMap<Shared, Vec<i64>>;
+impl Side {
+    const fn other(self) -> Self {
+        match self {
+            Self::Replica => Self::Master,
+            Self::Master => Self::Replica,
+        }
+    }
+}
+
+/// Logs whose clocks can be compared.
+#[derive(Default)]
+struct Group {
+    /// Each with the time by which it is ahead of the first one, ms.
+    members: Vec<(Who, i64)>,
+    /// The times of their events by the clock of the first one, ascending.
+    times: BTreeMap<Shared, Vec<i64>>,
+}
+
+/// What is enough to believe a difference.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Proof {
+    TwoTimes,
+    /// Also one event, if it is the most reliable one and shows a usual difference.
+    Usual,
+}
 
 /// Gives each log its [`Node::clock`], and corrects its times.
 pub(super) fn compare(nodes: &mut Nodes) {
-    let mut left: Vec<(Who, Vec<(Shared, i64)>)> = nodes
-        .logged()
-        .map(|(who, node)| (who, events(node)))
-        .collect();
-    left.sort_by_key(|(_, events)| events.len());
-    while let Some((first, events)) = left.pop() {
-        let mut times = Times::new();
-        add(&mut times, &events, 0);
-        let mut group = vec![(first, 0)];
+    let alone = |(who, node)| {
+        let mut group = Group::default();
+        group.members.push((who, 0));
+        (events(node).into_iter()).for_each(|(event, at_ms)| group.add(event, at_ms));
+        group
+    };
+    let groups = join(nodes.logged().map(alone).collect(), Proof::TwoTimes);
+    // A single event can agree by chance. Between whole groups, a more reliable event is likely to contradict it.
+    for group in join(groups, Proof::Usual) {
+        correct(nodes, &group.members);
+    }
+}
+
+fn join(mut left: Vec<Group>, proof: Proof) -> Vec<Group> {
+    let mut done = Vec::new();
+    left.sort_by_key(|it| it.events().count());
+    while let Some(mut group) = left.pop() {
         let mut size = 0;
-        while size < group.len() {
-            size = group.len();
-            left.retain(|(who, events)| {
-                let ahead_ms = ahead_ms(events, &times);
-                group.extend(ahead_ms.map(|ms| (*who, ms)));
-                ahead_ms
-                    .inspect(|ms| add(&mut times, events, *ms))
-                    .is_none()
+        while size < group.members.len() {
+            size = group.members.len();
+            left.retain(|other| {
+                let ahead_ms = ahead_ms(other, &group, proof);
+                ahead_ms.inspect(|ms| group.merge(other, *ms)).is_none()
             });
         }
-        correct(nodes, &group);
+        done.push(group);
     }
+    done
 }
 
-fn events(node: &Node) -> Vec<(Shared, i64)> {
-    let shared = |said| match said {
-        Said::MarksFailed(id) | Said::HearsFailed { id, .. } => Some(Shared::Mark(id)),
-        Said::AsksForVotes { epoch } | Said::Grants { epoch, .. } => Some(Shared::Election(epoch)),
-        // An empty replica sends its own random replication id in `PSYNC`, so that id ties its log to that of its master.
-        Said::Continues { history, offset: 1 } | Said::AskedFor(history) => {
-            Some(Shared::Resync(history))
-        }
-        Said::Continues { offset, .. } | Said::Resumes { offset } if offset > 1 => {
-            Some(Shared::Resumption(offset))
-        }
-        _ => None,
-    };
-    let mut events = Vec::new();
-    for line in &node.lines {
-        events.extend(shared(line.said).map(|it| (it, line.at_ms)));
-        if let Said::Continues {
-            history,
-            offset: 2..,
-        } = line.said
-        {
-            events.push((Shared::Resync(history), line.at_ms));
-        }
+impl Group {
+    /// The most reliable first.
+    fn events(&self) -> impl Iterator<Item = (Shared, i64)> {
+        (self.times.iter().rev()).flat_map(|(event, times)| times.iter().map(|at_ms| (*event, *at_ms)))
     }
-    events
-}
 
-fn add(times: &mut Times, events: &[(Shared, i64)], ahead_ms: i64) {
-    for (event, at_ms) in events {
-        let (times, at_ms) = (times.entry(*event).or_default(), at_ms - ahead_ms);
+    fn add(&mut self, event: Shared, at_ms: i64) {
+        let times = self.times.entry(event).or_default();
         let next = times.partition_point(|it| *it < at_ms - MESSAGE_MS);
         if times.get(next).is_none_or(|it| *it > at_ms + MESSAGE_MS) {
             times.insert(next, at_ms);
         }
     }
+
+    fn merge(&mut self, other: &Self, ahead_ms: i64) {
+        (self.members).extend(other.members.iter().map(|(who, ms)| (*who, ms + ahead_ms)));
+        (other.events()).for_each(|(event, at_ms)| self.add(event, at_ms - ahead_ms));
+    }
 }
 
-/// By how much a log is ahead of a group; `None` if nothing proves it.
-fn ahead_ms(events: &[(Shared, i64)], times: &Times) -> Option<i64> {
-    let common = events
-        .iter()
-        .filter_map(|(event, at_ms)| Some((*event, *at_ms, times.get(event)?)));
+fn events(node: &Node) -> Vec<(Shared, i64)> {
+    let mut events = Vec::new();
+    for line in &node.lines {
+        let mut add = |event| events.push((event, line.at_ms));
+        match line.said {
+            Said::MarksFailed(id) | Said::HearsFailed { id, .. } => add(Shared::Mark(id)),
+            Said::AsksForVotes { epoch } | Said::Grants { epoch, .. } => {
+                add(Shared::Election(epoch))
+            }
+            // An empty replica sends its own random replication id in `PSYNC`, so that id ties its log to that of its master.
+            Said::Continues { history, offset } => {
+                add(Shared::Resync(history, Side::Replica));
+                add(Shared::Resumption(offset, Side::Replica));
+            }
+            Said::AskedFor(history) => add(Shared::Resync(history, Side::Master)),
+            Said::Resumes { offset } if offset > 1 => add(Shared::Resumption(offset, Side::Master)),
+            _ => {}
+        }
+    }
+    events
+}
+
+/// By how much one group is ahead of another; `None` if nothing proves it.
+fn ahead_ms(one: &Group, other: &Group, proof: Proof) -> Option<i64> {
+    let common = (one.events())
+        .filter_map(|(event, at_ms)| Some((event, at_ms, other.times.get(&event.counterpart())?)));
     let mut differences: Vec<(i64, i64, u8)> = Vec::new();
     for (event, at_ms, theirs) in common.take(COMPARED) {
         let nearest = theirs
@@ -131,26 +180,27 @@ fn ahead_ms(events: &[(Shared, i64)], times: &Times) -> Option<i64> {
         let mut times: Vec<i64> = alike.take(COMPARED).map(|it| it.1).collect();
         times.sort_unstable();
         times.dedup_by(|later, earlier| *later - *earlier < APART_MS);
-        let zones_ms = dates::nearest_zones_ms(*by_ms);
-        let is_usual = (by_ms - zones_ms).abs() <= MESSAGE_MS && zones_ms.abs() <= 26 * 3_600_000;
-        let count = times.len() + usize::from(is_usual && *reliability == best);
-        (
-            count,
-            is_usual,
-            -by_ms.abs(),
-            if is_usual { zones_ms } else { *by_ms },
-        )
+        let is_usual = zones_ms(*by_ms, MESSAGE_MS).is_some();
+        let is_enough = proof == Proof::Usual && is_usual && *reliability == best;
+        let count = times.len() + usize::from(is_enough);
+        (count, is_usual, -by_ms.abs(), *by_ms)
     };
     let (count, .., by_ms) = differences.iter().enumerate().map(support).max()?;
     (count >= 2).then_some(by_ms)
 }
 
-/// The clock that most nodes agree with is right.
+/// The difference of two time zones, or 0, that is this near.
+fn zones_ms(by_ms: i64, within_ms: i64) -> Option<i64> {
+    let zones_ms = dates::nearest_zones_ms(by_ms);
+    ((by_ms - zones_ms).abs() <= within_ms && zones_ms.abs() <= 26 * 3_600_000).then_some(zones_ms)
+}
+
+/// The clock that most nodes agree with is right. Differences are rounded only here, because the errors would add up.
 fn correct(nodes: &mut Nodes, group: &[(Who, i64)]) {
     let agreeing = |ms: &i64| {
         group
             .iter()
-            .filter(|it| (it.1 - ms).abs() < NOTABLE_MS)
+            .filter(|it| (it.1 - ms).abs() <= NOTABLE_MS)
             .count()
     };
     let all = group.iter().map(|it| it.1);
@@ -158,9 +208,7 @@ fn correct(nodes: &mut Nodes, group: &[(Who, i64)]) {
     for (who, ms) in group {
         let node = &mut nodes.all[*who];
         node.clock = group[0].0;
-        node.ahead_ms = Some(ms - right_ms)
-            .filter(|ms| ms.abs() >= NOTABLE_MS)
-            .unwrap_or(0);
+        node.ahead_ms = zones_ms(ms - right_ms, NOTABLE_MS).unwrap_or(ms - right_ms);
         for line in &mut node.lines {
             line.at_ms -= node.ahead_ms;
         }

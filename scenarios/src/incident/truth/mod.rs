@@ -16,7 +16,13 @@ use world::World;
 
 /// Applies each kind of damage so often to each run.
 fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tally)> {
-    let mut tallies = Damage::ALL.map(|damage| (damage, Tally::default()));
+    let only = std::env::var("INCIDENT_DAMAGE").ok();
+    let is_wanted = |it: &Damage| {
+        only.as_ref()
+            .is_none_or(|only| only.contains(&format!("{it:?}")))
+    };
+    let damages = Damage::ALL.into_iter().filter(is_wanted);
+    let mut tallies = Vec::from_iter(damages.map(|damage| (damage, Tally::default())));
     for world in worlds {
         for (damage, tally) in &mut tallies {
             (0..draws).for_each(|draw| tally.judge(&world, &damage.apply(&world, draw)));
@@ -34,7 +40,7 @@ fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tall
         .map(String::as_str)
         .collect();
     assert!(wrong.is_empty(), "false statements:\n{}", wrong.join("\n"));
-    tallies.into()
+    tallies
 }
 
 #[test]
@@ -59,6 +65,7 @@ fn no_statement_about_damaged_logs_is_false_and_whole_logs_show_the_failover() {
 /// `INCIDENT_SEEDS=0..400 INCIDENT_DRAWS=5 cargo test -p redrill --lib many_incidents -- --ignored --nocapture`
 ///
 /// With `INCIDENT_FOLDER`, runs are kept there and used again, and so are the logs that led to a false statement.
+/// `INCIDENT_DAMAGE=Grep,OtherClocks` applies only these.
 #[test]
 #[ignore = "takes minutes"]
 fn no_statement_about_many_incidents_is_false() {
