@@ -65,9 +65,12 @@ pub(super) const WRITABLE_DELAY_MS: i64 = 2000;
 /// The clues about each node, in the order of time.
 pub(super) fn collect(nodes: &Nodes, terms: &[Term]) -> Vec<Vec<(Sign, Clue)>> {
     let mut clues = vec![Vec::new(); nodes.all.len()];
+    // A search for "Marking node" leaves out the marks that others have sent.
+    let shows_messages = (nodes.signs()).any(|it| matches!(it.line.said, Said::HearsFailed { .. }));
     for (who, node) in nodes.logged() {
         clues[who].extend(about_itself(node).map(|(line, clue)| (Sign { who, line }, clue)));
-        about_peers(nodes, who, |peer, line, clue| {
+        let has_all_marks = shows_messages || node.lines.iter().any(|it| it.said == Said::Other);
+        about_peers(nodes, who, has_all_marks, |peer, line, clue| {
             clues[peer].push((Sign { who, line }, clue))
         });
     }
@@ -127,22 +130,22 @@ fn about_itself(node: &Node) -> impl Iterator<Item = (Line, Clue)> {
     })
 }
 
-fn about_peers(nodes: &Nodes, who: Who, mut found: impl FnMut(Who, Line, Clue)) {
+fn about_peers(
+    nodes: &Nodes,
+    who: Who,
+    has_all_marks: bool,
+    mut found: impl FnMut(Who, Line, Clue),
+) {
     let node = &nodes[who];
     let mut marked = BTreeSet::new();
     let mut stoppers = Vec::new();
     let mut is_stopped = false;
-    // A search for "Marking node" leaves out the marks that others have sent.
-    let has_all_marks = node
-        .lines
-        .iter()
-        .any(|it| matches!(it.said, Said::HearsFailed { .. } | Said::Other));
     for (index, line) in node.lines.iter().enumerate() {
         let replaced = |old: Option<Who>, new| Some((old?, Clue::Replaced(nodes.with_id(new)?)));
         let about = |id, clue| Some((nodes.with_id(id)?, clue));
         let clue = match line.said {
             Said::MarksFailed(id) | Said::HearsFailed { id, .. } => {
-                let stops_cluster = stops_cluster(&node.lines, index);
+                let stops_cluster = has_all_marks && stops_cluster(&node.lines, index);
                 stoppers.extend(nodes.with_id(id).filter(|_| stops_cluster));
                 marked.extend(nodes.with_id(id));
                 about(id, Clue::Marked { stops_cluster })
