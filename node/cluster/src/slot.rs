@@ -131,6 +131,24 @@ impl SlotSet {
         added
     }
 
+    /// Adds the slots of a range. Returns the first of them that was already in the set.
+    pub fn insert_range(&mut self, range: SlotRange) -> Option<Slot> {
+        let (first, last) = (usize::from(range.first), usize::from(range.last));
+        let words = self.bits.as_chunks_mut().0.iter_mut().enumerate();
+        let mut present = None;
+        for (index, bytes) in words.take(last / 64 + 1).skip(first / 64) {
+            let (start, word) = (index * 64, u64::from_le_bytes(*bytes));
+            let mask = u64::MAX << first.saturating_sub(start)
+                & u64::MAX >> (start + 63).saturating_sub(last);
+            if word & mask != 0 {
+                present.get_or_insert(start as Slot + (word & mask).trailing_zeros() as Slot);
+            }
+            self.count += (mask & !word).count_ones() as u16;
+            *bytes = (word | mask).to_le_bytes();
+        }
+        present
+    }
+
     /// Removes a slot. Returns false if it was not in the set.
     pub fn remove(&mut self, slot: Slot) -> bool {
         let removed = self.contains(slot);
@@ -232,7 +250,7 @@ impl<'r> FromIterator<&'r SlotRange> for SlotSet {
     fn from_iter<I: IntoIterator<Item = &'r SlotRange>>(ranges: I) -> Self {
         let mut set = Self::new();
         for range in ranges {
-            set.insert_all(&Self::from(*range));
+            set.insert_range(*range);
         }
         set
     }
@@ -240,18 +258,7 @@ impl<'r> FromIterator<&'r SlotRange> for SlotSet {
 
 impl From<SlotRange> for SlotSet {
     fn from(range: SlotRange) -> Self {
-        let mut bits = [0; SLOT_BYTES];
-        let (first, last) = (usize::from(range.first), usize::from(range.last));
-        if let Some(bytes) = bits.get_mut(first / 8..=last / 8) {
-            bytes.fill(u8::MAX);
-            if let [first_byte, ..] = bytes {
-                *first_byte &= u8::MAX << (first % 8);
-            }
-            if let [.., last_byte] = bytes {
-                *last_byte &= u8::MAX >> (7 - last % 8);
-            }
-        }
-        Self::from_bitmap(bits)
+        Self::from_iter([&range])
     }
 }
 
@@ -299,6 +306,9 @@ mod tests {
                 ranges.iter().flat_map(|range| range.first..=range.last).collect();
             let mut set: SlotSet = ranges.iter().collect();
             assert_eq!(set, one_by_one);
+            let some = SlotRange { first: 5000, last: 9000 };
+            let present = (5000..=9000).find(|slot| set.contains(*slot));
+            assert_eq!(set.clone().insert_range(some), present);
             let joined = set.ranges();
             assert!(joined.windows(2).all(|pair| pair[0].last + 1 < pair[1].first));
             let back: SlotSet = joined.iter().flat_map(|range| range.first..=range.last).collect();

@@ -297,13 +297,11 @@ impl Table {
                 }
                 continue;
             }
-            let SlotRange { first, last } = slot_range(word)?;
-            for slot in first..=last {
-                if !self.owned.insert(slot) {
-                    return Err(word.error("slots", format!("slot {slot} has an owner already")));
-                }
-                slots.insert(slot);
+            let range = slot_range(word)?;
+            if let Some(slot) = self.owned.insert_range(range) {
+                return Err(word.error("slots", format!("slot {slot} has an owner already")));
             }
+            slots.insert_range(range);
         }
         node.slots = Arc::new(slots);
         Ok(())
