@@ -45,6 +45,7 @@ pub(crate) struct RehearseArguments {
 }
 
 pub(crate) fn rehearse(arguments: &RehearseArguments) -> Exit {
+    let _lock = files::lock_folder(&arguments.out);
     let rehearsal = match run_all(arguments) {
         Ok(rehearsal) => rehearsal,
         Err(exit) => return exit,
@@ -71,7 +72,6 @@ fn failed(error: &str) -> Exit {
 fn run_all(arguments: &RehearseArguments) -> Result<Rehearsal, Exit> {
     let servers = arguments.servers.find()?;
     let (file, from_folder) = cluster_file(arguments)?;
-    let _lock = files::lock_folder(&arguments.out);
     let cluster = Drill::from_file_on(&file, &[], servers.clone()).map_err(|bad| {
         output::invalid_drill(&bad);
         Exit::InvalidDrill
