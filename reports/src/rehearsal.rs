@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::lead::{Lead, Spread, lost_writes};
 use crate::measures::Measures;
-use crate::summary::{DrillOutcome, Summary};
+use crate::summary::DrillOutcome;
 use crate::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, counted, rough_time, wrapped};
 
@@ -156,13 +156,6 @@ impl Loss {
 }
 
 impl Rehearsed {
-    /// The words of a broken invariant in these runs.
-    #[must_use]
-    pub fn broken_in(summary: &Summary) -> Option<String> {
-        let first = summary.runs.iter().find_map(|it| it.violations.first());
-        first.map(|it| it.words.clone())
-    }
-
     /// Lost data cannot be brought back, so they come before a cluster that is down.
     fn rank(&self) -> (bool, bool, bool, bool) {
         let stays_down = self.stop > Stop::UntilItReturns;

@@ -9,7 +9,7 @@ use super::words::{facts, marked_values, tick_time};
 use crate::drawing::font;
 use crate::drawing::scale::{Scale, spans_decades};
 use crate::drawing::sheet::{Anchor, Rect, Sheet};
-use crate::measures::Measures;
+use crate::summary::measures_of;
 use crate::sweep::{self, Sweep};
 
 const PHASES: [(Measure, &str); 7] = [
@@ -104,11 +104,7 @@ pub(super) fn draw(sweep: &Sweep, look: Look) -> Option<Sheet> {
 
 impl Series {
     fn of(sweep: &Sweep, configuration: usize, line_style: SeriesStyle) -> Self {
-        let runs = &sweep.data.configurations[configuration].runs;
-        let runs: Vec<&Measures> = runs
-            .iter()
-            .filter_map(|run| run.measures.as_ref())
-            .collect();
+        let runs = measures_of(&sweep.data.configurations[configuration].runs);
         let all = sweep::values(Measure::FailoverTime, &runs);
         let unanswered = all.iter().filter(|value| value.is_infinite()).count();
         let times = PHASES.map(|(measure, _)| {

@@ -11,7 +11,6 @@ use super::histogram::histogram;
 use super::sections::{Column, card, table};
 use super::{POLICY, RunReport, SCRIPT, events_section, head, outcome_words, timeline_section};
 use crate::lead::Lead;
-use crate::measures::Measures;
 use crate::model::Model;
 use crate::summary::{DrillOutcome, Failure, PASSED, Summary, by_result, measure_key};
 use crate::text::{counted, grouped};
@@ -86,12 +85,10 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
 }
 
 fn lead(summary: &Summary) -> Lead {
-    let runs = Vec::from_iter(summary.runs.iter().filter_map(|it| it.measures.as_ref()));
-    let broken = summary.runs.iter().find_map(|it| it.violations.first());
     let missed = summary.outcome == DrillOutcome::ExpectationMissed;
     Lead::of_runs(
-        &runs,
-        broken.map(|it| it.words.as_str()),
+        &summary.measures(),
+        summary.broken(),
         missed,
         &summary.engine,
     )
@@ -130,7 +127,7 @@ fn verdicts(summary: &Summary) -> Markup {
         let runs = summary.runs.iter().filter(|run| run.verdict == verdict);
         grouped(runs.count() as u64)
     };
-    let measures = || summary.runs.iter().filter_map(|run| run.measures.as_ref());
+    let measures = || summary.measures().into_iter();
     let unresolved = measures().filter(|run| run.unresolved_outages().next().is_some());
     html! {
         h2 { "What happened" }
@@ -230,8 +227,7 @@ fn distributions(summary: &Summary) -> Markup {
     if shown.is_empty() {
         shown.extend(USUAL);
     }
-    let runs = summary.runs.iter().filter_map(|run| run.measures.as_ref());
-    let runs: Vec<&Measures> = runs.collect();
+    let runs = summary.measures();
     html! {
         section aria-labelledby="distributions" {
             h2 #distributions { "Distributions over all seeds" }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::RunSummary;
+use super::{RunSummary, measures_of};
 use crate::lead::Spread;
 use crate::measures::{Aftermath, Measures, Problem, ShardOutage};
 
@@ -74,7 +74,7 @@ fn kind(sentence: &str) -> String {
 }
 
 fn range(runs: &[RunSummary]) -> Option<String> {
-    let runs = Vec::from_iter(runs.iter().filter_map(|it| it.measures.as_ref()));
+    let runs = measures_of(runs);
     let stops = Spread::of_stops(&runs).filter(|_| runs.iter().any(|it| !it.outages.is_empty()))?;
     Some(format!("Writes stopped for {}.", stops.words()))
 }

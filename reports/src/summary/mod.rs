@@ -381,11 +381,24 @@ impl Summary {
         }
     }
 
+    /// The measures of the runs that were not aborted.
+    #[must_use]
+    pub fn measures(&self) -> Vec<&Measures> {
+        measures_of(&self.runs)
+    }
+
+    /// The words of the first invariant that a run broke.
+    #[must_use]
+    pub fn broken(&self) -> Option<&str> {
+        let first = self.runs.iter().find_map(|it| it.violations.first());
+        first.map(|it| it.words.as_str())
+    }
+
     /// A statistic of a measure over the runs that were not aborted; `None` without values. Unlike [`Self::quantiles`], it says
     /// whether this number is a lower bound.
     #[must_use]
     pub fn statistic(&self, measure: Measure, statistic: Statistic) -> Option<Value> {
-        summarize(measure, statistic, &measures_of(&self.runs))
+        summarize(measure, statistic, &self.measures())
     }
 
     /// [`Self::statistic`] for a table.
@@ -439,7 +452,8 @@ impl Summary {
     }
 }
 
-fn measures_of(runs: &[RunSummary]) -> Vec<&Measures> {
+/// The measures of the runs that were not aborted.
+pub(crate) fn measures_of(runs: &[RunSummary]) -> Vec<&Measures> {
     runs.iter()
         .filter_map(|run| run.measures.as_ref())
         .collect()

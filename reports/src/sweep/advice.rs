@@ -7,8 +7,8 @@ use super::goal::{Judged, Judgement};
 use super::record::{RecordEvidence, is_too_short};
 use super::statistics::Statistics;
 use super::tested::{can_miss, not_tested};
-use super::{Configuration, Goal, GoalStatistic, Independence, SweepData, Total, YearlyCosts};
-use crate::measures::Measures;
+use super::{Goal, GoalStatistic, Independence, SweepData, Total, YearlyCosts};
+use crate::summary::measures_of;
 
 /// Costs that differ by less than this share are the same in practice.
 const SAME_COSTS: f64 = 0.02;
@@ -78,7 +78,7 @@ impl Advice {
             false => (data.configurations.iter())
                 .zip(statistics)
                 .map(|(configuration, statistics)| {
-                    let measures = measures_of(configuration);
+                    let measures = measures_of(&configuration.runs);
                     let independence = Independence::of(data.recorded_ms, &measures);
                     let judge = |goal: &Goal| match data.has_yearly_rates {
                         true if goal.statistic == GoalStatistic::PerDay => {
@@ -202,11 +202,6 @@ fn cheapest(
         candidates.contains(index) && minutes(index) <= minutes(&best) * (1.0 + SAME_COSTS)
     };
     Some(current.filter(is_as_good).unwrap_or(best))
-}
-
-fn measures_of(configuration: &Configuration) -> Vec<&Measures> {
-    let runs = configuration.runs.iter();
-    runs.filter_map(|run| run.measures.as_ref()).collect()
 }
 
 /// The highest upper bound as a share of its limit; `None` unless every objective is met.

@@ -26,10 +26,9 @@ use std::collections::BTreeMap;
 use redrill_sim::scenario::Measure;
 use serde::{Deserialize, Serialize};
 
-use crate::measures::Measures;
 use crate::parts::{self, Part};
 use crate::statistics::{Compared, Difference, compare_paired};
-use crate::summary::{DrillOutcome, RunSummary};
+use crate::summary::{DrillOutcome, RunSummary, measures_of};
 use crate::text::counted;
 
 pub use advice::{Advice, Pareto, ParetoPoint};
@@ -324,8 +323,7 @@ fn is_complete(measure: Measure, runs: &[RunSummary]) -> bool {
 fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDifference> {
     let runs = |index: usize| &data.configurations[index].runs;
     let (base, other) = (runs(base), runs(other));
-    let measures: Vec<&Measures> = base.iter().filter_map(|it| it.measures.as_ref()).collect();
-    let independence = Independence::of(data.recorded_ms, &measures);
+    let independence = Independence::of(data.recorded_ms, &measures_of(base));
     COMPARED
         .into_iter()
         .filter(|(measure, _)| is_complete(*measure, base) && is_complete(*measure, other))

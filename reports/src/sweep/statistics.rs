@@ -13,7 +13,7 @@ use crate::measures::Measures;
 use crate::statistics::{
     Bound, lower_bound, poisson_rate, quantile, ratio_interval, upper_bound, wilson,
 };
-use crate::summary::RunSummary;
+use crate::summary::{RunSummary, measures_of};
 
 pub(super) const DAY_MS: f64 = 86_400_000.0;
 
@@ -120,10 +120,7 @@ impl Statistics {
     #[doc(hidden)]
     #[must_use]
     pub fn of(runs: &[RunSummary], recorded_ms: Option<f64>) -> Self {
-        let measures: Vec<&Measures> = runs
-            .iter()
-            .filter_map(|run| run.measures.as_ref())
-            .collect();
+        let measures = measures_of(runs);
         let independence = Independence::of(recorded_ms, &measures);
         let verdicts = runs.iter().flat_map(|run| {
             let of_weather = run.weather_runs.iter().map(|it| it.verdict);

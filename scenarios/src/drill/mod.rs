@@ -47,7 +47,7 @@ use source::Spanned;
 pub(crate) use sweep::{Arguments, Axis, SweepTable};
 use tree::Value;
 pub(crate) use tree::non_empty_range;
-pub(crate) use validate::{ENDLESS_RECORDING_US, even_slots};
+pub(crate) use validate::{ENDLESS_RECORDING_US, even_slots, slowest_failover_us};
 
 /// A valid drill.
 #[derive(Clone, Debug)]

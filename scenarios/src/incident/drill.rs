@@ -55,19 +55,10 @@ impl Incidents {
     pub fn repeat(&self, incident: &Incident) -> Result<Repetition, RepeatError> {
         let text = self.analysis.drill(incident);
         let runs = Drill::parse(&text)?.seeds(0..RUNS).run()?;
-        let measures = runs
-            .summary
-            .runs
-            .iter()
-            .filter_map(|run| run.measures.as_ref());
-        let mut agreement = compare(&incident.measures, &measures.collect::<Vec<_>>());
+        let mut agreement = compare(&incident.measures, &runs.summary.measures());
         // A bug is named only if the same run without it takes another course.
         let single = Drill::parse(&text)?.run()?;
-        let measures = single
-            .summary
-            .runs
-            .iter()
-            .filter_map(|run| run.measures.as_ref());
+        let measures = single.summary.measures().into_iter();
         let mut outages = measures.flat_map(|it| &it.outages);
         let told = outages.find(|outage| outage.known_bug.is_some() || agreement.is_empty());
         agreement.extend(told.map(|outage| format!("In the drill: {}", outage.explanation)));

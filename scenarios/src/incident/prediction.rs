@@ -39,7 +39,7 @@ impl Incidents {
     /// left out on both sides.
     #[must_use]
     pub fn against(&self, scenario: &Scenario, summary: &Summary) -> Prediction {
-        let runs = Vec::from_iter(summary.runs.iter().filter_map(|it| it.measures.as_ref()));
+        let runs = summary.measures();
         let downs = self.analysis.episodes.iter().flat_map(|it| &it.downs);
         let replaced = downs.map(|it| &it.absence).filter(|it| it.mark().is_some());
         let replaced = Vec::from_iter(

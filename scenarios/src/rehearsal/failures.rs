@@ -9,6 +9,7 @@ use toml::Value;
 
 use super::Failure;
 use crate::drill::outlook::{Host, takeovers};
+use crate::drill::slowest_failover_us;
 use crate::{NewDrill, NewStep};
 
 /// Writes per second to each shard.
@@ -141,7 +142,7 @@ impl Times {
         let (speed, bytes) = (scenario.config.data_speed, scenario.cold_bytes);
         Self {
             timeout_ms,
-            slowest_failover_ms: 2 * timeout_ms + 5000,
+            slowest_failover_ms: slowest_failover_us(timeout_ms * 1000) / 1000,
             copy_ms: (speed.save_time_us(bytes) + speed.load_time_us(bytes)) / 1000,
         }
     }

@@ -8,9 +8,8 @@ mod failures;
 
 use std::path::Path;
 
-use redrill_reports::measures::Measures;
 use redrill_reports::rehearsal::{Loss, Rehearsed, Stop};
-use redrill_reports::summary::Summary;
+use redrill_reports::summary::{Summary, explanations};
 use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
 
@@ -102,11 +101,7 @@ impl Plan {
         command: String,
         report: Option<String>,
     ) -> Rehearsed {
-        let runs: Vec<&Measures> = summary
-            .runs
-            .iter()
-            .filter_map(|it| it.measures.as_ref())
-            .collect();
+        let runs = summary.measures();
         let config = &self.scenario.config;
         let stop = Stop::of(&runs, Times::of(&self.scenario).slowest_failover_ms as f64);
         let loss = Loss::of(
@@ -121,10 +116,6 @@ impl Plan {
         let remedy = left
             .next()
             .map(|it| format!("{}. {}", it.problem, it.remedy));
-        let explanation = summary
-            .explanations
-            .iter()
-            .find(|it| it.starts_with("Seed "));
         Rehearsed {
             name: failure.name.clone(),
             command,
@@ -132,8 +123,8 @@ impl Plan {
             runs: summary.runs.len(),
             stop,
             loss,
-            broken: Rehearsed::broken_in(summary),
-            explanation: explanation.or(summary.explanations.first()).cloned(),
+            broken: summary.broken().map(str::to_owned),
+            explanation: worst_explanation(summary),
             fix: self.fix(&failure.kind, stop, loss).or(remedy),
             afterwards: (runs.first())
                 .filter(|_| failure.kind != Kind::RollingRestart)
@@ -171,6 +162,13 @@ impl Plan {
         };
         Some(fix.to_owned())
     }
+}
+
+fn worst_explanation(summary: &Summary) -> Option<String> {
+    let seed = summary.worst_seed()?;
+    let run = summary.runs.iter().find(|it| it.seed == seed)?;
+    let sentences = explanations(std::slice::from_ref(run));
+    Some(format!("Seed {seed}: {}", sentences.first()?))
 }
 
 fn way_out(obstacle: &Obstacle, kind: &Kind) -> String {

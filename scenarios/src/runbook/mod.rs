@@ -41,7 +41,7 @@ impl Drill {
             }
         })?;
         let (scenario, summary) = (self.scenario(), &outcome.summary);
-        let runs = Vec::from_iter(summary.runs.iter().filter_map(|it| it.measures.as_ref()));
+        let runs = summary.measures();
         let moments = moments.into_inner().unwrap_or_default();
         let parts = [
             head(scenario, summary, &runs),
@@ -79,13 +79,7 @@ fn moments_of(trace: &Trace) -> Vec<Moment> {
 }
 
 fn head(scenario: &Scenario, summary: &Summary, runs: &[&Measures]) -> String {
-    let broken = summary.runs.iter().find_map(|it| it.violations.first());
-    let lead = Lead::of_runs(
-        runs,
-        broken.map(|it| it.words.as_str()),
-        false,
-        &summary.engine,
-    );
+    let lead = Lead::of_runs(runs, summary.broken(), false, &summary.engine);
     let question = scenario.question.iter().map(|it| markdown(it) + "\n\n");
     format!(
         "# Runbook: {}\n\n{}In the simulation: **{}** Data lost: {}. {} Its times are the least and the greatest of these runs, so \
