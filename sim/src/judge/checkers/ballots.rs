@@ -13,12 +13,21 @@ use crate::log::trace::{Event, NodeNumber, Record};
 
 #[derive(Default)]
 pub(super) struct Ballots {
-    /// By voter, candidate and epoch: when the request was read, and whether it is forced.
-    requests: BTreeMap<(NodeNumber, NodeNumber, u64), (u64, bool)>,
+    /// By voter, candidate and epoch.
+    requests: BTreeMap<(NodeNumber, NodeNumber, u64), Request>,
     /// By voter and replaced master: when it read the last request that it granted.
     granted_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
     /// We see the vote of a real server before its table. So its reason may be recorded after it.
     doubts: Duties<(NodeNumber, Doubt), TURN_US>,
+}
+
+/// What was true when a voter read a request. The vote of a real server can leave much later.
+#[derive(Clone, Copy)]
+struct Request {
+    read_us: u64,
+    /// It is forced, or the voter had marked the candidate's master FAIL.
+    has_reason: bool,
+    had_slots: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -54,9 +63,16 @@ impl Checker for Ballots {
         if let Fact::PacketRead { packet } = fact
             && packet.kind == MessageKind::FailoverAuthRequest
             && let Some(candidate) = cluster.number(packet.sender)
+            && let Some(view) = cluster.node(*node).map(|it| &it.view)
         {
+            let master = view.peer(candidate).replica_of;
+            let request = Request {
+                read_us: record.at_us,
+                has_reason: packet.is_forced || master.is_some_and(|it| view.peer(it).failed),
+                had_slots: view.votes(*node),
+            };
             let key = (*node, candidate, packet.current_epoch);
-            self.requests.insert(key, (record.at_us, packet.is_forced));
+            self.requests.insert(key, request);
         } else if let Fact::VoteGranted { to, master, epoch } = fact
             && let [Some(candidate), Some(master)] =
                 [*to, **master].map(|it| cluster.member(*node, it))
@@ -79,21 +95,21 @@ impl Ballots {
         now: (usize, u64),
     ) -> Option<String> {
         let model = cluster.node(voter)?;
-        let Some(&(read_us, is_forced)) = self.requests.get(&(voter, candidate, epoch)) else {
+        let Some(&request) = self.requests.get(&(voter, candidate, epoch)) else {
             return Some(format!("it had no request of that node in epoch {epoch}"));
         };
         // A voter that has missed a change of roles takes another node for the candidate's master.
         if model.view.peer(candidate).replica_of != Some(master) {
             return None;
         }
-        if !is_forced && !model.view.peer(master).failed {
+        if !request.has_reason && !model.view.peer(master).failed {
             self.doubts
                 .add(voter, now, (candidate, Doubt::IsUp(master)));
         }
-        if !model.view.votes(voter) {
+        if !request.had_slots && !model.view.votes(voter) {
             self.doubts.add(voter, now, (candidate, Doubt::HasNoSlots));
         }
-        let before_us = self.granted_us.insert((voter, master), read_us)?;
+        let before_us = self.granted_us.insert((voter, master), request.read_us)?;
         let is_guarded = !cluster.may_have(voter, Quirk::NoVoteGuard)
             && cluster.keeps_time_since(voter, before_us);
         let is_early = now.1 + TURN_US < before_us + 2 * model.settings.node_timeout_us;
@@ -122,9 +138,9 @@ impl Ballots {
 
 #[cfg(test)]
 mod tests {
-    use redrill_node::Packet;
+    use redrill_node::{Packet, SlotChange};
 
-    use super::super::test_log::Log;
+    use super::super::test_log::{Log, THIRDS, id};
     use super::super::test_packets::packet;
     use super::*;
 
@@ -166,6 +182,16 @@ mod tests {
             .later(5)
             .believes_failure("m2", "m1");
         assert_eq!(log.said(Check::Ballot), "");
+    }
+
+    #[test]
+    fn the_vote_of_a_real_server_may_leave_after_it_has_lost_its_slots() {
+        let mut log = Log::with_packets(&[]);
+        let mut request = packet(MessageKind::FailoverAuthRequest, "r1");
+        (request.current_epoch, request.is_forced) = (4, true);
+        log.reads("m2", request).later(100);
+        log.owned("m2", Some(id("m3")), 5, THIRDS[1], SlotChange::Claimed);
+        assert_eq!(log.votes("m2", "r1", "m1", 4).said(Check::Ballot), "");
     }
 
     #[test]

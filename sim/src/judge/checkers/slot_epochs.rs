@@ -11,9 +11,9 @@
 //! Reads `ElectionStarted` and `VoteGranted`. Each vote is checked, whether the candidate wins or
 //! not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{Fact, NodeId, SlotChange, SlotRange};
+use redrill_node::{Fact, MessageKind, SlotChange, SlotRange};
 
 use super::slot_map::describe_slots;
 use super::{Check, Checker, ClusterModel, Findings};
@@ -27,7 +27,13 @@ pub(super) struct SlotEpochs {
     requests: BTreeMap<(NodeNumber, u64), Request>,
     /// When a node last learned by `CLUSTER SETSLOT` that another one owns a slot.
     told_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
+    /// The votes that were allowed when the voter read the request. We see the vote of a real server only when it leaves, and
+    /// it may wait for a connection until the election is over.
+    allowed: BTreeSet<Vote>,
 }
+
+/// Voter, candidate and epoch.
+type Vote = (NodeNumber, NodeNumber, u64);
 
 struct Request {
     slots: Vec<SlotRange>,
@@ -72,33 +78,36 @@ impl Checker for SlotEpochs {
             if let Some(owner) = cluster.number(*owner) {
                 self.told_us.insert((*node, owner), record.at_us);
             }
-        } else if let Fact::VoteGranted { to, epoch, .. } = fact {
-            self.check(cluster, *node, *to, *epoch, index, record.at_us, findings);
+        } else if let Fact::PacketRead { packet } = fact
+            && packet.kind == MessageKind::FailoverAuthRequest
+            && let Some(candidate) = cluster.number(packet.sender)
+        {
+            let vote = (*node, candidate, packet.current_epoch);
+            if self.objection(cluster, vote, record.at_us).is_none() {
+                self.allowed.insert(vote);
+            }
+        } else if let Fact::VoteGranted { to, epoch, .. } = fact
+            && let Some(candidate) = cluster.number(*to)
+            && let vote = (*node, candidate, *epoch)
+            && !self.allowed.contains(&vote)
+            && let Some((words, request)) = self.objection(cluster, vote, record.at_us)
+        {
+            let (nodes, evidence) = ([*node, candidate], [request, index]);
+            findings.violation(Check::SlotEpoch, record.at_us, &nodes, &evidence, words);
         }
     }
 }
 
 impl SlotEpochs {
-    #[expect(clippy::too_many_arguments, reason = "the fields of one fact")]
-    fn check(
+    /// What is wrong with a vote at this time, and the index of its request.
+    fn objection(
         &self,
         cluster: &ClusterModel<'_>,
-        voter: NodeNumber,
-        to: NodeId,
-        epoch: u64,
-        index: usize,
+        (voter, candidate, epoch): Vote,
         at_us: u64,
-        findings: &mut Findings,
-    ) {
-        let Some(candidate) = cluster.number(to) else {
-            return;
-        };
-        let Some(request) = self.requests.get(&(candidate, epoch)) else {
-            return;
-        };
-        let Some(view) = cluster.node(voter).map(|node| &node.view) else {
-            return;
-        };
+    ) -> Option<(String, usize)> {
+        let request = self.requests.get(&(candidate, epoch))?;
+        let view = &cluster.node(voter)?.view;
         for claimed in &request.slots {
             for (slots, owner) in view.slots.pieces(*claimed) {
                 let Some(owner) = owner else { continue };
@@ -117,17 +126,10 @@ impl SlotEpochs {
                     request.config_epoch,
                     cluster.name(owner),
                 );
-                let evidence = [request.index, index];
-                findings.violation(
-                    Check::SlotEpoch,
-                    at_us,
-                    &[voter, candidate],
-                    &evidence,
-                    words,
-                );
-                return;
+                return Some((words, request.index));
             }
         }
+        None
     }
 
     /// Whether a ping of `owner` must have reached `voter` since an operator told it about the slots.
@@ -166,6 +168,7 @@ mod tests {
 
     use super::super::Invariant;
     use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id};
+    use super::super::test_packets::packet;
     use super::*;
 
     /// `m2` and `m3` know that `r1` owns the slots of `m1` under epoch 7. `r3` was cut off and
@@ -204,6 +207,26 @@ mod tests {
         let mut log = stale_candidate(&["m3", "r1"], SlotChange::Claimed);
         log.later(1).votes("m2", "r3", "m1", 8);
         assert_valid(&ends(&mut log));
+    }
+
+    #[test]
+    fn a_vote_is_judged_by_what_the_voter_knew_when_it_read_the_request() {
+        let is_flagged = |learners: &[&str]| {
+            let mut log = stale_candidate(learners, SlotChange::Claimed);
+            let mut request = packet(MessageKind::FailoverAuthRequest, "r3");
+            request.current_epoch = 8;
+            log.later(1).reads("m2", request);
+            let (node, epoch) = (id("r1"), 7);
+            log.later(1)
+                .fact("m2", Fact::PeerConfigEpoch { node, epoch });
+            log.owned("m2", Some(node), epoch, THIRDS[0], SlotChange::Claimed);
+            !log.later(100)
+                .votes("m2", "r3", "m1", 8)
+                .said(Check::SlotEpoch)
+                .is_empty()
+        };
+        assert!(!is_flagged(&["r1"]));
+        assert!(is_flagged(&["m2", "r1"]));
     }
 
     #[test]
