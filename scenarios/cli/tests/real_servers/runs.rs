@@ -70,6 +70,30 @@ fn a_power_loss_takes_the_writes_that_were_not_synced() {
 }
 
 #[test]
+fn keys_that_moved_at_once_are_lost_with_the_data_of_their_new_master() {
+    let moves = [
+        ("v=9.1", "m1", "MIGRATESLOTS SLOTSRANGE 0 3000 NODE {id:m2}"),
+        ("v=8.8", "m2", "MIGRATION IMPORT 0 3000"),
+    ];
+    for (version, on, line) in moves {
+        let Some(server) = other_server(version) else {
+            continue;
+        };
+        let drill = Drill::new(&format!(
+            "save = ''\n[[step]]\nat = '2s'\nrun = 'CLUSTER {line}'\non = '{on}'\n\
+             [[step]]\nat = '4s'\ncrash = 'm2'\nrestart-after = '100ms'\n"
+        ));
+        let done = drill.run(&server, &[]);
+        assert!(
+            done.out.contains(" A4: ") && !done.out.contains("BROKEN"),
+            "{}{}",
+            done.out,
+            done.err
+        );
+    }
+}
+
+#[test]
 fn a_crash_of_a_server_is_a_violation_and_its_report_is_in_its_log() {
     let drill = Drill::new(&command("r1", "DEBUG ASSERT"));
     let printed = drill.ends_with(102, &[]);

@@ -1,6 +1,6 @@
 //! The writes that a node executes, its replication, and which data it has when these change.
 
-use redrill_node::{CommandLine, Fact, KeyspaceChange, Reply};
+use redrill_node::{CommandLine, Fact, KeyspaceChange, Reply, SlotChange, SlotSet};
 
 use super::table::{Table, is_master};
 use super::traffic::is;
@@ -79,6 +79,7 @@ impl Observer {
             self.record_deletion(myself.slots.is_empty());
             history.begin_line(self.node, 0);
         }
+        self.record_imports(history, questions);
         let has_lost_slots = before.is_some_and(|it| it.slots.len() > myself.slots.len());
         if has_lost_slots && is_master(myself) && keys < self.keys && self.commands.is_empty() {
             self.facts.push(Fact::DirtySlotsDeleted {
@@ -90,6 +91,25 @@ impl Observer {
             self.copies = 0;
         }
         (self.in_sync, self.keys) = (info.in_sync && before.is_some(), keys);
+    }
+
+    /// The keys that have come with the atomic slot migrations of this answer.
+    fn record_imports(&mut self, history: &mut History, questions: &mut Questions<'_, '_>) {
+        let mut imported = SlotSet::new();
+        for fact in &self.facts {
+            if let Fact::SlotsOwned {
+                slots,
+                why: SlotChange::Migrated,
+                ..
+            } = fact
+            {
+                imported.insert_all(&slots.iter().collect());
+            }
+        }
+        if !imported.is_empty() {
+            self.facts
+                .extend(history.imported(self.node, &imported, questions));
+        }
     }
 
     /// A replica has deleted its data, for a full copy or because an operator has reset it.

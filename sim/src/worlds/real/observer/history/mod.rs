@@ -8,9 +8,9 @@
 
 mod lines;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{Fact, NodeId, Word, key_digest, write_digest};
+use redrill_node::{Fact, NodeId, SlotSet, Word, key_digest, key_slot, write_digest};
 use rustc_hash::FxHashMap;
 use sha1::{Digest, Sha1};
 
@@ -99,6 +99,21 @@ impl History {
     pub(super) fn restored(&mut self, node: NodeNumber, key: &Word, digest: u64) -> Option<Fact> {
         let write = self.write_of(key, digest)?;
         Some(self.executed(node, write, KeyState::of(key, digest)))
+    }
+
+    /// Slots have moved to a node at once. No command shows their keys, so we ask for all that were ever written.
+    pub(super) fn imported(
+        &mut self,
+        node: NodeNumber,
+        slots: &SlotSet,
+        questions: &mut Questions<'_, '_>,
+    ) -> Vec<Fact> {
+        let written = self.executions.iter().flat_map(|it| &it.keys);
+        let written = written.filter(|it| slots.contains(key_slot(&it.key)));
+        let keys: BTreeSet<Word> = written.map(|it| it.key.clone()).collect();
+        let digests = questions.value_digests(keys.iter()).unwrap_or_default();
+        let restored = |(key, digest)| self.restored(node, key, digest);
+        keys.iter().zip(digests).filter_map(restored).collect()
     }
 
     pub(super) fn flushed(&mut self, node: NodeNumber) -> Fact {
