@@ -54,7 +54,7 @@ impl Causes<'_, '_> {
         let edited_us = self.cluster.operator_commands.data_us;
         if explanation.cause == LossCause::Unexplained && edited_us >= Some(last.at_us) {
             // The servers need not be the reason. The log does not say which keys were edited.
-            return open("an operator changed or deleted keys");
+            return open("a command of an operator may have changed or deleted keys");
         }
         if explanation.cause == LossCause::Unexplained
             && OldVersions::are_needed(self.cluster.header())
