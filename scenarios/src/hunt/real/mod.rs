@@ -126,10 +126,15 @@ impl Real {
         stop: &AtomicBool,
         keeps: impl Fn(&Case) -> bool,
     ) -> Shrunk {
-        let nodes = case.node_count();
+        let cost = |case: &Case| {
+            let timeout_ms = case.scenario().map(|it| it.config.cluster_node_timeout_ms);
+            (case.node_count(), timeout_ms)
+        };
+        let before = cost(&case);
         let (case, tried) = smallest(case, most, |smaller| {
-            // Without its table, a small cluster grows to the default one.
-            if stop.load(Ordering::Relaxed) || smaller.node_count() > nodes {
+            // Without its tables, a drill has the default cluster and node-timeout, with which all further runs can take long.
+            let (nodes, timeout_ms) = cost(smaller);
+            if stop.load(Ordering::Relaxed) || nodes > before.0 || timeout_ms > before.1 {
                 return false;
             }
             // With another sentence, it could become a known problem.
