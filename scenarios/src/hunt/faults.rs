@@ -101,6 +101,8 @@ const COMPOSED: &[FaultStrategy] = &[
     weighted(limits::orphaned_master, 3),
     weighted(limits::second_failure, 3),
     weighted(limits::last_slots, 2),
+    weighted(limits::empty_master, 3),
+    weighted(limits::rival_takeovers, 3),
 ];
 
 fn all() -> impl Iterator<Item = FaultStrategy> {

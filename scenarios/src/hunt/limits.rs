@@ -45,14 +45,16 @@ pub(super) fn lagging_replica(shape: &Shape) -> BoxedStrategy<Incident> {
         let timeout_ms = shape.node_timeout_ms;
         let delay_ms = prop::option::of(50..800_u64);
         // Without a sibling, a failure shows little.
-        let fails = prop::bool::weighted(if shape.shards[0].len() > 2 { 0.9 } else { 0.3 });
+        let has_sibling = shape.shards[0].len() > 2;
+        let fails = prop::bool::weighted(if has_sibling { 0.9 } else { 0.3 });
         let later_ms = 500.0..7000.0_f64;
         (cast(shape), delay_ms, later_ms, fails)
             .prop_map(move |(cast, delay_ms, later_ms, fails)| {
                 let Cast {
                     master, replica, ..
                 } = cast;
-                let (action, link) = match delay_ms {
+                // Writes that are only delayed arrive before the election, and the ranks are equal then.
+                let (action, link) = match delay_ms.filter(|_| !(fails && has_sibling)) {
                     None => (
                         "block",
                         table([
@@ -182,6 +184,48 @@ pub(super) fn second_failure(shape: &Shape) -> BoxedStrategy<Incident> {
             ]
         })
         .boxed()
+}
+
+/// A master fails while the cluster has a master without slots, as before a reshard. It counts for no quorum.
+pub(super) fn empty_master(shape: &Shape) -> BoxedStrategy<Incident> {
+    with_replicas(shape, |shape| {
+        let away = ms(4 * shape.node_timeout_ms + 3000);
+        let joins = Time::Soon(1.0 + 3000.0 / shape.node_timeout_ms as f64);
+        let shape = shape.clone();
+        cast(&shape)
+            .prop_map(move |cast| {
+                let empty = replicas_of(&cast.other, &shape)
+                    .pop()
+                    .unwrap_or(cast.replica);
+                let run =
+                    |text: String| table([("run", text.into()), ("on", empty.clone().into())]);
+                vec![
+                    (run("CLUSTER RESET".into()), NOW),
+                    (
+                        run(format!("CLUSTER MEET {{address:{}}}", cast.master)),
+                        Time::Soon(0.1),
+                    ),
+                    (kill(cast.master, away.clone()), joins),
+                ]
+            })
+            .boxed()
+    })
+}
+
+/// An operator sends `TAKEOVER` to all replicas of a master at once. They claim its slots with the same config epoch.
+pub(super) fn rival_takeovers(shape: &Shape) -> BoxedStrategy<Incident> {
+    with_replicas(shape, |shape| {
+        let shape = shape.clone();
+        cast(&shape)
+            .prop_map(move |cast| {
+                let on = replicas_of(&cast.master, &shape).into();
+                vec![(
+                    table([("run", "CLUSTER FAILOVER TAKEOVER".into()), ("on", on)]),
+                    NOW,
+                )]
+            })
+            .boxed()
+    })
 }
 
 /// A master gives its last slots away, one after another. Only one with few slots can do that within a drill.
