@@ -1,6 +1,6 @@
 //! `redis.conf` has its real effect.
 
-use super::{Drill, KILL, command};
+use super::{Drill, KILL, command, other_server};
 use crate::support::redrill;
 
 #[test]
@@ -52,6 +52,16 @@ fn users_need_a_real_server_and_the_message_has_no_password() {
         "{}",
         done.err
     );
+}
+
+#[test]
+fn redis_6_gets_its_own_names_of_settings() {
+    if let Some(server) = other_server("v=6.2") {
+        let settings = "lua-time-limit = 77\nhash-max-ziplist-entries = 64\n";
+        let drill = Drill::new(&format!("{settings}{KILL}"));
+        let done = drill.run(&server, &[]);
+        assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+    }
 }
 
 #[test]
