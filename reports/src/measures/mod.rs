@@ -12,6 +12,7 @@ mod causes;
 mod client_gaps;
 mod definitions;
 mod failovers;
+mod late_programs;
 mod lower_bounds;
 mod mistakes;
 mod node_outages;
@@ -241,6 +242,12 @@ impl Measures {
             side_effects: side_effects::longest(
                 [
                     stranded.end(&model, &times),
+                    late_programs::find(
+                        &trace.records,
+                        &findings.coverage.unserved,
+                        &model,
+                        &times,
+                    ),
                     replicas.end(&model, &times),
                     Vec::from_iter(unprotected.end(&model, &times)),
                 ]

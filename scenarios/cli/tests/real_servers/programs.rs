@@ -175,6 +175,22 @@ print(client.set('a', 1), client.acl_whoami(target_nodes='default-node'))",
 }
 
 #[test]
+fn a_program_that_waits_for_a_sleeping_master_is_named_beside_the_clients_of_the_workload() {
+    let drill = Drill::new("[[step]]\nat = '2s'\nstall = 'm3'\nfor = '8s'\n");
+    let command = drill.python(
+        "import signal
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+client = redis.RedisCluster.from_url(URL, socket_timeout=None)
+while True:
+    client.get('a')
+    time.sleep(0.1)",
+    );
+    let printed = drill.ends_with(0, &["--set", "duration=11s", "--client", &command]);
+    let sentence = "No operation of program on the slots of m3 succeeded for 8.";
+    assert!(printed.contains(sentence), "{printed}");
+}
+
+#[test]
 fn node_js_runs_in_simulated_time() {
     let (drill, example) = (
         Drill::new(KILL),

@@ -1,0 +1,122 @@
+//! Programs of users that recover much later than the cluster.
+//!
+//! A client library can wait for a sleeping master, or sleep between its retries. No operation fails then, and the clients of the
+//! workload end the write gap of the shard. So we look at each program alone.
+
+use redrill_sim::checkers::{ClusterModel, UnservedSlots};
+use redrill_sim::trace::{ClientNumber, Event, Outcome, Record};
+
+use super::side_effects::SideEffect;
+use super::{RunTimes, ms};
+use crate::text::rough_time;
+
+/// A program is late if it has no success for this long after the slots are served again, µs.
+const LATE_US: u64 = 3_000_000;
+
+/// It is only expected to continue if it had this many successes in the same time before the outage.
+const BUSY: usize = 3;
+
+/// `records` are the whole event log.
+pub(super) fn find(
+    records: &[Record],
+    unserved: &[UnservedSlots],
+    model: &ClusterModel<'_>,
+    times: &RunTimes,
+) -> Vec<SideEffect> {
+    // Shards that only stop because of another one have a shorter outage, so that other one is named.
+    let mut outages = Vec::from_iter(unserved.iter().filter(|it| it.next.is_some()));
+    outages.sort_by_key(|it| std::cmp::Reverse(it.to_us - it.from_us));
+    let mut found = Vec::new();
+    let clients = (0..).zip(&model.header().clients);
+    for (client, info) in clients.filter(|it| it.1.is_program) {
+        let successes = successes(records, client);
+        let mut named: Vec<(u64, u64)> = Vec::new();
+        for outage in &outages {
+            let is_named = named
+                .iter()
+                .any(|it| it.0 <= outage.to_us && outage.from_us <= it.1);
+            let pause = pause(&successes, outage, times.load_end_us()).filter(|_| !is_named);
+            let (Some(pause), Some(master)) = (pause, outage.last) else {
+                continue;
+            };
+            named.push(pause);
+            let least = if pause.1 == times.load_end_us() {
+                "at least "
+            } else {
+                ""
+            };
+            found.push(SideEffect::new(times, pause, |time| {
+                format!(
+                    "No operation of {} on the slots of {} succeeded for {least}{time}, although they were served again after {}.",
+                    info.name,
+                    model.name(master),
+                    rough_time(ms(outage.to_us - outage.from_us)),
+                )
+            }));
+        }
+    }
+    found
+}
+
+/// The times and slots of the operations of a client that succeeded.
+fn successes(records: &[Record], client: ClientNumber) -> Vec<(u64, u16)> {
+    let success = |record: &Record| {
+        let Event::Operation(it) = &record.event else {
+            return None;
+        };
+        (it.client == client && it.outcome == Outcome::Ok).then_some((record.at_us, it.slot))
+    };
+    records.iter().filter_map(success).collect()
+}
+
+/// The time around the end of an outage in which a program had no success with its slots, if it is late.
+fn pause(successes: &[(u64, u16)], outage: &UnservedSlots, end_us: u64) -> Option<(u64, u64)> {
+    let of_slots = |it: &&(u64, u16)| outage.slots.iter().any(|slots| slots.contains(it.1));
+    let index_of = |at_us: u64| successes.partition_point(|it| it.0 < at_us);
+    let (first, served) = (
+        index_of(outage.from_us.saturating_sub(LATE_US)),
+        index_of(outage.to_us),
+    );
+    let mut before = successes[first..served].iter().filter(of_slots);
+    before.clone().nth(BUSY - 1)?;
+    let after = successes[served..].iter().find(of_slots);
+    let pause = (
+        before.next_back()?.0,
+        after.map_or(end_us, |it| it.0.min(end_us)),
+    );
+    (pause.1 >= outage.to_us + LATE_US).then_some(pause)
+}
+
+#[cfg(test)]
+mod tests {
+    use redrill_node::SlotRange;
+
+    use super::*;
+
+    /// The slots 0 to 9 are not served from 10 s to 17 s, and the load ends at 60 s.
+    fn pause_s(successes: &[(u64, u16)]) -> Option<(u64, u64)> {
+        const S: u64 = 1_000_000;
+        let outage = UnservedSlots {
+            slots: vec![SlotRange { first: 0, last: 9 }],
+            last: Some(0),
+            next: Some(3),
+            from_us: 10 * S,
+            to_us: 17 * S,
+        };
+        let successes = Vec::from_iter(successes.iter().map(|it| (it.0 * S, it.1)));
+        pause(&successes, &outage, 60 * S).map(|it| (it.0 / S, it.1 / S))
+    }
+
+    #[test]
+    fn a_busy_program_is_late_until_it_succeeds_with_the_slots_of_the_outage() {
+        let then = |later: &[(u64, u16)]| pause_s(&[&[(8, 1), (9, 2), (9, 3)], later].concat());
+        assert_eq!(then(&[(18, 1)]), None);
+        assert_eq!(then(&[(18, 500), (40, 1)]), Some((9, 40)));
+        assert_eq!(then(&[]), Some((9, 60)));
+    }
+
+    #[test]
+    fn a_program_that_hardly_used_the_slots_is_not_expected_to_continue() {
+        assert_eq!(pause_s(&[(1, 1), (2, 1), (9, 1), (9, 500), (40, 1)]), None);
+    }
+}
