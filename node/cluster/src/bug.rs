@@ -249,6 +249,9 @@ bugs! {
     /// the data, does not know that the slot moves. If it is promoted, clients cannot reach the keys that have moved. Valkey 9
     /// deletes these keys.
     MissesSetSlot = "missed-setslot", breaks "D", in WITH_REPLICATED_SETSLOT;
+    /// The source of a moving slot takes a replica of the target that was reset for the successor of the target, and sends
+    /// clients there. They cannot reach the keys that have moved.
+    RedirectsToResetReplica = "reset-redirects-slot", breaks "D", in WITH_REPLICATED_SETSLOT;
     /// If a former master names its successor in an old message, the successor gets its old config epoch back.
     LowersSuccessorEpoch = "valkey-2811", breaks "V4",
         in WITH_LOWERED_EPOCHS;

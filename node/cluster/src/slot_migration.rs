@@ -184,11 +184,14 @@ impl Cluster {
     fn migrations_redirected_by(&self, claim: Claim<'_>, gained: &SlotSet) -> Vec<Slot> {
         let is_redirected = |slot: Slot, target: PeerIndex| {
             let known = &self.nodes[target];
+            // A replica that was reset is a master too, but claims no slots.
+            let is_successor = !claim.slots.is_empty() || known.slots.is_empty();
             !gained.contains(slot)
                 && !claim.slots.contains(slot)
                 && target != claim.claimant
                 && (known.config_epoch < claim.epoch || known.is_replica())
                 && self.share_shard(target, claim.claimant)
+                && (is_successor || self.has_bug(Bug::RedirectsToResetReplica))
         };
         let migrating = self.nodes.migrating.iter();
         let redirected = migrating.filter(|&(&slot, &target)| is_redirected(slot, target));

@@ -55,6 +55,7 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "replica-without-data", 1010;
     "returning-importer", 651;
     "reset-reaches-replicas", 1;
+    "reset-redirects-slot", 4;
     "slots-after-power-loss", 0;
     "slots-of-old-keys", 811003426;
     "stale-fail", 7;

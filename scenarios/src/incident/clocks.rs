@@ -120,7 +120,8 @@ fn join(mut left: Vec<Group>, proof: Proof) -> Vec<Group> {
 impl Group {
     /// The most reliable first.
     fn events(&self) -> impl Iterator<Item = (Shared, i64)> {
-        (self.times.iter().rev()).flat_map(|(event, times)| times.iter().map(|at_ms| (*event, *at_ms)))
+        (self.times.iter().rev())
+            .flat_map(|(event, times)| times.iter().map(|at_ms| (*event, *at_ms)))
     }
 
     fn add(&mut self, event: Shared, at_ms: i64) {

@@ -41,6 +41,7 @@ pub const FINDINGS: &[Finding] = findings! {
     "quorum-of-one" "masters that it needs";
     "replica-with-slots" "r1 crashed";
     "replica-without-data" "with the data of another shard";
+    "reset-redirects-slot";
     "reset-replica" "has other data" "r1a crashed";
     "returning-importer" "the master before it kept the slots";
     "returning-masters";
