@@ -19,12 +19,13 @@ async function connect() {
     const Redis = require("ioredis");
     const settings = tuned
       ? {
-          // A dead node is noticed after one second, and a failover of up to ten seconds is waited for.
+          // A silent node is noticed after one second, and a failover of up to ten seconds is waited for.
           clusterRetryStrategy: () => 100,
           retryDelayOnFailover: 100,
           retryDelayOnClusterDown: 100,
           maxRedirections: 100,
-          redisOptions: { connectTimeout: 1000, commandTimeout: 10000 },
+          slotsRefreshInterval: 1000,
+          redisOptions: { connectTimeout: 1000, socketTimeout: 1000 },
         }
       : {};
     const client = new Redis.Cluster([url], settings);
@@ -32,13 +33,15 @@ async function connect() {
     return client;
   }
   const { createCluster } = require("redis");
-  const defaults = tuned ? { socket: { connectTimeout: 1000, reconnectStrategy: () => 100 } } : {};
-  const maxCommandRedirections = tuned ? 100 : undefined;
-  const client = createCluster({
-    rootNodes: [{ url }],
-    defaults,
-    ...(tuned ? { maxCommandRedirections } : {}),
-  });
+  const settings = tuned
+    ? {
+        // The socket timeout also closes idle connections, so they need pings.
+        defaults: { pingInterval: 500, socket: { connectTimeout: 1000, socketTimeout: 1000, reconnectStrategy: () => 100 } },
+        maxCommandRedirections: 100,
+        topologyRefreshOnReconnectionAttemptStrategy: 500,
+      }
+    : {};
+  const client = createCluster({ rootNodes: [{ url }], ...settings });
   client.on("error", () => {});
   await client.connect();
   return client;
