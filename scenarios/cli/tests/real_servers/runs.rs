@@ -94,6 +94,18 @@ fn keys_that_moved_at_once_are_lost_with_the_data_of_their_new_master() {
 }
 
 #[test]
+fn an_outage_does_not_end_when_a_master_that_lacks_replicas_has_started() {
+    let drill = Drill::new(
+        "min-replicas-to-write = 1\n[[step]]\nat = '1s'\ncrash = 'm1'\nrestart-after = '100ms'\n\
+         [[step]]\nat = '1s'\ncrash = 'r1'\nrestart-after = '5s'\n",
+    );
+    let done = drill.run("redis-server", &["--format", "json"]);
+    let summary: Value = serde_json::from_str(&done.out).unwrap();
+    let gap_ms = summary["runs"][0]["coverage_gap_ms"].as_f64();
+    assert!(gap_ms > Some(4500.0), "{gap_ms:?}");
+}
+
+#[test]
 fn a_crash_of_a_server_is_a_violation_and_its_report_is_in_its_log() {
     let drill = Drill::new(&command("r1", "DEBUG ASSERT"));
     let printed = drill.ends_with(102, &[]);

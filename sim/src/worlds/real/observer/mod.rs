@@ -324,6 +324,7 @@ impl Observer {
     }
 
     fn compare_service(&mut self, table: &Table, ok: bool, questions: &mut Questions<'_, '_>) {
+        let first = self.facts.len();
         if std::mem::replace(&mut self.state_ok, ok) != ok {
             let why = if ok {
                 StateReason::AllGood
@@ -342,6 +343,10 @@ impl Observer {
         };
         if std::mem::replace(&mut self.refusals, refusals) != refusals {
             self.facts.push(Fact::Service { refusals });
+        }
+        // State fail hides other refusals. If we recorded its end first, the node would seem to serve in between.
+        if ok {
+            self.facts[first..].reverse();
         }
     }
 }
