@@ -129,6 +129,16 @@ pub(super) fn single_kinds() -> Vec<FaultStrategy> {
         .collect()
 }
 
+/// The kinds that can happen in a cluster of one node.
+pub(super) fn of_one_node() -> Vec<FaultStrategy> {
+    let needs_peer = |how: &Draw| matches!(how, Draw::Groups | Draw::Pair | Draw::PairWith(_));
+    let fits = |kind: &FaultStrategy| match kind.steps {
+        Steps::Declared(_, form) => !form.keys.iter().any(|(_, how)| needs_peer(how)),
+        Steps::One(_) | Steps::Several(_) => false,
+    };
+    all().filter(fits).collect()
+}
+
 fn any_node(shape: &Shape) -> impl Strategy<Value = Value> + use<> {
     // Masters have more to lose.
     prop_oneof![3 => select(shape.masters()), 1 => select(shape.nodes())].prop_map(Value::from)

@@ -413,7 +413,9 @@ fn steps(shape: &Shape, style: Style) -> impl Strategy<Value = (Vec<Table>, u64)
         } else {
             Severity::Any
         };
-        let kinds = if is_swarm {
+        let kinds = if shape.nodes().len() == 1 {
+            faults::of_one_node()
+        } else if is_swarm {
             faults::kinds(survivable)
         } else {
             faults::single_kinds()

@@ -15,6 +15,17 @@ fn every_random_drill_is_valid() {
 }
 
 #[test]
+fn a_cluster_of_one_node_gets_valid_random_faults() {
+    let text = "[cluster]\nmasters = 1\nreplicas-per-master = 0";
+    let parse = |text: &str| drill::parse("drill.toml", "drill", text, &[]).unwrap();
+    let shape = generate::Shape::of(&parse(text).scenario);
+    for seed in 0..200 {
+        let drill = generate::more_faults(seed, &text.parse().unwrap(), &shape, Style::Swarm);
+        assert!(!parse(&drill.to_string()).scenario.steps.is_empty());
+    }
+}
+
+#[test]
 fn a_seed_always_gives_the_same_results_on_any_number_of_threads() {
     let hunt = Hunt::new(&[Engine::Redis70]);
     let [one, two] = [1, 2].map(|jobs| hunt.run(&[0, 1, 2, 3, 4, 5], jobs).unwrap_or_default());
