@@ -26,6 +26,14 @@ fn a_cluster_of_one_node_gets_valid_random_faults() {
 }
 
 #[test]
+fn a_cluster_of_one_node_passes_its_exam() {
+    let text = "exam = true\nduration = '1s'\n[cluster]\nmasters = 1\nreplicas-per-master = 0";
+    let (drill, seed) = (text.parse().unwrap(), 0);
+    let result = Case { drill, seed }.run(redrill_sim::WorldKind::Event);
+    assert_eq!((result.alarms, result.inconclusive), (Vec::new(), None));
+}
+
+#[test]
 fn a_seed_always_gives_the_same_results_on_any_number_of_threads() {
     let hunt = Hunt::new(&[Engine::Redis70]);
     let [one, two] = [1, 2].map(|jobs| hunt.run(&[0, 1, 2, 3, 4, 5], jobs).unwrap_or_default());

@@ -42,7 +42,7 @@ pub(super) fn members(
         status.node_count() > 1 && status.peers().any(|peer| peer.votes())
     };
     let is_member = |&node: &NodeNumber| {
-        !may_be_outside(node) || world.status(node, knows_others) == Some(true)
+        nodes == 1 || !may_be_outside(node) || world.status(node, knows_others) == Some(true)
     };
     (0..nodes).filter(is_member).collect()
 }
