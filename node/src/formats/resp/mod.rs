@@ -3,7 +3,7 @@
 //! | side | decodes | encodes |
 //! | --- | --- | --- |
 //! | server | [`RequestDecoder`] | [`encode_reply`] |
-//! | client | [`decode_reply`] | [`encode_command`] |
+//! | client | [`ReplyDecoder`] | [`encode_command`] |
 //!
 //! We decode requests ourselves, because no library follows Redis's rules: inline commands, limits
 //! and error texts. We also decode replies ourselves: maps keep their order, the two nulls of RESP2
@@ -23,7 +23,7 @@ pub use encode::{command_len, encode_command, encode_reply};
 pub use error::RespError;
 pub(crate) use number::rounded_text;
 pub use number::{double_text, short_double_text, string_to_i64};
-pub use reply::decode_reply;
+pub use reply::{ReplyDecoder, decode_reply};
 pub use request::{Request, RequestDecoder};
 pub use split::split_args;
 

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use bytes::{Buf, BytesMut};
+
 use crate::word::Word;
 
 use super::error::RespError;
@@ -20,12 +22,98 @@ const ITEMS_RESERVED: usize = 64;
 /// [`RespError::Reply`] if the bytes are not RESP, are nested deeper than [`MAX_REPLY_DEPTH`] or
 /// state a length above the limit. The rest of the stream cannot be decoded then.
 pub fn decode_reply(buf: &[u8]) -> Result<Option<(Reply, usize)>, RespError> {
-    let mut reader = Reader { buf, offset: 0 };
-    match reader.reply(0) {
-        Ok(reply) => Ok(Some((reply, reader.offset))),
-        Err(Stop::Incomplete) => Ok(None),
-        Err(Stop::Invalid(error)) => Err(error),
+    ReplyDecoder::default().resume(buf)
+}
+
+/// Decodes the replies of one connection, as [`decode_reply`] does. It keeps the elements of an incomplete reply: a long
+/// array arrives in thousands of segments, and to begin again after each would take quadratic time.
+#[derive(Clone, Debug, Default)]
+pub struct ReplyDecoder {
+    /// How much of the current reply is decoded, bytes.
+    offset: usize,
+    /// The outermost one first.
+    open: Vec<Aggregate>,
+}
+
+impl ReplyDecoder {
+    /// Removes the next reply from the start of `buf`. `None` if it is incomplete; until the next call, the caller may only
+    /// append to `buf`.
+    ///
+    /// # Errors
+    /// Those of [`decode_reply`].
+    pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<Reply>, RespError> {
+        Ok(self.resume(buf)?.map(|(reply, len)| {
+            buf.advance(len);
+            reply
+        }))
     }
+
+    fn resume(&mut self, buf: &[u8]) -> Result<Option<(Reply, usize)>, RespError> {
+        loop {
+            let reply = match self.open.pop_if(|it| it.missing == 0) {
+                Some(Aggregate { items, finish, .. }) => finish(items),
+                None => match self.read_part(buf) {
+                    Ok(Part::Whole(reply)) => reply,
+                    Ok(Part::Start(aggregate)) => {
+                        self.open.push(aggregate);
+                        continue;
+                    }
+                    Err(Stop::Incomplete) => return Ok(None),
+                    Err(Stop::Invalid(error)) => return Err(error),
+                },
+            };
+            let Some(outer) = self.open.last_mut() else {
+                return Ok(Some((reply, std::mem::take(&mut self.offset))));
+            };
+            outer.items.push(reply);
+            outer.missing -= 1;
+        }
+    }
+
+    fn read_part(&mut self, buf: &[u8]) -> Result<Part, Stop> {
+        let offset = self.offset;
+        if self.open.len() == MAX_REPLY_DEPTH {
+            return Err(invalid(offset, "at most 32 levels of nesting", b"more"));
+        }
+        let mut reader = Reader { buf, offset };
+        let part = reader.part()?;
+        self.offset = reader.offset;
+        Ok(part)
+    }
+}
+
+/// A reply that consists of other replies.
+#[derive(Clone, Debug)]
+struct Aggregate {
+    items: Vec<Reply>,
+    missing: usize,
+    finish: fn(Vec<Reply>) -> Reply,
+}
+
+enum Part {
+    Whole(Reply),
+    Start(Aggregate),
+}
+
+impl Part {
+    fn start(missing: usize, finish: fn(Vec<Reply>) -> Reply) -> Self {
+        let items = Vec::with_capacity(missing.min(ITEMS_RESERVED));
+        Self::Start(Aggregate {
+            items,
+            missing,
+            finish,
+        })
+    }
+}
+
+fn map_of(items: Vec<Reply>) -> Reply {
+    let mut items = items.into_iter();
+    Reply::Map(std::iter::from_fn(|| items.next().zip(items.next())).collect())
+}
+
+/// The last item is the reply that the attributes describe.
+fn without_attributes(mut items: Vec<Reply>) -> Reply {
+    items.pop().unwrap_or(Reply::Nil)
 }
 
 enum Stop {
@@ -39,20 +127,17 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn reply(&mut self, depth: usize) -> Result<Reply, Stop> {
+    fn part(&mut self) -> Result<Part, Stop> {
         let start = self.offset;
-        if depth == MAX_REPLY_DEPTH {
-            return Err(invalid(start, "at most 32 levels of nesting", b"more"));
-        }
         let kind = *self.buf.get(start).ok_or(Stop::Incomplete)?;
         self.offset += 1;
-        Ok(match kind {
+        Ok(Part::Whole(match kind {
             b'+' => Reply::Simple(self.text()?),
             b'-' => Reply::Error(self.text()?),
             b':' => Reply::Integer(self.parsed("an integer")?),
             b'$' => self.bulk()?.map_or(Reply::Nil, Reply::Bulk),
             b'*' => match self.count(true)? {
-                Some(count) => Reply::Array(self.items(count, depth)?),
+                Some(count) => return Ok(Part::start(count, Reply::Array)),
                 None => Reply::NilArray,
             },
             b'_' => self.null()?,
@@ -61,40 +146,24 @@ impl<'a> Reader<'a> {
             b'(' => self.big_number()?,
             b'!' => Reply::Error(lossy(&self.present_bulk()?)),
             b'=' => self.verbatim()?,
-            b'~' => Reply::Set(self.some_items(depth)?),
-            b'>' => Reply::Push(self.some_items(depth)?),
-            b'%' => Reply::Map(self.pairs(depth)?),
+            b'~' => return Ok(Part::start(self.present_count()?, Reply::Set)),
+            b'>' => return Ok(Part::start(self.present_count()?, Reply::Push)),
+            b'%' => return Ok(Part::start(2 * self.present_count()?, map_of)),
             b'|' => {
-                self.pairs(depth)?;
-                self.reply(depth + 1)?
+                return Ok(Part::start(
+                    2 * self.present_count()? + 1,
+                    without_attributes,
+                ));
             }
             other => {
                 let expected = "a reply type, one of + - : $ * _ # , ( ! = ~ > % |";
                 return Err(invalid(start, expected, &[other]));
             }
-        })
+        }))
     }
 
-    fn some_items(&mut self, depth: usize) -> Result<Vec<Reply>, Stop> {
-        let count = self.count(false)?.unwrap_or(0);
-        self.items(count, depth)
-    }
-
-    fn items(&mut self, count: usize, depth: usize) -> Result<Vec<Reply>, Stop> {
-        let mut items = Vec::with_capacity(count.min(ITEMS_RESERVED));
-        for _ in 0..count {
-            items.push(self.reply(depth + 1)?);
-        }
-        Ok(items)
-    }
-
-    fn pairs(&mut self, depth: usize) -> Result<Vec<(Reply, Reply)>, Stop> {
-        let count = self.count(false)?.unwrap_or(0);
-        let mut pairs = Vec::with_capacity(count.min(ITEMS_RESERVED));
-        for _ in 0..count {
-            pairs.push((self.reply(depth + 1)?, self.reply(depth + 1)?));
-        }
-        Ok(pairs)
+    fn present_count(&mut self) -> Result<usize, Stop> {
+        Ok(self.count(false)?.unwrap_or(0))
     }
 
     fn null(&mut self) -> Result<Reply, Stop> {

@@ -12,8 +12,8 @@ mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use bytes::{Buf, BytesMut};
-use redrill_node::formats::resp::{RequestDecoder, decode_reply};
+use bytes::BytesMut;
+use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
 use redrill_node::{Reply, command_digest};
 
 use self::answered::AnsweredWrites;
@@ -52,6 +52,7 @@ pub(crate) struct Log<'a> {
 pub(crate) struct ObservedConnection {
     node: Option<NodeNumber>,
     requests: RequestDecoder,
+    replies: ReplyDecoder,
     sent: BytesMut,
     received: BytesMut,
     unanswered: VecDeque<Request>,
@@ -134,6 +135,7 @@ impl ObservedConnection {
         Self {
             node,
             requests: RequestDecoder::new(),
+            replies: ReplyDecoder::default(),
             sent: BytesMut::new(),
             received: BytesMut::new(),
             unanswered: VecDeque::new(),
@@ -176,9 +178,8 @@ impl ObservedConnection {
         }
         self.received.extend_from_slice(bytes);
         loop {
-            match decode_reply(&self.received) {
-                Ok(Some((reply, len))) => {
-                    self.received.advance(len);
+            match self.replies.next(&mut self.received) {
+                Ok(Some(reply)) => {
                     if !matches!(reply, Reply::Push(_))
                         && let Some(request) = self.unanswered.pop_front()
                     {

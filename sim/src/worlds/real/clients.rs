@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 
-use bytes::{Buf, BytesMut};
-use redrill_node::formats::resp::{decode_reply, encode_command};
+use bytes::BytesMut;
+use redrill_node::formats::resp::{ReplyDecoder, encode_command};
 use redrill_node::{CommandLine, Reply};
 
 use super::{Owner, Shared};
@@ -20,6 +20,7 @@ struct Connection {
     socket: SocketId,
     is_open: bool,
     input: BytesMut,
+    replies: ReplyDecoder,
 }
 
 impl Connection {
@@ -34,11 +35,12 @@ impl Connection {
             .sockets
             .connect(owner, route, (from, to), run.now_us);
         run.net.sockets.set_nodelay(socket, true, run.now_us);
-        let (is_open, input) = (false, BytesMut::new());
+        let (is_open, input, replies) = Default::default();
         Self {
             socket,
             is_open,
             input,
+            replies,
         }
     }
 
@@ -62,11 +64,8 @@ impl Connection {
             self.input.extend_from_slice(&socket.received);
             run.net.sockets.consume(self.socket, count, run.now_us);
         }
-        match decode_reply(&self.input) {
-            Ok(Some((reply, length))) => {
-                self.input.advance(length);
-                Some(ClientInput::Reply(id, reply))
-            }
+        match self.replies.next(&mut self.input) {
+            Ok(Some(reply)) => Some(ClientInput::Reply(id, reply)),
             Ok(None) if !has_ended => None,
             Ok(None) | Err(_) => Some(ClientInput::Broken(id)),
         }

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::{Buf, BytesMut};
-use redrill_node::formats::resp::{decode_reply, encode_command};
+use redrill_node::formats::resp::{ReplyDecoder, encode_command};
 use redrill_node::{CommandLine, Reply};
 use redrill_server::{Network, Stream};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
@@ -182,9 +182,9 @@ async fn ask(
 }
 
 async fn read_reply(stream: &mut Socket, input: &mut BytesMut) -> io::Result<Reply> {
+    let mut replies = ReplyDecoder::default();
     loop {
-        if let Some((reply, length)) = decode_reply(input).map_err(io::Error::other)? {
-            input.advance(length);
+        if let Some(reply) = replies.next(input).map_err(io::Error::other)? {
             return Ok(reply);
         }
         if stream.read_buf(input).await? == 0 {
@@ -209,6 +209,7 @@ enum ClientConnection {
     Connected {
         stream: Socket,
         input: BytesMut,
+        replies: ReplyDecoder,
         output: BytesMut,
     },
 }
@@ -350,6 +351,7 @@ impl ClientConnection {
                         *self = Self::Connected {
                             stream,
                             input,
+                            replies: ReplyDecoder::default(),
                             output,
                         };
                         ConnectionEvent::Connected
@@ -360,6 +362,7 @@ impl ClientConnection {
             Self::Connected {
                 stream,
                 input,
+                replies,
                 output,
             } => {
                 while !output.is_empty() {
@@ -370,11 +373,8 @@ impl ClientConnection {
                     }
                 }
                 loop {
-                    match decode_reply(input) {
-                        Ok(Some((reply, length))) => {
-                            input.advance(length);
-                            return Poll::Ready(ConnectionEvent::Reply(reply));
-                        }
+                    match replies.next(input) {
+                        Ok(Some(reply)) => return Poll::Ready(ConnectionEvent::Reply(reply)),
                         Ok(None) => (),
                         Err(_) => return Poll::Ready(ConnectionEvent::Broken),
                     }

@@ -178,6 +178,16 @@ pub(super) fn any_reply() -> impl Strategy<Value = Reply> {
     })
 }
 
+#[test]
+fn the_elements_of_an_incomplete_reply_are_not_read_again() {
+    let (mut decoder, mut input) = (ReplyDecoder::default(), BytesMut::from("*2\r\n:1\r\n:"));
+    assert_eq!(decoder.next(&mut input), Ok(None));
+    input[..8].fill(b'?');
+    input.extend_from_slice(b"2\r\n");
+    let both = Reply::Array(vec![Reply::Integer(1), Reply::Integer(2)]);
+    assert_eq!(decoder.next(&mut input), Ok(Some(both)));
+}
+
 proptest! {
     #[test]
     fn any_reply_round_trips_in_resp3(reply in any_reply()) {
@@ -195,6 +205,23 @@ proptest! {
         }
         let (_, len) = decode_reply(&out).unwrap().unwrap();
         prop_assert_eq!(len, out.len());
+    }
+
+    #[test]
+    fn replies_in_segments_are_the_same_replies(
+        replies in proptest::collection::vec(any_reply(), 1..4),
+        segment_len in 1..20_usize,
+    ) {
+        let (mut out, mut input, mut decoded) = (BytesMut::new(), BytesMut::new(), Vec::new());
+        for reply in &replies {
+            encode_reply(reply, true, &mut out);
+        }
+        let mut decoder = ReplyDecoder::default();
+        for segment in out.chunks(segment_len) {
+            input.extend_from_slice(segment);
+            decoded.extend(std::iter::from_fn(|| decoder.next(&mut input).unwrap()));
+        }
+        prop_assert_eq!((decoded, input.len()), (replies, 0));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 
 use bytes::{Buf, BytesMut};
 use memchr::memmem::find;
-use redrill_node::formats::resp::{RequestDecoder, decode_reply};
+use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
 use redrill_node::{CommandLine, Message, MessageKind, Reply, bus, key_of_command, write_digest};
 
 use super::programs::Transaction;
@@ -66,7 +66,7 @@ struct Link {
 enum Kind {
     Bus,
     /// With the commands that have no reply yet.
-    Client(RequestDecoder, VecDeque<CommandLine>),
+    Client(RequestDecoder, ReplyDecoder, VecDeque<CommandLine>),
     /// The node has opened it to another server, and may ask for its data.
     Outgoing {
         has_asked: bool,
@@ -98,7 +98,11 @@ impl Tap for Traffic {
         let kind = match (route.port, is_own) {
             (Port::Bus, _) => Kind::Bus,
             (Port::Client, true) => Kind::Outgoing { has_asked: false },
-            (Port::Client, false) => Kind::Client(RequestDecoder::new(), VecDeque::new()),
+            (Port::Client, false) => Kind::Client(
+                RequestDecoder::new(),
+                ReplyDecoder::default(),
+                VecDeque::new(),
+            ),
         };
         let (read, written) = Default::default();
         self.links.insert(
@@ -134,7 +138,7 @@ impl Tap for Traffic {
                     }));
                 false
             }
-            Kind::Client(decoder, open) => read_commands(
+            Kind::Client(decoder, _, open) => read_commands(
                 decoder,
                 &mut link.read,
                 open,
@@ -173,10 +177,9 @@ impl Tap for Traffic {
                     }),
                 );
             }
-            Kind::Client(_, open) => {
+            Kind::Client(_, replies, open) => {
                 link.written.extend_from_slice(bytes);
-                while let Ok(Some((reply, length))) = decode_reply(&link.written) {
-                    link.written.advance(length);
+                while let Ok(Some(reply)) = replies.next(&mut link.written) {
                     let Some(command) = (!matches!(reply, Reply::Push(_)))
                         .then(|| open.pop_front())
                         .flatten()
