@@ -37,6 +37,18 @@ fn writes_that_the_replica_did_not_get_are_lost_in_a_failover() {
 }
 
 #[test]
+fn a_long_pipeline_of_writes_to_a_large_key_is_still_checked() {
+    let served = Served::start(CONFIG, &["--server", "redis-server"]);
+    let appends = "\r\nAPPEND {b}log x".repeat(500);
+    let replies = served.ask(&format!("SETRANGE {{b}}log 999999 x{appends}"));
+    assert!(replies.ends_with(":1000500\r\n"), "{replies}");
+    let (_, summary) = served.stop();
+    let run = &summary["runs"][0];
+    assert_eq!(run["lost_acked_writes"], 0, "{summary}");
+    assert_eq!(run["lower_bounds"]["lost-acked-writes"], Value::Null);
+}
+
+#[test]
 fn other_hosts_can_connect_only_to_a_cluster_with_a_password() {
     let folder = tempfile::tempdir().unwrap();
     let done = redrill(

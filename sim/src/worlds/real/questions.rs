@@ -141,6 +141,9 @@ impl Questions<'_, '_> {
     }
 
     pub(super) fn describe_keys(&mut self, keys: &[&Word]) -> Option<Vec<KeyDescription>> {
+        if keys.is_empty() {
+            return Some(Vec::new());
+        }
         let commands = keys.iter().flat_map(|key| -> [Vec<&[u8]>; 3] {
             [
                 vec![b"PTTL", key],

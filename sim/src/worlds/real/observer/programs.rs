@@ -3,6 +3,7 @@
 use redrill_node::{
     CommandLine, Reply, command_digest, key_of_command, keys_of_command, write_digest,
 };
+use rustc_hash::FxHashMap;
 
 use super::traffic::{Heard, is};
 use super::{History, Observer};
@@ -60,7 +61,7 @@ impl Observer {
         questions: &mut Questions<'_, '_>,
     ) {
         let commands = std::mem::take(&mut self.served);
-        let mut changes = Vec::new();
+        let (mut changes, mut seen) = (Vec::new(), FxHashMap::default());
         for command in &commands {
             if history.misses_writes {
                 return;
@@ -74,7 +75,7 @@ impl Observer {
                 _ => command_digest(command),
             };
             let sent_bytes = command.iter().map(|it| it.len()).sum();
-            let states = history.look_at(&keys, sent_bytes, questions);
+            let states = history.look_at(&keys, sent_bytes, &mut seen, questions);
             if history.differs(self.node, &states) {
                 changes.push((write, states));
             }

@@ -14,7 +14,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Execution, History, KeyState};
 use crate::log::trace::NodeNumber;
-use crate::worlds::real::questions::Questions;
+use crate::worlds::real::questions::{KeyDescription, Questions};
 
 /// A digest reads the whole key, so a list that grows would take quadratic time. Servers may read this many bytes for us, and
 /// so many more for each byte that clients send.
@@ -73,26 +73,29 @@ impl History {
         })
     }
 
-    /// What some keys contain now. `sent_bytes` is the size of the command that has written them.
+    /// What some keys contain now. `sent_bytes` is the size of the command that has written them. Each key is read only
+    /// once into `seen`, because a pipeline can write a large one thousands of times in a turn.
     pub(in super::super) fn look_at(
         &mut self,
         keys: &[&Word],
         sent_bytes: usize,
+        seen: &mut FxHashMap<Word, KeyDescription>,
         questions: &mut Questions<'_, '_>,
     ) -> Vec<KeyState> {
-        let found = questions.describe_keys(keys);
+        let new = Vec::from_iter(keys.iter().copied().filter(|it| !seen.contains_key(*it)));
+        let found = questions.describe_keys(&new);
         let bytes: i64 = found.iter().flatten().map(|it| it.bytes).sum();
         self.lines.bytes_left += sent_bytes as i64 * DIGEST_BYTES.1 - bytes;
         self.misses_writes |= found.is_none() || self.lines.bytes_left < 0;
-        let states = keys
-            .iter()
-            .zip(found.into_iter().flatten())
-            .map(|(key, it)| KeyState {
+        seen.extend(new.into_iter().cloned().zip(found.into_iter().flatten()));
+        let state = |key: &&Word| {
+            seen.get(*key).map(|it| KeyState {
                 key: Word::copy_from_slice(key),
                 digest: it.digest,
                 expires_us: it.expires_us,
-            });
-        states.collect()
+            })
+        };
+        keys.iter().filter_map(state).collect()
     }
 
     /// Whether some keys may have been different before.
