@@ -15,6 +15,8 @@ pub struct Directive {
     pub alias: Option<&'static str>,
     /// The first release lines that know the alias; empty: all.
     pub alias_since: &'static [Engine],
+    /// The first release lines that know the name; empty: all. Earlier servers have only the alias.
+    pub name_since: &'static [Engine],
     /// The first release lines that have the directive; empty: all.
     pub since: &'static [Engine],
     /// The first release lines that do not have it any more. They accept it, but it has no effect.
@@ -114,6 +116,7 @@ impl Directive {
             name,
             alias: None,
             alias_since: &[],
+            name_since: &[],
             since: &[],
             until: &[],
             values,
@@ -139,6 +142,12 @@ impl Directive {
     ) -> Self {
         self.alias = Some(alias);
         self.alias_since = since;
+        self
+    }
+
+    pub(super) const fn renamed(mut self, before: &'static str, since: &'static [Engine]) -> Self {
+        self.alias = Some(before);
+        self.name_since = since;
         self
     }
 
@@ -173,6 +182,12 @@ impl Directive {
     pub fn names_in(&self, engine: Engine) -> impl Iterator<Item = &'static str> {
         let knows_alias = self.alias_since.is_empty() || engine.has_reached(self.alias_since);
         std::iter::once(self.name).chain(self.alias.filter(|_| knows_alias))
+    }
+
+    /// The name that an engine writes into its configuration file.
+    pub(super) fn name_in(&self, engine: Engine) -> &'static str {
+        let knows_name = self.name_since.is_empty() || engine.has_reached(self.name_since);
+        self.alias.filter(|_| !knows_name).unwrap_or(self.name)
     }
 
     /// Its default value in an engine.

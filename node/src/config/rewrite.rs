@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use redrill_cluster::Engine;
+
 use super::directive::{Directive, Setting, Values};
 use super::{Config, OutputLimits};
 use crate::formats::resp::split_args;
@@ -29,7 +31,7 @@ impl Config {
     /// one. Lines that are not directives become comments.
     #[must_use]
     pub fn rewrite(&self, old: &str) -> String {
-        let mut file = File::read(old);
+        let mut file = File::read(old, self.engine);
         let known = Self::directives().iter();
         for directive in known.filter(|directive| directive.is_in(self.engine)) {
             file.rewrite(directive, self);
@@ -48,7 +50,7 @@ struct File {
 }
 
 impl File {
-    fn read(old: &str) -> Self {
+    fn read(old: &str, engine: Engine) -> Self {
         let mut file = Self::default();
         let old = old.strip_suffix('\n').unwrap_or(old);
         if old.is_empty() {
@@ -65,7 +67,7 @@ impl File {
             let name = words.first().map(|name| String::from_utf8_lossy(name));
             let name = name.unwrap_or_default().to_ascii_lowercase();
             if let Some(directive) = Config::directive(&name) {
-                let indices = file.indices.entry(directive.name).or_default();
+                let indices = file.indices.entry(directive.name_in(engine)).or_default();
                 indices.push_back(file.lines.len());
                 file.lines.push(line.to_owned());
             } else if name == "user" {
@@ -81,7 +83,7 @@ impl File {
     }
 
     fn rewrite(&mut self, directive: &'static Directive, config: &Config) {
-        let name = directive.name;
+        let name = directive.name_in(config.engine);
         let setting = config.setting_of(directive);
         let is_default = setting == directive.default_setting(config.engine);
         match name {
@@ -258,6 +260,17 @@ mod tests {
         client-output-buffer-limit normal 1gb 0 0
         "##);
         assert_eq!(config.rewrite(&new), new, "written again it stays the same");
+    }
+
+    #[test]
+    fn redis_6_writes_the_name_that_it_knows() {
+        let mut config = Config::of_engine(Engine::Redis62);
+        config.set("busy-reply-threshold", "77").unwrap();
+        let new = config.rewrite("lua-time-limit 1\n");
+        assert!(
+            new.starts_with("lua-time-limit 77\n") && !new.contains("busy"),
+            "{new}"
+        );
     }
 
     #[test]

@@ -144,18 +144,6 @@ fn own_lines(config: &Config, node: NodeNumber, run: &Shared<'_>) -> Vec<String>
         .collect()
 }
 
-/// Redis 7 has renamed some directives, such as `lua-time-limit`. Redis 6 knows only their aliases.
-fn with_known_name(line: &str, engine: Engine) -> String {
-    let older = line.split_once(' ').filter(|_| is_redis_6(engine));
-    let older = older.and_then(|(name, value)| {
-        Some(format!(
-            "{} {value}",
-            Config::directive(name)?.names_in(engine).last()?
-        ))
-    });
-    older.unwrap_or_else(|| line.to_owned())
-}
-
 /// The directives that the drill names are passed even if they have their default value, which may be another one in a
 /// version that we do not know.
 pub(super) fn text(config: &Config, node: NodeNumber, run: &Shared<'_>) -> String {
@@ -170,8 +158,7 @@ pub(super) fn text(config: &Config, node: NodeNumber, run: &Shared<'_>) -> Strin
         line.split_once(' ')
             .is_some_and(|(name, _)| name != "#" && why_owned(name).is_none())
     };
-    let allowed = all.lines().filter(is_allowed);
-    let mut lines = Vec::from_iter(allowed.map(|line| with_known_name(line, config.engine)));
+    let mut lines = Vec::from_iter(all.lines().filter(is_allowed).map(str::to_owned));
     lines.extend(own_lines(&config, node, run));
     lines.extend(tls_lines(&config));
     let fixed = FIXED.iter().filter(|(name, _)| config.find(name).is_some());
