@@ -193,8 +193,7 @@ fn scenario(drill: &Scenario, from: Engine, to: Engine, order: Order) -> Scenari
     }
     scenario.weather = Weather::default();
     scenario.expectations.clear();
-    let speed = scenario.config.data_speed;
-    let data_us = speed.save_time_us(scenario.cold_bytes) + speed.load_time_us(scenario.cold_bytes);
+    let data_us = scenario.config.data_speed.copy_time_us(scenario.cold_bytes);
     let timeout_us = scenario.config.cluster_node_timeout_ms.unsigned_abs() * 1000;
     let mut plan = Plan {
         steps: Vec::new(),

@@ -46,6 +46,12 @@ impl DataSpeed {
     pub fn save_time_us(&self, bytes: u64) -> u64 {
         transfer_us(bytes, self.save_bytes_per_s)
     }
+
+    /// How long it takes until a replica has loaded a full copy of this much data, µs.
+    #[must_use]
+    pub fn copy_time_us(&self, bytes: u64) -> u64 {
+        self.save_time_us(bytes) + self.load_time_us(bytes)
+    }
 }
 
 /// How long it takes to load a snapshot, µs.

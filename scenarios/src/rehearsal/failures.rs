@@ -143,7 +143,7 @@ impl Times {
         Self {
             timeout_ms,
             slowest_failover_ms: slowest_failover_us(timeout_ms * 1000) / 1000,
-            copy_ms: (speed.save_time_us(bytes) + speed.load_time_us(bytes)) / 1000,
+            copy_ms: speed.copy_time_us(bytes) / 1000,
         }
     }
 }

@@ -63,7 +63,7 @@ impl Limits {
             is_scaled: engines
                 .iter()
                 .all(|it| it.has(Quirk::DelayScalesWithTimeout)),
-            copy_us: speed.save_time_us(size) + speed.load_time_us(size),
+            copy_us: speed.copy_time_us(size),
             repl_timeout_us: scenario.config.repl_timeout_s.max(0).unsigned_abs() * SECOND_US,
             clock_jump_us: jumps.max().unwrap_or(0),
             forget_us: if scenario.actions().any(forgets) {

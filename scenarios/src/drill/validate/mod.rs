@@ -181,7 +181,7 @@ pub(super) fn scenario(
         expectations::read(&expect.value, &mut checker.context())
     });
     // The last faults may end with a restart, after which replicas load all data again.
-    let copy_us = data.1.save_time_us(data.0) + data.1.load_time_us(data.0);
+    let copy_us = data.1.copy_time_us(data.0);
     let converge_within_us = drill.converge_within.as_ref().map_or_else(
         || (30 * SECOND_US).max(6 * node_timeout_us) + 2 * copy_us,
         |period| period.value.us,
