@@ -324,13 +324,9 @@ impl Observer {
     }
 
     fn compare_service(&mut self, table: &Table, ok: bool, questions: &mut Questions<'_, '_>) {
-        let first = self.facts.len();
-        if std::mem::replace(&mut self.state_ok, ok) != ok {
-            let why = if ok {
-                StateReason::AllGood
-            } else {
-                table.why_down()
-            };
+        let was_ok = std::mem::replace(&mut self.state_ok, ok);
+        if was_ok && !ok {
+            let why = table.why_down();
             self.facts.push(Fact::ClusterState { ok, why });
         }
         let refusals = match table.myself().slots.is_empty() {
@@ -345,8 +341,9 @@ impl Observer {
             self.facts.push(Fact::Service { refusals });
         }
         // State fail hides other refusals. If we recorded its end first, the node would seem to serve in between.
-        if ok {
-            self.facts[first..].reverse();
+        if ok && !was_ok {
+            let why = StateReason::AllGood;
+            self.facts.push(Fact::ClusterState { ok, why });
         }
     }
 }
