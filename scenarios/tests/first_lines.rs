@@ -147,6 +147,13 @@ fn a_replica_that_moved_away_stays_there() {
 }
 
 #[test]
+fn the_only_master_beside_a_spare_node_needs_no_operator() {
+    let cluster = "[cluster]\nmasters = 1\nreplicas-per-master = 0\nspares = 1\n";
+    let (text, passed) = first_lines(&(drill(&[]) + cluster));
+    assert!(passed && !text.contains("CLUSTER MEET"), "{text}");
+}
+
+#[test]
 fn a_node_that_was_reset_belongs_to_no_cluster() {
     let steps = [r#"at = "5s"; run = "CLUSTER RESET"; on = "r1""#];
     let parts = [

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{Fact, SlotRange};
-use redrill_sim::dead_ends::{DeadEnd, cannot_start, dead_ends, unwritable};
+use redrill_sim::dead_ends::{DeadEnd, cannot_start, dead_ends, had_peers, unwritable};
 use redrill_sim::state::{ClusterState, NodeState};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
 use serde::{Deserialize, Serialize};
@@ -176,9 +176,10 @@ impl Shards<'_> {
 
     /// Nodes that were reset or lost their files.
     fn strangers(&self) -> Option<Problem> {
+        let has_peers = had_peers(&self.header.nodes);
         let is_alone = |(number, node): &(NodeNumber, &NodeState)| {
             let info = self.header.nodes.get(usize::from(*number));
-            node.knows == 1 && self.header.nodes.len() > 1 && info.is_some_and(|it| !it.is_spare)
+            node.knows == 1 && has_peers && info.is_some_and(|it| !it.is_spare)
         };
         let alone: Vec<String> = (self.state.running().filter(is_alone))
             .map(|(number, _)| self.name(number))

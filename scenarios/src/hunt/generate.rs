@@ -109,6 +109,14 @@ impl Shape {
             .collect()
     }
 
+    /// Selects the replicas that serve a slot when the step begins, or its master in a cluster without replicas.
+    pub(super) fn replicas_of(&self, slot: u64) -> String {
+        match self.replicas().is_empty() {
+            true => format!("master-of:slot:{slot}"),
+            false => format!("replica-of:slot:{slot}"),
+        }
+    }
+
     pub(super) fn nodes(&self) -> Vec<String> {
         self.shards.concat()
     }

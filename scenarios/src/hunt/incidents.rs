@@ -74,7 +74,7 @@ fn change(cast: Cast, shape: &Shape) -> BoxedStrategy<Change> {
         3 => about(by_force, [&replica, &master, &other]),
         3 => about(replicate, [&other, &replica, &master]),
         3 => about(bump, [&master, &replica, &other]),
-        4 => reshard(other.clone()),
+        4 => reshard(other.clone(), shape),
         2 => about(faults::move_slots_at_once(shape), [&other, &master, &replica]),
         1 => rejoin,
     ]
@@ -98,12 +98,13 @@ fn rejoin(cast: &Cast) -> BoxedStrategy<Change> {
 }
 
 /// Moves slots to this master.
-fn reshard(to: String) -> impl Strategy<Value = Change> {
+fn reshard(to: String, shape: &Shape) -> impl Strategy<Value = Change> + use<> {
+    let shape = shape.clone();
     // While a hundred slots move, much can happen.
     let slots = (select(BUSY_SLOTS.to_vec()), select(vec![0_u64, 3, 100]));
     slots.prop_map(move |(first, more)| {
-        let from = format!("slot:{}", first + more + 1);
-        let [master, replicas] = ["master-of", "replica-of"].map(|role| format!("{role}:{from}"));
+        let stays = first + more + 1;
+        let (master, replicas) = (format!("master-of:slot:{stays}"), shape.replicas_of(stays));
         let slots = format!("{first}-{}", first + more);
         Change {
             steps: vec![move_slots(&slots, &master, &to)],
@@ -196,9 +197,8 @@ pub(super) fn repeated_failovers(shape: &Shape) -> BoxedStrategy<Incident> {
     let shape = shape.clone();
     let steps = cast(&shape).prop_flat_map(move |cast| {
         let away = prop::option::of(failure(std::slice::from_ref(&cast.other), &shape));
-        let slot = select(BUSY_SLOTS.to_vec());
-        (away, slot, 1..=4_usize).prop_map(|(away, slot, count)| {
-            let replica = format!("replica-of:slot:{slot}");
+        let replica = select(BUSY_SLOTS.map(|slot| shape.replicas_of(slot)).to_vec());
+        (away, replica, 1..=4_usize).prop_map(|(away, replica, count)| {
             let fail_over = table([("run", "CLUSTER FAILOVER".into()), ("on", replica.into())]);
             let turns = std::iter::repeat_n(fail_over, count);
             away.into_iter().chain(turns).collect::<Vec<Table>>()
@@ -233,7 +233,7 @@ pub(super) fn left_behind(shape: &Shape) -> BoxedStrategy<Incident> {
             Just(cast.master.clone().into()),
         );
         let bump = bump.prop_map(|step| vec![step]);
-        let reshard = reshard(cast.master.clone()).prop_map(|change| change.steps);
+        let reshard = reshard(cast.master.clone(), &shape).prop_map(|change| change.steps);
         let change = prop_oneof![bump, reshard, change(cast, &shape).prop_map(|it| it.steps)];
         (cut, change, kill).prop_map(|(cut, change, kill)| [vec![cut], change, vec![kill]].concat())
     }))
@@ -427,13 +427,16 @@ pub(super) fn contested_import(shape: &Shape) -> BoxedStrategy<Incident> {
     let delay_ms = prop_oneof![0..20_u64, 0..400_u64];
     (
         cast(shape),
-        select(BUSY_SLOTS.to_vec()),
+        select(
+            BUSY_SLOTS
+                .map(|slot| (slot, shape.replicas_of(slot)))
+                .to_vec(),
+        ),
         select(hows),
         delay_ms,
     )
-        .prop_map(|(cast, slot, how, delay_ms)| {
-            let [from, replica] =
-                ["master-of", "replica-of"].map(|role| format!("{role}:slot:{slot}"));
+        .prop_map(|(cast, (slot, replica), how, delay_ms)| {
+            let from = format!("master-of:slot:{slot}");
             let reshard = move_slots(&format!("{slot}-{slot}"), &from, &cast.other);
             let fail_over = table([("run", how.into()), ("on", replica.into())]);
             let import = Time::Moment(("is imported from", 1, delay_ms));

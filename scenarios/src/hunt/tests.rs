@@ -14,23 +14,37 @@ fn every_random_drill_is_valid() {
     }
 }
 
+/// Masters, replicas of each, and spare nodes.
+const TINY_CLUSTERS: [[u8; 3]; 5] = [[1, 0, 0], [1, 0, 1], [1, 1, 0], [2, 0, 0], [3, 0, 1]];
+
+fn cluster_of([masters, replicas, spares]: [u8; 3]) -> String {
+    format!("[cluster]\nmasters = {masters}\nreplicas-per-master = {replicas}\nspares = {spares}")
+}
+
 #[test]
-fn a_cluster_of_one_node_gets_valid_random_faults() {
-    let text = "[cluster]\nmasters = 1\nreplicas-per-master = 0";
-    let parse = |text: &str| drill::parse("drill.toml", "drill", text, &[]).unwrap();
-    let shape = generate::Shape::of(&parse(text).scenario);
-    for seed in 0..200 {
-        let drill = generate::more_faults(seed, &text.parse().unwrap(), &shape, Style::Swarm);
-        assert!(!parse(&drill.to_string()).scenario.steps.is_empty());
+fn tiny_clusters_get_valid_random_faults() {
+    for text in TINY_CLUSTERS.map(cluster_of) {
+        let parse = |text: &str| drill::parse("drill.toml", "drill", text, &[]).unwrap();
+        let shape = generate::Shape::of(&parse(&text).scenario);
+        for seed in 0..200 {
+            let drill = generate::more_faults(seed, &text.parse().unwrap(), &shape, Style::Swarm);
+            assert!(!parse(&drill.to_string()).scenario.steps.is_empty());
+        }
     }
 }
 
 #[test]
-fn a_cluster_of_one_node_passes_its_exam() {
-    let text = "exam = true\nduration = '1s'\n[cluster]\nmasters = 1\nreplicas-per-master = 0";
-    let (drill, seed) = (text.parse().unwrap(), 0);
-    let result = Case { drill, seed }.run(redrill_sim::WorldKind::Event);
-    assert_eq!((result.alarms, result.inconclusive), (Vec::new(), None));
+fn tiny_clusters_pass_their_exam() {
+    for cluster in TINY_CLUSTERS.map(cluster_of) {
+        let text = format!("exam = true\nduration = '1s'\n{cluster}");
+        let (drill, seed) = (text.parse().unwrap(), 0);
+        let result = Case { drill, seed }.run(redrill_sim::WorldKind::Event);
+        assert_eq!(
+            (result.alarms, result.inconclusive),
+            (Vec::new(), None),
+            "{text}"
+        );
+    }
 }
 
 #[test]

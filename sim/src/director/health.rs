@@ -36,14 +36,16 @@ pub(super) trait NodeNames {
 pub(super) fn members(
     world: &dyn World,
     nodes: NodeNumber,
+    assigned: &SlotSet,
     may_be_outside: impl Fn(NodeNumber) -> bool,
 ) -> Vec<NodeNumber> {
-    let knows_others = |status: &dyn NodeStatus| {
-        status.node_count() > 1 && status.peers().any(|peer| peer.votes())
+    // A node that has lost its table claims the slots of its keys. Only with all slots is it a cluster by itself.
+    let has_joined = |status: &dyn NodeStatus| match status.node_count() {
+        1 => **status.myself().slots == *assigned,
+        _ => status.peers().any(|peer| peer.votes()),
     };
-    let is_member = |&node: &NodeNumber| {
-        nodes == 1 || !may_be_outside(node) || world.status(node, knows_others) == Some(true)
-    };
+    let is_member =
+        |&node: &NodeNumber| !may_be_outside(node) || world.status(node, has_joined) == Some(true);
     (0..nodes).filter(is_member).collect()
 }
 

@@ -621,7 +621,7 @@ impl Director<'_> {
     fn members(&self, world: &dyn World) -> Vec<NodeNumber> {
         // In an exam, a node that was reset or lost its files does not count until somebody joins it.
         let is_exam = self.is_examined && self.phase == Phase::Converge;
-        health::members(world, self.hosts.nodes, |node| {
+        health::members(world, self.hosts.nodes, &self.assigned, |node| {
             is_exam || self.spares.contains(&node)
         })
     }

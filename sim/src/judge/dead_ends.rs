@@ -130,7 +130,7 @@ fn unavoidable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
             remedy: "Send CLUSTER MEET to one node, with the new address of each node that it does not find".into(),
         }];
     }
-    if all_are_alone(state) {
+    if all_are_alone(state, nodes) {
         return vec![DeadEnd {
             problem: "No node knows another one: all lost their files".into(),
             remedy: "Start them with the old nodes.conf and data, from a backup, or create the cluster again".into(),
@@ -165,12 +165,18 @@ pub fn needs_operator(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
     };
     let mut running = state.running();
     running.any(|(_, node)| cannot_copy(node) || is_orphan(node) || node.was_forgotten)
-        || all_are_alone(state)
+        || all_are_alone(state, nodes)
         || !unavoidable(state, nodes).is_empty()
 }
 
-fn all_are_alone(state: &ClusterState) -> bool {
-    state.nodes.len() > 1 && state.running().all(|(_, node)| node.knows == 1)
+/// Whether the nodes had peers at the start. Spare nodes do not count.
+#[must_use]
+pub fn had_peers(nodes: &[NodeInfo]) -> bool {
+    nodes.iter().filter(|it| !it.is_spare).count() > 1
+}
+
+fn all_are_alone(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
+    had_peers(nodes) && state.running().all(|(_, node)| node.knows == 1)
 }
 
 /// Slots that belong to no node.
