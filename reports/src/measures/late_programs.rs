@@ -30,21 +30,18 @@ pub(super) fn find(
     let clients = (0..).zip(&model.header().clients);
     for (client, info) in clients.filter(|it| it.1.is_program) {
         let successes = successes(records, client);
+        let end_us = times.load_end_us().min(ended_us(records, client));
         let mut named: Vec<(u64, u64)> = Vec::new();
         for outage in &outages {
             let is_named = named
                 .iter()
                 .any(|it| it.0 <= outage.to_us && outage.from_us <= it.1);
-            let pause = pause(&successes, outage, times.load_end_us()).filter(|_| !is_named);
+            let pause = pause(&successes, outage, end_us).filter(|_| !is_named);
             let (Some(pause), Some(master)) = (pause, outage.last) else {
                 continue;
             };
             named.push(pause);
-            let least = if pause.1 == times.load_end_us() {
-                "at least "
-            } else {
-                ""
-            };
+            let least = if pause.1 == end_us { "at least " } else { "" };
             found.push(SideEffect::new(times, pause, |time| {
                 format!(
                     "No operation of {} on the slots of {} succeeded for {least}{time}, although they were served again after {}.",
@@ -56,6 +53,13 @@ pub(super) fn find(
         }
     }
     found
+}
+
+/// A program that has ended is not late.
+fn ended_us(records: &[Record], program: ClientNumber) -> u64 {
+    let is_end =
+        |it: &&Record| matches!(it.event, Event::ProgramEnded { client, .. } if client == program);
+    records.iter().find(is_end).map_or(u64::MAX, |it| it.at_us)
 }
 
 /// The times and slots of the operations of a client that succeeded.

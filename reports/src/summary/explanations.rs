@@ -33,17 +33,22 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
                 ),
             )
         });
-        let lines = broken
+        let failed = run.client_errors.first();
+        let alarms = Vec::from_iter(
+            broken
+                .into_iter()
+                .chain(failed.map(|it| (DOWN, of_client(it)))),
+        );
+        let count = 1 + alarms.len();
+        let lines = alarms
             .into_iter()
             .chain(run.measures.iter().flat_map(lines));
         match runs.len() {
             1 => worst.extend(lines),
-            _ => worst.extend(lines.take(1 + run.violations.len().min(1)).map(
-                |(badness, text)| {
-                    let text = format!("Seed {}: {text}", run.seed);
-                    (badness, text)
-                },
-            )),
+            _ => worst.extend(lines.take(count).map(|(badness, text)| {
+                let text = format!("Seed {}: {text}", run.seed);
+                (badness, text)
+            })),
         }
     }
     worst.sort_by(|one, other| other.0.total_cmp(&one.0));
@@ -62,6 +67,13 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
         }
     }
     sentences
+}
+
+/// The first sentence of a client's failure. Its output follows under "Failures".
+fn of_client(error: &str) -> String {
+    let line = error.lines().next().unwrap_or_default();
+    let sentence = line.split(". ").next().unwrap_or_default();
+    format!("The {}.", sentence.trim_end_matches(['.', ':']))
 }
 
 /// A sentence without its times, the numbers of its nodes, and what other shards did.

@@ -94,8 +94,15 @@ fn write_outputs(trace: &Trace, folder: &Path) -> Result<(), String> {
             .or_default()
             .extend([line, "\n"]);
     }
+    let file = |name: &str| folder.join(redrill::file_name(name) + ".log");
+    // Otherwise a program that printed nothing would seem to have printed what an earlier one did.
+    for program in clients.iter().filter(|it| it.is_program) {
+        if file(&program.name).exists() {
+            outputs.entry(&program.name).or_default();
+        }
+    }
     for (name, output) in outputs {
-        write_text(&folder.join(redrill::file_name(name) + ".log"), &output)?;
+        write_text(&file(name), &output)?;
     }
     Ok(())
 }

@@ -191,6 +191,25 @@ while True:
 }
 
 #[test]
+fn a_program_that_dies_silently_is_neither_late_nor_given_an_old_output() {
+    let drill = Drill::new(KILL);
+    drill.with_client(0, &drill.python("print('earlier')"));
+    let command = drill.python(
+        "client = redis.RedisCluster.from_url(URL)
+while time.sleep(0.05) is None:
+    try: [client.get(key) for key in 'abc']
+    except Exception: os._exit(7)",
+    );
+    let printed = drill.ends_with(100, &["--set", "duration=11s", "--client", &command]);
+    let first = "missed The client program failed: it exited with code 7. Shard";
+    assert!(
+        printed.contains(first) && !printed.contains("No operation"),
+        "{printed}"
+    );
+    assert_eq!(drill.read("o/logs/program.log"), "");
+}
+
+#[test]
 fn node_js_runs_in_simulated_time() {
     let (drill, example) = (
         Drill::new(KILL),
