@@ -10,7 +10,7 @@ use toml::{Table, Value};
 
 use super::generate::{BUSY_SLOTS, Shape, Time, ms, table};
 use super::incidents::{self, Incident};
-use super::limits;
+use super::limits::{self, Guards};
 
 /// Writes random steps of one kind.
 #[derive(Clone, Copy, Debug)]
@@ -115,8 +115,10 @@ fn all() -> impl Iterator<Item = FaultStrategy> {
 }
 
 /// All kinds, or those that a cluster must survive, each as often as its weight says.
-pub(super) fn kinds(survivable: bool) -> Vec<FaultStrategy> {
-    all()
+pub(super) fn kinds(survivable: bool, guards: Guards) -> Vec<FaultStrategy> {
+    // Few clusters have these settings, so about half of their drills test them.
+    let tests = guards.tests().map(|steps| weighted(steps, 80));
+    (all().chain(tests))
         .filter(|kind| kind.survivable || !survivable)
         .flat_map(|kind| std::iter::repeat_n(kind, kind.weight))
         .collect()

@@ -15,6 +15,7 @@ use toml::{Table, Value};
 use super::Style;
 use super::faults::{self, FaultStrategy};
 use super::incidents::Incident;
+use super::limits::Guards;
 use crate::drill::even_slots;
 
 /// The slots of three keys that clients write often, one for each master of a small cluster. If other slots move, hardly
@@ -31,6 +32,7 @@ pub(super) struct Shape {
     pub(super) engine: Engine,
     /// The slots of each master at the start. Of several ranges, the first.
     pub(super) slots: Vec<(String, SlotRange)>,
+    pub(super) guards: Guards,
 }
 
 impl Shape {
@@ -61,6 +63,7 @@ impl Shape {
             slots: nodes()
                 .filter_map(|node| Some((node.name.clone(), *node.slots.first()?)))
                 .collect(),
+            guards: Guards::of(|name| scenario.config.get(name)),
         }
     }
 
@@ -256,6 +259,7 @@ fn cluster(engine: Engine) -> impl Strategy<Value = (Shape, Table)> {
                 slots: slots
                     .map(|(number, slots)| (format!("m{number}"), slots))
                     .collect(),
+                guards: Guards::of(|name| Some(config.get(name)?.as_str()?.to_owned())),
             };
             if is_uneven {
                 for key in ["masters", "replicas-per-master", "spares"] {
@@ -424,7 +428,7 @@ fn steps(shape: &Shape, style: Style) -> impl Strategy<Value = (Vec<Table>, u64)
         let kinds = if shape.nodes().len() == 1 {
             faults::of_one_node()
         } else if is_swarm {
-            faults::kinds(survivable)
+            faults::kinds(survivable, shape.guards)
         } else {
             faults::single_kinds()
         };

@@ -13,6 +13,38 @@ use super::incidents::{self, Cast, Incident, cast};
 
 const NOW: Time = Time::Soon(0.0);
 
+/// The settings of a cluster that have an effect only in one kind of incident.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Guards {
+    /// `min-replicas-max-lag`, if masters need replicas to write.
+    max_lag_ms: Option<u64>,
+    has_high_migration_barrier: bool,
+}
+
+impl Guards {
+    /// `setting` gives the value of a directive, or `None` if it has its default.
+    pub(super) fn of(setting: impl Fn(&str) -> Option<String>) -> Self {
+        let number = |name| setting(name)?.parse::<u64>().ok();
+        let max_lag_s = number("min-replicas-max-lag").unwrap_or(10);
+        // A drill that waits for a longer lag takes too long.
+        let is_tested = number("min-replicas-to-write") > Some(0) && (1..=30).contains(&max_lag_s);
+        Self {
+            max_lag_ms: is_tested.then(|| max_lag_s * 1000),
+            has_high_migration_barrier: number("cluster-migration-barrier") > Some(1),
+        }
+    }
+
+    pub(super) fn tests(self) -> impl Iterator<Item = Steps> {
+        let lag = self.max_lag_ms.map(|_| silent_replicas as Steps);
+        let barrier = self
+            .has_high_migration_barrier
+            .then_some(orphaned_master as Steps);
+        lag.into_iter().chain(barrier)
+    }
+}
+
+type Steps = fn(&Shape) -> BoxedStrategy<Incident>;
+
 fn kill(nodes: impl Into<Value>, away: Value) -> Table {
     table([("crash", nodes.into()), ("restart-after", away)])
 }
@@ -27,10 +59,7 @@ fn replicas_of(master: &str, shape: &Shape) -> Vec<String> {
 }
 
 /// An incident in a shard that has replicas, or another one if there is no such shard.
-fn with_replicas(
-    shape: &Shape,
-    steps: fn(&Shape) -> BoxedStrategy<Incident>,
-) -> BoxedStrategy<Incident> {
+fn with_replicas(shape: &Shape, steps: Steps) -> BoxedStrategy<Incident> {
     let mut shape = shape.clone();
     if shape.replicas().is_empty() {
         return incidents::interrupted_change(&shape);
@@ -87,6 +116,27 @@ pub(super) fn lagging_replica(shape: &Shape) -> BoxedStrategy<Incident> {
                     (lag, NOW),
                     (change, Time::Soon(later_ms / timeout_ms as f64)),
                 ]
+            })
+            .boxed()
+    })
+}
+
+/// The replicas of a master stay connected, but acknowledge nothing for longer than `min-replicas-max-lag`.
+fn silent_replicas(shape: &Shape) -> BoxedStrategy<Incident> {
+    with_replicas(shape, |shape| {
+        let (lag_ms, shape) = (shape.guards.max_lag_ms.unwrap_or(0), shape.clone());
+        (cast(&shape), 4000..7000_u64)
+            .prop_map(move |(cast, longer_ms)| {
+                let link = table([
+                    ("from", replicas_of(&cast.master, &shape).into()),
+                    ("to", cast.master.into()),
+                ]);
+                let block = table([
+                    ("block", link.into()),
+                    ("port", "client".into()),
+                    ("for", ms(lag_ms + longer_ms)),
+                ]);
+                vec![(block, NOW)]
             })
             .boxed()
     })
