@@ -147,6 +147,15 @@ fn a_replica_that_moved_away_stays_there() {
 }
 
 #[test]
+fn the_coverage_gap_continues_while_the_new_master_has_too_few_replicas() {
+    let text = drill(&[r#"at = "5s"; cut = "m3"; for = "20s""#])
+        .replace("[config]", "[config]\nmin-replicas-to-write = 1");
+    let outcome = Drill::parse(&text).unwrap().seed(0).run().unwrap();
+    let gap_ms = outcome.summary.measures()[0].coverage_gap_ms;
+    assert!(gap_ms > 20_000.0, "{gap_ms}");
+}
+
+#[test]
 fn the_only_master_beside_a_spare_node_needs_no_operator() {
     let cluster = "[cluster]\nmasters = 1\nreplicas-per-master = 0\nspares = 1\n";
     let (text, passed) = first_lines(&(drill(&[]) + cluster));

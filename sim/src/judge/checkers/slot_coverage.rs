@@ -6,6 +6,8 @@
 //! others cannot reach it, and what it accepts is lost when it is replaced. We measure from the
 //! first fault to the audit.
 
+use std::collections::BTreeMap;
+
 use redrill_node::{Fact, SLOT_COUNT, SlotRange};
 use serde::{Deserialize, Serialize};
 
@@ -39,15 +41,34 @@ pub struct UnservedSlots {
     pub to_us: u64,
 }
 
+impl UnservedSlots {
+    fn shares_slots_with(&self, other: &Self) -> bool {
+        let overlap = |one: &SlotRange| {
+            other
+                .slots
+                .iter()
+                .any(|it| it.first <= one.last && one.first <= it.last)
+        };
+        self.slots.iter().any(overlap)
+    }
+}
+
 impl SlotCoverage {
     /// The longest time in which no node would execute writes to some slot, in microseconds.
     #[must_use]
     pub fn coverage_gap_us(&self) -> u64 {
-        self.unserved
-            .iter()
-            .map(|gap| gap.to_us - gap.from_us)
-            .max()
-            .unwrap_or(0)
+        // A gap continues another one if the new master refuses writes from its first moment on. By end: the gaps so far,
+        // each with the start of the first one that it continues.
+        let mut ended: BTreeMap<u64, Vec<(u64, &UnservedSlots)>> = BTreeMap::new();
+        let mut longest_us = 0;
+        for gap in &self.unserved {
+            let before = ended.get(&gap.from_us).into_iter().flatten();
+            let continued = before.filter(|it| it.1.shares_slots_with(gap));
+            let from_us = continued.map(|it| it.0).fold(gap.from_us, u64::min);
+            ended.entry(gap.to_us).or_default().push((from_us, gap));
+            longest_us = longest_us.max(gap.to_us - from_us);
+        }
+        longest_us
     }
 
     /// The longest time in which two masters acknowledged writes to the same slots, in
