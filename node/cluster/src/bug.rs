@@ -151,7 +151,7 @@ bugs! {
     /// An earlier election blocks a manual failover until its retry time is over.
     ManualFailoverWaits = "valkey-1274", breaks "L", without ManualFailoverResetsElection;
     /// A replica stays with its master when that becomes a replica.
-    StaysWithDemotedMaster = "redis-15472", breaks "C",
+    StaysWithDemotedMaster = "redis-15472", breaks "C, L",
         without FollowsNewMasterOfMaster and OldMasterNamesNew and LeavesReplicatedReplica;
     /// A master that comes back at its old address without its files is never replaced, and its slots have no owner
     /// that anybody can reach.

@@ -32,6 +32,9 @@ const BY_DESIGN: &[(&str, Known)] = &[(
 
 const OTHER_SEEDS: u64 = 4;
 
+/// With how many seeds each of several suspects may try to raise an alarm alone.
+const RACE_SEEDS: u64 = 12;
+
 /// A cause that only the results of versions before 0.4 name.
 const SEVERAL: Known = Known {
     name: "several-known-bugs",
@@ -69,16 +72,26 @@ impl Known {
             return None;
         };
         let fixed = case.clone().without_known_bugs();
-        if !fixed.is_without(alarm.kind) || shows_with_other_seeds(&fixed, alarm) {
+        if !fixed.is_without(alarm.kind) || shows(&fixed, 1..1 + OTHER_SEEDS, alarm) {
             return None;
         }
         let (scenario, seed) = (&case.scenario()?, case.seed);
         let suspects = Suspects { scenario, seed };
         let candidates = suspects.that_can_cause(code);
-        let is_needed = |bug: &&Bug| suspects.passes_without(**bug, code);
+        let needed = Vec::from_iter(
+            candidates
+                .iter()
+                .filter(|bug| suspects.passes_without(**bug, code)),
+        );
+        // Any fix that shifts the timing removes a race. Only its cause raises the alarm without the other bugs.
+        let shows_alone = |bug: &&Bug| shows(&with_bug(&fixed, **bug), 0..RACE_SEEDS, alarm);
         // If each of two bugs raises the alarm, neither is needed.
         let is_enough = |bug: &&Bug| !with_bug(&fixed, **bug).is_without(alarm.kind);
-        let bug = candidates.iter().find(is_needed);
+        let bug = match needed[..] {
+            [] | [_] => None,
+            _ => needed.iter().copied().find(shows_alone),
+        };
+        let bug = bug.or_else(|| needed.first().copied());
         let bug = bug.or_else(|| candidates.iter().find(is_enough));
         bug.copied().map(Self::of)
     }
@@ -91,9 +104,9 @@ impl Known {
     }
 }
 
-/// Whether the same problem shows in the same drill with one of the next seeds.
-fn shows_with_other_seeds(case: &Case, alarm: &Alarm) -> bool {
-    let others = case.with_next_seeds(1..1 + OTHER_SEEDS);
+/// Whether the same problem shows in the same drill with a seed at one of these distances from its own.
+fn shows(case: &Case, distances: std::ops::Range<u64>, alarm: &Alarm) -> bool {
+    let others = case.with_next_seeds(distances);
     let mut alarms = others.flat_map(|case| case.run(WorldKind::Event).alarms);
     alarms.any(|other| other.is_same(alarm))
 }

@@ -120,3 +120,19 @@ fn of_all_bugs_that_break_d_only_one_can_explain_a_replica_with_other_keys() {
         [Bug::HistoryOutlivesReset]
     );
 }
+
+#[test]
+fn a_race_is_blamed_on_its_bug_and_not_on_one_whose_fix_shifts_the_timing() {
+    let text = "engine = 'redis-8.8'\nduration = '2s'\nexam = true\n\
+        cluster = { replicas-per-master = 2, zones = ['a', 'b'] }\n\
+        config = { cluster-node-timeout = 1000, repl-diskless-sync-delay = 0 }\n\
+        network = { between-zones = '50ms' }\nworkload = { clients = [] }";
+    let (drill, seed) = (text.parse().unwrap(), 0);
+    let first = Case { drill, seed };
+    let blamed = first.with_next_seeds(0..40).filter_map(|case| {
+        let mut alarms = case.run(redrill_sim::WorldKind::Event).alarms.into_iter();
+        let alarm = alarms.find(|it| it.words.ends_with("a node that is no master"))?;
+        Some(Known::behind(&case, &alarm).map(|it| it.name))
+    });
+    assert_eq!(Vec::from_iter(blamed.take(3)), [Some("redis-15472"); 3]);
+}
