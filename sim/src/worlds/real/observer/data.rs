@@ -75,7 +75,8 @@ impl Observer {
             }
             _ => None,
         };
-        if is_released && keys == 0 && (self.copies > 0 || myself.slots.is_empty()) {
+        if is_released && keys == 0 && (self.copies > 0 && self.keys > 0 || myself.slots.is_empty())
+        {
             self.record_deletion(myself.slots.is_empty());
             history.begin_line(self.node, 0);
         }
