@@ -179,6 +179,7 @@ fn is_symptom(check: Check, bug: Bug) -> bool {
     match check {
         Check::Invitation => invites,
         Check::NoCrash => crashes,
+        Check::Successor => bug == Bug::PromotesItself,
         // What makes a failover slow, or the owner of a slot wrong, can also last for good.
         Check::Recovery => (is_listed || breaks("L") || breaks("S")) && !invites && !crashes,
         Check::Lineage | Check::SameKeys => {

@@ -255,6 +255,9 @@ bugs! {
     /// If a former master names its successor in an old message, the successor gets its old config epoch back.
     LowersSuccessorEpoch = "valkey-2811", breaks "V4",
         in WITH_LOWERED_EPOCHS;
+    /// A node believes an old message in which a former master names it as its successor, and takes its old config epoch
+    /// back. If it is a replica by then, it becomes a master without slots, which never takes over.
+    PromotesItself = "late-promotion", breaks "S, V4", in WITH_LOWERED_EPOCHS;
     /// A master votes for everybody in an epoch.
     VotesTwice = "votes-twice", breaks "V1";
     /// A candidate counts itself elected one vote short of the quorum.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::bug::Bug;
 use crate::data_plane::DataPlane;
-use crate::fact::{Fact, RoleChange, SlotChange};
+use crate::fact::{EpochChange, Fact, RoleChange, SlotChange};
 use crate::identity::NodeFlags;
 use crate::ids::{MYSELF, NodeId, PeerIndex};
 use crate::message::{Body, Header};
@@ -279,6 +279,9 @@ impl Cluster {
             false => self.nodes[from].config_epoch > epoch,
         };
         let lowers = self.nodes[to].config_epoch > epoch;
+        if to == MYSELF && !is_stale && self.has_bug(Bug::PromotesItself) {
+            return self.believe_own_promotion(data, epoch);
+        }
         if to == MYSELF || is_stale || lowers && !self.has_bug(Bug::LowersSuccessorEpoch) {
             return;
         }
@@ -288,6 +291,20 @@ impl Cluster {
             let slots = SlotSet::clone(&self.nodes[from].slots);
             self.set_slot_owner(data, &slots, Some(to), epoch, SlotChange::ClaimedFree);
             self.redirect_open_slots(data, from, to);
+        }
+    }
+
+    /// Upstream updates its own entry like that of any successor. Replication is not told, so it continues.
+    fn believe_own_promotion(&mut self, data: &mut impl DataPlane, epoch: u64) {
+        let myself = self.nodes.myself();
+        let (was_replica, before) = (myself.is_replica(), myself.config_epoch);
+        if was_replica {
+            self.set_node_as_master(data, MYSELF);
+            let (replica_of, why) = (None, RoleChange::Reported);
+            data.note(Fact::Role { replica_of, why });
+        }
+        if epoch != before {
+            self.set_own_epoch(data, epoch, EpochChange::Reported);
         }
     }
 

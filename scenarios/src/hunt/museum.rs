@@ -35,6 +35,7 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "handshake-gossip", 20;
     "history-after-reset", 1;
     "late-data", 0;
+    "late-promotion", 0;
     "meet-by-address", 2;
     "missed-setslot", 0;
     "no-restart-delay", 9;

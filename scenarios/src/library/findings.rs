@@ -34,6 +34,7 @@ pub const FINDINGS: &[Finding] = findings! {
     "killed-master";
     "late-data" "although its data was";
     "late-demotion";
+    "late-promotion" "is not its replica";
     "late-votes" "votes it needed";
     "master-without-address";
     "missed-setslot" "did not get the slot";

@@ -528,6 +528,8 @@ pub enum RoleChange {
     Operator,
     /// `CLUSTER RESET`.
     Reset,
+    /// A message of a peer said that it is a master.
+    Reported,
 }
 
 /// The condition that decided the cluster state.
@@ -661,6 +663,8 @@ pub enum EpochChange {
     Import,
     /// `CLUSTER RESET HARD`.
     Reset,
+    /// A message of a peer said that it has this epoch.
+    Reported,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -45,6 +45,7 @@ fn kind_of(fact: &Fact) -> Option<(EventKind, Importance)> {
             | redrill_node::RoleChange::SubReplica
             | redrill_node::RoleChange::ReplicaMigration
             | redrill_node::RoleChange::Operator
+            | redrill_node::RoleChange::Reported
             | redrill_node::RoleChange::Reset => (Kind::Role, High),
         },
         Fact::ClusterState { ok: true, .. } => (Kind::StateOk, High),

@@ -1,11 +1,11 @@
-//! S: if a master loses its last slot to another one, it and its replicas replicate that one.
+//! S: if a master loses its last slot to another one, it and its replicas replicate that one, and stay replicas.
 //!
 //! Otherwise the shard has fewer replicas after each failover, and looks healthy. With `cluster-allow-replica-migration no`
 //! this holds only for a failover.
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Fact, SlotChange};
+use redrill_node::{Fact, RoleChange, SlotChange};
 
 use super::duties::{Duties, Duty};
 use super::slot_map::slot_count;
@@ -16,6 +16,8 @@ use crate::log::trace::{Event, NodeNumber, Record};
 pub(super) struct Successors {
     /// The old and the new master.
     duties: Duties<[NodeNumber; 2]>,
+    /// The last duty of each node.
+    latest: BTreeMap<NodeNumber, [NodeNumber; 2]>,
     /// The master that each node has last replaced, and the config epoch that it got.
     promotions: BTreeMap<NodeNumber, (Option<NodeNumber>, u64)>,
 }
@@ -34,8 +36,15 @@ impl Checker for Successors {
         let Event::Node { node, fact } = &record.event else {
             return;
         };
-        if let Fact::Role { .. } = fact {
+        if let Fact::Role { why, .. } = fact {
             self.duties.meet(*node, |_| true);
+            if let Some(undone) = self
+                .latest
+                .get(node)
+                .filter(|_| *why == RoleChange::Reported)
+            {
+                self.duties.add(*node, (index, record.at_us), *undone);
+            }
         } else if let Fact::ElectionWon { master, epoch, .. } = fact {
             let promotion = (cluster.number(*master), *epoch);
             self.promotions.insert(*node, promotion);
@@ -53,6 +62,7 @@ impl Checker for Successors {
             let taken: usize = taken.map(|it| slot_count(it.0)).sum();
             if taken > 0 && taken == now.view.slots.count_of(old) && old != new {
                 self.duties.add(*node, (index, record.at_us), [old, new]);
+                self.latest.insert(*node, [old, new]);
             }
         }
     }
@@ -76,7 +86,7 @@ impl Successors {
         if is_failover || config.cluster_allow_replica_migration {
             let [name, loser, winner] = [node, old, new].map(|it| cluster.name(it));
             let words = format!(
-                "{name} learned that {winner} has taken the last slot of {loser}, but did not become its replica"
+                "{name} learned that {winner} has taken the last slot of {loser}, but is not its replica"
             );
             findings.violation(
                 Check::Successor,
@@ -104,7 +114,7 @@ mod tests {
     fn a_master_without_slots_replicates_their_new_owner() {
         assert_eq!(
             stays_master(&[]),
-            "m1 learned that m2 has taken the last slot of m1, but did not become its replica"
+            "m1 learned that m2 has taken the last slot of m1, but is not its replica"
         );
         assert_eq!(
             Log::with_packets(&[])

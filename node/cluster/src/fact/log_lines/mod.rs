@@ -348,7 +348,7 @@ impl Fact {
             | Self::Fatal { .. }
             | Self::BadPacket { .. } => LogLevel::Warning,
             Self::ConfigEpoch { why, .. } => match why {
-                EpochChange::Restored => LogLevel::Debug,
+                EpochChange::Restored | EpochChange::Reported => LogLevel::Debug,
                 EpochChange::Collision => LogLevel::Verbose,
                 EpochChange::Election
                 | EpochChange::Takeover
@@ -374,6 +374,7 @@ impl Fact {
                 | RoleChange::Promoted
                 | RoleChange::ReplicaMigration
                 | RoleChange::Operator
+                | RoleChange::Reported
                 | RoleChange::Reset => LogLevel::Notice,
             },
             Self::Started { .. }
@@ -435,6 +436,7 @@ fn role_line(master: Option<String>, why: RoleChange) -> String {
             | RoleChange::ReplicaMigration
             | RoleChange::Operator => "Turned from a replica into a master.".to_owned(),
             RoleChange::Reset => "Turned into a master by CLUSTER RESET.".to_owned(),
+            RoleChange::Reported => "Turned into a master by a message of a peer.".to_owned(),
         };
     };
     match why {
@@ -446,7 +448,10 @@ fn role_line(master: Option<String>, why: RoleChange) -> String {
             format!("I'm a sub-replica! Reconfiguring myself as a replica of grandmaster {master}")
         }
         RoleChange::Operator => format!("Made a replica of {master} by CLUSTER REPLICATE."),
-        RoleChange::ReplicaMigration | RoleChange::Promoted | RoleChange::Reset => {
+        RoleChange::ReplicaMigration
+        | RoleChange::Promoted
+        | RoleChange::Reset
+        | RoleChange::Reported => {
             format!("Made a replica of {master}.")
         }
     }
@@ -506,7 +511,7 @@ const fn accepted_words(how: FailoverKind) -> &'static str {
 
 fn config_epoch_line(epoch: u64, why: EpochChange) -> String {
     match why {
-        EpochChange::Restored => format!("configEpoch is {epoch}"),
+        EpochChange::Restored | EpochChange::Reported => format!("configEpoch is {epoch}"),
         EpochChange::Election => format!("configEpoch set to {epoch} after successful failover"),
         EpochChange::Collision => {
             format!("WARNING: configEpoch collision. configEpoch set to {epoch}")

@@ -39,10 +39,12 @@ impl Observer {
         }
         self.compare_own_epoch(myself);
         if is_master(myself) && !is_master(before) {
-            let why = if replaced.is_some() {
-                RoleChange::Promoted
-            } else {
-                RoleChange::Reset
+            let why = match replaced {
+                Some(_) => RoleChange::Promoted,
+                None if self.was_told(&["RESET"]) || new.peers().next().is_none() => {
+                    RoleChange::Reset
+                }
+                None => RoleChange::Reported,
             };
             self.facts.push(Fact::Role {
                 replica_of: None,
@@ -104,6 +106,9 @@ impl Observer {
             None if self.was_told(&["BUMPEPOCH"]) => EpochChange::Bump,
             None if self.was_told(&["SET-CONFIG-EPOCH", "RESET"]) => EpochChange::Operator,
             None if self.was_told(&["SETSLOT"]) => EpochChange::Import,
+            None if self.epochs.get(&myself.id) > Some(&myself.config_epoch) => {
+                EpochChange::Reported
+            }
             None => EpochChange::Collision,
         };
         if self.has_new_epoch(myself) {
