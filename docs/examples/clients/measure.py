@@ -17,14 +17,25 @@ from typing import Any
 
 FOLDER = Path(__file__).resolve().parent
 
+# The interpreter and the script of each library.
+PROGRAMS = {
+    "redis": (sys.executable, "write.py"),
+    "valkey": (sys.executable, "write.py"),
+    "ioredis": ("node", "write.js"),
+    "node-redis": ("node", "write.js"),
+    "redis-rb": ("ruby", "write.rb"),
+    "phpredis": ("php", "write.php"),
+}
+
 
 def runs(seeds: str, drill: str, client: str) -> list[Any]:
-    is_python = client.split()[0] in ("redis", "valkey")
-    program = [sys.executable, str(FOLDER / "write.py")] if is_python else ["node", str(FOLDER / "write.js")]
+    interpreter, script = PROGRAMS[client.split()[0]]
+    program = [interpreter, str(FOLDER / script)]
     with tempfile.TemporaryDirectory() as out:
         command = [os.environ.get("REDRILL", "redrill"), "run", drill, "--seeds", seeds, "--format", "json"]
         command += ["--server", os.environ.get("SERVER", "redis-server"), "--out", out]
-        command += ["--set", "workload.clients=[]", "--client", f"{shlex.join(program)} {client}"]
+        # Most of the time goes into the library, which reads all slots again after each error. So it writes seldom.
+        command += ["--set", "workload.clients=[]", "--client", f"{shlex.join(program)} {client} seldom"]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
     if not done.stdout:
         print(f"{drill}, {client}: {done.stderr}", file=sys.stderr)
@@ -63,4 +74,6 @@ def main(seeds: str, drills: str, *clients: str) -> None:
 
 if len(sys.argv) < 4:
     sys.exit(__doc__)
+if any(client.partition(" ")[0] not in PROGRAMS for client in sys.argv[3:]):
+    sys.exit(f"A client begins with one of: {', '.join(PROGRAMS)}")
 main(*sys.argv[1:])

@@ -1,14 +1,13 @@
 // Writes to the cluster in $REDRILL_URL until SIGTERM, and prints what the client experienced as JSON.
 //
-// usage: node write.js ioredis|node-redis [tuned] [check]
+// usage: node write.js ioredis|node-redis [tuned] [seldom] [check]
 //
 // With `check`, it reads its keys again at the end.
 
-// A write every 20 ms.
-const PAUSE_MS = 20;
-
 const [, , library, ...options] = process.argv;
 const [tuned, check] = ["tuned", "check"].map((it) => options.includes(it));
+// The pause between two writes.
+const PAUSE_MS = options.includes("seldom") ? 100 : 20;
 const url = process.env.REDRILL_URL;
 let isOver = false;
 process.on("SIGTERM", () => (isOver = true));

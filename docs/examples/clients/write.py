@@ -1,6 +1,6 @@
 """Writes to the cluster in $REDRILL_URL until SIGTERM, and prints what the client experienced as JSON.
 
-usage: write.py redis|valkey [asyncio] [tuned] [check]
+usage: write.py redis|valkey [asyncio] [tuned] [seldom] [check]
 
 With `check`, it reads its keys again at the end.
 """
@@ -16,20 +16,22 @@ import time
 from importlib import import_module
 from typing import Any
 
-# A write every 20 ms.
-PAUSE_S = 0.02
-
 LIBRARY, *OPTIONS = sys.argv[1:]
+
+# The pause between two writes.
+PAUSE_S = 0.1 if "seldom" in OPTIONS else 0.02
 
 
 def connect() -> Any:
     package = f"{LIBRARY}.asyncio" if "asyncio" in OPTIONS else LIBRARY
     options: dict[str, object] = {}
     if "tuned" in OPTIONS:
-        # A silent node is noticed after one second, and a failover of up to ten seconds is waited for.
+        # A silent node is noticed after one second.
+        options = {"socket_timeout": 1, "socket_connect_timeout": 1}
+    if "tuned" in OPTIONS and LIBRARY == "redis":
+        # A failover of up to ten seconds is waited for. valkey-py would spend all these retries on the dead node.
         backoff = import_module(f"{LIBRARY}.backoff").ConstantBackoff(0.1)
-        retry = import_module(f"{package}.retry").Retry(backoff, 100)
-        options = {"socket_timeout": 1, "socket_connect_timeout": 1, "retry": retry}
+        options["retry"] = import_module(f"{package}.retry").Retry(backoff, 100)
     cluster = getattr(import_module(f"{package}.cluster"), f"{LIBRARY.title()}Cluster")
     return cluster.from_url(os.environ["REDRILL_URL"], **options)
 
