@@ -78,29 +78,43 @@ fn facts(mut trace: Trace) -> Trace {
     trace
 }
 
+/// Draws a log in every format.
+fn draw(trace: &Trace) {
+    let nothing = Measures::of(&facts(kill_master()), &Findings::default());
+    let model = Model::new(trace, &Findings::default(), &nothing);
+    let options = timeline::Options {
+        width_px: 700,
+        ..timeline::Options::default()
+    };
+    assert!(timeline::svg_of(&model, &options).is_ok());
+    assert!(!terminal::draw(&model, &terminal::Options::default()).is_empty());
+    let page = html::report(&html::RunReport {
+        trace,
+        findings: &Findings::default(),
+        measures: &nothing,
+        expectations: &[],
+        steps: &[],
+        outcome: crate::summary::DrillOutcome::Pass,
+        explanations: &[],
+        command: "redrill run",
+    });
+    assert!(page.ends_with("</html>"));
+    assert!(!crate::perfetto::json_of(&model).is_empty());
+}
+
+#[test]
+fn a_log_that_ends_at_the_greatest_time_can_be_drawn() {
+    let mut trace = facts(kill_master());
+    trace.records.last_mut().unwrap().at_us = u64::MAX;
+    draw(&trace);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
 
     #[test]
     fn damaged_logs_can_be_drawn(damages in vec(damage(), 1..12), split in any::<bool>()) {
         let trace = if split { partition_and_stall() } else { kill_master() };
-        let trace = damaged(facts(trace), &damages);
-        let nothing = Measures::of(&facts(kill_master()), &Findings::default());
-        let model = Model::new(&trace, &Findings::default(), &nothing);
-        let options = timeline::Options { width_px: 700, ..timeline::Options::default() };
-        prop_assert!(timeline::svg_of(&model, &options).is_ok());
-        prop_assert!(!terminal::draw(&model, &terminal::Options::default()).is_empty());
-        let page = html::report(&html::RunReport {
-            trace: &trace,
-            findings: &Findings::default(),
-            measures: &nothing,
-            expectations: &[],
-            steps: &[],
-        outcome: crate::summary::DrillOutcome::Pass,
-        explanations: &[],
-            command: "redrill run",
-        });
-        prop_assert!(page.ends_with("</html>"));
-        prop_assert!(!crate::perfetto::json_of(&model).is_empty());
+        draw(&damaged(facts(trace), &damages));
     }
 }

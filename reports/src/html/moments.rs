@@ -30,7 +30,11 @@ impl Moments {
         if count > MOST_NODES {
             return None;
         }
-        let end_us = trace.records.last().map_or(0, |it| it.at_us) + 1;
+        let end_us = trace
+            .records
+            .last()
+            .map_or(0, |it| it.at_us)
+            .saturating_add(1);
         let mut model = ClusterModel::new(&trace.header);
         let mut all = Self::default();
         // The indexes of the spans that have not ended.
