@@ -22,5 +22,6 @@ mod limits;
 mod other_clusters;
 mod released;
 mod replay;
+mod shutdowns;
 mod simulation;
 mod weather_rates;

@@ -28,6 +28,9 @@ pub enum ToDisk {
     /// the save (`SAVE`), and later if the save runs in the background. A save that is still
     /// running is cancelled.
     Save(Box<Save>),
+    /// Like [`ToDisk::Save`], for a snapshot that a real server already has in a file, such as the one that a replica has
+    /// received. The node does not wait for the result.
+    Keep(Box<Save>),
     /// Sync and close the append-only file. A running rewrite is cancelled.
     StopAppending,
     /// Append commands, and load the whole append-only file into the node again, as at its start

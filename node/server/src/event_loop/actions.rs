@@ -114,7 +114,7 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
                 self.rewrite(*rewrite);
                 Ok(())
             }
-            ToDisk::Save(save) => self.save(*save).await,
+            ToDisk::Save(save) | ToDisk::Keep(save) => self.save(*save).await,
             ToDisk::StopAppending => self.stop_appending().await,
             ToDisk::Reload { commands } => self.reload(&commands).await,
         }

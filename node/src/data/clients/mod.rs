@@ -548,9 +548,10 @@ pub(crate) fn turn_end(node: &mut Node) {
     commands::end_process(node);
 }
 
-/// Redis's process blocks while `MIGRATE` waits for another server, and while a script runs.
+/// Redis's process blocks while `MIGRATE` waits for another server, and while a script runs. After the final save of a
+/// shutdown, it has ended.
 fn runs_commands(data: &Data) -> bool {
-    data.transfers.is_empty() && data.scripts.slow.is_none()
+    data.transfers.is_empty() && data.scripts.slow.is_none() && data.clients.ending.is_none()
 }
 
 /// Runs the queued commands of unblocked clients.

@@ -428,7 +428,7 @@ fn write_snapshot(data: &mut Data) {
         used_memory_bytes: data.store.used_bytes() as u64,
         beside: false,
     };
-    data.immediate(Action::ToDisk(ToDisk::Save(Box::new(save))));
+    data.immediate(Action::ToDisk(ToDisk::Keep(Box::new(save))));
 }
 
 /// Begins a rewrite (`rewriteAppendOnlyFileBackground`).

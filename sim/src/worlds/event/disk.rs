@@ -11,14 +11,15 @@ use redrill_node::formats::aof::AofReader;
 use redrill_node::formats::rdb::{self, Aux, Rdb, RdbFault, Version};
 use redrill_node::formats::resp;
 use redrill_node::{
-    AppendSync, CommandLine, Config, Fact, FromDisk, Input, LoadedFrom, Node, Now, ReplicationId,
-    Rewrite, Save, SavedState, Setting, Snapshot, StateFile, ToDisk,
+    Action, AppendSync, CommandLine, Config, Fact, FromDisk, Input, LoadedFrom, Node, Now,
+    ReplicationId, Rewrite, Save, SavedState, Setting, Snapshot, StateFile, ToDisk,
 };
 
 use super::cpu;
 use super::event_loop::TurnStatus;
 use super::host::{FileEvent, LoopState};
 use super::simulation::{ScheduledEvent, Simulation};
+use crate::log::recorder::MIN_PAUSE_US;
 use crate::log::trace::{NodeNumber, ProcessChange};
 use crate::machine::disk::HostDisk;
 use crate::machine::tcp::NEVER;
@@ -81,6 +82,13 @@ impl Disk {
             false => self.durable_state.clone(),
         };
         self.data.lose_power();
+    }
+
+    fn end_job(&mut self, job: Job) -> FromDisk {
+        match self.times.is_full() {
+            true => self.data.fail_job(&job),
+            false => self.data.finish_job(job),
+        }
     }
 
     fn is_state_durable(&self) -> bool {
@@ -379,10 +387,9 @@ impl Simulation {
         match action {
             ToDisk::Append { commands, sync } => return self.append(node, commands, sync),
             ToDisk::Rewrite(rewrite) => self.start_rewrite(node, rewrite),
-            ToDisk::Save(save) => {
-                // A new snapshot cancels an older one that is still being written.
-                let jobs = &mut self.disks[usize::from(node)].jobs;
-                jobs.retain(|(_, job)| !matches!(job.job, Job::Save(_)));
+            ToDisk::Save(save) if !save.beside => return self.save_in_event_loop(node, save),
+            ToDisk::Save(save) | ToDisk::Keep(save) => {
+                self.cancel_save(node);
                 self.start_disk_job(node, Job::Save(save));
             }
             ToDisk::StopAppending => {
@@ -393,6 +400,49 @@ impl Simulation {
             ToDisk::Reload { commands } => self.reload(node, commands),
         }
         TurnStatus::Running
+    }
+
+    /// A new snapshot cancels an older one that is still being written.
+    fn cancel_save(&mut self, node: NodeNumber) {
+        let jobs = &mut self.disks[usize::from(node)].jobs;
+        jobs.retain(|(_, job)| !matches!(job.job, Job::Save(_)));
+    }
+
+    /// `SAVE`, `FLUSHALL` and a shutdown block the event loop until their snapshot is on disk. So no write comes between the
+    /// final snapshot and the end of the process.
+    fn save_in_event_loop(&mut self, node: NodeNumber, save: Box<Save>) -> TurnStatus {
+        self.cancel_save(node);
+        let host = &mut self.hosts[usize::from(node)];
+        (host.held_actions)
+            .retain(|it| !matches!(it, Action::ToDisk(ToDisk::Save(_) | ToDisk::Keep(_))));
+        host.save = Some(save);
+        // With much data, the process sleeps first. The fsync then begins when its turn continues.
+        if host.loop_state == LoopState::Polling {
+            self.wait_for_save(node);
+        }
+        TurnStatus::Blocked
+    }
+
+    pub(super) fn is_saving(&self, node: NodeNumber) -> bool {
+        self.hosts[usize::from(node)].save.is_some()
+    }
+
+    pub(super) fn wait_for_save(&mut self, node: NodeNumber) {
+        let times = &self.disks[usize::from(node)].times;
+        let until_us = self.now_us + times.sync_time_us(self.now_us);
+        // A short fsync belongs to the pause in which the process wrote the snapshot. A long one is a pause of its own.
+        if until_us - self.now_us >= MIN_PAUSE_US {
+            self.recorder.borrow_mut().continues(self.now_us, node);
+        }
+        self.block_on_disk(node, until_us, LoopState::Saving { until_us });
+    }
+
+    /// The node gets the result before any other input.
+    pub(super) fn on_saved(&mut self, node: NodeNumber) {
+        if let Some(save) = self.hosts[usize::from(node)].save.take() {
+            let result = self.disks[usize::from(node)].end_job(Job::Save(save));
+            self.handle_input(node, Input::Disk(result));
+        }
     }
 
     /// Loads the append-only file into the running node (`DEBUG LOADAOF`).
@@ -502,10 +552,7 @@ impl Simulation {
                 return;
             };
             if job.start == start && is_running {
-                let result = match disk.times.is_full() {
-                    true => disk.data.fail_job(&job.job),
-                    false => disk.data.finish_job(job.job),
-                };
+                let result = disk.end_job(job.job);
                 self.deliver_disk_result(node, result);
             }
         }

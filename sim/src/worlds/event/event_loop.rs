@@ -36,7 +36,10 @@ const fn is_fact(action: &Action) -> bool {
 
 /// Whether an action is carried out at the end of the turn. The others block the event loop at
 /// once.
-const fn is_deferred(action: &Action) -> bool {
+fn is_deferred(action: &Action) -> bool {
+    if let Action::ToDisk(ToDisk::Save(save)) = action {
+        return save.beside;
+    }
     !matches!(
         action,
         Action::Sleep { .. } | Action::Exchange(_) | Action::ToDisk(ToDisk::Reload { .. })
@@ -99,6 +102,7 @@ impl Simulation {
         match self.hosts[usize::from(node)].loop_state {
             LoopState::Sleeping { .. }
             | LoopState::Syncing { .. }
+            | LoopState::Saving { .. }
             | LoopState::Appending { .. } => self.resume(node),
             LoopState::Exchanging { .. } => self.on_exchange_timeout(node),
             LoopState::Polling => {
@@ -116,7 +120,9 @@ impl Simulation {
         match host.loop_state {
             LoopState::Sleeping { until_us } if until_us <= now_us => {
                 host.loop_state = LoopState::Polling;
-                self.recorder.borrow_mut().continues(now_us, node);
+                if !self.is_saving(node) {
+                    self.recorder.borrow_mut().continues(now_us, node);
+                }
                 self.continue_turn(node);
             }
             LoopState::Syncing { until_us } if until_us <= now_us => {
@@ -131,12 +137,19 @@ impl Simulation {
                 self.on_appended(node);
                 self.run_held_actions(node);
             }
+            LoopState::Saving { until_us } if until_us <= now_us => {
+                host.loop_state = LoopState::Polling;
+                self.recorder.borrow_mut().continues(now_us, node);
+                self.on_saved(node);
+                self.continue_turn(node);
+            }
             LoopState::Exchanging { until_us } if until_us <= now_us => {
                 self.on_exchange_timeout(node);
             }
             LoopState::Sleeping { .. }
             | LoopState::Syncing { .. }
             | LoopState::Appending { .. }
+            | LoopState::Saving { .. }
             | LoopState::Exchanging { .. }
             | LoopState::Polling => {}
         }
@@ -181,6 +194,10 @@ impl Simulation {
 
     /// Handles the file events of this poll that are left, then finishes the turn.
     pub(super) fn continue_turn(&mut self, node: NodeNumber) {
+        if self.is_saving(node) {
+            self.wait_for_save(node);
+            return;
+        }
         while let Some(event) = self.hosts[usize::from(node)].polled.pop_front() {
             if self.handle_file_event(node, event) == TurnStatus::Blocked {
                 return;
@@ -202,8 +219,12 @@ impl Simulation {
         if std::mem::take(&mut self.hosts[usize::from(node)].stop_requested) {
             self.handle_input(node, Input::Terminate);
         }
-        self.run_timers(node);
-        self.end_turn(node);
+        if !self.is_saving(node) {
+            self.run_timers(node);
+        }
+        if !self.is_saving(node) {
+            self.end_turn(node);
+        }
     }
 
     fn run_timers(&mut self, node: NodeNumber) {
@@ -227,7 +248,9 @@ impl Simulation {
         let host = &self.hosts[usize::from(node)];
         if !(host.held_actions.is_empty() && actions.iter().all(is_deferred)) {
             self.hold_actions(node, actions);
-            self.run_held_actions(node);
+            if !self.is_saving(node) {
+                self.run_held_actions(node);
+            }
             return;
         }
         // Usually no earlier action waits. Then we need not queue these ones.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 
 use redrill_node::memory::IdMap;
-use redrill_node::{Action, ClientId, FromDisk, Mono, Node, TargetId};
+use redrill_node::{Action, ClientId, FromDisk, Mono, Node, Save, TargetId};
 
 use super::connection_table::{ConnectionHandle, Owner};
 use super::early_votes::LastTurn;
@@ -35,6 +35,8 @@ pub(super) struct Host {
     pub(super) turn_at_us: u64,
     /// Results of disk jobs that the node has not seen yet.
     pub(super) disk_results: VecDeque<FromDisk>,
+    /// The snapshot that the event loop itself writes. The turn continues when it is on disk.
+    pub(super) save: Option<Box<Save>>,
     /// What the process does in the present turn, see [`super::cpu`].
     pub(super) work_ns: u64,
     /// Until when it is busy with the last turn.
@@ -76,6 +78,8 @@ pub(super) enum LoopState {
     Syncing { until_us: u64 },
     /// A write to the append-only file, or its fsync, blocks it at the end of a turn.
     Appending { until_us: u64 },
+    /// The fsync of [`Host::save`] blocks it in the middle of a turn.
+    Saving { until_us: u64 },
     /// `MIGRATE` blocks it in the middle of a turn until the answer comes or the timeout is over.
     Exchanging { until_us: u64 },
 }
@@ -112,6 +116,7 @@ impl Host {
             held_actions: VecDeque::new(),
             turn_at_us: u64::MAX,
             disk_results: VecDeque::new(),
+            save: None,
             work_ns: 0,
             busy_until_us: 0,
             processor: Processor::default(),
@@ -148,6 +153,7 @@ impl Host {
         self.polled.clear();
         self.held_actions.clear();
         self.disk_results.clear();
+        self.save = None;
         self.turn_at_us = u64::MAX;
         self.work_ns = 0;
         self.busy_until_us = 0;
