@@ -104,9 +104,12 @@ impl Lead {
         let has_stopped = stops.filter(|it| it.worst.value > 0.0);
         let aftermaths = || runs.iter().filter_map(|it| it.aftermath.as_ref());
         let is_down = aftermaths().any(|it| it.is_down);
-        let remedy = aftermaths().find_map(|it| it.problems.first());
+        let problems = || aftermaths().flat_map(|it| &it.problems);
+        let remedy = problems().find(|it| !it.remedy.is_empty());
+        let lost_shards = runs.iter().any(|it| !it.lost_shards.is_empty());
         let lost = lost_writes(runs);
         let losses = match (lost.value > 0.0, lost.at_least) {
+            _ if lost_shards => ", and a whole shard was lost",
             (true, _) => ", and acknowledged writes were lost",
             (false, false) => ", and nothing was lost",
             (false, true) => "",
@@ -124,6 +127,9 @@ impl Lead {
                     .to_owned()
             }
             (_, Some(it)) => format!("{}.", it.remedy),
+            _ if is_down || problems().next().is_some() => {
+                "unknown: `redrill run` with the seed tries a repair".to_owned()
+            }
             _ if lost.value > 0.0 => {
                 let causes = runs.iter().flat_map(|it| it.lost_by_cause.keys());
                 let cause = causes.filter(|it| it.starts_with('A')).min();
@@ -138,13 +144,16 @@ impl Lead {
         };
         Self {
             headline,
-            is_alarm: broken.is_some() || is_down,
+            is_alarm: broken.is_some() || is_down || lost_shards,
             writes_stopped: match (stops, has_stopped) {
                 (_, Some(stops)) => stops.words(),
                 (Some(_), None) => "never".to_owned(),
                 (None, None) => "unknown".to_owned(),
             },
-            data_lost: loss_words(lost, runs.len()),
+            data_lost: match lost_shards {
+                true => "all keys of a shard".to_owned(),
+                false => loss_words(lost, runs.len()),
+            },
             to_do,
             basis: format!(
                 "This is a simulation of {nodes}, {}.",

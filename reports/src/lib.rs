@@ -1,5 +1,6 @@
 //! Reports about a redrill run or sweep. Each one is a pure function of the event log.
 
+pub mod advice;
 #[doc(hidden)]
 pub mod calibration;
 #[doc(hidden)]

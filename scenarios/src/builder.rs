@@ -11,7 +11,10 @@ use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind, in_parallel};
 
+use crate::advice::layout::Layout;
+use crate::advice::repair;
 use crate::client::{self, ClientResult, Cluster};
+use crate::culprit::name_known_bugs;
 use crate::drill::node_patterns::ZoneRule;
 use crate::drill::{self, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
 pub(crate) use crate::finished_run::FinishedRun;
@@ -33,6 +36,7 @@ pub struct Drill {
     world: WorldKind,
     world_is_given: bool,
     jobs: usize,
+    tries_repairs: bool,
     /// The clients that the test adds.
     clients: Vec<TestClient>,
 }
@@ -115,8 +119,12 @@ impl Drill {
     /// # Errors
     /// [`InvalidDrill`] with all errors in the text.
     pub fn parse(text: &str) -> Result<Self, InvalidDrill> {
+        Self::parse_with(text, &[])
+    }
+
+    pub(crate) fn parse_with(text: &str, overrides: &[String]) -> Result<Self, InvalidDrill> {
         let file = DrillFile::new("drill.toml", "drill", text.to_owned());
-        Self::read(file, &[])
+        Self::read(file, overrides)
     }
 
     fn read(file: DrillFile, overrides: &[String]) -> Result<Self, InvalidDrill> {
@@ -138,6 +146,7 @@ impl Drill {
             world: WorldKind::Event,
             world_is_given: false,
             jobs: crate::cores(),
+            tries_repairs: true,
             clients: Vec::new(),
         })
     }
@@ -309,13 +318,12 @@ impl Drill {
     }
 
     /// What the cluster survives: a table with each node, host and zone that could fail, as printed by `redrill check`.
-    /// Nodes with the same address share a host; `hosts` are further ones.
+    /// It comes from short runs of the built-in nodes. Nodes with the same address share a host; `hosts` are further ones.
     ///
     /// # Errors
     /// A host without a node.
     pub fn survival(&self, hosts: &[ZoneRule]) -> Result<String, String> {
-        let hosts = drill::outlook::find_hosts(self.scenario(), hosts)?;
-        Ok(drill::outlook::survival(self.scenario(), &hosts))
+        crate::rehearsal::survival(&Layout::of(self, hosts)?, self.jobs)
     }
 
     /// Runs all seeds. If a run fails, its report is written to `redrill/DRILL-SEED/report.html` in cargo's target
@@ -361,12 +369,23 @@ impl Drill {
         stop: &AtomicBool,
         each: impl Fn(&FinishedRun<'_>) + Sync,
     ) -> Result<Outcome, RunDrillError> {
-        let count = self.seeds.end.saturating_sub(self.seeds.start);
-        if count == 0 || RUNS.check(count).is_err() {
-            return Err(RunDrillError::NoSeeds(self.seeds.clone()));
-        }
-        let seeds: Vec<u64> = self.seeds.clone().collect();
-        let runs = self.run_seeds(&seeds, stop, &each)?;
+        let seeds = self.seeds_and_jobs()?.0;
+        let count = seeds.len();
+        let mut runs = self.run_seeds(&seeds, count == 1, stop, &each)?;
+        // A repair takes several runs, so only the worst of many seeds gets one.
+        let problems = |run: &RunSummary| {
+            let aftermath = run.measures.as_ref()?.aftermath.as_ref()?;
+            Some((
+                aftermath.is_down,
+                !aftermath.problems.is_empty(),
+                !aftermath.at_end.is_empty(),
+            ))
+        };
+        let worst = runs.iter_mut().rev().max_by_key(|it| problems(it));
+        worst
+            .filter(|_| count > 1 && !stop.load(Ordering::Relaxed))
+            .into_iter()
+            .for_each(|it| self.add_repair(it));
         let (world, invocation) = (self.used_world().name(), self.invocation());
         Ok(Outcome::new(self.scenario(), world, &invocation, runs))
     }
@@ -382,7 +401,7 @@ impl Drill {
         seeds: &[u64],
         each: impl Fn(&FinishedRun<'_>) + Sync,
     ) -> Result<Vec<RunSummary>, RunDrillError> {
-        self.run_seeds(seeds, &AtomicBool::new(false), &each)
+        self.run_seeds(seeds, true, &AtomicBool::new(false), &each)
     }
 
     /// Not generic, so that the simulation is compiled here and not in the user's crate, which may have no
@@ -390,6 +409,7 @@ impl Drill {
     fn run_seeds(
         &self,
         seeds: &[u64],
+        repairs: bool,
         stop: &AtomicBool,
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
     ) -> Result<Vec<RunSummary>, RunDrillError> {
@@ -405,10 +425,18 @@ impl Drill {
                 let run = redrill_sim::run_programs(scenario, seed, self.used_world(), &programs);
                 // Only the event world repeats a run in almost no time.
                 let in_detail = seeds.len() == 1 && self.used_world() == WorldKind::Event;
+                let explain = |summary: &mut RunSummary| {
+                    if in_detail {
+                        name_known_bugs(scenario, summary);
+                    }
+                    if repairs {
+                        self.add_repair(summary);
+                    }
+                };
                 judge(
                     scenario,
                     seed,
-                    in_detail,
+                    &explain,
                     run,
                     &invocation.repeat(seed),
                     &each,
@@ -421,6 +449,18 @@ impl Drill {
         })?;
         let finished = judged.into_iter().flatten();
         Ok(finished.collect::<Result<_, RunError>>()?)
+    }
+
+    fn add_repair(&self, summary: &mut RunSummary) {
+        if self.tries_repairs {
+            repair::add_to(summary, &|| Layout::of(self, &[]).ok(), self.scenario());
+        }
+    }
+
+    /// For runs whose dead ends nobody reads about.
+    pub(crate) const fn without_repairs(mut self) -> Self {
+        self.tries_repairs = false;
+        self
     }
 
     const fn used_world(&self) -> WorldKind {
@@ -476,8 +516,12 @@ impl Drill {
         Ok(())
     }
 
-    pub(crate) const fn first_seed(&self) -> u64 {
-        self.seeds.start
+    pub(crate) fn seeds_and_jobs(&self) -> Result<(Vec<u64>, usize), RunDrillError> {
+        let count = self.seeds.end.saturating_sub(self.seeds.start);
+        if count == 0 || RUNS.check(count).is_err() {
+            return Err(RunDrillError::NoSeeds(self.seeds.clone()));
+        }
+        Ok((self.seeds.clone().collect(), self.threads()?))
     }
 
     /// The path of the drill file as given.

@@ -57,9 +57,12 @@ impl Finding {
         stop: &AtomicBool,
     ) -> Result<Share, RunDrillError> {
         let shown = AtomicU64::new(0);
-        let outcome = drill.seeds(seeds).run_until(stop, |run| {
-            shown.fetch_add(self.is_shown_by(run).into(), Ordering::Relaxed);
-        })?;
+        let outcome = drill
+            .without_repairs()
+            .seeds(seeds)
+            .run_until(stop, |run| {
+                shown.fetch_add(self.is_shown_by(run).into(), Ordering::Relaxed);
+            })?;
         let runs = outcome.summary.runs.iter();
         Ok(Share {
             shown: shown.into_inner(),

@@ -8,7 +8,6 @@ use redrill_sim::scenario::{Expected, Scenario};
 use redrill_sim::trace::{Event, Phase, Trace};
 use redrill_sim::{Run, RunError, TraceHash};
 
-use crate::culprit::name_known_bugs;
 use crate::drill::assumed::decisive;
 use crate::{FinishedRun, Outcome};
 
@@ -16,11 +15,11 @@ use crate::{FinishedRun, Outcome};
 type Each<'a> = &'a (dyn Fn(&FinishedRun<'_>) + Sync);
 
 /// Checks and measures a run, and passes the result to `each`. Returns an error if no seed of this
-/// scenario can be run. `in_detail`: runs it again to find known bugs.
+/// scenario can be run. `explain` can add what other runs show.
 pub(crate) fn judge(
     scenario: &Scenario,
     seed: u64,
-    in_detail: bool,
+    explain: &dyn Fn(&mut RunSummary),
     run: Result<Run, RunError>,
     command: &str,
     each: Each<'_>,
@@ -32,11 +31,7 @@ pub(crate) fn judge(
                 &run.trace,
                 run.trace_hash,
                 Some(&expected),
-                &|summary| {
-                    if in_detail {
-                        name_known_bugs(scenario, summary);
-                    }
-                },
+                explain,
                 command,
                 each,
             ))

@@ -34,6 +34,7 @@
 //! the [`LIBRARY`] need no file: [`Drill::from_library("kill-master")`](Drill::from_library). If a run fails, the
 //! panic of [`Outcome::assert_valid`] contains the reason and the command that reproduces it.
 
+mod advice;
 mod bench_drill;
 mod builder;
 #[doc(hidden)]

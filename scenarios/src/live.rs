@@ -8,7 +8,7 @@ use redrill_reports::summary::command_line;
 use redrill_sim::live::{Conductor, Moment, Order, live_world, run_live, time_to_form_us};
 use redrill_sim::program::Program;
 use redrill_sim::scenario::login::Login;
-use redrill_sim::scenario::{Per, Scenario, Step};
+use redrill_sim::scenario::{Per, Scenario, Step, Trigger};
 use toml::{Table, Value};
 
 use crate::builder::{FinishedRun, RunDrillError};
@@ -30,6 +30,8 @@ pub struct LiveDrill {
     scenario: Scenario,
     /// The steps of the drill, which are in the scenario only if they run by themselves.
     script: Vec<LiveStep>,
+    /// The steps of the scenario.
+    planned: Vec<LiveStep>,
     keys: Table,
 }
 
@@ -64,19 +66,28 @@ impl LiveDrill {
             .and_then(Value::as_array)
             .into_iter()
             .flatten();
-        let script = scenario
-            .steps
-            .iter()
+        // The steps for the states of nodes come last, and have no keys.
+        let written = written
+            .filter_map(Value::as_table)
             .cloned()
-            .zip(written.filter_map(Value::as_table).cloned());
-        let script = script.map(|(step, keys)| LiveStep { step, keys }).collect();
+            .chain(std::iter::repeat_with(Table::new));
+        let steps = scenario.steps.iter().cloned().zip(written);
+        let mut planned = Vec::from_iter(steps.map(|(step, keys)| LiveStep { step, keys }));
+        let is_before = |step: &Step| step.trigger == Trigger::Before;
+        let script = planned
+            .iter()
+            .filter(|it| !is_before(&it.step))
+            .cloned()
+            .collect();
         if manual {
-            scenario.steps.clear();
+            scenario.steps.retain(is_before);
+            planned.retain(|it| is_before(&it.step));
         }
         Self {
             drill,
             scenario,
             script,
+            planned,
             keys,
         }
     }
@@ -120,6 +131,12 @@ impl LiveDrill {
         &self.script
     }
 
+    /// The steps that run by themselves, by their numbers in the event log.
+    #[must_use]
+    pub fn planned(&self) -> &[LiveStep] {
+        &self.planned
+    }
+
     /// Reads one more step, written as the content of a `[[step]]` table. Without a time it runs at once. A stall
     /// without `for` lasts until it is ended.
     ///
@@ -137,7 +154,8 @@ impl LiveDrill {
         });
         let with_step = format!("{before}\n[[step]]\n{at_once}\n{text}\n");
         let file = DrillFile::new("step", "step", with_step);
-        let steps = self.drill.servers.parse(&file, &[])?.scenario.steps;
+        let mut steps = self.drill.servers.parse(&file, &[])?.scenario.steps;
+        steps.retain(|it| it.trigger != Trigger::Before);
         match steps.get(self.script.len()..) {
             Some([step]) => Ok(LiveStep {
                 step: step.clone(),
@@ -213,7 +231,7 @@ impl LiveDrill {
         ]
         .map(str::to_owned);
         let command = command_line(&[&command, self.drill.servers.arguments()].concat());
-        let summary = judge(&scenario, seed, false, run, &command, each)?;
+        let summary = judge(&scenario, seed, &|_| (), run, &command, each)?;
         let world = live_world(&scenario).name();
         let mut outcome = Outcome::new(&scenario, world, &self.drill.invocation(), vec![summary]);
         for failure in &mut outcome.summary.failures {

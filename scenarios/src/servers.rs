@@ -99,6 +99,16 @@ impl RealServers {
         Ok(self)
     }
 
+    pub(crate) fn without_clients(&self) -> Self {
+        let kept = self.arguments.chunks(2).filter(|it| it[0] != "--client");
+        let (clients, arguments) = (Vec::new(), kept.flatten().cloned().collect());
+        Self {
+            clients,
+            arguments,
+            ..self.clone()
+        }
+    }
+
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.arguments.is_empty()

@@ -59,6 +59,11 @@ impl NewDrill {
         self
     }
 
+    pub(crate) fn with_keys(mut self, keys: &Table) -> Self {
+        self.table.extend(keys.clone());
+        self
+    }
+
     /// Adds a step.
     #[must_use]
     pub fn step(mut self, step: NewStep) -> Self {

@@ -6,7 +6,7 @@ use std::path::Path;
 use rayon::prelude::*;
 use redrill::sim::WorldKind;
 use redrill::sim::checkers::Verdict;
-use redrill::sim::fault::syntax::Lasts;
+use redrill::sim::fault::syntax::{Lasts, Syntax};
 use redrill::sim::fault::{FAULTS, FaultKind};
 use redrill::sim::trace::{Event, FaultEvent};
 use redrill::{Drill, hunt};
@@ -178,7 +178,8 @@ fn faults_in(drill: &Drill, world: WorldKind) -> Vec<(FaultKind, Vec<u16>)> {
 
 #[test]
 fn the_weather_can_begin_every_fault_that_a_step_can() {
-    for syntax in FAULTS.iter().map(|fault| &fault.syntax) {
+    let is_fault = |it: &&Syntax| !["poll", "wait", "preload"].contains(&it.name());
+    for syntax in FAULTS.iter().map(|fault| &fault.syntax).filter(is_fault) {
         let lasts = if syntax.lasts == Lasts::Never {
             ""
         } else {

@@ -19,6 +19,7 @@ mod language;
 mod late_data;
 mod library;
 mod limits;
+mod operators;
 mod other_clusters;
 mod released;
 mod replay;

@@ -3,6 +3,7 @@
 //! Texts and tables are plain HTML. A small script draws an interactive timeline from JSON that is
 //! embedded in the file. Without JavaScript, a static picture of the timeline is shown.
 
+mod advice;
 mod data;
 mod histogram;
 mod incident;
@@ -86,6 +87,7 @@ pub fn report(run: &RunReport<'_>) -> String {
                 (sections::head(&model, run))
                 main {
                     (lead::lead(&lead_of(run)))
+                    (advice::repair(run.measures.aftermath.as_ref().and_then(|it| it.repair.as_ref())))
                     (timeline_section(&model))
                     (sections::verdicts(&model, run))
                     (sections::rules(&model, run))

@@ -130,6 +130,7 @@ fn verdicts(summary: &Summary) -> Markup {
     let measures = || summary.measures().into_iter();
     let unresolved = measures().filter(|run| run.unresolved_outages().next().is_some());
     html! {
+        (super::advice::repair(summary.repair()))
         h2 { "What happened" }
         @if !summary.explanations.is_empty() {
             section.explanations aria-label="What happened" {

@@ -10,6 +10,7 @@ use redrill_sim::trace::{Event, Header, NodeNumber, Record};
 use serde::{Deserialize, Serialize};
 
 use super::takeovers::{MasterLink, TakeoverLog};
+use crate::advice::Advice;
 use crate::text::counted;
 
 /// The state in which a drill left the cluster.
@@ -22,6 +23,9 @@ pub struct Aftermath {
     /// What would have ended an outage that lasted until the drill undid all faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub at_end: Vec<Problem>,
+    /// The commands that helped when the run was repeated with them. `None` if none did, or if nobody has tried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repair: Option<Advice>,
 }
 
 /// A problem that does not go away by itself.
@@ -29,8 +33,16 @@ pub struct Aftermath {
 pub struct Problem {
     /// A sentence without its full stop.
     pub problem: String,
-    /// What an operator must do, as a sentence without its full stop.
+    /// What an operator must do, as a sentence without its full stop: the title of [`Aftermath::repair`], or something
+    /// that redrill cannot try. Otherwise it is empty.
     pub remedy: String,
+}
+
+impl Problem {
+    const fn new(problem: String) -> Self {
+        let remedy = String::new();
+        Self { problem, remedy }
+    }
 }
 
 impl From<DeadEnd> for Problem {
@@ -99,6 +111,7 @@ impl<'t> States<'t> {
             is_down,
             problems: left,
             at_end: problems(first),
+            repair: None,
         })
     }
 }
@@ -147,24 +160,25 @@ impl Shards<'_> {
         }
         let name = self.name(master);
         let Some((replica, _)) = self.replicas_of(node).next() else {
-            return Some(Problem {
-                problem: format!("{name} has no replica, so its data are lost if it fails"),
-                remedy: format!("Send CLUSTER REPLICATE with the id of {name} to a free node"),
-            });
+            return Some(Problem::new(format!(
+                "{name} has no replica, so its data are lost if it fails"
+            )));
         };
         let copies = self.log.unfinished_copies(replica);
         let replica_name = self.name(replica);
         let (why, remedy) = if self.log.refused_snapshot(replica) {
             let why = format!("{replica_name} cannot read its snapshot, which has a newer format");
-            (why, format!("Upgrade {replica_name}"))
+            (
+                why,
+                format!("Upgrade {replica_name} (redrill has not tried that)"),
+            )
         } else if copies > 1 {
             let why =
                 format!("{replica_name} began to copy its data {copies} times and never finished");
-            let remedy = "Raise client-output-buffer-limit replica and repl-backlog-size, or reduce the load";
-            (why, remedy.to_owned())
+            (why, String::new())
         } else {
             let why = format!("{replica_name} has not copied its data yet");
-            (why, format!("Wait, or look into the log of {replica_name}"))
+            (why, String::new())
         };
         Some(Problem {
             problem: format!(
@@ -184,11 +198,8 @@ impl Shards<'_> {
         let alone: Vec<String> = (self.state.running().filter(is_alone))
             .map(|(number, _)| self.name(number))
             .collect();
-        (!alone.is_empty()).then(|| Problem {
-            problem: format!("No other node knows {}", alone.join(", ")),
-            remedy: "Send CLUSTER MEET to it, and then CLUSTER REPLICATE with the id of a master"
-                .into(),
-        })
+        (!alone.is_empty())
+            .then(|| Problem::new(format!("No other node knows {}", alone.join(", "))))
     }
 
     /// Replica migration moves a replica to a master without one, and never back.
@@ -211,17 +222,11 @@ impl Shards<'_> {
             if replica.replica_of == Some(master.id) && left + 1 < there {
                 let name = self.name(moved.replica);
                 let (from, to) = (self.name(from), self.name(to));
-                found.push(Problem {
-                    problem: format!(
+                found.push(Problem::new(format!(
                         "{name} moved from {from} to {to}, which had no replica, and stays there: {from} has {}, and \
                          {to} has {there}",
                         counted(left as u64, "replica")
-                    ),
-                    remedy: format!(
-                        "Send CLUSTER REPLICATE with the id of {from} to {name}. cluster-allow-replica-migration no, or \
-                         a higher cluster-migration-barrier, prevents it"
-                    ),
-                });
+                    )));
             }
         }
         found

@@ -16,6 +16,7 @@ mod late_programs;
 mod lower_bounds;
 mod mistakes;
 mod node_outages;
+mod old_data;
 mod outages;
 mod side_effects;
 mod stories;
@@ -43,6 +44,8 @@ pub use mistakes::Mistakes;
 pub use outages::{OutageReason, ShardOutage};
 pub use side_effects::SideEffect;
 pub use unanswered::Unanswered;
+#[doc(hidden)]
+pub use unprotected::longest_without_replica_ms;
 
 use aftermath::States;
 use availability::Availability;
@@ -109,6 +112,10 @@ pub struct Measures {
     /// The same by cause and reason, with the names of the nodes. Most frequent first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub losses: Vec<LossGroup>,
+    /// The shards that have lost their data from before the run, by their masters at the start. Only a drill with a
+    /// `preload` step can show that.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost_shards: Vec<String>,
     pub operations: Operations,
     /// Bytes per second that a node sent on the cluster bus under load, averaged over the nodes.
     /// `None` if the world does not count them.
@@ -267,6 +274,7 @@ impl Measures {
                 .map(|(cause, number)| (cause.code().to_owned(), number as u64))
                 .collect(),
             losses: findings.ledger.groups(),
+            lost_shards: old_data::lost_shards(trace),
             operations: operations.sum(),
             steps,
             lower_bounds: lower_bounds::of(trace, findings),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
-use redrill_sim::trace::{Event, Evidence, NodeNumber, Phase, Record};
+use redrill_sim::trace::{Event, Evidence, NodeNumber, Phase, Record, Trace};
 
 use super::stories::list;
 use super::{MOMENT_US, RunTimes, SideEffect, ms};
@@ -65,6 +65,33 @@ impl Unprotected {
             },
         ))
     }
+}
+
+/// The longest time in which a master was without a replica in sync because of what happened in the drill.
+#[must_use]
+pub fn longest_without_replica_ms(trace: &Trace) -> f64 {
+    let mut model = ClusterModel::new(&trace.header);
+    // By master, since when. `None`: it has had none since the start.
+    let (mut open, mut longest_us) = (BTreeMap::<NodeNumber, Option<u64>>::new(), 0);
+    for record in trace.records.iter().filter(|it| it.event.data().is_none()) {
+        model.apply(record);
+        let is_last = record.event.begins(Phase::Heal);
+        if is_last
+            || model.phase() == Some(Phase::Disturb) && changes_replicas(&model, &record.event)
+        {
+            let ages_us = open
+                .values()
+                .flatten()
+                .map(|since_us| record.at_us - since_us);
+            longest_us = ages_us.fold(longest_us, u64::max);
+            let now = (!record.event.begins(Phase::Disturb)).then_some(record.at_us);
+            let masters = without_replica(&model).into_iter();
+            open = masters
+                .map(|it| (it, open.get(&it).copied().unwrap_or(now)))
+                .collect();
+        }
+    }
+    ms(longest_us)
 }
 
 fn changes_replicas(model: &ClusterModel<'_>, event: &Event) -> bool {

@@ -106,6 +106,7 @@ fn lines(run: &Measures) -> impl Iterator<Item = Line> {
             lines.push((badness(outage), outage.explanation.clone()));
         }
     }
+    lines.extend(run.lost_shards_text().map(|text| (DOWN, text)));
     if let Some(aftermath) = &run.aftermath {
         let is_open = run.outages.iter().any(|it| it.is_open);
         let sentences = left(aftermath, is_open);
@@ -133,7 +134,11 @@ fn lines(run: &Measures) -> impl Iterator<Item = Line> {
 
 /// What an operator has to repair.
 fn left(aftermath: &Aftermath, is_open: bool) -> impl Iterator<Item = String> {
-    let sentence = |it: &Problem| format!("{}. {}.", it.problem, it.remedy);
+    // A repair has a section of its own.
+    let sentence = |it: &Problem| match it.remedy.is_empty() || aftermath.repair.is_some() {
+        true => format!("{}.", it.problem),
+        false => format!("{}. {}.", it.problem, it.remedy),
+    };
     let mut sentences: Vec<String> = aftermath.problems.iter().map(sentence).collect();
     if aftermath.is_down {
         let first = sentences.first().cloned().unwrap_or_default();

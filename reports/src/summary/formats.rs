@@ -77,6 +77,9 @@ impl Summary {
         for explanation in &self.explanations {
             paragraph(markdown(explanation));
         }
+        if let Some(repair) = self.repair() {
+            paragraph(repair.markdown().trim_end().to_owned());
+        }
         let rows: Vec<String> = SHOWN
             .iter()
             .filter_map(|measure| self.row(*measure))

@@ -348,6 +348,16 @@ fn broken_rules(header: &Header, findings: &Findings) -> Vec<BrokenRule> {
 }
 
 impl Summary {
+    /// The repair of the first run that has one.
+    #[must_use]
+    pub fn repair(&self) -> Option<&crate::advice::Advice> {
+        let mut runs = self
+            .runs
+            .iter()
+            .filter_map(|it| it.measures.as_ref()?.aftermath.as_ref());
+        runs.find_map(|it| it.repair.as_ref())
+    }
+
     /// Summarizes the runs of a drill. They must be in the order of their seeds.
     #[must_use]
     pub fn new(

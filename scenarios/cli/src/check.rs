@@ -30,7 +30,11 @@ pub(crate) fn check(arguments: &CheckArguments) -> Exit {
                     exit = Exit::InvalidDrill;
                     continue;
                 }
-                let survival = match drill.survival(&arguments.host) {
+                // Its runs take time, so a quiet check only has them to check `--host`.
+                let survival = match (!arguments.quiet || !arguments.host.is_empty())
+                    .then(|| drill.survival(&arguments.host))
+                    .transpose()
+                {
                     Ok(survival) => survival,
                     Err(error) => {
                         output::error(&error);
@@ -38,7 +42,7 @@ pub(crate) fn check(arguments: &CheckArguments) -> Exit {
                         continue;
                     }
                 };
-                if !arguments.quiet {
+                if let Some(survival) = survival.filter(|_| !arguments.quiet) {
                     let gap = if index > 0 { "\n" } else { "" };
                     output::result(&format!("{gap}{}{survival}", drill.describe()));
                 }

@@ -2,11 +2,30 @@
 
 use std::path::Path;
 
+use redrill::reports::rehearsal::{self, Rehearsal};
 use redrill::reports::sweep::compare::{Comparison, Results, render};
 
 use super::{CompareArguments, Exit, Format, output, saved};
 
 pub(crate) fn compare(arguments: &CompareArguments) -> Exit {
+    match [&arguments.first, &arguments.second].map(|it| rehearsal(it)) {
+        [None, None] => {}
+        [Some(Ok(first)), Some(Ok(second))] => {
+            let comparison = rehearsal::compare::Comparison::of(&first, &second);
+            return output::print_as(arguments.format, &comparison, || comparison.text());
+        }
+        both => {
+            let error = both.into_iter().flatten().find_map(Result::err);
+            output::error(error.as_deref().unwrap_or(
+                "only one of the two is a rehearsal, and it can be compared only with another one",
+            ));
+            return if error.is_some() {
+                Exit::InvalidDrill
+            } else {
+                Exit::Usage
+            };
+        }
+    }
     let (first, second) = match (read(&arguments.first), read(&arguments.second)) {
         (Ok(first), Ok(second)) => (first, second),
         (first, second) => {
@@ -24,6 +43,22 @@ pub(crate) fn compare(arguments: &CompareArguments) -> Exit {
         }
     };
     output::print_result(printed(arguments.format, &comparison), Exit::Usage)
+}
+
+/// `None` if the path is not that of a rehearsal.
+fn rehearsal(path: &Path) -> Option<Result<Rehearsal, String>> {
+    /// Only the JSON of a rehearsal has both.
+    #[derive(serde::Deserialize)]
+    struct Marks {
+        #[serde(rename = "cluster")]
+        _cluster: String,
+        #[serde(rename = "failures")]
+        _failures: serde::de::IgnoredAny,
+    }
+    let path = saved::find(path, &["rehearsal.json"]).ok()?;
+    let text = saved::text(&path).ok()?;
+    serde_json::from_str::<Marks>(&text).ok()?;
+    Some(Rehearsal::read(&text).map_err(|error| format!("cannot read {}: {error}", path.display())))
 }
 
 fn read(path: &Path) -> Result<Results, String> {

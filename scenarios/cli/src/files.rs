@@ -47,7 +47,12 @@ pub(crate) fn checked(read: Result<Drill, redrill::InvalidDrill>) -> Result<Dril
 /// Warns if nothing can fail in a drill: it probably lacks its steps.
 pub(crate) fn warn_without_fault(drill: &Drill) {
     let scenario = drill.scenario();
-    if scenario.steps.is_empty() && scenario.weather.is_calm() {
+    if scenario
+        .steps
+        .iter()
+        .all(|it| it.trigger == redrill::sim::scenario::Trigger::Before)
+        && scenario.weather.is_calm()
+    {
         output::message(
             "warning: nothing fails in this drill, because it has no [[step]] and no [weather].\n\
              Add a step such as at = \"10s\", crash = \"m1\", or see `redrill drills`",

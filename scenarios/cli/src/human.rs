@@ -86,6 +86,10 @@ impl Page {
         for explanation in &summary.explanations {
             self.line(&wrapped(explanation, TERMINAL_WIDTH));
         }
+        if let Some(repair) = summary.repair() {
+            self.title("Repair");
+            self.text.push_str(&repair.text(""));
+        }
     }
 
     fn one_run(&mut self, summary: &Summary, run: &RunSummary) {

@@ -338,7 +338,7 @@ pub(crate) struct MuseumArguments {
     jobs: Option<NonZeroUsize>,
 }
 
-/// Compare two results: two sweep.json files, or two outputs of run --format json.
+/// Compare two results: two sweeps, two rehearsals, or two outputs of run --format json.
 ///
 /// Runs of the same drill are compared in pairs with the same configuration and seed, because they
 /// met the same faults. All others are compared without pairs. The output says which method was

@@ -1,26 +1,32 @@
-//! `redrill rehearse`: runs the usual failures on a cluster.
+//! `redrill rehearse`: runs the usual failures on a cluster, and makes a plan.
 
 use std::num::{NonZeroU64, NonZeroUsize};
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::path::PathBuf;
+use std::time::SystemTime;
 
-use indicatif::ProgressBar;
+use indicatif::{ProgressBar, ProgressStyle};
+use redrill::Drill;
 use redrill::import::ZoneRule;
-use redrill::rehearsal::{Failure, Plan};
+use redrill::rehearsal::{Finished, Options, date_text, is_about_cluster, parse_limits};
 use redrill::reports::html::rehearsal_report;
-use redrill::reports::rehearsal::{Rehearsal, Rehearsed, SCHEMA_VERSION};
+use redrill::reports::rehearsal::Rehearsal;
+use redrill::reports::rehearsal::limits::Limit;
 use redrill::reports::summary::command_line;
-use redrill::{Drill, RealServers};
+use redrill::sim::scenario::passwords::shown_override;
 
 use super::import::{self, SourceArguments};
 use super::servers::ServerArguments;
-use super::{Exit, Format, files, output};
+use super::{Exit, Format, files, interrupt, output};
 
-/// Run the usual failures on a model of your cluster, and say what to fix first.
+const IMPORTED: &str = "cluster.toml";
+const SCRIPT: &str = "plan.sh";
+
+/// Run the usual failures on a model of your cluster, and get a plan that has been tried.
 ///
 /// It simulates the loss of each kind of node, of hosts and zones, a stall, a partition, a restart in place and a rolling
-/// restart. A running cluster is only asked for its nodes and settings, as by `redrill import`. The source can also be a
-/// drill whose name ends in .toml.
+/// restart. Then it applies changes under load, runs the failures again, and prints the commands of those that help. A
+/// running cluster is only asked for its nodes and settings, as by `redrill import`. The source can also be a drill whose
+/// name ends in .toml.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RehearseArguments {
     #[command(flatten)]
@@ -30,38 +36,67 @@ pub(crate) struct RehearseArguments {
     host: Vec<ZoneRule>,
     #[command(flatten)]
     servers: ServerArguments,
+    /// What if the cluster were different, for example config.cluster-node-timeout=5000.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// Limits for all failures of the cluster as it is, such as 'outage < 30s, loss <= 1s'. The exit code is 100 if one
+    /// is missed.
+    #[arg(long, value_name = "LIMITS", value_parser = |text: &str| parse_limits(text).map(Limits))]
+    require: Vec<Limits>,
+    /// Only run the failures, and look for no plan.
+    #[arg(long)]
+    no_plan: bool,
     /// The number of runs of each failure. By default 20, and fewer for large clusters and real servers.
     #[arg(long, value_name = "N")]
     seeds: Option<NonZeroU64>,
-    /// The folder for the page, the imported cluster and the drills.
+    /// The folder for the page, the plan, the imported cluster and the drills.
     #[arg(long, default_value = "redrill-out/rehearsal", value_name = "DIR")]
     out: PathBuf,
-    /// The format of the results on standard output. ndjson prints the same object as json, on one line.
-    #[arg(long, value_enum, default_value_t = Format::Human)]
-    format: Format,
+    /// The format of the results on standard output.
+    #[arg(long, value_enum, default_value_t = RehearsalFormat::Human)]
+    format: RehearsalFormat,
     /// Number of threads; one per core by default. The results do not depend on it.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 }
 
+#[derive(Clone, Debug)]
+struct Limits(Vec<Limit>);
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum RehearsalFormat {
+    /// Text for the terminal.
+    Human,
+    /// One JSON object.
+    Json,
+    /// The same object in one line.
+    Ndjson,
+    /// Metrics for the textfile collector of Prometheus.
+    Prometheus,
+}
+
 pub(crate) fn rehearse(arguments: &RehearseArguments) -> Exit {
     let _lock = files::lock_folder(&arguments.out);
-    let rehearsal = match run_all(arguments) {
-        Ok(rehearsal) => rehearsal,
+    let Finished {
+        mut rehearsal,
+        files,
+    } = match run(arguments) {
+        Ok(finished) => finished,
         Err(exit) => return exit,
     };
-    let page = arguments.out.join("report.html");
-    let words = std::env::args_os()
-        .skip(1)
-        .map(|it| arguments.source.without_password(&it));
-    let command = command_line(&Vec::from_iter(
-        std::iter::once("redrill".to_owned()).chain(words),
-    ));
-    if let Err(error) = files::write_text(&page, &rehearsal_report(&rehearsal, &command)) {
-        return failed(&error);
+    rehearsal.what_if = arguments.set.iter().map(|it| shown_override(it)).collect();
+    let limits = arguments.require.iter().flat_map(|it| it.0.iter().cloned());
+    rehearsal.limits = limits.map(|it| it.judge(&rehearsal)).collect();
+    let now_s = SystemTime::UNIX_EPOCH
+        .elapsed()
+        .map_or(0, |it| it.as_secs());
+    let written = write(arguments, &rehearsal, &files, now_s)
+        .map_or_else(|error| failed(&error), |()| Exit::Pass);
+    let printed = print(arguments, &rehearsal, now_s);
+    if rehearsal.is_interrupted {
+        output::message("interrupted: these are the results so far");
     }
-    let text = || format!("{}\nreport   {}\n", rehearsal.text(), page.display());
-    output::print_as(arguments.format, &rehearsal, text).max(Exit::of(rehearsal.outcome()))
+    written.max(printed).max(Exit::of(rehearsal.outcome()))
 }
 
 fn failed(error: &str) -> Exit {
@@ -69,106 +104,94 @@ fn failed(error: &str) -> Exit {
     Exit::Usage
 }
 
-fn run_all(arguments: &RehearseArguments) -> Result<Rehearsal, Exit> {
-    let servers = arguments.servers.find()?;
-    let (file, from_folder) = cluster_file(arguments)?;
-    let cluster = Drill::from_file_on(&file, &[], servers.clone()).map_err(|bad| {
+fn run(arguments: &RehearseArguments) -> Result<Finished, Exit> {
+    if let Some(other) = arguments.set.iter().find(|it| !is_about_cluster(it)) {
+        let other = shown_override(other);
+        return Err(failed(&format!(
+            "--set {other}: a rehearsal has its own steps and clients. Set config, engine, data, network, disk or cluster"
+        )));
+    }
+    let (servers, source) = (arguments.servers.find()?, arguments.source.drill()?);
+    let file = source.map_or_else(|| arguments.out.join(IMPORTED), PathBuf::from);
+    if source.is_none() {
+        let text = import::drill_text(&arguments.source, "imported", false)?;
+        files::write_text(&file, &text).map_err(|error| failed(&error))?;
+    }
+    let cluster = Drill::from_file_on(&file, &arguments.set, servers).map_err(|bad| {
         output::invalid_drill(&bad);
         Exit::InvalidDrill
     })?;
-    let plan = Plan::new(&cluster, &arguments.host).map_err(|error| failed(&error))?;
-    let seeds = |it: &Failure| {
-        arguments
-            .seeds
-            .map_or_else(|| plan.seeds(it, !servers.is_empty()), u64::from)
+    let style = ProgressStyle::with_template("{spinner} {pos} runs, {elapsed}  {msg}");
+    let bar = ProgressBar::no_length()
+        .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
+    let options = Options {
+        hosts: &arguments.host,
+        seeds: arguments.seeds.map(u64::from),
+        jobs: super::threads(arguments.jobs),
+        makes_plan: !arguments.no_plan,
+        folder: &arguments.out,
+        cluster_file: (source.is_none() && arguments.set.is_empty()).then_some(IMPORTED),
+        stop: &interrupt::flag(),
+        progress: &|what| {
+            bar.set_message(what.to_owned());
+            bar.inc(1);
+        },
     };
-    let all = plan.failures.iter().map(seeds).fold(0, u64::saturating_add);
-    let progress = super::run::progress(all, false);
-    let mut rehearsal = Rehearsal {
-        schema_version: SCHEMA_VERSION,
-        cluster: plan.cluster(),
-        assumed: Vec::new(),
-        failures: Vec::new(),
-    };
-    let done = (1..).zip(&plan.failures).try_for_each(|(number, failure)| {
-        progress.set_message(failure.name.clone());
-        let name = format!("{number}-{}", redrill::file_name(&failure.name));
-        let drill = read(
-            arguments,
-            &name,
-            &plan.drill(failure, &from_folder),
-            &servers,
-        )?;
-        let drill = drill.seeds(0..seeds(failure));
-        let (result, assumed) = run(&plan, failure, &drill, (&arguments.out, &name), &progress)?;
-        rehearsal.failures.push(result);
-        for sentence in assumed {
-            if !rehearsal.assumed.contains(&sentence) {
-                rehearsal.assumed.push(sentence);
-            }
-        }
-        Ok(())
-    });
-    progress.finish_and_clear();
-    done.map(|()| rehearsal)
-        .map_err(|error: String| failed(&error))
+    let finished = redrill::rehearsal::rehearse(&cluster, &options);
+    bar.finish_and_clear();
+    finished.map_err(|error| failed(&error))
 }
 
-/// The drill with the cluster, and its path for the drills in the folder.
-fn cluster_file(arguments: &RehearseArguments) -> Result<(PathBuf, PathBuf), Exit> {
-    const IMPORTED: &str = "cluster.toml";
-    if let Some(drill) = arguments.source.drill()? {
-        let absolute = std::path::absolute(drill).map_err(|error| failed(&error.to_string()))?;
-        return Ok((drill.to_owned(), absolute));
-    }
-    let file = arguments.out.join(IMPORTED);
-    let text = import::drill_text(&arguments.source, "imported")?;
-    files::write_text(&file, &text).map_err(|error| failed(&error))?;
-    Ok((file, IMPORTED.into()))
-}
-
-/// Writes a drill into the folder, so that the commands on the page repeat it.
-fn read(
+fn write(
     arguments: &RehearseArguments,
-    name: &str,
-    text: &str,
-    servers: &RealServers,
-) -> Result<Drill, String> {
-    let path = arguments.out.join(format!("{name}.toml"));
-    files::write_text(&path, text)?;
-    let drill = Drill::from_file_on(&path, &[], servers.clone()).map_err(|bad| bad.to_string())?;
-    Ok(drill.jobs(super::threads(arguments.jobs)))
+    rehearsal: &Rehearsal,
+    drills: &[(String, String)],
+    now_s: u64,
+) -> Result<(), String> {
+    let words = std::env::args_os()
+        .skip(1)
+        .map(|it| arguments.source.without_password(&it));
+    let command = command_line(&Vec::from_iter(
+        std::iter::once("redrill".to_owned()).chain(words),
+    ));
+    let write = |name: &str, text: &str| files::write_text(&arguments.out.join(name), text);
+    // Nobody must take the plan of an earlier rehearsal for this one's.
+    match rehearsal.script() {
+        Some(script) => write(SCRIPT, &script)?,
+        None => drop(std::fs::remove_file(arguments.out.join(SCRIPT))),
+    }
+    drills
+        .iter()
+        .try_for_each(|(name, text)| write(name, text))?;
+    write(
+        "rehearsal.json",
+        &(serde_json::to_string_pretty(rehearsal).map_err(|it| it.to_string())? + "\n"),
+    )?;
+    write(
+        "report.html",
+        &rehearsal_report(rehearsal, &command, &date_text(now_s)),
+    )
 }
 
-/// Also writes the report of the worst seed. Returns what the runs had to assume too.
-fn run(
-    plan: &Plan,
-    failure: &Failure,
-    drill: &Drill,
-    (folder, name): (&Path, &str),
-    progress: &ProgressBar,
-) -> Result<(Rehearsed, Vec<String>), String> {
-    let summary = drill
-        .run_with(|_| progress.inc(1))
-        .map_err(|error| error.to_string())?
-        .summary;
-    let page = OnceLock::new();
-    let worst = Vec::from_iter(summary.worst_seed());
-    let again = drill.run_again(&worst, |run| {
-        page.get_or_init(|| run.report());
-    });
-    again.map_err(|error| error.to_string())?;
-    let report = format!("{name}.html");
-    let page = page.into_inner().flatten();
-    let written = page
-        .map(|it| files::write_text(&folder.join(&report), &it))
-        .transpose()?;
-    let assumed = summary.runs.iter().flat_map(|it| it.assumed.clone());
-    let assumed = assumed
-        .chain(summary.unknown_servers.iter().map(ToString::to_string))
-        .collect();
-    Ok((
-        plan.result(failure, &summary, drill.command(), written.map(|()| report)),
-        assumed,
-    ))
+fn print(arguments: &RehearseArguments, rehearsal: &Rehearsal, now_s: u64) -> Exit {
+    let path = |name: &str| arguments.out.join(name).display().to_string();
+    let text = || {
+        let script = rehearsal
+            .script()
+            .map(|_| format!("plan     {}\n", path(SCRIPT)));
+        format!(
+            "{}\n{}report   {}\n",
+            rehearsal.text(),
+            script.unwrap_or_default(),
+            path("report.html")
+        )
+    };
+    match arguments.format {
+        RehearsalFormat::Human => output::print_as(Format::Human, rehearsal, text),
+        RehearsalFormat::Json => output::print_as(Format::Json, rehearsal, text),
+        RehearsalFormat::Ndjson => output::print_as(Format::Ndjson, rehearsal, text),
+        RehearsalFormat::Prometheus => {
+            output::print_as(Format::Human, rehearsal, || rehearsal.prometheus(now_s))
+        }
+    }
 }

@@ -7,6 +7,7 @@
     clippy::unwrap_used
 )]
 
+mod advice;
 mod baseline;
 mod command_line;
 mod docs;
@@ -14,6 +15,7 @@ mod failures;
 mod import;
 mod library;
 mod passwords;
+mod plans;
 mod real_servers;
 mod rehearsals;
 mod released;

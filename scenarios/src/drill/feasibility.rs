@@ -6,7 +6,7 @@ use redrill_sim::scenario::{
 };
 
 use super::diagnostic::{Diagnostics, Draft};
-use super::outlook::{ImpossibleFailover, outlook};
+use super::obstacles::{allows_failovers, obstacle, stops_a_master};
 use super::source::Span;
 use super::units::duration_text;
 use super::validate::Checked;
@@ -43,16 +43,17 @@ pub(crate) fn expected_range(measure: Measure, node_timeout_ms: f64) -> Option<E
     }
 }
 
-/// Adds a warning for every failover that cannot happen, and for every expectation that the protocol
+/// Adds a warning for a failover that the layout does not allow, and for every expectation that the protocol
 /// cannot meet.
 pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostics) {
-    let outlook = outlook(&checked.scenario);
-    for impossible in &outlook.impossible {
-        if let Some(span) = checked.action_spans.get(impossible.step) {
-            diagnostics.add(impossible_failover(impossible, *span));
-        }
+    let obstacle = obstacle(&checked.scenario);
+    if let Some((obstacle, span)) = obstacle
+        .as_ref()
+        .and_then(|it| Some((it, checked.action_spans.get(it.step)?)))
+    {
+        diagnostics.add(obstacle.warning(*span));
     }
-    if outlook.no_failover {
+    if obstacle.is_some() || !allows_failovers(&checked.scenario) {
         return;
     }
     // A manual failover does not wait for any timeout.
@@ -66,7 +67,7 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
         .iter()
         .zip(&checked.expectation_spans);
     for (expectation, span) in pairs {
-        if expectation.measure == Measure::CoverageGap && !outlook.stops_a_master {
+        if expectation.measure == Measure::CoverageGap && !stops_a_master(&checked.scenario) {
             continue;
         }
         if let Some(range) = expected_range(expectation.measure, node_timeout_ms)
@@ -75,28 +76,6 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
             diagnostics.add(draft);
         }
     }
-}
-
-fn impossible_failover(impossible: &ImpossibleFailover, span: Span) -> Draft {
-    let ImpossibleFailover {
-        obstacle,
-        remedy,
-        is_example,
-        ..
-    } = impossible;
-    let in_production = remedy
-        .as_ref()
-        .map_or_else(String::new, |it| format!(". In production: {it}"));
-    let example = if *is_example { "for example, " } else { "" };
-    Draft::warning(
-        format!("{example}{}", obstacle.sentence()),
-        span,
-        obstacle.label(),
-    )
-    .help(format!(
-        "{}{in_production}. If the drill is meant to show this, write expect = \"no-failover\"",
-        obstacle.way_out()
-    ))
 }
 
 /// Whether an operator sends `CLUSTER FAILOVER`.

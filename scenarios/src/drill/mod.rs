@@ -13,7 +13,7 @@ pub(crate) mod grid;
 mod log_lines;
 pub(crate) mod node_patterns;
 mod objectives;
-pub(crate) mod outlook;
+pub(crate) mod obstacles;
 mod read;
 mod resolved;
 mod schema;
@@ -35,6 +35,7 @@ use redrill_sim::limits::{OVERRIDES, TEXT_MB};
 use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::servers::ConfigLine;
 
+pub(crate) use assembly::is_of_cluster;
 pub use assembly::on_cluster;
 pub use diagnostic::{Diagnostic, InvalidDrill, TextStyle};
 pub(crate) use diagnostic::{Diagnostics, Draft};
@@ -47,7 +48,8 @@ use source::Spanned;
 pub(crate) use sweep::{Arguments, Axis, SweepTable};
 use tree::Value;
 pub(crate) use tree::non_empty_range;
-pub(crate) use validate::{ENDLESS_RECORDING_US, even_slots, slowest_failover_us};
+pub(crate) use validate::conditions::{Condition, Trouble, owner};
+pub(crate) use validate::{ENDLESS_RECORDING_US, even_slots};
 
 /// A valid drill.
 #[derive(Clone, Debug)]
@@ -58,6 +60,8 @@ pub struct ParsedDrill {
     pub(crate) sweep: SweepTable,
     /// What `[config]` has for real servers alone.
     pub(crate) server_lines: Vec<ConfigLine>,
+    /// For each node.
+    pub(crate) troubles: Vec<Trouble>,
     /// The file of `on-cluster`.
     pub(crate) cluster_text: Option<String>,
 }
@@ -187,6 +191,7 @@ fn parse_for(
             warnings,
             sweep,
             server_lines: checked.server_lines,
+            troubles: checked.troubles,
             cluster_text,
         });
     }

@@ -113,6 +113,9 @@ section! {
         config_epoch: u64 = "config-epoch",
         engine: String = "engine",
         spare: bool = "spare",
+        state: String = "state",
+        importing: OneOrMany<AnyValue> = "importing",
+        address_is_unknown: bool = "address-is-unknown",
     }
 }
 
@@ -267,6 +270,7 @@ section! {
         lasts: Duration = "for",
         expect: String = "expect",
         optional: bool = "optional",
+        before: bool = "before",
         while_forming: bool = "while-forming",
         ..action = fault_keys(),
     }

@@ -303,7 +303,10 @@ impl Reader<'_> {
         if let Some(nodes) = self.names.at_address(text) {
             return Ok(nodes);
         }
-        if let Some((prefix, rest)) = text.split_once(':') {
+        if let Some((prefix, rest)) = text
+            .split_once(':')
+            .filter(|_| self.names.find(text).is_none())
+        {
             return self.prefixed(prefix.trim(), rest.trim());
         }
         match text {

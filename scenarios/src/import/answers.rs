@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::ServerVersion;
+use redrill_node::{NodeFlags, SavedNode, ServerVersion};
 
 use super::NodeSettings;
 
@@ -17,6 +17,8 @@ pub struct NodeAnswers {
     pub writes_per_s: Option<f64>,
     /// What the node refused, or why it did not answer.
     pub problems: Vec<String>,
+    /// Its own line in `CLUSTER NODES`. Only that has its open slots.
+    pub(super) myself: Option<SavedNode>,
 }
 
 impl NodeAnswers {
@@ -26,6 +28,14 @@ impl NodeAnswers {
         self.info = fields
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
             .collect();
+    }
+
+    /// Takes the reply to `CLUSTER NODES`.
+    pub fn set_nodes(&mut self, reply: &str) {
+        let nodes = super::lists::printed_nodes(reply).unwrap_or_default();
+        self.myself = nodes
+            .into_iter()
+            .find(|it| it.flags.contains(NodeFlags::MYSELF));
     }
 
     /// A number in the reply to `INFO`.

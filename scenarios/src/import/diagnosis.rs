@@ -2,13 +2,16 @@
 
 use std::net::IpAddr;
 
-use redrill_node::{NodeFlags, NodeId, SLOT_COUNT, SlotRange, SlotSet};
+use redrill_node::{NodeFlags, NodeId, SLOT_COUNT, Slot, SlotRange, SlotSet};
 use redrill_sim::dead_ends::{DeadEnd, dead_ends, unowned};
 use redrill_sim::state::{ClusterState, NodeState, SilentMaster};
 use redrill_sim::succession::quorum;
 use redrill_sim::trace::NodeInfo;
 
+use redrill_sim::words::list;
+
 use super::{NamedNode, RealCluster};
+use crate::drill::Condition;
 
 /// Marks the nodes that do not run. Only a majority of the masters turns `fail?` into `fail`, so without one, the suspected
 /// nodes count too, unless they have answered us.
@@ -25,32 +28,84 @@ pub(super) fn mark_lost(nodes: &mut [NamedNode], known: &RealCluster) {
     }
 }
 
-/// What is wrong with the cluster now, and what an operator must do. The list shows what one node thinks.
+/// Gives the nodes the `state` and the open slots that they have in the drill.
+pub(super) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster) {
+    let lost = Vec::from_iter(nodes.iter().filter(|it| it.is_lost).map(|it| it.node.id));
+    let open = open_slots(nodes, known);
+    for named in nodes {
+        let answers = known.answers.get(&named.node.id);
+        let is_silent = named.has(NodeFlags::PFAIL) && !answers.is_some_and(|it| it.runs());
+        named.condition = match named.node.replica_of.filter(|_| named.master.is_some()) {
+            _ if has_new_id(named) && named.owns_slots() => Some(Condition::Replaced),
+            _ if named.is_lost => Some(Condition::Down),
+            Some(_) if is_silent => Some(Condition::Down),
+            Some(master) if lost.contains(&master) => Some(Condition::Stuck),
+            Some(_) if answers.and_then(|it| it.link_is_up()) == Some(false) => {
+                Some(Condition::OutOfSync)
+            }
+            Some(_) | None => None,
+        };
+        named.importing = open
+            .iter()
+            .filter(|it| it.1 == named.node.id && named.master.is_none())
+            .map(|it| it.0)
+            .collect();
+    }
+}
+
+/// Each slot that moves, with its target. A node lists only its own, so a list of one node can lack some.
+fn open_slots(nodes: &[NamedNode], known: &RealCluster) -> Vec<(Slot, NodeId)> {
+    let own_lines = known.answers.values().filter_map(|it| it.myself.as_ref());
+    let open = nodes
+        .iter()
+        .map(|it| &it.node)
+        .chain(own_lines)
+        .flat_map(|node| {
+            let importing = node.importing.iter().map(|it| (it.0, node.id));
+            node.migrating
+                .iter()
+                .map(|it| (it.0, it.1))
+                .chain(importing)
+        });
+    let can_move = |(slot, target): &(Slot, NodeId)| {
+        nodes
+            .iter()
+            .any(|it| it.owns_slots() && it.node.slots.contains(*slot) && it.node.id != *target)
+    };
+    open.filter(can_move).collect()
+}
+
+/// Why slots have no master, as sentences without a full stop. The list shows what one node thinks.
 pub(super) fn diagnose(nodes: &[NamedNode]) -> Vec<String> {
-    let new: Vec<&str> = (nodes.iter())
-        .filter(|named| named.owns_slots() && has_new_id(named))
-        .map(|named| named.name.as_str())
-        .collect();
-    let rejoin = match new.is_empty() {
-        true => String::new(),
-        false => format!(
-            " Then send CLUSTER MEET to the new node that runs in the place of {}, and CLUSTER REPLICATE.",
-            new.join(", ")
-        ),
-    };
-    let is_suspected = |named: &NamedNode| named.is_lost && named.has(NodeFlags::PFAIL);
-    let doubt = match nodes.iter().any(is_suspected) {
-        true => {
-            " This is the view of one node. If these masters do run, repair the network instead: a takeover would give \
-             their slots two masters."
-        }
-        false => "",
-    };
-    let words = |it: DeadEnd| {
-        let DeadEnd { problem, remedy } = it;
-        format!("This cluster cannot recover by itself. {problem}. {remedy}.{rejoin}{doubt}")
-    };
-    dead_ends_of(nodes).into_iter().map(words).collect()
+    let replaced = Vec::from_iter(
+        nodes
+            .iter()
+            .filter(|it| it.condition == Some(Condition::Replaced))
+            .map(|it| &it.name),
+    );
+    let without_address = (!replaced.is_empty()).then(|| {
+        format!(
+            "Another node answers at the old address of {} (noaddr)",
+            list(&replaced)
+        )
+    });
+    let others = dead_ends_of(nodes).into_iter().map(|it| it.problem);
+    // Their sentences would claim that the files are lost.
+    let others = others.filter(|it| replaced.is_empty() || it.starts_with("No node owns"));
+    without_address.into_iter().chain(others).collect()
+}
+
+/// The slots that no node has.
+pub(super) fn without_owner(nodes: &[NamedNode]) -> Vec<SlotRange> {
+    let mut missing = SlotSet::from(SlotRange {
+        first: 0,
+        last: SLOT_COUNT as u16 - 1,
+    });
+    nodes
+        .iter()
+        .filter(|it| it.owns_slots())
+        .for_each(|it| missing.remove_all(&it.node.slots));
+    missing.ranges()
 }
 
 /// The way out if several nodes are known by an address that only their own host can reach.
@@ -100,22 +155,16 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
         voters,
         silent: silent.clone(),
     };
-    let nodes = nodes.iter().map(|named| match named.is_lost {
-        false => Some(state(named)),
-        true => has_new_id(named).then(|| stranger(named.node.id)),
-    });
     let state = ClusterState {
-        nodes: nodes.collect(),
+        nodes: nodes
+            .iter()
+            .map(|named| (!named.is_lost).then(|| state(named)))
+            .collect(),
     };
-    let mut found = dead_ends(&state, &infos);
-    let owned: SlotSet = infos.iter().flat_map(|info| &info.slots).collect();
-    let mut missing = SlotSet::from(SlotRange {
-        first: 0,
-        last: SLOT_COUNT as u16 - 1,
-    });
-    missing.remove_all(&owned);
-    found.extend(unowned(&missing.ranges()));
-    found
+    dead_ends(&state, &infos)
+        .into_iter()
+        .chain(unowned(&without_owner(nodes)))
+        .collect()
 }
 
 fn slots(named: &NamedNode) -> Vec<SlotRange> {
@@ -125,27 +174,7 @@ fn slots(named: &NamedNode) -> Vec<SlotRange> {
     }
 }
 
-/// Another node answers at its address, so it came back without its `nodes.conf`.
-pub(super) fn has_new_id(named: &NamedNode) -> bool {
+/// Another node answers at its address. It has moved, or it came back without its `nodes.conf`.
+fn has_new_id(named: &NamedNode) -> bool {
     named.node.flags.contains(NodeFlags::NOADDR)
-}
-
-/// The node that runs in the place of this one.
-fn stranger(old: NodeId) -> NodeState {
-    NodeState {
-        id: NodeId(old.0.map(|byte| !byte)),
-        replica_of: None,
-        in_sync: false,
-        unfinished_copies: 0,
-        may_stand: false,
-        lacks: None,
-        was_forgotten: false,
-        importing: Vec::new(),
-        misplaced: Vec::new(),
-        slots: Vec::new(),
-        state_ok: false,
-        knows: 1,
-        voters: 0,
-        silent: Vec::new(),
-    }
 }

@@ -1,7 +1,6 @@
 //! Creates a drill from what is known of a real cluster: its list of nodes, its `redis.conf`, or its own answers.
 
 mod answers;
-mod broken;
 mod cluster_check;
 mod config_file;
 mod config_section;
@@ -12,6 +11,7 @@ mod notes;
 mod passwords;
 mod pasted;
 mod products;
+mod repairs;
 mod settings;
 mod shards;
 #[cfg(test)]
@@ -24,11 +24,13 @@ mod zones;
 
 use std::collections::BTreeMap;
 
-use crate::drill::{Diagnostic, Diagnostics, Draft, InvalidDrill, Sources, non_empty_range};
+use crate::drill::{
+    Condition, Diagnostic, Diagnostics, Draft, InvalidDrill, Sources, non_empty_range,
+};
 use crate::unused::Unused;
 use names::{address, assign_addresses, names, order};
 use redrill_node::nodes_conf::NodesConfError;
-use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion};
+use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion, SlotSet};
 
 pub use crate::drill::node_patterns::{BadZoneRule, ZoneRule};
 pub use answers::NodeAnswers;
@@ -193,7 +195,8 @@ struct Known<T> {
 pub struct ImportedDrill {
     /// The text of the drill file.
     pub text: String,
-    /// Why the cluster cannot recover by itself now, and what an operator must do.
+    /// Why the cluster cannot recover by itself now, and what has helped in the simulation. Commands have lines of their
+    /// own.
     pub problems: Vec<String>,
     /// Where the drill differs from the real cluster: servers and values that redrill does not know. The drill has these
     /// sentences as comments.
@@ -318,11 +321,13 @@ impl RealCluster {
     /// [`ImportError`] if the zones do not match the nodes, or a master is missing.
     pub fn drill(&self, name: &str, zones: &[ZoneRule]) -> Result<ImportedDrill, ImportError> {
         let imported = Imported::new(self, zones)?;
-        let (text, warnings) = written::drill(&imported, name);
+        let (mut text, warnings) = written::drill(&imported, name);
+        let (problems, steps) = repairs::tried(&imported, &text);
+        text += &steps;
         Ok(ImportedDrill {
             text,
             warnings,
-            problems: imported.problems,
+            problems,
         })
     }
 }
@@ -362,6 +367,7 @@ struct Imported<'a> {
     nodes: Vec<NamedNode>,
     zones: Vec<String>,
     notes: Vec<String>,
+    /// Why slots have no master.
     problems: Vec<String>,
 }
 
@@ -372,6 +378,9 @@ struct NamedNode {
     zone: String,
     /// Whether we take it for down, see [`diagnosis::mark_lost`].
     is_lost: bool,
+    condition: Option<Condition>,
+    importing: SlotSet,
+    lacks_address: bool,
 }
 
 impl<'a> Imported<'a> {
@@ -390,14 +399,22 @@ impl<'a> Imported<'a> {
                     .and_then(|master| names.get(&master).cloned()),
                 zone: known.zone_of(node.id).unwrap_or_default().to_owned(),
                 is_lost: false,
+                condition: None,
+                importing: SlotSet::new(),
+                lacks_address: node.address.ip.is_none(),
                 node,
             })
             .collect();
         nodes.sort_by_key(|named| (named.master.is_some(), order(&named.name)));
         let zones = zones::assign(&mut nodes, rules)?;
         diagnosis::mark_lost(&mut nodes, known);
+        diagnosis::mark_conditions(&mut nodes, known);
         let problems = diagnosis::diagnose(&nodes);
-        notes.extend(problems.iter().cloned());
+        notes.extend(
+            problems
+                .iter()
+                .map(|it| format!("This cluster cannot recover by itself. {it}.")),
+        );
         notes.extend(notes::of_nodes(&nodes));
         notes.extend(notes::of_zone_setting(known).filter(|_| zones.len() == 1));
         assign_addresses(&mut nodes);
@@ -417,9 +434,14 @@ impl<'a> Imported<'a> {
         (self.nodes.iter().find(is_replaceable)).unwrap_or(&self.nodes[0])
     }
 
+    fn has_lost_master(&self) -> bool {
+        self.nodes.iter().any(|it| it.owns_slots() && it.is_lost)
+    }
+
     fn has_successor(&self, master: &NamedNode) -> bool {
         (self.nodes.iter()).any(|named| {
             named.master.as_ref() == Some(&master.name)
+                && named.condition.is_none()
                 && !named.node.flags.contains(NodeFlags::NOFAILOVER)
         })
     }

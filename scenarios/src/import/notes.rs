@@ -9,9 +9,7 @@ pub(super) fn skipped(node: &SavedNode) -> String {
         true => {
             "it has not joined the cluster (handshake). If that stays so, the other nodes cannot reach its cluster bus port"
         }
-        false => {
-            "its address is not known, and it owns no slots. CLUSTER FORGET with this id, sent to all nodes, removes it"
-        }
+        false => "its address is not known, and it owns no slots",
     };
     format!("{} was skipped: {why}.", node.id)
 }
@@ -34,19 +32,15 @@ pub(super) fn of_nodes(nodes: &[NamedNode]) -> Vec<String> {
     let notes = [
         note(
             |it| it.node.address.ip.is_none(),
-            "no IP address in the list. The drill uses free ones",
+            "no IP address in the list. The drill uses free ones, and commands have a variable for it",
         ),
         note(
-            |it| it.is_lost && it.owns_slots(),
-            "marked as failing. Do not use CLUSTER FORGET before their slots have another master",
-        ),
-        note(
-            |it| it.is_lost && !it.owns_slots() && it.has(NodeFlags::FAIL),
-            "marked as failing. Start them again, or remove them with CLUSTER FORGET",
+            |it| it.is_lost && !it.has(NodeFlags::NOADDR),
+            "marked as failing, and so down in the drill",
         ),
         note(
             |it| it.has(NodeFlags::PFAIL) && !(it.is_lost && it.owns_slots()),
-            "suspected (fail?), because the node that gave the list gets no answer. Check these nodes and the network",
+            "suspected (fail?), because the node that gave the list gets no answer",
         ),
         note(
             |it| it.zone == zones::UNKNOWN,
@@ -57,9 +51,8 @@ pub(super) fn of_nodes(nodes: &[NamedNode]) -> Vec<String> {
             "in the drill, the cluster bus port is the client port + 10000",
         ),
         note(
-            |it| !it.node.migrating.is_empty() || !it.node.importing.is_empty(),
-            "slots are in migration. If no resharding runs, redis-cli --cluster fix closes them. In the drill they stay \
-             with their owner",
+            |it| !it.importing.is_empty(),
+            "the migration of slots to it is not finished",
         ),
     ];
     notes.into_iter().flatten().collect()

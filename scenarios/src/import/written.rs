@@ -7,10 +7,12 @@ use indexmap::IndexSet;
 use redrill_node::{Engine, ServerVersion, UnknownServer};
 use redrill_reports::text::{grouped, wrapped};
 
+use redrill_sim::succession::quorum;
+
 use super::config_section::ConfigSection;
 use super::products::product;
 use super::{Imported, NamedNode, NodeAnswers, address};
-use crate::drill::outlook::{no_majority_text, quorum};
+use crate::drill::obstacles::no_majority_text;
 
 /// The width of a comment in the drill.
 const COMMENT_COLUMNS: usize = 98;
@@ -38,8 +40,8 @@ pub(super) fn drill(imported: &Imported<'_>, name: &str) -> (String, Vec<String>
     }
     let victim = imported.victim();
     let _ = writeln!(text, "schema = 1\nname = {}", quoted(name));
-    let lost = imported.lost_masters();
-    let question = match lost.is_empty() {
+    let is_up = !imported.has_lost_master();
+    let question = match is_up {
         true => format!("What happens when {} is killed?", victim.name),
         false => "How does this cluster recover?".to_owned(),
     };
@@ -53,9 +55,8 @@ pub(super) fn drill(imported: &Imported<'_>, name: &str) -> (String, Vec<String>
     facts.write_data(&mut text);
     facts.config.write(&mut text);
     facts.write_workload(&mut text);
-    match lost.is_empty() {
-        true => facts.write_step(&mut text, victim),
-        false => imported.write_broken_state(&mut text, &lost),
+    if is_up {
+        facts.write_step(&mut text, victim);
     }
     (text, warnings)
 }
@@ -198,10 +199,7 @@ impl<'a> Facts<'a> {
             .map(|named| named.name.as_str())
             .collect();
         if !cut.is_empty() {
-            notes.push(format!(
-                "No connection to the master: {}. In the drill they are in sync.",
-                cut.join(", ")
-            ));
+            notes.push(format!("No connection to the master: {}.", cut.join(", ")));
         }
         let lags = nodes.iter().filter_map(|named| self.answers(named)?.lag());
         if let Some((bytes, seconds)) = lags.max() {
@@ -302,6 +300,9 @@ impl NamedNode {
         let _ = writeln!(text, "\n[[cluster.node]]\nname = {}", quoted(&self.name));
         let _ = writeln!(text, "id = {}", quoted(&node.id.to_string()));
         let _ = writeln!(text, "address = {}", quoted(&address(node)));
+        if self.lacks_address {
+            text.push_str("address-is-unknown = true\n");
+        }
         let _ = writeln!(text, "zone = {}", quoted(&self.zone));
         if let Some(version) = version {
             let _ = writeln!(text, "engine = {}", engine_value(version));
@@ -309,13 +310,21 @@ impl NamedNode {
         if let Some(master) = &self.master {
             let _ = writeln!(text, "replica-of = {}", quoted(master));
         }
-        if !node.slots.is_empty() && self.master.is_none() {
-            let ranges: Vec<String> = (node.slots.ranges().iter())
-                .map(|range| quoted(&range.to_string()))
-                .collect();
-            let _ = writeln!(text, "slots = [{}]", ranges.join(", "));
+        let own = Some(&*node.slots).filter(|_| self.master.is_none());
+        for (key, slots) in [("slots", own), ("importing", Some(&self.importing))] {
+            let ranges = Vec::from_iter(
+                slots
+                    .iter()
+                    .flat_map(|it| it.ranges())
+                    .map(|it| quoted(&it.to_string())),
+            );
+            text.extend((!ranges.is_empty()).then(|| format!("{key} = [{}]\n", ranges.join(", "))));
         }
         let _ = writeln!(text, "config-epoch = {}", node.config_epoch);
+        text.extend(
+            self.condition
+                .map(|it| format!("state = {}\n", quoted(it.word()))),
+        );
     }
 }
 

@@ -1,78 +1,126 @@
-//! The risk that remains after a failure: a cluster does not move its masters back.
+//! What is left to say when the failures have run: the ways out of those that stop the cluster, and the risk that
+//! remains after the others, because a cluster does not move its masters back.
 
-use redrill_reports::measures::Measures;
-use redrill_reports::rehearsal::Afterwards;
-use redrill_reports::summary::command_line;
-use redrill_sim::scenario::Scenario;
+use redrill_reports::rehearsal::{Afterwards, Emergency, Stop};
 
-use super::failures::Place;
-use crate::drill::outlook::takeovers;
+use super::bench::{Bench, Tested};
+use super::failures::{Failure, Fault, Subject};
+use crate::advice::apply::take_roles;
+use crate::advice::layout::Layout;
+use crate::advice::repair::Patient;
+use crate::advice::trial::Trial;
+use crate::advice::{now, placement};
 
-/// A place whose loss the cluster survived before this run, and no longer does.
-pub(super) fn risk(before: &Scenario, places: &[Place], run: &Measures) -> Option<Afterwards> {
-    let (after, deposed) = roles_after(before, run);
-    let obstacle = |scenario: &Scenario, place: &Place| {
-        let mut fates = takeovers(scenario, &place.nodes).into_iter();
-        fates.find_map(|(_, fate)| fate.err())
+/// Each takes a few runs, and more of them would say the same.
+const MOST_EMERGENCIES: usize = 6;
+const MOST_RISKS: usize = 3;
+
+/// Hosts and zones come first. A stall or a cut has no way out but its end.
+pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested]) -> Vec<Emergency> {
+    let has_way_out = |it: &&Tested| match it.failure.subject() {
+        Subject::Node {
+            fault: Fault::Stall | Fault::Partition,
+            ..
+        } => it.effect.stop == Stop::UntilRepaired,
+        Subject::Node { .. } | Subject::Place(_) | Subject::RollingRestart => {
+            it.effect.stop.stays_down()
+        }
     };
-    let mut risky = places
-        .iter()
-        .filter(|it| !deposed.is_empty() && it.nodes.len() > 1 && obstacle(before, it).is_none());
-    let (place, obstacle) = risky.find_map(|it| Some((it, obstacle(&after, it)?)))?;
-    let is_master = |node: &usize| !after.cluster.nodes[*node].slots.is_empty();
-    let here = place.nodes.iter().filter(|it| is_master(it)).count();
-    let all = (0..after.cluster.nodes.len()).filter(is_master).count();
-    let Place { kind, name, .. } = place;
-    Some(Afterwards {
-        risk: format!(
-            "{kind} {name} has {here} of {all} masters. If it fails next, the cluster stops: {}",
-            obstacle.sentence()
-        ),
-        restore: deposed
-            .iter()
-            .map(|it| format!("{} CLUSTER FAILOVER", cli(before, *it)))
-            .collect(),
+    let mut down = Vec::from_iter(results.iter().filter(has_way_out));
+    down.sort_by_key(|it| !matches!(it.failure.subject(), Subject::Place(_)));
+    down.truncate(MOST_EMERGENCIES);
+    let found = redrill_sim::in_parallel(down.len(), bench.jobs, |index| {
+        let emergency = (!bench.is_stopped()).then(|| emergency(layout, down[index]));
+        (bench.progress)("trying repairs");
+        emergency.flatten()
+    });
+    let mut all: Vec<Emergency> = Vec::new();
+    for emergency in found.into_iter().flatten().flatten() {
+        match all
+            .iter_mut()
+            .find(|it| it.advice.commands == emergency.advice.commands)
+        {
+            Some(same) => same.when = format!("{}, or {}", same.when, emergency.when),
+            None => all.push(emergency),
+        }
+    }
+    all
+}
+
+fn emergency(layout: &Layout, tested: &Tested) -> Option<Emergency> {
+    let sick: &Trial = tested.worst();
+    let after_healing = sick.summary.is_down();
+    let patient = Patient {
+        layout,
+        scenario: &tested.scenario,
+        seed: sick.summary.seed,
+        after_healing,
+    };
+    let repair = patient.repair(sick)?;
+    let and = if after_healing {
+        "and is back"
+    } else {
+        "and you cannot wait for it"
+    };
+    Some(Emergency {
+        when: format!("{} {and}", tested.failure.name()),
+        advice: patient.advice(&repair.change, &repair.trial),
     })
 }
 
-/// The cluster with the roles after the failovers of a run, and the masters that are replicas then.
-pub(crate) fn roles_after(before: &Scenario, run: &Measures) -> (Scenario, Vec<usize>) {
-    let mut after = before.clone();
-    let nodes = &mut after.cluster.nodes;
-    for failover in &run.failovers {
-        let find = |name: &str| nodes.iter().position(|it| it.name == name);
-        let (Some(old), Some(new)) = (find(&failover.node), find(&failover.promoted)) else {
-            continue;
+/// For each result, a place whose loss the cluster survived before that failure, and no longer does.
+pub(super) fn risks(
+    bench: Bench<'_>,
+    layout: &Layout,
+    results: &[Tested],
+) -> Vec<Option<Afterwards>> {
+    let bench = Bench {
+        is_built_in: true,
+        ..bench
+    };
+    let mut left = MOST_RISKS;
+    let each = results.iter().map(|tested| {
+        let is_tried = left > 0
+            && tested.failure.subject() != &Subject::RollingRestart
+            && !tested.effect.stop.stays_down();
+        let seen = tested.trials[0]
+            .seen
+            .as_ref()
+            .filter(|_| is_tried && !bench.is_stopped())?;
+        let after = layout
+            .with_nodes(|nodes| take_roles(nodes, &seen.healed, &seen.nodes))
+            .ok()?;
+        let survived = |subject: &Subject| {
+            results
+                .iter()
+                .any(|it| it.stands_for(subject) && !it.effect.stop.stays_down())
         };
-        for node in nodes.iter_mut().filter(|it| it.replica_of == Some(old)) {
-            node.replica_of = Some(new);
-        }
-        (nodes[old].replica_of, nodes[new].replica_of) = (Some(new), None);
-        nodes[new].slots = std::mem::take(&mut nodes[old].slots);
-    }
-    let is_deposed =
-        |it: &usize| !before.cluster.nodes[*it].slots.is_empty() && nodes[*it].replica_of.is_some();
-    let deposed = (0..nodes.len()).filter(is_deposed).collect();
-    (after, deposed)
-}
-
-/// The start of a command for the real node.
-pub(crate) fn cli(scenario: &Scenario, node: usize) -> String {
-    let spec = &scenario.cluster.nodes[node];
-    let is_valkey = scenario.engine.name().starts_with("valkey");
-    let host = (scenario
-        .config_of(node)
-        .announce_hostname
-        .as_deref()
-        .map(str::to_owned))
-    .or_else(|| spec.ip.map(|ip| ip.to_string()));
-    let program = if is_valkey { "valkey-cli" } else { "redis-cli" };
-    let words = [
-        program,
-        "-h",
-        host.as_deref().unwrap_or("127.0.0.1"),
-        "-p",
-        &spec.port.to_string(),
-    ];
-    command_line(&words.map(str::to_owned))
+        let place = placement::weak_places(&after)
+            .into_iter()
+            .find(|it| it.nodes.len() > 1 && survived(&Subject::Place(it.clone())))?;
+        left -= 1;
+        let all = vec![(
+            format!("{} {} fails", place.kind, place.name),
+            Subject::Place(place.clone()),
+        )];
+        let next = bench
+            .test("trying what remains", &after, vec![Failure { all }], &|_| 1)
+            .ok()?
+            .pop()?;
+        let why = &next.trials[0]
+            .aftermath()?
+            .at_end
+            .first()
+            .filter(|_| next.effect.stop.stays_down())?
+            .problem;
+        let back = now::tried(&after, placement::back_to(&after, layout)?, None).ok()?;
+        Some(Afterwards {
+            risk: format!(
+                "the cluster stops if {} {} fails next: {why}",
+                place.kind, place.name
+            ),
+            restore: back.advice().commands,
+        })
+    });
+    each.collect()
 }

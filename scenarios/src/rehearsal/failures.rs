@@ -1,252 +1,222 @@
-//! Which failures a cluster is rehearsed with, and their drills.
+//! Which failures a cluster is rehearsed with.
+//!
+//! Sixty nodes have hundreds of failures, and most differ only in their names. Those that hit nodes with the same roles
+//! and settings are alike, and only the first of them runs. That is a fact of the layout, and predicts nothing.
 
-use std::collections::BTreeSet;
-use std::path::Path;
+use redrill_node::SlotRange;
 
-use redrill_reports::summary::ON_CLUSTER;
-use redrill_sim::scenario::Scenario;
-use toml::Value;
+use crate::advice::layout::{Layout, Place};
 
-use super::Failure;
-use crate::drill::outlook::{Host, takeovers};
-use crate::drill::slowest_failover_us;
-use crate::{NewDrill, NewStep};
-
-/// Writes per second to each shard.
-pub(super) const RATE: u32 = 20;
-
-/// With more hosts or zones than this, we try only one of those with the same kinds of nodes and the same result.
+/// Up to this number, each host or zone with several nodes runs by itself.
 const MOST_PLACES: usize = 6;
 
-/// A host or a zone.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Place {
-    /// `host` or `zone`.
-    pub(super) kind: &'static str,
-    pub(super) name: String,
-    pub(super) nodes: BTreeSet<usize>,
+/// What happens to one node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Fault {
+    Kill,
+    KillReplica,
+    Stall,
+    Partition,
+    RestartInPlace,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
-    Kill(usize),
-    Outage(Place),
-    Stall(usize),
-    Partition(usize),
-    RestartInPlace(usize),
+pub(super) enum Subject {
+    /// `slots` are those of its shard.
+    Node {
+        fault: Fault,
+        node: usize,
+        slots: Vec<SlotRange>,
+    },
+    Place(Place),
     RollingRestart,
 }
 
-impl Kind {
-    /// The nodes that are away for long enough to be replaced.
-    pub(super) fn nodes(&self) -> Option<BTreeSet<usize>> {
-        match self {
-            Self::Kill(node) | Self::Stall(node) | Self::Partition(node) => Some([*node].into()),
-            Self::Outage(place) => Some(place.nodes.clone()),
-            Self::RestartInPlace(_) | Self::RollingRestart => None,
+/// A subject with its name, such as `zone a fails`.
+pub(super) type Named = (String, Subject);
+
+/// The first of `all` runs, and stands for the others.
+#[derive(Clone, Debug)]
+pub(super) struct Failure {
+    pub(super) all: Vec<Named>,
+}
+
+impl Failure {
+    pub(super) fn name(&self) -> &str {
+        &self.all[0].0
+    }
+
+    pub(super) fn subject(&self) -> &Subject {
+        &self.all[0].1
+    }
+}
+
+impl Subject {
+    /// Whether a failure of another layout is the same one. A shard is known by its slots, whoever serves them.
+    pub(super) fn is(&self, other: &Self) -> bool {
+        match (self, other) {
+            (
+                Self::Node { fault, slots, .. },
+                Self::Node {
+                    fault: theirs,
+                    slots: their_slots,
+                    ..
+                },
+            ) => {
+                let middle = slots
+                    .iter()
+                    .max_by_key(|it| it.count())
+                    .map(|it| it.first.midpoint(it.last));
+                fault == theirs
+                    && middle.is_some_and(|slot| their_slots.iter().any(|it| it.contains(slot)))
+            }
+            (Self::Place(ours), Self::Place(theirs)) => {
+                (ours.kind, &ours.name) == (theirs.kind, &theirs.name)
+            }
+            _ => self == other,
         }
     }
 }
 
-pub(super) fn places(scenario: &Scenario, hosts: Vec<Host>) -> Vec<Place> {
-    let (nodes, zones) = (&scenario.cluster.nodes, &scenario.cluster.zones);
-    let hosts = hosts.into_iter().map(|(name, nodes)| Place {
-        kind: "host",
-        name,
-        nodes,
+/// What the nodes of a shard are, as far as a failure can tell.
+pub(super) fn kind_of_shard(layout: &Layout, master: usize) -> String {
+    const SETTINGS: [&str; 8] = [
+        "appendonly",
+        "appendfsync",
+        "save",
+        "cluster-node-timeout",
+        "cluster-replica-no-failover",
+        "cluster-replica-validity-factor",
+        "min-replicas-to-write",
+        "min-replicas-max-lag",
+    ];
+    let of_node = |node: usize| {
+        let (config, trouble) = (layout.scenario.config_of(node), &layout.troubles[node]);
+        format!(
+            "{:?}",
+            (
+                layout.scenario.engine_of(node),
+                trouble.condition,
+                SETTINGS.map(|it| config.get(it))
+            )
+        )
+    };
+    let mut replicas = Vec::from_iter(
+        layout
+            .all(|it| layout.nodes()[it].replica_of == Some(master))
+            .into_iter()
+            .map(of_node),
+    );
+    replicas.sort();
+    of_node(master) + &replicas.concat()
+}
+
+/// For each shard that a place has nodes of: its kind, whether its master is there, and how many replicas that are in
+/// sync. `kinds` has the masters.
+fn kind_of_place(layout: &Layout, place: &Place, kinds: &[(usize, String)]) -> String {
+    let touched = kinds.iter().filter_map(|(master, kind)| {
+        let replicas = layout
+            .replicas_of(*master)
+            .into_iter()
+            .filter(|it| place.nodes.contains(it));
+        let (standing, others): (Vec<_>, Vec<_>) = replicas.partition(|it| layout.may_stand(*it));
+        let lost = (place.nodes.contains(master), standing.len(), others.len());
+        (lost != (false, 0, 0)).then_some((lost, kind))
     });
-    let zones = zones
-        .iter()
-        .enumerate()
-        .filter(|_| zones.len() > 1)
-        .map(|(zone, name)| Place {
-            kind: "zone",
-            name: name.clone(),
-            nodes: (0..nodes.len())
-                .filter(|it| nodes[*it].zone == zone)
-                .collect(),
-        });
-    hosts
-        .chain(zones)
-        .filter(|it| !it.nodes.is_empty())
-        .collect()
+    let mut touched = Vec::from_iter(touched);
+    touched.sort();
+    // A shard that keeps its master hardly matters, so we do not count those.
+    touched.dedup_by(|next, first| next == first && !first.0.0);
+    format!("{} {touched:?}", place.kind)
 }
 
-pub(super) fn usual(scenario: &Scenario, places: &[Place]) -> Vec<Failure> {
-    let nodes = &scenario.cluster.nodes;
-    let name = |node: usize| nodes[node].name.as_str();
-    let replicas_of = |master: usize| {
-        nodes
+pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
+    let kinds = Vec::from_iter(
+        layout
+            .masters()
+            .into_iter()
+            .map(|it| (it, kind_of_shard(layout, it))),
+    );
+    let mut failures: indexmap::IndexMap<String, Failure> = indexmap::IndexMap::new();
+    let mut add = |(likeness, named): (String, Named)| {
+        failures
+            .entry(likeness)
+            .or_insert(Failure { all: Vec::new() })
+            .all
+            .push(named)
+    };
+    let of_nodes = |fault| {
+        kinds.iter().filter_map(move |(master, kind)| {
+            Some((
+                format!("{fault:?} {kind}"),
+                of_shard(layout, *master, fault)?,
+            ))
+        })
+    };
+    [Fault::Kill, Fault::KillReplica]
+        .into_iter()
+        .flat_map(of_nodes)
+        .for_each(&mut add);
+    let mut places = layout.places();
+    places.retain(|place| place.nodes.iter().any(|it| layout.runs(*it)));
+    for place in &places {
+        let only_replica = place
+            .nodes
+            .first()
+            .filter(|_| place.nodes.len() == 1)
+            .and_then(|it| {
+                layout.nodes()[*it]
+                    .replica_of
+                    .filter(|_| layout.is_well(*it))
+            });
+        let is_one_of_few = place.nodes.len() > 1
+            && places.iter().filter(|it| it.kind == place.kind).count() <= MOST_PLACES;
+        let name = format!("{} {} fails", place.kind, place.name);
+        // Only a master that counts its replicas can tell one without power from one that was killed.
+        let likeness = match kinds
             .iter()
-            .filter(|it| it.replica_of == Some(master))
-            .count()
-    };
-    // Nodes are alike if they have the same role and their shards the same size and the same fate.
-    let likeness = |lost: &BTreeSet<usize>| {
-        let fates = takeovers(scenario, lost).into_iter();
-        let mut fates = Vec::from_iter(fates.map(|(it, fate)| (replicas_of(it), fate.is_ok())));
-        fates.sort_unstable();
-        (lost.len(), fates)
-    };
-    let mut failures = Vec::new();
-    let mut add = |name: String, kind: Kind| failures.push(Failure { name, kind });
-    let mut seen = BTreeSet::new();
-    let masters = (0..nodes.len()).filter(|it| !nodes[*it].slots.is_empty());
-    for node in masters.clone().filter(|it| seen.insert(replicas_of(*it))) {
-        add(format!("master {} is killed", name(node)), Kind::Kill(node));
+            .find(|it| Some(it.0) == only_replica && layout.runs(it.0))
+        {
+            Some((master, kind))
+                if layout.scenario.config_of(*master).min_replicas_to_write == 0 =>
+            {
+                format!("{:?} {kind}", Fault::KillReplica)
+            }
+            _ if is_one_of_few => name.clone(),
+            _ => kind_of_place(layout, place, &kinds),
+        };
+        add((likeness, (name, Subject::Place(place.clone()))));
     }
-    if let Some(node) = nodes.iter().position(|it| it.replica_of.is_some()) {
-        add(
-            format!("replica {} is killed", name(node)),
-            Kind::Kill(node),
-        );
-    }
-    let mut seen = BTreeSet::new();
-    for place in places {
-        let is_one_of_few = places.iter().filter(|it| it.kind == place.kind).count() <= MOST_PLACES;
-        let is_only_a_replica = place.nodes.len() == 1 && likeness(&place.nodes).1.is_empty();
-        let is_new = seen.insert((place.kind, likeness(&place.nodes)));
-        if !is_only_a_replica && (is_new || is_one_of_few && place.nodes.len() > 1) {
-            add(
-                format!("{} {} fails", place.kind, place.name),
-                Kind::Outage(place.clone()),
-            );
-        }
-    }
-    if let Some(node) = masters.min_by_key(|it| replicas_of(*it) == 0) {
-        add(format!("{} stalls", name(node)), Kind::Stall(node));
-        add(
-            format!("{} is cut off with a client", name(node)),
-            Kind::Partition(node),
-        );
-        add(
-            format!("{} crashes and restarts at once", name(node)),
-            Kind::RestartInPlace(node),
-        );
-    }
-    add("all nodes restart in turn".to_owned(), Kind::RollingRestart);
-    failures
-}
-
-/// In ms.
-pub(super) struct Times {
-    timeout_ms: u64,
-    pub(super) slowest_failover_ms: u64,
-    /// For a replica to get all data again.
-    copy_ms: u64,
-}
-
-impl Times {
-    pub(super) fn of(scenario: &Scenario) -> Self {
-        let timeout_ms = scenario.config.cluster_node_timeout_ms.max(1) as u64;
-        let (speed, bytes) = (scenario.config.data_speed, scenario.cold_bytes);
-        Self {
-            timeout_ms,
-            slowest_failover_ms: slowest_failover_us(timeout_ms * 1000) / 1000,
-            copy_ms: speed.copy_time_us(bytes) / 1000,
-        }
-    }
-}
-
-fn time(ms: u64) -> String {
-    format!("{}s", ms as f64 / 1000.0)
-}
-
-pub(super) fn drill(failure: &Failure, scenario: &Scenario, cluster: &Path) -> String {
-    let name = |node: &usize| scenario.cluster.nodes[*node].name.as_str();
-    let times = Times::of(scenario);
-    // After a split vote, a replica retries only four node-timeouts later. The fault must last until it has won.
-    let masters = |nodes: &BTreeSet<usize>| takeovers(scenario, nodes).len();
-    let elections = failure
-        .kind
-        .nodes()
-        .map_or(0, |it| masters(&it))
-        .clamp(1, 3) as u64;
-    let away_ms = times.slowest_failover_ms + 3000 + (elections - 1) * 4 * times.timeout_ms;
-    let client = |keys: &[(&str, Value)]| {
-        let common = [
-            ("rate", format!("{RATE}/s").into()),
-            ("timeout", "200ms".into()),
-        ];
-        let keys = keys
-            .iter()
-            .chain(&common)
-            .map(|(key, value)| ((*key).to_owned(), value.clone()));
-        Value::Table(keys.collect())
-    };
-    let mut clients = vec![client(&[
-        ("per-master", 1.into()),
-        ("hedge", "50ms".into()),
-    ])];
-    let (step, lasts, away_ms) = match &failure.kind {
-        Kind::Kill(node) => (NewStep::new("crash", name(node)), "restart-after", away_ms),
-        Kind::Outage(place) => {
-            let step = NewStep::new("crash", Vec::from_iter(place.nodes.iter().map(name)));
-            (step.set("how", "power-off"), "restart-after", away_ms)
-        }
-        Kind::Stall(node) => (NewStep::new("stall", name(node)), "for", away_ms),
-        Kind::Partition(node) => {
-            clients.push(client(&[
-                ("name", "nearby".into()),
-                ("count", 1.into()),
-                ("sticky", true.into()),
-                ("slots-of", name(node).into()),
-            ]));
-            let groups: Vec<Value> = vec![vec![name(node), "nearby"].into(), "rest".into()];
-            (NewStep::new("partition", groups), "for", away_ms)
-        }
-        Kind::RestartInPlace(node) => (
-            NewStep::new("crash", name(node)),
-            "restart-after",
-            (times.timeout_ms / 2).min(1000),
+    [Fault::Stall, Fault::Partition, Fault::RestartInPlace]
+        .into_iter()
+        .flat_map(of_nodes)
+        .for_each(&mut add);
+    add((
+        String::new(),
+        (
+            "all nodes restart in turn".to_owned(),
+            Subject::RollingRestart,
         ),
-        Kind::RollingRestart => {
-            return rolling_restart(common(failure, cluster, clients), scenario, &times);
-        }
-    };
-    // The jitter covers all phases of the pings.
-    let jitter_ms = times.timeout_ms / 2;
-    let step = step
-        .at("2s")
-        .set("jitter", time(jitter_ms))
-        .set(lasts, time(away_ms));
-    let duration = time(2000 + jitter_ms + away_ms + 10_000 + times.copy_ms);
-    common(failure, cluster, clients)
-        .set("duration", duration)
-        .step(step)
-        .text()
+    ));
+    failures.into_values().collect()
 }
 
-fn common(failure: &Failure, cluster: &Path, clients: Vec<Value>) -> NewDrill {
-    NewDrill::new()
-        .set("question", format!("What happens if {}?", failure.name))
-        .set(ON_CLUSTER, cluster.display().to_string())
-        .set("workload.clients", clients)
-        .set("workload.keys", "unique")
-        .set("workload.writes", 1.0)
-}
-
-/// As an operator does it: the replicas first, and each master after a replica has taken over.
-fn rolling_restart(mut drill: NewDrill, scenario: &Scenario, times: &Times) -> String {
-    // A master waits 5 s for more replicas before it sends a snapshot.
-    let in_sync = time(10_000 + 2 * times.copy_ms);
-    let restart = |each: &str, then: &str| {
-        NewStep::new("restart", "each")
-            .set("each", each)
-            .set("then", then)
+/// `None` if the shard has no such node that runs.
+fn of_shard(layout: &Layout, master: usize, fault: Fault) -> Option<Named> {
+    let node = match fault {
+        Fault::KillReplica => *layout.replicas_of(master).first()?,
+        Fault::Kill | Fault::Stall | Fault::Partition | Fault::RestartInPlace => master,
     };
-    if scenario
-        .cluster
-        .nodes
-        .iter()
-        .any(|it| it.replica_of.is_some())
-    {
-        let failover = NewStep::new("run", "CLUSTER FAILOVER").set("on", "one:replica-of:each");
-        let failover = failover
-            .set("each", "masters")
-            .set("then", in_sync.as_str())
-            .set("optional", true);
-        drill = drill.step(restart("replicas", &in_sync)).step(failover);
-    }
-    drill.step(restart("masters", "3s")).text()
+    let name = layout.name(node);
+    let name = match fault {
+        Fault::Kill => format!("master {name} is killed"),
+        Fault::KillReplica => format!("replica {name} is killed"),
+        Fault::Stall => format!("{name} stalls"),
+        Fault::Partition => format!("{name} is cut off with a client"),
+        Fault::RestartInPlace => format!("{name} crashes and restarts at once"),
+    };
+    let slots = layout.nodes()[master].slots.clone();
+    layout
+        .runs(master)
+        .then_some((name, Subject::Node { fault, node, slots }))
 }

@@ -3,13 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_reports::escape::markdown;
-use redrill_reports::summary::command_line;
 use redrill_sim::network::Port;
-use redrill_sim::operator::{self, Placeholder};
-use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, StepAction, passwords};
+use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, StepAction};
 use redrill_sim::trace::FaultTargets;
 
-use crate::rehearsal::cli;
+use crate::advice::shell::Shell;
 
 /// Paragraphs in Markdown.
 pub(super) struct Action {
@@ -23,8 +21,17 @@ pub(super) fn code(lines: &[String]) -> String {
     lines.map(|it| format!("    {it}\n")).collect()
 }
 
-pub(super) fn action(scenario: &Scenario, action: &StepAction, targets: &FaultTargets) -> Action {
-    let nodes = Nodes { scenario, targets };
+pub(super) fn action(
+    scenario: &Scenario,
+    shell: &Shell<'_>,
+    action: &StepAction,
+    targets: &FaultTargets,
+) -> Action {
+    let nodes = Nodes {
+        scenario,
+        shell,
+        targets,
+    };
     let names = nodes.names();
     let hint = |begin: &str, end: &str| Action {
         begin: format!("On the hosts of {names}: {begin}\n"),
@@ -39,7 +46,7 @@ pub(super) fn action(scenario: &Scenario, action: &StepAction, targets: &FaultTa
                     format!("Cut the power of the hosts of {names}, without a shutdown.\n")
                 }
             },
-            end: Some(start(&names, *change)),
+            end: (!change.is_gone).then(|| start(&names, *change)),
         },
         StepAction::Restart { change, .. } => Action {
             begin: format!("{}\n{}", nodes.signal("TERM"), start(&names, *change)),
@@ -60,6 +67,28 @@ pub(super) fn action(scenario: &Scenario, action: &StepAction, targets: &FaultTa
         },
         StepAction::Run { command, .. } => Action {
             begin: nodes.run(command),
+            end: None,
+        },
+        StepAction::Poll { command, until, .. } => Action {
+            begin: code(&Vec::from_iter(nodes.all().flat_map(|it| {
+                shell.poll(&shell.cli(it), command, until, usize::MAX)
+            }))),
+            end: None,
+        },
+        StepAction::Wait {} | StepAction::Preload { .. } => Action {
+            begin: "Wait until `CLUSTER NODES` no longer changes.\n".to_owned(),
+            end: None,
+        },
+        StepAction::EditConfig {
+            directive, value, ..
+        } => Action {
+            begin: format!(
+                "Put this line into the `redis.conf` of {names}:\n\n{}",
+                code(&[format!(
+                    "{directive} {}",
+                    if value.is_empty() { "\"\"" } else { value }
+                )])
+            ),
             end: None,
         },
         StepAction::Degrade { loss, delay_us, .. } => hint(
@@ -128,6 +157,7 @@ fn start(names: &str, change: NodeChange) -> String {
 /// The nodes that a step has hit.
 struct Nodes<'a> {
     scenario: &'a Scenario,
+    shell: &'a Shell<'a>,
     targets: &'a FaultTargets,
 }
 
@@ -144,8 +174,7 @@ impl Nodes<'_> {
     }
 
     fn host(&self, node: usize) -> String {
-        let ip = self.scenario.cluster.nodes[node].ip;
-        ip.map_or_else(|| "127.0.0.1".to_owned(), |ip| ip.to_string())
+        self.shell.ip(node)
     }
 
     fn on_hosts(&self, commands: impl Fn(usize) -> Vec<String>) -> String {
@@ -161,7 +190,7 @@ impl Nodes<'_> {
 
     fn signal(&self, signal: &str) -> String {
         self.on_hosts(|node| {
-            let cli = cli(self.scenario, node);
+            let cli = self.shell.cli(node);
             vec![
                 format!("pid{node}=$({cli} INFO server | grep process_id | tr -dc 0-9)"),
                 format!("kill -{signal} \"$pid{node}\""),
@@ -170,27 +199,13 @@ impl Nodes<'_> {
     }
 
     fn run(&self, command: &str) -> String {
-        let nodes = &self.scenario.cluster.nodes;
-        let fill_in = |placeholder, name: &str| {
-            let node = nodes.iter().position(|it| it.name == name)?;
-            Some(match placeholder {
-                Placeholder::Id => nodes[node]
-                    .id
-                    .map_or_else(|| format!("ID-OF-{name}"), |id| id.to_string()),
-                Placeholder::Address => format!("{} {}", self.host(node), nodes[node].port),
-            })
-        };
-        let words =
-            operator::parse(&passwords::shown_command(command), fill_in).unwrap_or_default();
-        let words = Vec::from_iter(
-            words
-                .iter()
-                .map(|it| String::from_utf8_lossy(it).into_owned()),
-        );
-        let commands = self
-            .all()
-            .map(|it| format!("{} {}", cli(self.scenario, it), command_line(&words)));
-        code(&Vec::from_iter(commands))
+        code(
+            &self.shell.explained(
+                self.all()
+                    .flat_map(|it| self.shell.run(it, command))
+                    .collect(),
+            ),
+        )
     }
 
     /// Each host drops what it must not receive. The links of clients are left to the reader, who knows their addresses.

@@ -44,8 +44,10 @@ pub(super) fn after(step: u16, runs: &[&Measures]) -> String {
             .iter()
             .flat_map(|it| &it.outages)
             .filter(|it| it.step == Some(step));
-        let stops = Spread::of_ms(outages.map(|it| it.lasted_ms));
-        let stops = stops.map(|it| format!(" A shard takes no writes for {}.", it.range()));
+        let stops = match outages.clone().any(|it| it.is_open) {
+            true => Some(" A shard takes no writes until the step ends.".to_owned()),
+            false => Spread::of_ms(outages.map(|it| it.lasted_ms)).map(|it| format!(" A shard takes no writes for {}.", it.range())),
+        };
         return format!("Expect no failover.{}\n", stops.unwrap_or_default());
     }
     let mut text = match with_one == runs.len() {

@@ -1,9 +1,11 @@
 //! `redrill runbook`: a drill for people, with the commands for the real cluster and what to expect when.
 //!
-//! The steps are those of the first seed, because a person needs one node and one time. What to expect comes from all seeds.
+//! The steps are those of the first seed, because a person needs one node and one time. What to expect comes
+//! from all seeds. The runs have data from before the drill, as a real cluster has.
 
 mod commands;
 mod expected;
+mod hazards;
 
 use std::fmt::Write;
 use std::sync::OnceLock;
@@ -11,17 +13,22 @@ use std::sync::OnceLock;
 use redrill_reports::escape::markdown;
 use redrill_reports::lead::{Lead, Spread};
 use redrill_reports::measures::Measures;
-use redrill_reports::summary::{Summary, command_line};
+use redrill_reports::summary::command_line;
 use redrill_reports::text::rough_time;
-use redrill_sim::scenario::Scenario;
-use redrill_sim::trace::{Event, FaultTargets, Trace};
+use redrill_sim::scenario::{Scenario, Selector, StepAction, Trigger};
+use redrill_sim::trace::{Event, FaultTargets, Phase, Trace};
+use redrill_sim::{RunError, in_parallel};
 
-use crate::rehearsal::{cli, roles_after};
+use crate::advice::layout::Layout;
+use crate::advice::shell::Shell;
+use crate::advice::trial::Trial;
 use crate::{Drill, RunDrillError};
 use commands::{Action, code};
+use hazards::{Course, with_old_data};
 
-/// A step that began or ended in the first run.
+/// A step that began or ended in a run.
 struct Moment {
+    /// Since the drill began.
     at_us: u64,
     step: u16,
     is_end: bool,
@@ -34,28 +41,90 @@ impl Drill {
     /// # Errors
     /// As [`Drill::run`].
     pub fn runbook(&self) -> Result<String, RunDrillError> {
-        let (first, moments) = (self.first_seed(), OnceLock::new());
-        let outcome = self.run_with(|run| {
-            if let Some(trace) = run.trace.filter(|_| run.summary.seed == first) {
-                moments.get_or_init(|| moments_of(trace));
-            }
+        let (seeds, jobs) = self.seeds_and_jobs()?;
+        let mut scenario = with_old_data(self.scenario());
+        scenario.workload.clients.retain(|it| !it.is_program);
+        scenario.has_exam = false;
+        let layout = &Layout::of(self, &[]).map_err(RunError::Threads)?;
+        let trials = in_parallel(seeds.len(), jobs, |index| {
+            Trial::run(&scenario, seeds[index])
         })?;
-        let (scenario, summary) = (self.scenario(), &outcome.summary);
-        let runs = summary.measures();
-        let moments = moments.into_inner().unwrap_or_default();
+        let trials = trials.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let runs = Vec::from_iter(trials.iter().filter_map(|it| it.summary.measures.as_ref()));
+        let moments = moments_in(&scenario, &trials[0])?;
+        let course = Course {
+            layout,
+            scenario: &scenario,
+            trial: &trials[0],
+            moments: &moments,
+        };
+        let (warning, destructive) = destruction(layout, &scenario, &trials)?.unzip();
+        let mut shell = layout.shell();
+        shell.take_commands_of(&scenario);
         let parts = [
-            head(scenario, summary, &runs),
-            before(scenario),
-            steps(scenario, &moments, &runs),
-            abort(&runs),
-            fail_back(scenario, runs.first().copied()),
+            head(&scenario, &trials, &runs, warning.as_deref()),
+            before(layout, &shell),
+            steps(
+                &course,
+                &shell,
+                &runs,
+                warning.as_deref().zip(destructive.flatten()),
+            ),
+            abort(&course, &runs),
+            fail_back(&course),
             afterwards(self),
         ];
         Ok(parts.join("\n"))
     }
 }
 
-fn moments_of(trace: &Trace) -> Vec<Moment> {
+/// The warning if the drill destroys data in some run, and the step that does it.
+fn destruction(
+    layout: &Layout,
+    scenario: &Scenario,
+    trials: &[Trial],
+) -> Result<Option<(String, Option<u16>)>, RunError> {
+    let losing = Vec::from_iter(trials.iter().filter(|it| it.destroyed().is_some()));
+    let Some(trial) = losing.first() else {
+        return Ok(None);
+    };
+    let step = Course {
+        layout,
+        scenario,
+        trial,
+        moments: &moments_in(scenario, trial)?,
+    }
+    .destructive_step();
+    let what = step.map_or_else(|| "This drill".to_owned(), |it| format!("Step {}", it + 1));
+    let data = markdown(&trial.destroyed().unwrap_or_default());
+    let assumed = if scenario.assumed().persistence {
+        " The drill does not say what the nodes save, so they saved nothing."
+    } else {
+        ""
+    };
+    let warning = format!(
+        "> **Warning: {what} deletes {data}.** That happened in {} of {} runs.{assumed} Do not do this to data that you need.\n\n",
+        losing.len(),
+        trials.len()
+    );
+    Ok(Some((warning, step)))
+}
+
+fn moments_in(scenario: &Scenario, trial: &Trial) -> Result<Vec<Moment>, RunError> {
+    let moments = OnceLock::new();
+    Trial::watched(scenario, trial.summary.seed, "", &|run| {
+        drop(run.trace.map(|it| moments.set(moments_of(scenario, it))))
+    })?;
+    Ok(moments.into_inner().unwrap_or_default())
+}
+
+/// Without the steps that make the cluster what the real one is already.
+fn moments_of(scenario: &Scenario, trace: &Trace) -> Vec<Moment> {
+    let began_us = trace
+        .records
+        .iter()
+        .find(|it| it.event.begins(Phase::Disturb))
+        .map_or(0, |it| it.at_us);
     let mut moments: Vec<Moment> = Vec::new();
     for record in &trace.records {
         let (step, is_end, targets) = if let Event::FaultBegan { step, targets, .. } = &record.event
@@ -67,7 +136,9 @@ fn moments_of(trace: &Trace) -> Vec<Moment> {
         } else {
             continue;
         };
-        let at_us = record.at_us;
+        let at_us = record.at_us.saturating_sub(began_us);
+        let targets =
+            targets.filter(|_| scenario.steps[usize::from(step)].trigger != Trigger::Before);
         moments.extend(targets.map(|targets| Moment {
             at_us,
             step,
@@ -78,26 +149,44 @@ fn moments_of(trace: &Trace) -> Vec<Moment> {
     moments
 }
 
-fn head(scenario: &Scenario, summary: &Summary, runs: &[&Measures]) -> String {
-    let lead = Lead::of_runs(runs, summary.broken(), false, &summary.engine);
+fn head(
+    scenario: &Scenario,
+    trials: &[Trial],
+    runs: &[&Measures],
+    warning: Option<&str>,
+) -> String {
+    let broken = trials.iter().find_map(|it| it.summary.violations.first());
+    let lead = Lead::of_runs(
+        runs,
+        broken.map(|it| it.words.as_str()),
+        false,
+        &scenario.nodes_in_words(),
+    );
     let question = scenario.question.iter().map(|it| markdown(it) + "\n\n");
     format!(
-        "# Runbook: {}\n\n{}In the simulation: **{}** Data lost: {}. {} Its times are the least and the greatest of these runs, so \
+        "# Runbook: {}\n\n{}{}In the simulation: **{}** Lost by the simulated clients: {}. {} Its times are the least and the greatest of these runs, so \
          now and then a real one is a little outside.\n\nYou type every command. Try it on a staging cluster first.\n",
         markdown(&scenario.name),
         question.collect::<String>(),
+        warning.unwrap_or_default(),
         markdown(&lead.headline),
         lead.data_lost,
         markdown(&lead.basis),
     )
 }
 
-fn before(scenario: &Scenario) -> String {
+fn before(layout: &Layout, shell: &Shell<'_>) -> String {
+    let scenario = &layout.scenario;
     let (nodes, zones) = (&scenario.cluster.nodes, &scenario.cluster.zones);
     let mut text = String::from("## Before\n\n");
     if nodes.iter().all(|it| it.ip.is_none()) {
         text += "The drill has no addresses, so these are those of a cluster on one machine. Add `--cluster` with a file from `redrill import`.\n\n";
     }
+    text.extend(
+        crate::advice::now::facts(layout)
+            .iter()
+            .map(|it| format!("**{}**\n\n", markdown(it))),
+    );
     text += "| node | role | zone | reach it with |\n| --- | --- | --- | --- |\n";
     let mut checks = Vec::new();
     for (index, node) in nodes.iter().enumerate().filter(|it| !it.1.is_spare) {
@@ -109,16 +198,22 @@ fn before(scenario: &Scenario) -> String {
             None => ("master".to_owned(), "role:master"),
         };
         let cells =
-            [&node.name, &role, &zones[node.zone], &cli(scenario, index)].map(|it| markdown(it));
+            [&node.name, &role, &zones[node.zone], &shell.cli(index)].map(|it| markdown(it));
         let _ = writeln!(text, "| {} |", cells.join(" | "));
-        checks.push(format!(
-            "{} INFO replication | grep {line}",
-            cli(scenario, index)
-        ));
+        checks.extend(
+            layout
+                .is_well(index)
+                .then(|| format!("{} INFO replication | grep {line}", shell.cli(index))),
+        );
     }
+    let running = layout
+        .all(|it| layout.runs(it))
+        .first()
+        .copied()
+        .unwrap_or(0);
     let (first, timeout_ms) = (
-        cli(scenario, 0),
-        scenario.config_of(0).cluster_node_timeout_ms,
+        shell.cli(running),
+        scenario.config_of(running).cluster_node_timeout_ms,
     );
     checks.push(format!("{first} CLUSTER INFO | grep cluster_state:ok"));
     checks.push(format!(
@@ -134,16 +229,20 @@ fn before(scenario: &Scenario) -> String {
     text
 }
 
-fn steps(scenario: &Scenario, moments: &[Moment], runs: &[&Measures]) -> String {
-    let mut text = String::from("## Steps\n");
-    let Some(start_us) = moments.first().map(|it| it.at_us) else {
+/// `warning` is repeated before its step.
+fn steps(
+    course: &Course<'_>,
+    shell: &Shell<'_>,
+    runs: &[&Measures],
+    warning: Option<(&str, u16)>,
+) -> String {
+    let (mut text, scenario) = (String::from("## Steps\n"), course.scenario);
+    let Some(start_us) = course.moments.first().map(|it| it.at_us) else {
         return text + "\nThe drill has no step that takes place.\n";
     };
-    for moment in moments {
-        let Some(step) = scenario.steps.get(usize::from(moment.step)) else {
-            continue;
-        };
-        let Action { begin, end } = commands::action(scenario, &step.action, &moment.targets);
+    for moment in course.moments {
+        let action = &scenario.steps[usize::from(moment.step)].action;
+        let Action { begin, end } = commands::action(scenario, shell, action, &moment.targets);
         let (seconds, number) = (
             (moment.at_us - start_us + 500_000) / 1_000_000,
             moment.step + 1,
@@ -154,9 +253,13 @@ fn steps(scenario: &Scenario, moments: &[Moment], runs: &[&Measures]) -> String 
                     markdown(&moment.targets.words),
                     expected::after(moment.step, runs),
                 );
+                let warning = warning
+                    .filter(|it| it.1 == moment.step)
+                    .map_or("", |it| it.0);
+                let waits = waits_after(scenario, shell, moment.step);
                 write!(
                     text,
-                    "\n### At {seconds} s, step {number}: {words}\n\n{begin}\n{expected}"
+                    "\n### At {seconds} s, step {number}: {words}\n\n{warning}{begin}\n{expected}{waits}"
                 )
             }
             (true, Some(end)) => write!(text, "\n### At {seconds} s: end step {number}\n\n{end}"),
@@ -166,7 +269,40 @@ fn steps(scenario: &Scenario, moments: &[Moment], runs: &[&Measures]) -> String 
     text
 }
 
-fn abort(runs: &[&Measures]) -> String {
+/// The steps that only wait have no moment. They follow the step before them.
+fn waits_after(scenario: &Scenario, shell: &Shell<'_>, step: u16) -> String {
+    let later = scenario.steps.iter().skip(usize::from(step) + 1);
+    let waits = later
+        .take_while(|it| it.action.is_waiting() && it.trigger != Trigger::Before)
+        .map(|step| {
+            let StepAction::Poll {
+                on: Selector::Name(name),
+                ..
+            } = &step.action
+            else {
+                return format!(
+                    "\nThen {}.\n",
+                    markdown(&step.action.words(&scenario.cluster.zones))
+                );
+            };
+            let nodes = scenario
+                .cluster
+                .nodes
+                .iter()
+                .position(|it| it.name == *name);
+            let targets = FaultTargets {
+                nodes: nodes.map(|it| it as u16).into_iter().collect(),
+                ..FaultTargets::default()
+            };
+            format!(
+                "\n{}",
+                commands::action(scenario, shell, &step.action, &targets).begin
+            )
+        });
+    waits.collect()
+}
+
+fn abort(course: &Course<'_>, runs: &[&Measures]) -> String {
     let limit = match Spread::of_stops(runs) {
         Some(stops) if !stops.worst.at_least => {
             let limit = rough_time((stops.worst.value * 1.5).max(stops.worst.value + 2000.0));
@@ -174,31 +310,39 @@ fn abort(runs: &[&Measures]) -> String {
         }
         Some(_) | None => "- Writes stop for longer than you can afford: in the simulation, they did not always return.\n".to_owned(),
     };
-    format!(
+    let mut text = format!(
         "## When to abort\n\n{limit}- `CLUSTER NODES` shows `fail` for a node that no step has touched.\n\n\
-         Then begin no further step, and end all steps at once: start the nodes, and remove the rules. If slots still have no \
-         master and the old one cannot return, run `CLUSTER FAILOVER FORCE` on one of its replicas.\n"
-    )
+         Then begin no further step, and end the steps that have begun.\n"
+    );
+    for (step, loss, advice) in course.ways_out() {
+        let step = step + 1;
+        text.extend(loss.map(|loss| {
+            let way = if advice.is_some() { "Wait until a replica has taken over, or use the commands below." } else { "redrill found no way out that keeps them." };
+            format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {}. {way}\n", markdown(&loss))
+        }));
+        text.extend(advice.map(|it| {
+            format!(
+                "\nIf the nodes of step {step} cannot return, or must not: {}",
+                it.markdown()
+            )
+        }));
+    }
+    text
 }
 
-fn fail_back(scenario: &Scenario, run: Option<&Measures>) -> String {
-    let deposed = run.map_or_else(Vec::new, |it| roles_after(scenario, it).1);
-    if deposed.is_empty() {
-        return "## Fail back\n\nAll nodes should have their old roles. Repeat the checks under \"Before\".\n".to_owned();
-    }
-    let commands = deposed.iter().flat_map(|node| {
-        let cli = cli(scenario, *node);
-        [
-            format!("until {cli} INFO replication | grep master_link_status:up; do sleep 1; done"),
-            format!("{cli} CLUSTER FAILOVER"),
-            format!("until {cli} INFO replication | grep role:master; do sleep 1; done"),
-        ]
-    });
-    format!(
-        "## Fail back\n\nA cluster does not move its masters back. When all nodes run again, this does it without losing a \
-         write:\n\n{}\nThen repeat the checks under \"Before\".\n",
-        code(&Vec::from_iter(commands))
-    )
+fn fail_back(course: &Course<'_>) -> String {
+    let way = match course.way_back() {
+        None => "All nodes should have their old roles.\n".to_owned(),
+        Some(Ok(advice)) => format!(
+            "The cluster does not undo this drill by itself. When all steps have ended: {}",
+            advice.markdown()
+        ),
+        Some(Err(problem)) => format!(
+            "**{}.** redrill found no commands that undo this.\n",
+            markdown(&problem)
+        ),
+    };
+    format!("## Fail back\n\n{way}\nThen repeat the checks under \"Before\".\n")
 }
 
 fn afterwards(drill: &Drill) -> String {

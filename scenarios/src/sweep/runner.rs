@@ -178,7 +178,7 @@ impl Sweep {
         let command = self.invocation(planned).repeat(seed);
         let scenario = planned.risks.with_a_failure(&planned.scenario, seed);
         let run = run(&scenario, seed, self.world);
-        let summary = judge(&scenario, seed, false, run, &command, &|_| ());
+        let summary = judge(&scenario, seed, &|_| (), run, &command, &|_| ());
         let weather_runs = || planned.risks.run(&planned.scenario, seed, self.world);
         let all = summary.and_then(|summary| {
             Ok(RunSummary {

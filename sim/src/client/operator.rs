@@ -37,6 +37,21 @@ pub fn parse(
     line: &str,
     fill_in: impl Fn(Placeholder, &str) -> Option<String>,
 ) -> Result<CommandLine, String> {
+    match split_args(filled_in(line, fill_in)?.as_bytes()) {
+        None => Err("quotes do not match".to_owned()),
+        Some(words) if words.is_empty() => Err("the command is empty".to_owned()),
+        Some(words) => Ok(words.into_iter().map(Word::from).collect()),
+    }
+}
+
+/// Replaces the placeholders of a text.
+///
+/// # Errors
+/// As [`parse`].
+pub fn filled_in(
+    line: &str,
+    fill_in: impl Fn(Placeholder, &str) -> Option<String>,
+) -> Result<String, String> {
     let mut text = line.to_owned();
     for placeholder in Placeholder::ALL {
         let prefix = placeholder.prefix();
@@ -49,11 +64,7 @@ pub fn parse(
             text = format!("{before}{value}{after}");
         }
     }
-    match split_args(text.as_bytes()) {
-        None => Err("quotes do not match".to_owned()),
-        Some(words) if words.is_empty() => Err("the command is empty".to_owned()),
-        Some(words) => Ok(words.into_iter().map(Word::from).collect()),
-    }
+    Ok(text)
 }
 
 /// A command was sent, and there was no reply until the timeout.

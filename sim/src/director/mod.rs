@@ -17,6 +17,7 @@ pub(crate) mod old_names;
 pub mod plan;
 mod processes;
 pub mod select;
+mod sequence;
 mod snapshot;
 mod stage;
 pub mod status;
@@ -32,6 +33,7 @@ use std::rc::Rc;
 
 use redrill_node::{NodeId, SlotSet};
 
+use crate::client::WrittenKey;
 use crate::client::slots::Addresses;
 use crate::director::plan::Plan;
 use crate::director::select::Roles;
@@ -46,6 +48,7 @@ use formation::ClusterCreation;
 pub(crate) use formation::{Command, TIMEOUT_US};
 use health::NodeNames;
 pub(crate) use node_infos::node_infos;
+use sequence::Prelude;
 use stage::Reply;
 pub(crate) use stage::{Begun, Ending, Stage};
 use weather::WeatherState;
@@ -104,6 +107,12 @@ pub struct Director<'a> {
     paused_by: BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
     /// For each process that was stopped, the faults that keep it down.
     stopped_by: BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
+    /// The nodes that do not start when the faults are undone.
+    gone: BTreeSet<NodeNumber>,
+    prelude: Prelude,
+    is_repairing: bool,
+    /// The keys that stand for the data from before the run.
+    old_keys: Vec<WrittenKey>,
     /// What will be different when a process starts again.
     changes: BTreeMap<NodeNumber, NodeChange>,
     /// How often each node got a new address.
@@ -127,6 +136,8 @@ enum Due {
     Fire(u16),
     /// Start a process whose predecessor had not ended yet.
     Start(NodeNumber),
+    /// A step that waits looks again.
+    Tick(FaultSource),
 }
 
 /// A step that waits for a line in a node's log.
@@ -225,6 +236,10 @@ impl<'a> Director<'a> {
             weather: WeatherState::default(),
             paused_by: BTreeMap::new(),
             stopped_by: BTreeMap::new(),
+            gone: BTreeSet::new(),
+            prelude: Prelude::NotBegun,
+            is_repairing: false,
+            old_keys: Vec::new(),
             changes: BTreeMap::new(),
             moves: BTreeMap::new(),
             exam: None,
@@ -318,6 +333,7 @@ impl<'a> Director<'a> {
                 Due::End(source) => self.stage(now_us, source, world).end(),
                 Due::Weather(index) => self.run_weather(now_us, index, world),
                 Due::Fire(step) => self.run_step(now_us, step, world),
+                Due::Tick(source) => self.stage(now_us, source, world).tick(),
                 Due::Start(node) => self.start_when_ended(now_us, node, world),
             }
         }
@@ -333,7 +349,7 @@ impl Director<'_> {
         match self.phase {
             Phase::Form => self.form(now_us, world),
             Phase::Disturb => {
-                if now_us >= self.phase_until_us {
+                if now_us >= self.phase_until_us && !self.begin_repair(now_us, false, world) {
                     self.heal(now_us, world);
                 }
             }
@@ -352,6 +368,12 @@ impl Director<'_> {
     }
 
     fn form(&mut self, now_us: u64, world: &mut dyn World) {
+        if !matches!(self.prelude, Prelude::NotBegun) {
+            if self.prelude_is_over(now_us, world) {
+                self.disturb(now_us, world);
+            }
+            return;
+        }
         let mut pending = None;
         if let Some(mut creation) = self.creation.take() {
             let commands = creation.next(world, &self.members(world));
@@ -365,7 +387,10 @@ impl Director<'_> {
         }
         let pending = pending.or_else(|| self.find_problem(world));
         if self.is_healthy_long_enough(now_us, pending.is_none()) {
-            self.disturb(now_us, world);
+            self.add_cold_data(world);
+            if !self.begin_prelude(now_us) {
+                self.disturb(now_us, world);
+            }
         } else if now_us >= self.phase_until_us {
             let pending = pending.unwrap_or_else(|| "it is whole only now and then".to_owned());
             let why = format!("the cluster did not form: {pending}");
@@ -379,7 +404,6 @@ impl Director<'_> {
         self.enter(now_us, Phase::Disturb, now_us + self.scenario.duration_us);
         self.record_bus_traffic(now_us, world);
         self.records_seen = self.recorder.borrow().len();
-        self.add_cold_data(world);
         self.start_weather(now_us);
         self.plan_steps(now_us, false);
         world.start_clients();
@@ -409,6 +433,7 @@ impl Director<'_> {
                 left: [(*nth).max(1); 2],
                 delay_us: *delay_us,
             }),
+            Trigger::Then { .. } | Trigger::Before | Trigger::Repair { .. } => {}
         }
     }
 
@@ -420,7 +445,10 @@ impl Director<'_> {
         self.records_seen = self.recorder.borrow().len();
         let after_us = match step.trigger {
             Trigger::At { at_us, .. } => at_us,
-            Trigger::After { .. } => 0,
+            Trigger::After { .. }
+            | Trigger::Then { .. }
+            | Trigger::Before
+            | Trigger::Repair { .. } => 0,
         };
         self.plan_step(now_us + after_us, &step, index);
         self.steps.push(step);
@@ -446,9 +474,12 @@ impl Director<'_> {
     fn run_step(&mut self, now_us: u64, index: u16, world: &mut dyn World) {
         self.observe_roles(world);
         let step = &self.steps[usize::from(index)];
-        let (fault, lasts_us) = (step.action.fault(), step.lasts_us);
+        let (fault, lasts_us, is_task) =
+            (step.action.fault(), step.lasts_us, step.action.is_task());
         let mut stage = self.stage(now_us, FaultSource::Step(index), world);
-        stage.begin(&*fault, lasts_us);
+        if !stage.begin(&*fault, lasts_us) || !is_task {
+            self.step_is_done(now_us, index);
+        }
     }
 
     /// The nodes get their cold data after the cluster has formed. Its first resyncs would take a long
@@ -467,6 +498,7 @@ impl Director<'_> {
     fn heal(&mut self, now_us: u64, world: &mut dyn World) {
         self.record_state(now_us, world);
         self.enter(now_us, Phase::Heal, u64::MAX);
+        self.is_repairing = false;
         for waiting in std::mem::take(&mut self.triggers) {
             let why = format!("no log line contained {:?} often enough", waiting.text);
             self.missed(now_us, waiting.step, why);
@@ -480,7 +512,7 @@ impl Director<'_> {
                 Due::Start(_) => {
                     self.due.insert((at_us, due));
                 }
-                Due::End(_) | Due::Weather(_) => {}
+                Due::End(_) | Due::Weather(_) | Due::Tick(_) => {}
             }
         }
         if !self.scenario.weather.recorded_links.is_empty() {
@@ -491,7 +523,7 @@ impl Director<'_> {
         }
         self.stopped_by.clear();
         for node in 0..self.hosts.nodes {
-            if !world.runs(node) {
+            if !world.runs(node) && !self.gone.contains(&node) {
                 self.start(now_us, node, world);
             }
         }
@@ -511,6 +543,9 @@ impl Director<'_> {
     }
 
     fn converge(&mut self, now_us: u64, world: &mut dyn World) {
+        if self.is_repairing && now_us < self.phase_until_us {
+            return;
+        }
         if self.is_examined {
             let exam = self.exam.take();
             let mut exam = exam.unwrap_or_else(|| Exam::new(Limits::of(self.scenario), now_us));
@@ -522,10 +557,14 @@ impl Director<'_> {
         }
         let pending = self.find_problem(world);
         let healthy = self.is_healthy_long_enough(now_us, pending.is_none());
-        if !healthy && now_us < self.phase_until_us {
+        if !healthy && now_us < self.phase_until_us || self.begin_repair(now_us, true, world) {
             return;
         }
-        if !healthy {
+        if std::mem::take(&mut self.is_repairing) {
+            for source in Vec::from_iter(self.active.keys().copied()) {
+                self.stage(now_us, source, world).end();
+            }
+        } else if !healthy {
             self.exam = pending
                 .as_ref()
                 .and_then(|_| self.last_chance(now_us, world));
@@ -576,10 +615,11 @@ impl Director<'_> {
                     self.compare_replicas(now_us, world);
                 }
                 if late || lagging.is_none() {
-                    let keys = audit::without_duplicates(
+                    let mut keys = audit::without_duplicates(
                         world.take_written(),
                         self.scenario.workload.keys,
                     );
+                    keys.append(&mut self.old_keys);
                     let nodes = &self.scenario.cluster.nodes;
                     let addresses = Addresses::new(&self.plan.addresses(), &self.plan.hostnames());
                     let reading = KeyReader::new(keys, nodes, addresses, now_us);
@@ -622,7 +662,7 @@ impl Director<'_> {
         // In an exam, a node that was reset or lost its files does not count until somebody joins it.
         let is_exam = self.is_examined && self.phase == Phase::Converge;
         health::members(world, self.hosts.nodes, &self.assigned, |node| {
-            is_exam || self.spares.contains(&node)
+            is_exam || self.spares.contains(&node) || self.gone.contains(&node)
         })
     }
 

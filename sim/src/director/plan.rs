@@ -67,7 +67,7 @@ pub struct NodePlan {
 
 #[derive(Clone, Debug)]
 pub struct StepPlan {
-    /// Microseconds after the cluster has formed; `None` if a log line triggers the step.
+    /// Microseconds after the cluster has formed; `None` if the step has no time of its own.
     pub due_us: Option<u64>,
 }
 
@@ -152,7 +152,10 @@ impl Plan {
                             .below(jitter_us + 1);
                         Some(at_us + jitter)
                     }
-                    Trigger::After { .. } => None,
+                    Trigger::After { .. }
+                    | Trigger::Then { .. }
+                    | Trigger::Before
+                    | Trigger::Repair { .. } => None,
                 },
             });
         let (weather, cluster) = (&scenario.weather, &scenario.cluster);
@@ -341,6 +344,8 @@ fn config(scenario: &Scenario, index: usize, address: SocketAddr) -> Config {
     config.cron_takes_us = CRON_TAKES_US;
     // A simulated network has no strangers.
     config.protected_mode = false;
+    // What `CONFIG REWRITE` writes there is kept by the world, for the next start.
+    config.host.config_file = Some("redis.conf".into());
     config.announce_ip = Some(address.ip());
     config.port = address.port();
     config.bus_port = address.port() + BUS_PORT_ABOVE;

@@ -53,10 +53,12 @@ impl Stage<'_, '_> {
     /// Starts a process, whichever faults have stopped it.
     pub(crate) fn start(&mut self, node: NodeNumber) {
         self.director.stopped_by.remove(&node);
+        self.director.gone.remove(&node);
         self.director.start(self.now_us, node, self.world);
     }
 
     pub(crate) fn change_at_start(&mut self, node: NodeNumber, change: NodeChange) {
+        self.director.gone.extend(change.is_gone.then_some(node));
         if change != NodeChange::default() {
             self.director.changes.insert(node, change);
         }
@@ -91,7 +93,7 @@ impl Director<'_> {
         node: NodeNumber,
         world: &mut dyn World,
     ) {
-        if self.stopped_by.contains_key(&node) {
+        if self.stopped_by.contains_key(&node) || self.gone.contains(&node) {
             return;
         }
         if world.runs(node) {

@@ -45,9 +45,28 @@ pub(crate) enum Ending {
     Undo(Box<Undo>),
     /// When all its commands are answered, so at once if it sent none. Nothing ends it earlier.
     Replies(Box<OnReply>),
+    /// When it says so, or the drill is over. It disturbs nothing, so the event log does not have it as a fault.
+    Watch(Box<dyn Watcher>),
+}
+
+/// A step that waits for something.
+pub(crate) trait Watcher {
+    /// Called at once, and then after [`Stage::tick_after`]. Returns whether it is done.
+    fn tick(&mut self, stage: &mut Stage<'_, '_>) -> bool;
+
+    fn answered(&mut self, _stage: &mut Stage<'_, '_>, _reply: &Reply) {}
+
+    /// Why it is not done at the end of the drill.
+    fn waits_for(&self, _stage: &Stage<'_, '_>) -> Option<String> {
+        None
+    }
 }
 
 impl Ending {
+    pub(crate) fn watch(watcher: impl Watcher + 'static) -> Begun {
+        Ok(Self::Watch(Box::new(watcher)))
+    }
+
     pub(crate) fn undo(undo: impl FnOnce(&mut Stage<'_, '_>) + 'static) -> Begun {
         Ok(Self::Undo(Box::new(undo)))
     }
@@ -116,6 +135,9 @@ impl Stage<'_, '_> {
             let end = (self.now_us + lasts_us, Due::End(self.source));
             self.director.due.insert(end);
         }
+        if let Ok(Ending::Watch(_)) = begun {
+            self.tick_after(0);
+        }
         begun.map(|ending| self.go_on(ending)).is_ok()
     }
 
@@ -126,36 +148,68 @@ impl Stage<'_, '_> {
                 undo(self);
                 self.record_end();
             }
-            Some(waiting) => self.go_on(waiting),
+            Some(Ending::Watch(watcher)) => watcher
+                .waits_for(self)
+                .into_iter()
+                .for_each(|why| self.missed(why)),
+            Some(waiting @ Ending::Replies(_)) => self.go_on(waiting),
             None => {}
         }
     }
 
     pub(super) fn answered(&mut self, reply: &Reply) {
         if let Some(mut ending) = self.director.active.remove(&self.source) {
-            if let Ending::Replies(on_reply) = &mut ending {
-                on_reply(self, reply);
+            match &mut ending {
+                Ending::Replies(on_reply) => on_reply(self, reply),
+                Ending::Watch(watcher) => watcher.answered(self, reply),
+                Ending::Undo(_) => {}
             }
             self.go_on(ending);
+        }
+    }
+
+    pub(crate) fn tick_after(&mut self, after_us: u64) {
+        self.director
+            .due
+            .insert((self.now_us + after_us, Due::Tick(self.source)));
+    }
+
+    pub(super) fn tick(&mut self) {
+        if let Some(Ending::Watch(mut watcher)) = self.director.active.remove(&self.source) {
+            match watcher.tick(self) {
+                true => self.task_is_done(),
+                false => self.go_on(Ending::Watch(watcher)),
+            }
+        }
+    }
+
+    fn task_is_done(&mut self) {
+        if let FaultSource::Step(step) = self.source
+            && self.director.steps[usize::from(step)].action.is_task()
+        {
+            self.director.step_is_done(self.now_us, step);
         }
     }
 
     /// Keeps the fault active, unless it has got its last reply.
     fn go_on(&mut self, ending: Ending) {
         let mut senders = self.director.sent.values().map(|sent| sent.sender);
-        if matches!(ending, Ending::Undo(_)) || senders.any(|it| it == Sender::Fault(self.source)) {
+        if !matches!(ending, Ending::Replies(_))
+            || senders.any(|it| it == Sender::Fault(self.source))
+        {
             self.director.active.insert(self.source, ending);
         } else {
             self.record_end();
         }
     }
 
-    fn record_end(&self) {
+    fn record_end(&mut self) {
         let ended = match self.source {
             FaultSource::Step(step) => Event::FaultEnded { step },
             FaultSource::Weather(weather) => Event::WeatherEnded { weather },
         };
         self.director.record(self.now_us, ended);
+        self.task_is_done();
     }
 
     /// When a fault that begins now will end.

@@ -5,7 +5,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
-use redrill_node::CommandLine;
+use redrill_node::{CommandLine, Config};
 
 use super::status::NodeStatus;
 use crate::client::WrittenKey;
@@ -69,6 +69,9 @@ pub trait World {
 
     /// Changes a node that does not run. `address` is its new client address.
     fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr);
+
+    /// Changes the settings with which a node will start.
+    fn edit_config(&mut self, node: NodeNumber, edit: &mut dyn FnMut(&mut Config));
 
     /// Starts a node's process. Restores the power of its host if necessary.
     fn start(&mut self, node: NodeNumber);

@@ -16,13 +16,21 @@ use crate::scenario::words::list;
 /// A replica that has begun this many copies without an end cannot copy the data. More are not counted.
 pub const MANY_COPIES: u16 = 3;
 
-/// Why slots stay without a master, and the way out.
+/// Why slots stay without a master.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct DeadEnd {
     /// A sentence without its full stop.
     pub problem: String,
-    /// What an operator must do, as a sentence without its full stop.
+    /// What an operator can do and redrill cannot try, as a sentence without its full stop. It is empty if commands may
+    /// help: these come from a run that has tried them.
     pub remedy: String,
+}
+
+impl DeadEnd {
+    const fn new(problem: String) -> Self {
+        let remedy = String::new();
+        Self { problem, remedy }
+    }
 }
 
 /// The dead ends of a cluster, which had these nodes and slots at the start. There is none if all slots are served.
@@ -52,24 +60,14 @@ fn refusing(state: &ClusterState) -> impl Iterator<Item = (u16, &NodeState, Shor
 /// A master that refuses writes.
 #[must_use]
 pub fn shortage(master: &str, lacks: Shortage) -> DeadEnd {
-    let (why, remedy) = match lacks {
-        Shortage::Memory => (
-            "it uses more than maxmemory".to_owned(),
-            "Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts them",
-        ),
-        Shortage::EndOfScript => (
-            "it is busy with a script".to_owned(),
-            "Send SCRIPT KILL or FUNCTION KILL, or SHUTDOWN NOSAVE if the script has written",
-        ),
-        Shortage::Replicas(needed) => (
-            format!("min-replicas-to-write is {needed} and it has fewer replicas"),
-            "Start or add replicas, or lower min-replicas-to-write",
-        ),
+    let why = match lacks {
+        Shortage::Memory => "it uses more than maxmemory".to_owned(),
+        Shortage::EndOfScript => "it is busy with a script".to_owned(),
+        Shortage::Replicas(needed) => {
+            format!("min-replicas-to-write is {needed} and it has fewer replicas")
+        }
     };
-    DeadEnd {
-        problem: format!("{master} refuses writes, because {why}"),
-        remedy: remedy.into(),
-    }
+    DeadEnd::new(format!("{master} refuses writes, because {why}"))
 }
 
 /// A node whose process ends with this error whenever it is started.
@@ -80,7 +78,7 @@ pub fn cannot_start(node: &str, error: &str) -> DeadEnd {
             "{node} ends at every start: {}",
             error.trim_end_matches('.')
         ),
-        remedy: "Repair or remove the file, or start the version that wrote it".into(),
+        remedy: "Repair or remove the file, or start the version that wrote it (redrill cannot try that)".into(),
     }
 }
 
@@ -99,15 +97,14 @@ pub fn unwritable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<SlotRange> {
 fn open_slots(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
     let waits = |node: &NodeState| !node.state_ok && !node.importing.is_empty();
     let waiting = state.running().filter(|(_, node)| waits(node));
-    let ends = waiting.map(|(number, node)| DeadEnd {
-        problem: format!(
+    let ends = waiting.map(|(number, node)| {
+        DeadEnd::new(format!(
             "{} still imports {} from a master that was replaced",
             nodes
                 .get(usize::from(number))
                 .map_or("A node", |node| &node.name),
             describe_slots(&node.importing)
-        ),
-        remedy: "Run redis-cli --cluster fix".into(),
+        ))
     });
     ends.collect()
 }
@@ -121,19 +118,20 @@ fn unavoidable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
     let situation = Situation { state, nodes };
     let moved = situation.moved();
     if !moved.is_empty() {
-        return vec![DeadEnd {
-            problem: format!(
-                "The others know only the old {} of {}",
-                if moved.len() == 1 { "address" } else { "addresses" },
-                names(&moved)
-            ),
-            remedy: "Send CLUSTER MEET to one node, with the new address of each node that it does not find".into(),
-        }];
+        return vec![DeadEnd::new(format!(
+            "The others know only the old {} of {}",
+            if moved.len() == 1 {
+                "address"
+            } else {
+                "addresses"
+            },
+            names(&moved)
+        ))];
     }
     if all_are_alone(state, nodes) {
         return vec![DeadEnd {
             problem: "No node knows another one: all lost their files".into(),
-            remedy: "Start them with the old nodes.conf and data, from a backup, or create the cluster again".into(),
+            remedy: "Start them with the old nodes.conf and data, from a backup, or create the cluster again (redrill cannot try that)".into(),
         }];
     }
     let lost = situation.lost_masters();
@@ -182,11 +180,7 @@ fn all_are_alone(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
 /// Slots that belong to no node.
 #[must_use]
 pub fn unowned(slots: &[SlotRange]) -> Option<DeadEnd> {
-    (!slots.is_empty()).then(|| DeadEnd {
-        problem: format!("No node owns {}", describe_slots(slots)),
-        remedy: "Give them to a master with CLUSTER ADDSLOTSRANGE, or run redis-cli --cluster fix"
-            .into(),
-    })
+    (!slots.is_empty()).then(|| DeadEnd::new(format!("No node owns {}", describe_slots(slots))))
 }
 
 /// The slots that had an owner at the start, and now have no master that serves them.
@@ -228,53 +222,22 @@ impl Situation<'_> {
                 .filter(|(_, node)| node.replica_of == Some(*master));
             replicas.map(|(number, _)| self.name_of(number)).collect()
         };
-        let start = self.start(lost.keys());
         if let Some((needed, voters)) = self.missing_majority(lost) {
-            let heirs: BTreeSet<String> = lost
-                .keys()
-                .filter_map(|it| replicas(it).pop_first())
-                .collect();
-            let takeover = match heirs.is_empty() {
-                true => {
-                    "redis-cli --cluster fix gives their slots to other masters, empty".to_owned()
-                }
-                false => format!(
-                    "send CLUSTER FAILOVER TAKEOVER to {}, then CLUSTER FORGET with the old ids to all nodes",
-                    names(&heirs)
-                ),
-            };
-            return vec![DeadEnd {
-                problem: format!(
-                    "{}, and a replica needs the votes of {needed} of the {voters} masters",
-                    self.fate(lost.keys())
-                ),
-                remedy: format!("{start}. If that is impossible, {takeover}"),
-            }];
+            let fate = self.fate(lost.keys());
+            return vec![DeadEnd::new(format!(
+                "{fate}, and a replica needs the votes of {needed} of the {voters} masters"
+            ))];
         }
         let can_replace = |id: &NodeId| {
             let mut running = self.state.running();
             running.any(|(_, node)| node.replica_of == Some(*id) && node.may_stand)
         };
-        let each = lost.iter().filter(|(id, _)| !can_replace(id)).map(|(id, slots)| {
-            let replicas = replicas(id);
-            let start = self.start(std::iter::once(id));
-            match replicas.first() {
-                None => DeadEnd {
-                    problem: format!("{}, and no replica of it is left", self.fate(std::iter::once(id))),
-                    remedy: format!("{start}. If that is impossible, {}", self.last_resort(*id, slots)),
-                },
-                Some(replica) => DeadEnd {
-                    problem: format!(
-                        "{}, and {} does not take over",
-                        self.fate(std::iter::once(id)),
-                        names(&replicas)
-                    ),
-                    remedy: format!(
-                        "{start}. If that is impossible, send CLUSTER FAILOVER TAKEOVER to {replica}; writes that \
-                         it does not have are lost"
-                    ),
-                },
-            }
+        let each = lost.keys().filter(|id| !can_replace(id)).map(|id| {
+            let (fate, replicas) = (self.fate(std::iter::once(id)), replicas(id));
+            DeadEnd::new(match replicas.is_empty() {
+                true => format!("{fate}, and no replica of it is left"),
+                false => format!("{fate}, and {} does not take over", names(&replicas)),
+            })
         });
         each.collect()
     }
@@ -293,25 +256,6 @@ impl Situation<'_> {
         (!lost.is_empty() && reached(best) < needed).then_some((needed, best.voters))
     }
 
-    /// What to do if a master is lost for good and none of its replicas runs.
-    fn last_resort(&self, master: NodeId, slots: &[SlotRange]) -> String {
-        let master = self.nodes.iter().position(|node| node.id == master);
-        let is_heir = |(number, node): &(usize, &NodeInfo)| {
-            let follows = node.replica_of.map(usize::from) == master && master.is_some();
-            follows && self.state.nodes[*number].is_none()
-        };
-        let heir = self.nodes.iter().enumerate().find(is_heir);
-        match heir {
-            Some((_, heir)) => {
-                format!("start {}, and send it CLUSTER FAILOVER TAKEOVER", heir.name)
-            }
-            None => format!(
-                "the data of {} are lost: redis-cli --cluster fix gives these slots to other masters, empty",
-                describe_slots(slots)
-            ),
-        }
-    }
-
     /// What happened to masters that are lost: `m1 and m2 lost their files`.
     fn fate<'i>(&self, ids: impl Iterator<Item = &'i NodeId> + Clone) -> String {
         let all: BTreeSet<String> = ids.clone().map(|id| self.name(*id)).collect();
@@ -322,18 +266,6 @@ impl Situation<'_> {
             (false, _) => "do not run",
         };
         format!("{} {what}", names(&all))
-    }
-
-    /// How to bring back masters that are lost.
-    fn start<'i>(&self, ids: impl Iterator<Item = &'i NodeId> + Clone) -> String {
-        let all: BTreeSet<String> = ids.clone().map(|id| self.name(*id)).collect();
-        match self.lost_files(ids) {
-            true => format!(
-                "Start {} with the old nodes.conf, from a backup",
-                names(&all)
-            ),
-            false => format!("Start {} again", names(&all)),
-        }
     }
 
     /// Whether one of these masters runs again, but as a new node.

@@ -1,6 +1,6 @@
 //! Who may replace a failed master: the rules of the protocol as functions of a node's settings.
 //!
-//! `check` predicts with them, reports explain with them, and checkers take their limits from them. The node has its
+//! Reports explain with them, and checkers take their limits from them. The node has its
 //! own implementation in `election.rs`.
 
 use redrill_node::Config;

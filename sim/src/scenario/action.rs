@@ -1,6 +1,8 @@
 //! What a step of a drill does, as data. `director/fault` has the keys, behaviour and words of each action.
 
-use redrill_node::{Engine, SlotRange};
+use std::net::SocketAddr;
+
+use redrill_node::{Config, Engine, SlotRange};
 use serde::{Deserialize, Serialize};
 
 use super::hosts::Port;
@@ -25,6 +27,10 @@ macro_rules! faults {
         hang_disk::HangDisk { target: Selector }
         resync::Resync { target: Selector }
         run::Run { command: String, on: Selector }
+        poll::Poll { command: String, on: Selector, until: String }
+        wait::Wait {}
+        edit_config::EditConfig { directive: String, value: String, on: Selector }
+        preload::Preload { target: Selector }
         move_slots::MoveSlots { slots: Vec<SlotRange>, from: Selector, to: Selector }
         load::Load { factor: f64 }
     } };
@@ -50,6 +56,29 @@ impl StepAction {
             return None;
         };
         Some(*change)
+    }
+
+    /// Whether it is work that comes to an end, and no fault that lasts. [`super::Trigger::Then`] counts from the end of a
+    /// task, and from the start of a fault.
+    #[must_use]
+    pub const fn is_task(&self) -> bool {
+        self.is_waiting()
+            || matches!(
+                self,
+                Self::Run { .. }
+                    | Self::Restart { .. }
+                    | Self::Resync { .. }
+                    | Self::MoveSlots { .. }
+            )
+    }
+
+    /// Whether it only waits, for a time that nobody knows before the run.
+    #[must_use]
+    pub const fn is_waiting(&self) -> bool {
+        matches!(
+            self,
+            Self::Poll { .. } | Self::Wait {} | Self::Preload { .. }
+        )
     }
 
     /// How long the fault lasts, if a key of its own says that instead of `for`.
@@ -101,4 +130,18 @@ pub struct NodeChange {
     pub new_address: bool,
     /// All its files are gone, `nodes.conf` too. So it is a new node with a new id.
     pub empty_disk: bool,
+    /// It does not start when the drill undoes its faults. Only a `restart` starts it.
+    pub is_gone: bool,
+}
+
+impl NodeChange {
+    /// Changes the settings of a node that has this client address from now on.
+    pub(crate) fn apply(self, config: &mut Config, address: SocketAddr) {
+        if let Some(engine) = self.engine {
+            config.set_engine(engine);
+        }
+        if self.new_address {
+            config.announce_ip = Some(address.ip());
+        }
+    }
 }

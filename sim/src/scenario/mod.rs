@@ -10,6 +10,8 @@ pub mod limits;
 #[doc(hidden)]
 pub mod login;
 mod measure;
+#[doc(hidden)]
+pub mod old_keys;
 pub mod passwords;
 #[cfg(test)]
 pub(crate) mod samples;
@@ -254,6 +256,17 @@ pub enum Trigger {
         nth: u32,
         /// Time between the log line and the step.
         delay_us: u64,
+    },
+    /// This time after the step before is done, see [`StepAction::is_task`].
+    Then { delay_us: u64 },
+    /// After the cluster has formed, one such step after another. The drill begins when the cluster has settled.
+    Before,
+    /// The first step of a repair, which no drill file has. Nodes that do not run then are gone for good.
+    #[doc(hidden)]
+    Repair {
+        /// Whether all faults are undone first, and the cluster gets its time to recover.
+        after_healing: bool,
+        within_us: u64,
     },
 }
 

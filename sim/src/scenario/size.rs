@@ -80,7 +80,9 @@ impl Scenario {
 fn period(step: &Step, duration_us: u64) -> (u64, u64) {
     let start_us = match step.trigger {
         Trigger::At { at_us, .. } => at_us.min(duration_us),
-        Trigger::After { .. } => 0,
+        Trigger::After { .. } | Trigger::Then { .. } | Trigger::Before | Trigger::Repair { .. } => {
+            0
+        }
     };
     let end_us = (step.lasts_us).map_or(duration_us, |lasts_us| start_us.saturating_add(lasts_us));
     (start_us, end_us.min(duration_us))

@@ -70,19 +70,23 @@ impl SourceArguments {
 
 pub(crate) fn import(arguments: &ImportArguments) -> Exit {
     let name = arguments.name.as_deref().unwrap_or("imported");
-    match drill_text(&arguments.source, name) {
+    match drill_text(&arguments.source, name, true) {
         Ok(text) => write(arguments, &text),
         Err(exit) => exit,
     }
 }
 
-/// Prints all errors and warnings.
-pub(crate) fn drill_text(arguments: &SourceArguments, name: &str) -> Result<String, Exit> {
+/// Prints all errors and warnings, and with `prints_repairs` the way out for a cluster that is down.
+pub(crate) fn drill_text(
+    arguments: &SourceArguments,
+    name: &str,
+    prints_repairs: bool,
+) -> Result<String, Exit> {
     let target = running_node(arguments).map_err(|why| {
         output::error(&why);
         Exit::Usage
     })?;
-    imported(arguments, target.as_ref(), name).map_err(|bad| {
+    imported(arguments, target.as_ref(), name, prints_repairs).map_err(|bad| {
         output::invalid_drill(&bad);
         Exit::InvalidDrill
     })
@@ -109,6 +113,7 @@ fn imported(
     arguments: &SourceArguments,
     target: Option<&Target>,
     name: &str,
+    prints_repairs: bool,
 ) -> Result<String, InvalidDrill> {
     let (shown, text, mut cluster) = match target {
         Some(target) => ask(target, arguments)?,
@@ -126,13 +131,22 @@ fn imported(
     let drill = cluster
         .drill(name, &arguments.zone)
         .map_err(|error| error.explain(&shown, &text))?;
-    let warnings = drill.warnings.iter().map(|it| format!("warning: {it}"));
-    for problem in warnings.chain(drill.problems) {
-        output::message(&wrapped(&problem, TERMINAL_WIDTH));
+    let warnings = drill
+        .warnings
+        .iter()
+        .map(|it| wrapped(&format!("warning: {it}"), TERMINAL_WIDTH));
+    let parsed = redrill::parse("the imported drill", name, &drill.text, &[]);
+    let problems = drill
+        .problems
+        .into_iter()
+        .filter(|_| prints_repairs || parsed.is_err());
+    for problem in warnings.chain(problems) {
+        // A problem has its lines already, and some are commands.
+        output::message(problem.trim_end());
     }
     // A real cluster can be in a state that no drill can start from, for example with slots that
     // have no owner.
-    match redrill::parse("the imported drill", name, &drill.text, &[]) {
+    match parsed {
         Ok(loaded) => output::warnings(&loaded.warnings),
         Err(bad) => {
             output::message("the drill was written, but you must correct it before it can run:");

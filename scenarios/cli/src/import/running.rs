@@ -71,6 +71,12 @@ fn answer(address: &str, access: &Access) -> NodeAnswers {
         if let Ok(reply) = &info {
             answers.set_info(reply);
         }
+        if let Some(Ok(reply)) = answers
+            .is_master()
+            .then(|| connection.ask(Question::ClusterNodes))
+        {
+            answers.set_nodes(&reply.concat());
+        }
         read_settings(&mut connection, &mut answers);
         info?;
         measure_writes(&mut connection, &mut answers, started)

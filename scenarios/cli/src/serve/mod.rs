@@ -128,9 +128,13 @@ fn prepare(
     drill: Drill,
     addresses: &[SocketAddr],
 ) -> (Steering, Control) {
-    let cluster = drill.scenario().cluster.clone();
+    let mut cluster = drill.scenario().cluster.clone();
+    // A node that is down from the start has its port too.
+    for (node, address) in cluster.nodes.iter_mut().zip(addresses) {
+        (node.ip, node.port) = (Some(address.ip()), address.port());
+    }
     let drill = LiveDrill::new(drill, addresses, CLIENT, arguments.manual);
-    let history = History::new(&drill, arguments.seed, arguments.manual);
+    let history = History::new(&drill, arguments.seed);
     let (wishes, wished) = mpsc::channel();
     let (status, watched) = watch::channel(Status::new(&cluster, history));
     let control = Control {

@@ -4,7 +4,7 @@ use redrill::LiveDrill;
 use toml::{Table, Value};
 
 /// The keys of a step that say when it runs.
-const TRIGGER: [&str; 5] = ["at", "jitter", "after", "nth", "delay"];
+const TRIGGER: [&str; 6] = ["at", "then", "jitter", "after", "nth", "delay"];
 
 /// The steps of a run, and when they ran.
 #[derive(Debug)]
@@ -35,8 +35,8 @@ impl Step {
 }
 
 impl History {
-    pub(super) fn new(drill: &LiveDrill, seed: u64, is_manual: bool) -> Self {
-        let script = drill.script().iter().filter(|_| !is_manual);
+    pub(super) fn new(drill: &LiveDrill, seed: u64) -> Self {
+        let script = drill.planned().iter();
         let steps: Vec<_> = script.map(|step| Step::new(step.keys.clone())).collect();
         Self {
             drill: drill.keys().clone(),
@@ -89,7 +89,10 @@ impl History {
         *began_ms = Some(time_ms);
         // With other clients, a log line comes at another time. But a request counts lines only from its own time on.
         let waits_for_line = step < self.scripted && keys.contains_key("after");
-        if !waits_for_line && keys.get("while-forming") != Some(&Value::Boolean(true)) {
+        let is_early = ["while-forming", "before"]
+            .iter()
+            .any(|it| keys.get(*it) == Some(&Value::Boolean(true)));
+        if !waits_for_line && !is_early && !keys.is_empty() {
             let at = ("at".to_owned(), Value::from(format!("{time_ms}ms")));
             let action = std::mem::take(keys)
                 .into_iter()
@@ -109,7 +112,12 @@ impl History {
         // A step must start before the end.
         let duration_ms = self.ended_ms.unwrap_or(time_ms) + 1;
         drill.insert("duration".to_owned(), format!("{duration_ms}ms").into());
-        let steps = self.steps.iter().filter(|step| step.began_ms.is_some());
+        let has_run = |step: &&Step| step.began_ms.is_some() || step.keys.contains_key("before");
+        let steps = self
+            .steps
+            .iter()
+            .filter(has_run)
+            .filter(|it| !it.keys.is_empty());
         drill.insert(
             "step".to_owned(),
             Value::Array(steps.map(|step| step.keys.clone().into()).collect()),

@@ -96,7 +96,7 @@ impl Status {
         let nodes = cluster.nodes.iter().map(|node| Node {
             name: node.name.clone(),
             // It gets the true one when it starts.
-            address: (Ipv4Addr::UNSPECIFIED, node.port).into(),
+            address: (node.ip.unwrap_or(Ipv4Addr::UNSPECIFIED.into()), node.port).into(),
             zone: cluster.zones[node.zone].clone(),
             process: Process::Down,
             role: "master",

@@ -62,6 +62,22 @@ impl Served {
         self.request("GET", path, "Host: localhost", "").1
     }
 
+    /// A command for bash that prints the time of the drill, ms.
+    pub(crate) fn time_command(&self) -> String {
+        self.request_command("GET /", "") + r#" | sed -n 's/.*"time_ms":\([0-9]*\).*/\1/p'"#
+    }
+
+    /// A command for bash that runs a step.
+    pub(crate) fn step_command(&self, step: &str) -> String {
+        self.request_command("POST /steps", step) + " >/dev/null"
+    }
+
+    fn request_command(&self, request: &str, body: &str) -> String {
+        let (device, length) = (self.control.replace(':', "/"), body.len());
+        let head = format!(r"{request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}");
+        format!(r"(exec 3<>/dev/tcp/{device}; printf '{head}\r\n\r\n{body}' >&3; cat <&3)")
+    }
+
     /// Waits for an event, and returns it.
     pub(crate) fn wait(&self, wanted: &str) -> Value {
         let (code, event) = self.post("/wait", wanted);

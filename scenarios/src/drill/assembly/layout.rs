@@ -9,8 +9,18 @@ use crate::drill::source::Span;
 use crate::drill::tree::Table;
 
 /// Their values are no selectors, even if a node happens to have such a name.
-const OTHER_WORDS: [&str; 8] = [
-    "name", "how", "expect", "cause", "disk", "port", "address", "each",
+const OTHER_WORDS: [&str; 11] = [
+    "returns",
+    "wait",
+    "edit-config",
+    "name",
+    "how",
+    "expect",
+    "cause",
+    "disk",
+    "port",
+    "address",
+    "each",
 ];
 
 /// What the names of the drill's own cluster mean in the other one.

@@ -20,6 +20,11 @@ const OF_CLUSTER: [&str; 7] = [
 /// An import does not always know these, and some drills are about them.
 const OF_CLUSTER_IF_KNOWN: [&str; 2] = ["disk", "data"];
 
+/// Whether a key at the top of a drill belongs to its cluster.
+pub(crate) fn is_of_cluster(key: &str) -> bool {
+    OF_CLUSTER.contains(&key) || OF_CLUSTER_IF_KNOWN.contains(&key)
+}
+
 /// Replaces the cluster of a drill by the one that it names. Returns the text of that file.
 pub(super) fn merge(
     drill: &mut Table,
@@ -81,6 +86,25 @@ fn read(
     if diagnostics.count() > errors {
         diagnostics.add(Draft::error("the cluster is not a drill", span, "this file").help(HELP));
         return None;
+    }
+    if cluster.entries.is_empty() {
+        diagnostics
+            .add(Draft::error("the file of the cluster is empty", span, "this file").help(HELP));
+        return None;
+    }
+    if !cluster
+        .entries
+        .iter()
+        .any(|it| is_of_cluster(&it.key.value) || it.key.value == ON_CLUSTER)
+    {
+        diagnostics.add(
+            Draft::warning(
+                "this file has no cluster, so the default cluster runs",
+                span,
+                "this file",
+            )
+            .help(HELP),
+        );
     }
     if let Some(further) = cluster.get(ON_CLUSTER) {
         let draft = Draft::error(

@@ -12,7 +12,7 @@ use crate::drill::validate::layout;
 
 const EACH: &str = "each";
 
-/// Rewrites the steps with names in place of `each`, and `at` in place of `then`.
+/// Rewrites the steps with names in place of `each`, and `at` in place of `then`, until a step waits for an unknown time.
 pub(super) fn expand(drill: &mut Table, sources: &Sources, diagnostics: &mut Diagnostics) {
     let Some(Value::List(written)) = drill.get("step").map(|it| &it.value.value) else {
         return;
@@ -32,9 +32,16 @@ pub(super) fn expand(drill: &mut Table, sources: &Sources, diagnostics: &mut Dia
         // One more than the limit is enough for the message.
         steps.extend(turns.take((STEPS.most as usize + 1).saturating_sub(steps.len())));
     }
-    let mut previous_us = Some(0.0);
+    let (mut previous_us, mut has_waited) = (Some(0.0), false);
     for step in steps.iter_mut().filter_map(|it| it.value.as_table_mut()) {
-        previous_us = set_time(step, previous_us, diagnostics);
+        let has = |key: &str| step.get(key).is_some();
+        let follows = has_waited && has("then") && !has("at") && !has("after");
+        has_waited = follows || (has("poll") || has("wait") || has("preload")) && !has("before");
+        if !follows && !has("before") {
+            previous_us = set_time(step, previous_us, diagnostics);
+        } else if has("before") && previous_us != Some(0.0) {
+            previous_us = None;
+        }
     }
     if let Some(entry) = drill.get_mut("step") {
         entry.value.value = Value::List(steps);

@@ -9,7 +9,7 @@ use redrill_reports::text::counted;
 use redrill_sim::scenario::{Formation, Keys, Measure, Scenario, Step, StepExpectation, Trigger};
 use redrill_sim::words::latency_text;
 
-use super::outlook::outlook;
+use super::obstacles::allows_failovers;
 use super::units::{duration_text, number_text};
 use super::{assumed, feasibility};
 
@@ -209,6 +209,9 @@ pub(crate) fn step_text(step: &Step, zones: &[String]) -> String {
             }
             when
         }
+        Trigger::Then { delay_us: 0 } | Trigger::Repair { .. } => "Then".to_owned(),
+        Trigger::Then { delay_us } => format!("{} later", time_text(*delay_us)),
+        Trigger::Before => "Before the drill".to_owned(),
     };
     text.push_str(formation);
     if let Some(lasts_us) = step.length_us() {
@@ -234,8 +237,8 @@ fn expected(scenario: &Scenario) -> String {
     if scenario.expectations.is_empty() {
         let _ = writeln!(text, "  None. The invariants are always checked.");
     }
-    if outlook(scenario).no_failover {
-        text.push_str("  (No failover is possible in this drill.)\n");
+    if !allows_failovers(scenario) {
+        text.push_str("  (No automatic failover is possible in this cluster.)\n");
         return text;
     }
     let timeout_ms = scenario.config.cluster_node_timeout_ms as f64;

@@ -3,6 +3,7 @@
 mod actions;
 mod cluster;
 mod cluster_nodes;
+pub(super) mod conditions;
 mod network;
 mod recording;
 mod sizes;
@@ -43,6 +44,9 @@ const IDLE_DURATION_US: u64 = 60 * SECOND_US;
 
 /// Default time between the end of the last step and the end of the drill.
 const AFTER_LAST_STEP_US: u64 = 30 * SECOND_US;
+
+/// Default time for the steps that wait.
+const WAITING_US: u64 = 600 * SECOND_US;
 
 /// State that the checks share.
 pub(super) struct Checker<'a, 'b> {
@@ -129,6 +133,7 @@ pub(super) struct Checked {
     /// The position of the action of each step.
     pub(super) action_spans: Vec<Span>,
     pub(super) server_lines: Vec<ConfigLine>,
+    pub(super) troubles: Vec<conditions::Trouble>,
 }
 
 /// The nodes and zones of a drill; `None` if they have errors, which a later check reports.
@@ -165,6 +170,7 @@ pub(super) fn scenario(
     let workload = workload::workload(drill.workload.as_ref(), &cluster, &mut checker);
     let names = Names::new(&cluster, &workload.clients, !checker.cluster_is_invalid);
     let steps = steps::steps(drill.steps.as_ref(), &names, &mut checker);
+    let (troubles, causes) = conditions::read(drill.cluster.as_ref(), &cluster, &mut checker);
     let weather = weather::weather(drill.weather.as_ref(), traces, &names, &mut checker);
     let node_timeout_us = (directives.config.cluster_node_timeout_ms.max(0) as u64) * 1000;
     let duration_us = duration(
@@ -206,7 +212,11 @@ pub(super) fn scenario(
         config_text: directives.text,
         workload,
         weather: weather.weather,
-        steps: steps.into_iter().map(|spanned| spanned.step).collect(),
+        steps: steps
+            .into_iter()
+            .map(|spanned| spanned.step)
+            .chain(causes)
+            .collect(),
         expectations: expectations.into_iter().map(|it| it.value).collect(),
         duration_us,
         converge_within_us,
@@ -223,6 +233,7 @@ pub(super) fn scenario(
         expectation_spans,
         action_spans,
         server_lines: directives.server_lines,
+        troubles,
     }
 }
 
@@ -413,7 +424,12 @@ fn duration(
             let steps_with_failover = all
                 .filter(|step| may_fail_over(step, node_timeout_us))
                 .map(start_us);
-            let steps = steps.iter().map(|spanned| end_us(&spanned.step));
+            let waiting_us = |step: &Step| {
+                WAITING_US * u64::from(step.action.is_waiting() && step.trigger != Trigger::Before)
+            };
+            let steps = steps
+                .iter()
+                .map(|spanned| end_us(&spanned.step) + waiting_us(&spanned.step));
             let last = steps.chain(recording::end_us(drill, weather)).max();
             let duration = last.map_or(IDLE_DURATION_US, |last| last + AFTER_LAST_STEP_US);
             let failovers =
@@ -437,7 +453,7 @@ fn may_fail_over(step: &Step, node_timeout_us: u64) -> bool {
 }
 
 /// From a failure until clients can write again, if everything takes as long as it can.
-pub(crate) fn slowest_failover_us(node_timeout_us: u64) -> u64 {
+fn slowest_failover_us(node_timeout_us: u64) -> u64 {
     2 * node_timeout_us + 5 * SECOND_US
 }
 
@@ -445,7 +461,8 @@ pub(crate) fn slowest_failover_us(node_timeout_us: u64) -> u64 {
 fn start_us(step: &Step) -> u64 {
     match &step.trigger {
         Trigger::At { at_us, jitter_us } => at_us + jitter_us,
-        Trigger::After { delay_us, .. } => *delay_us,
+        Trigger::After { delay_us, .. } | Trigger::Then { delay_us } => *delay_us,
+        Trigger::Before | Trigger::Repair { .. } => 0,
     }
 }
 

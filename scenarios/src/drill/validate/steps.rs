@@ -83,6 +83,33 @@ fn trigger(
     checker: &mut Checker<'_, '_>,
 ) -> Option<Trigger> {
     let written = &step.value;
+    if let Some(before) = written.before.as_ref().filter(|it| it.value) {
+        let times = [&written.at, &written.then].map(|it| it.as_ref().map(|it| it.span));
+        let others = [
+            written.after.as_ref().map(|it| it.span),
+            written.while_forming.as_ref().map(|it| it.span),
+        ];
+        if let Some(other) = times.into_iter().chain(others).flatten().next() {
+            checker.add(
+                Draft::error("this step has two triggers", other, "second trigger")
+                    .also(before.span, "first trigger"),
+            );
+        }
+        return Some(Trigger::Before);
+    }
+    // Where the time of the step before is known, `then` has become `at`.
+    if let (Some(then), None, None) = (&written.then, &written.at, &written.after) {
+        if let Some(jitter) = &written.jitter {
+            checker.add(Draft::error(
+                "`jitter` needs a step with a known time",
+                jitter.span,
+                "this step follows one that waits",
+            ));
+        }
+        return Some(Trigger::Then {
+            delay_us: then.value.us,
+        });
+    }
     match (&written.at, &written.after) {
         (Some(at), Some(after)) => {
             checker.add(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::SlotRange;
+use redrill_node::{Config, Engine, SlotRange};
 use redrill_sim::fault::syntax::{self, Key, Type, Values};
 use redrill_sim::operator::Placeholder;
 use redrill_sim::scenario::Selector;
@@ -10,6 +10,7 @@ use redrill_sim::scenario::Selector;
 use super::Checker;
 use super::cluster_nodes::slot_ranges;
 use crate::drill::diagnostic::Draft;
+use crate::drill::is_simulated;
 use crate::drill::read::{AnyValue, Context, Fraction, FromNode, OneOrMany};
 use crate::drill::schema::hint_for_misplaced_key;
 use crate::drill::selector::{self, Names, Scope};
@@ -119,6 +120,7 @@ impl KeyReader<'_> {
             Type::Pair => Pair(self.pair(name, node, checker)?),
             Type::Groups => Groups(self.groups(node, checker)?),
             Type::Command => Text(self.command(node, checker)?),
+            Type::Setting => syntax::Value::Setting(self.setting(node, checker)?),
             Type::Slots => Slots(self.slots(node, checker)?),
             Type::Jump => Time(checker.read::<Jump>(node)?.value.us),
             Type::Latency => Latency(checker.read(node)?.value),
@@ -224,6 +226,30 @@ impl KeyReader<'_> {
         }
         self.report_unknown_ids(&written, checker);
         Some(command.to_owned())
+    }
+
+    /// A line of `redis.conf`, as its directive and its value.
+    fn setting(&self, node: &Node, checker: &mut Checker<'_, '_>) -> Option<(String, String)> {
+        let line = checker.read::<String>(node)?.value;
+        let (name, value) = line
+            .trim()
+            .split_once(char::is_whitespace)
+            .unwrap_or((line.trim(), ""));
+        let value = match value.trim() {
+            "\"\"" | "''" => "",
+            value => value,
+        };
+        let directive = Config::directive(name).filter(|it| is_simulated(it));
+        let accepts = |engine: &Engine| Config::of_engine(*engine).set(name, value).is_ok();
+        let label = match directive {
+            Some(directive) if Engine::ALL.iter().any(accepts) => {
+                return Some((directive.name.to_owned(), value.to_owned()));
+            }
+            Some(directive) => format!("allowed: {}", directive.allowed()),
+            None => "not a directive that redrill simulates".to_owned(),
+        };
+        checker.add(self.error("invalid line for redis.conf", node.span, label));
+        None
     }
 
     /// Reports `{id:NAME}` and `{address:NAME}` if there is no node with this name.

@@ -277,6 +277,10 @@ impl CheckedWeather {
         let Some(action) = action(&fault.action, reader.what, written.span, names, checker) else {
             return;
         };
+        if action.value.as_ref().is_some_and(|it| it.is_waiting()) {
+            let message = format!("`{}` is no fault", action.syntax.name());
+            checker.add(Draft::error(message, action.span, "only for a [[step]]"));
+        }
         let fixed_us = match action.syntax.lasts {
             // Such an action takes its own time, but sweeps group all faults by a length.
             Lasts::Never => Some(RESTART_TAKES_US),

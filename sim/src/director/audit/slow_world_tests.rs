@@ -51,6 +51,7 @@ impl World for SlowWorld {
         Vec::new()
     }
     fn change_node(&mut self, _: NodeNumber, _: NodeChange, _: SocketAddr) {}
+    fn edit_config(&mut self, _: NodeNumber, _: &mut dyn FnMut(&mut redrill_node::Config)) {}
     fn start(&mut self, _: NodeNumber) {}
     fn crash(&mut self, _: NodeNumber, _: CrashKind) {}
     fn freeze(&mut self, _: NodeNumber) {}

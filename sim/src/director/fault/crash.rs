@@ -19,6 +19,7 @@ impl Declared for Crash {
             Key::optional("how", Type::Word(&["kill", "power-off", "shutdown"])),
             Key::optional("disk", Type::Word(&["lose-unsynced", "keep", "empty"])),
             Key::optional("restart-after", Type::Length),
+            Key::optional("returns", Type::Word(&["never"])),
             ADDRESS,
             ENGINE,
         ],
@@ -60,6 +61,12 @@ impl Declared for Crash {
                 at: &[("restart-after", "remove this"), ("for", "or this")],
             });
         }
+        if values.has("returns") && (values.has("restart-after") || values.has("for")) {
+            values.reject(Mistake {
+                message: "a node that never returns has no time for its restart",
+                at: &[("returns", "remove this, or the time")],
+            });
+        }
         Some(Self {
             target: values.selector("crash")?,
             how,
@@ -92,6 +99,7 @@ impl Fault for Crash {
         };
         let returns = wording.verb(&self.target, "returns", "return");
         match self.change.in_words().as_str() {
+            _ if self.change.is_gone => format!("{end}, and never {returns}"),
             "" => end,
             changes => format!("{end}, and {returns}{changes}"),
         }

@@ -7,6 +7,7 @@ mod block;
 mod clock;
 mod crash;
 mod degrade;
+mod edit_config;
 mod full_disk;
 mod hang_disk;
 mod isolate;
@@ -17,6 +18,8 @@ mod move_slots;
 mod mtu;
 mod overload;
 mod partition;
+mod poll;
+mod preload;
 mod restart;
 mod resync;
 mod run;
@@ -24,8 +27,11 @@ mod slow_disk;
 mod stall;
 #[doc(hidden)]
 pub mod syntax;
+mod wait;
 
 use syntax::{Syntax, Values};
+#[doc(hidden)]
+pub use wait::Settling;
 
 use crate::director::{Begun, Stage};
 pub use crate::log::fault_kind::FaultKind;
@@ -100,8 +106,7 @@ pub(crate) trait Fault {
     }
 }
 
-/// What is known about a fault without a run. `redrill check` predicts failovers from it, and sweeps
-/// choose their runs.
+/// What is known about a fault without a run. Sweeps choose their runs by it.
 #[doc(hidden)]
 #[derive(Clone, PartialEq, Debug)]
 pub enum Effect {

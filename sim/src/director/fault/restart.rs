@@ -12,6 +12,7 @@ impl NodeChange {
             engine: values.engine("engine"),
             new_address: values.has("address"),
             empty_disk: values.text("disk").is_some_and(|disk| disk == "empty"),
+            is_gone: values.has("returns"),
         }
     }
 

@@ -51,11 +51,7 @@ impl Fault for Run {
     }
 
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
-        let command = Command {
-            words: operator::parse(&self.command, |what, name| fill_in(what, name, stage))?,
-            text: shown_command(&self.command),
-            timeout_us: TIMEOUT_US,
-        };
+        let command = command(&self.command, stage)?;
         for node in stage.hit(self, &self.on)? {
             stage.send(node, command.clone());
         }
@@ -78,6 +74,15 @@ impl Fault for Run {
     }
 }
 
+/// A line of a drill, with the ids and addresses of this moment.
+pub(super) fn command(line: &str, stage: &Stage<'_, '_>) -> Result<Command, String> {
+    Ok(Command {
+        words: operator::parse(line, |what, name| fill_in(what, name, stage))?,
+        text: shown_command(line),
+        timeout_us: TIMEOUT_US,
+    })
+}
+
 /// An error can quote the arguments of its command.
 fn without_passwords(reply: &Reply, line: &str) -> Reply {
     let mut answer = reply.answer.clone();
@@ -93,7 +98,7 @@ fn without_passwords(reply: &Reply, line: &str) -> Reply {
     }
 }
 
-fn fill_in(what: Placeholder, name: &str, stage: &Stage<'_, '_>) -> Option<String> {
+pub(super) fn fill_in(what: Placeholder, name: &str, stage: &Stage<'_, '_>) -> Option<String> {
     let named = stage.select(&Selector::Name(name.to_owned())).ok()?;
     let node = *named.nodes.first()?;
     let address = stage.address(node);

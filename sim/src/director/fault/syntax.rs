@@ -86,6 +86,8 @@ pub enum Type {
     Word(&'static [&'static str]),
     /// A command line with placeholders.
     Command,
+    /// A line of `redis.conf`.
+    Setting,
     Engine,
     Slots,
     /// How long the fault lasts, instead of `for`.
@@ -133,6 +135,7 @@ values! {
     pair: Pair([Selector; 2]),
     groups: Groups(Vec<Vec<Selector>>),
     text: Text(String),
+    setting: Setting((String, String)),
     engine: Engine(Engine),
     slots: Slots(Vec<SlotRange>),
     time_us: Time(i64),

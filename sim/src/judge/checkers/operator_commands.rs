@@ -11,7 +11,7 @@ pub struct OperatorCommands {
     pub slots_us: Option<u64>,
     /// Keys were written or deleted.
     pub data_us: Option<u64>,
-    /// The configuration was changed (`CONFIG SET`).
+    /// The configuration was changed (`CONFIG SET`, or a step with `edit-config`).
     pub config_us: Option<u64>,
     /// A node was given another master, or had to forget one (`CLUSTER REPLICATE`, `FORGET`).
     pub roles_us: Option<u64>,
@@ -77,7 +77,7 @@ impl OperatorCommands {
             ("CLIENT", "PAUSE") | ("SHUTDOWN", _) | ("CLUSTER", "MIGRATION" | "MIGRATESLOTS") => {
                 &mut self.pause_us
             }
-            ("CONFIG", "SET") => &mut self.config_us,
+            ("CONFIG", "SET") | ("EDIT", "REDIS.CONF:") => &mut self.config_us,
             (name, _) if WRITES.contains(&name) => &mut self.data_us,
             _ => return,
         };

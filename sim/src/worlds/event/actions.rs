@@ -98,8 +98,13 @@ impl Simulation {
                 self.flush_and_close(connection);
             }
             Action::Exit => host.exits = true,
+            Action::RewriteConfig { client } => {
+                let config = host.node.as_ref().map(|it| (node, it.config().clone()));
+                self.configs.extend(config);
+                self.add_file_event(node, FileEvent::Rewritten(client));
+            }
             // The event log replaces the log file.
-            Action::Log { .. } | Action::RewriteConfig { .. } => {}
+            Action::Log { .. } => {}
         }
         TurnStatus::Running
     }

@@ -358,6 +358,10 @@ impl Simulation {
                 let why = ClientCut::Output;
                 self.handle_input(node, Input::ClientCut { client, why })
             }
+            FileEvent::Rewritten(client) => {
+                let result = redrill_node::ConfigRewrite::Done;
+                self.handle_input(node, Input::ConfigRewritten { client, result })
+            }
             FileEvent::Disk => self.read_disk_results(node),
             FileEvent::Readable(handle, side) => self.read_messages(node, handle, side),
         }

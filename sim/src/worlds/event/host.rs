@@ -99,6 +99,8 @@ pub(super) enum FileEvent {
     NoRoute(Owner),
     /// The connection of a client was closed because of `client-output-buffer-limit`.
     OutputLimit(ClientId),
+    /// `redis.conf` is written, for the `CONFIG REWRITE` of this client.
+    Rewritten(ClientId),
     /// A connection has bytes to read, or has ended.
     Readable(ConnectionHandle, Side),
 }

@@ -73,6 +73,8 @@ pub(super) struct Simulation {
     /// Operators' commands without an answer, each with the number of replies to `AUTH` that come first.
     pub(super) open_commands: BTreeMap<CommandId, usize>,
     pub(super) logins: Logins,
+    /// The `redis.conf` of the nodes in which it differs from the plan by now.
+    pub(super) configs: BTreeMap<NodeNumber, Config>,
     // The buffers below are empty between events. We keep them to save allocations.
     pub(super) client_actions: Vec<ClientAction>,
     /// Connections on which the client that runs now has written.
@@ -109,6 +111,7 @@ impl Simulation {
             recorder: Rc::new(RefCell::new(Recorder::new())),
             open_commands: BTreeMap::new(),
             logins: Logins::default(),
+            configs: BTreeMap::new(),
             client_actions: Vec::new(),
             written_by_client: Vec::new(),
             actions: Vec::new(),
@@ -310,7 +313,10 @@ impl Simulation {
         let is_new = match event {
             FileEvent::Readable(handle, side) => self.connections.mark_readable(handle, side),
             // These happen only once for each connection.
-            FileEvent::Accept(_) | FileEvent::Connected(_) | FileEvent::OutputLimit(_) => true,
+            FileEvent::Accept(_)
+            | FileEvent::Connected(_)
+            | FileEvent::OutputLimit(_)
+            | FileEvent::Rewritten(_) => true,
             FileEvent::ConnectFailed(_) | FileEvent::Disk | FileEvent::NoRoute(_) => {
                 !ready.contains(&event)
             }

@@ -78,8 +78,6 @@ struct EventWorld<'a> {
     hosts: Hosts,
     simulation: Simulation,
     recorder: Rc<RefCell<Recorder>>,
-    /// Of the nodes that differ from the plan by now.
-    configs: BTreeMap<NodeNumber, Config>,
     /// Number of workload clients that were started.
     clients: u16,
 }
@@ -117,7 +115,6 @@ impl<'a> EventWorld<'a> {
             hosts,
             simulation,
             recorder,
-            configs: BTreeMap::new(),
             clients: 0,
         }
     }
@@ -141,13 +138,8 @@ impl World for EventWorld<'_> {
     }
 
     fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr) {
-        let planned = &self.plan.nodes[usize::from(node)].config;
-        let config = self.configs.entry(node).or_insert_with(|| planned.clone());
-        if let Some(engine) = change.engine {
-            config.set_engine(engine);
-        }
+        self.edit_config(node, &mut |config| change.apply(config, address));
         if change.new_address {
-            config.announce_ip = Some(address.ip());
             self.simulation.move_node(node, address.ip());
         }
         if change.empty_disk {
@@ -155,9 +147,24 @@ impl World for EventWorld<'_> {
         }
     }
 
+    fn edit_config(&mut self, node: NodeNumber, edit: &mut dyn FnMut(&mut Config)) {
+        let planned = &self.plan.nodes[usize::from(node)].config;
+        edit(
+            self.simulation
+                .configs
+                .entry(node)
+                .or_insert_with(|| planned.clone()),
+        );
+    }
+
     fn start(&mut self, node: NodeNumber) {
         let planned = &self.plan.nodes[usize::from(node)].config;
-        let config = self.configs.get(&node).unwrap_or(planned).clone();
+        let config = self
+            .simulation
+            .configs
+            .get(&node)
+            .unwrap_or(planned)
+            .clone();
         let seed = self.plan.node_seed(node, self.simulation.starts(node));
         self.simulation.network.set_powered_off(node, false);
         let now_us = self.simulation.now_us;

@@ -1,7 +1,7 @@
 //! The `redis.conf` of a real server: the settings of the drill, without those that belong to redrill.
 //!
 //! The server reads it from its standard input. So no password is in a file or in the list of processes, and
-//! `CONFIG REWRITE` has no file to write.
+//! `CONFIG REWRITE` has no file to write; `rewrite.rs` does its job.
 
 use std::io;
 use std::path::Path;

@@ -22,6 +22,7 @@ mod kernel;
 mod observer;
 mod programs;
 mod questions;
+mod rewrite;
 mod server_log;
 mod world;
 

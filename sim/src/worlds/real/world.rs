@@ -106,11 +106,8 @@ impl World for RealWorld<'_> {
 
     fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr) {
         self.on_host(node, |host, run| {
-            if let Some(engine) = change.engine {
-                host.config.set_engine(engine);
-            }
+            change.apply(&mut host.config, address);
             if change.new_address {
-                host.config.announce_ip = Some(address.ip());
                 run.net.addresses.change(node, address);
             }
             match change.empty_disk {
@@ -118,6 +115,10 @@ impl World for RealWorld<'_> {
                 false => Ok(()),
             }
         });
+    }
+
+    fn edit_config(&mut self, node: NodeNumber, edit: &mut dyn FnMut(&mut redrill_node::Config)) {
+        edit(&mut self.host(node).config);
     }
 
     fn start(&mut self, node: NodeNumber) {

@@ -310,6 +310,19 @@ impl Disk for ProcessDisk {
         }
     }
 
+    /// The host keeps the settings themselves, and no text.
+    fn edit_file(&self, _: &std::path::Path, _: &mut dyn FnMut(&str) -> String) -> io::Result<()> {
+        let config = self
+            .host
+            .control
+            .borrow()
+            .with_node(|node| node.config().clone());
+        self.host
+            .config
+            .replace(config.ok_or(io::ErrorKind::NotFound)?);
+        Ok(())
+    }
+
     fn files(&self) -> Arc<dyn FileSystem> {
         Arc::new(self.host.data.clone())
     }

@@ -257,11 +257,8 @@ impl World for TurmoilWorld<'_> {
     fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr) {
         let host = self.node(node);
         let mut config = host.config.borrow_mut();
-        if let Some(engine) = change.engine {
-            config.set_engine(engine);
-        }
+        change.apply(&mut config, address);
         if change.new_address {
-            config.announce_ip = Some(address.ip());
             let mut nodes = self.address_book.nodes.borrow_mut();
             nodes[usize::from(node)] = addresses(address, config.bus_port);
         }
@@ -269,6 +266,10 @@ impl World for TurmoilWorld<'_> {
             host.disk.borrow_mut().erase();
             host.data.erase();
         }
+    }
+
+    fn edit_config(&mut self, node: NodeNumber, edit: &mut dyn FnMut(&mut redrill_node::Config)) {
+        edit(&mut self.node(node).config.borrow_mut());
     }
 
     fn start(&mut self, node: NodeNumber) {

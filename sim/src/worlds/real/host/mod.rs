@@ -142,6 +142,7 @@ impl Host {
         server
             .observer
             .listen(&mut server.traffic, &run.access, run.now_us);
+        server.observer.rewrites.save(&mut self.config);
         run.history.misses_writes |= server.traffic.has_encrypted_program;
         let should_ask =
             server.kernel.can_be_asked() && server.observer.should_ask(server.kernel.take_timers());

@@ -101,6 +101,7 @@ pub(super) struct Observer {
     requests_for_votes: Vec<Message>,
     /// The owners that UPDATE packets were about.
     updates: Vec<NodeId>,
+    pub(super) rewrites: super::rewrite::Rewrites,
 }
 
 impl Observer {
@@ -260,6 +261,7 @@ impl Observer {
     }
 
     fn answered(&mut self, command: CommandLine, reply: Reply) {
+        self.rewrites.answered(&command, &reply);
         match (failover_of(&command), &reply) {
             (Some(_), Reply::Error(_)) => self.elections.ask_for(None),
             (Some(how), _) => self.facts.push(Fact::ManualFailoverAccepted { how }),

@@ -200,7 +200,7 @@ impl Tap for Traffic {
 
     fn rewritten<'b>(&mut self, bytes: &'b [u8]) -> Cow<'b, [u8]> {
         const ID: &[u8] = b"$40\r\n";
-        let mut bytes = Cow::Borrowed(bytes);
+        let mut bytes = Cow::Borrowed(crate::worlds::real::rewrite::reply_for(bytes));
         if bytes.starts_with(PSYNC) && std::mem::take(&mut self.forgets_history) {
             let id = find(&bytes, ID).and_then(|at| {
                 bytes

@@ -1,0 +1,159 @@
+//! `redrill compare` for two rehearsals: what has become worse or better, failure by failure.
+
+use serde::Serialize;
+
+use super::{Effect, Rehearsal, Rehearsed};
+use crate::text::{TERMINAL_WIDTH, counted, wrapped};
+
+#[derive(Clone, PartialEq, Debug, Serialize)]
+pub struct Comparison {
+    pub schema_version: u32,
+    pub clusters: [String; 2],
+    /// What is wrong now only in the second one.
+    pub newly_wrong: Vec<String>,
+    pub no_longer_wrong: Vec<String>,
+    pub failures: Vec<Compared>,
+    /// Why the two may differ although their clusters do not.
+    pub notes: Vec<String>,
+}
+
+#[derive(Clone, PartialEq, Debug, Serialize)]
+pub struct Compared {
+    pub name: String,
+    /// `None` if that rehearsal has no such failure.
+    pub first: Option<Effect>,
+    pub second: Option<Effect>,
+    pub worse: Vec<String>,
+    pub better: Vec<String>,
+}
+
+/// The result of a failure, or of one that stands for it.
+fn find(rehearsal: &Rehearsal, name: &str) -> Option<Effect> {
+    let with = |is_meant: &dyn Fn(&&Rehearsed) -> bool| rehearsal.failures.iter().find(is_meant);
+    let found =
+        with(&|it| it.name == name).or_else(|| with(&|it| it.alike.iter().any(|it| it == name)));
+    found.map(|it| it.result.effect)
+}
+
+impl Comparison {
+    #[must_use]
+    pub fn of(one: &Rehearsal, other: &Rehearsal) -> Self {
+        let mut failures: Vec<Compared> = Vec::new();
+        for name in one
+            .failures
+            .iter()
+            .chain(&other.failures)
+            .map(|it| &it.name)
+        {
+            let (first, second) = (find(one, name), find(other, name));
+            let both = first.zip(second);
+            if failures.iter().all(|it| it.name != *name) {
+                let worse = both.map_or_else(Vec::new, |(first, second)| second.worse_than(first));
+                let better =
+                    both.map_or_else(Vec::new, |(first, second)| second.better_than(first));
+                failures.push(Compared {
+                    name: name.clone(),
+                    first,
+                    second,
+                    worse,
+                    better,
+                });
+            }
+        }
+        let only = |ours: &Rehearsal, theirs: &Rehearsal| {
+            let is_known = ours.schema_version == theirs.schema_version;
+            Vec::from_iter(
+                ours.wrong_now
+                    .iter()
+                    .filter(|it| is_known && !theirs.wrong_now.contains(it))
+                    .cloned(),
+            )
+        };
+        let versions = (one.schema_version != other.schema_version)
+            .then_some("One of them is from redrill 0.4, which ended each failure at a fixed time, and took all nodes for healthy.");
+        let partial =
+            (one.is_interrupted || other.is_interrupted).then_some("One of them was interrupted.");
+        let notes = versions.into_iter().chain(partial).map(str::to_owned);
+        Self {
+            schema_version: 1,
+            clusters: [one, other].map(|it| {
+                Vec::from_iter([&it.cluster].into_iter().chain(&it.what_if).cloned()).join(", ")
+            }),
+            newly_wrong: only(other, one),
+            no_longer_wrong: only(one, other),
+            failures,
+            notes: notes.collect(),
+        }
+    }
+
+    #[must_use]
+    pub fn text(&self) -> String {
+        let listed = |of: &dyn Fn(&Compared) -> Vec<String>| {
+            let all = self
+                .failures
+                .iter()
+                .map(|it| (&it.name, of(it)))
+                .filter(|it| !it.1.is_empty());
+            Vec::from_iter(all.map(|(name, words)| format!("If {name}, {}.", words.join("; "))))
+        };
+        let (worse, better, open) = (
+            listed(&|it| it.worse.clone()),
+            listed(&|it| it.better.clone()),
+            listed(&not_compared),
+        );
+        let compared = counted((self.failures.len() - open.len()) as u64, "failure");
+        let headline = match (worse.len(), better.len()) {
+            (0, 0) => format!("B does not clearly differ from A in {compared}."),
+            (worse, better) => {
+                format!("B is worse than A in {worse} and better in {better} of {compared}.")
+            }
+        };
+        let [first, second] = &self.clusters;
+        let mut lines = Vec::from_iter(
+            [headline, format!("A: {first}"), format!("B: {second}")]
+                .into_iter()
+                .chain(self.notes.clone()),
+        );
+        for (title, items) in [
+            ("Wrong in B, before any failure", &self.newly_wrong),
+            ("No longer wrong", &self.no_longer_wrong),
+            ("Worse", &worse),
+            ("Better", &better),
+            ("Not compared", &open),
+        ] {
+            lines.extend(
+                (!items.is_empty())
+                    .then(|| [String::new(), title.to_owned()])
+                    .into_iter()
+                    .flatten(),
+            );
+            lines.extend(items.iter().map(|it| format!("  {it}")));
+        }
+        lines
+            .iter()
+            .map(|it| wrapped(it, TERMINAL_WIDTH) + "\n")
+            .collect()
+    }
+}
+
+fn not_compared(failure: &Compared) -> Vec<String> {
+    let only = |side: &str, it: Effect| {
+        format!(
+            "only {side} has a result; writes stop: {}; lost: {}",
+            it.stop.words(),
+            it.loss.words()
+        )
+    };
+    Vec::from_iter(match (failure.first, failure.second) {
+        (Some(first), None) => Some(only("A", first)),
+        (None, Some(second)) => Some(only("B", second)),
+        (Some(first), Some(second))
+            if first.is_incomparable_with(second)
+                && failure.worse.is_empty()
+                && failure.better.is_empty() =>
+        {
+            Some("a result is unknown".to_owned())
+        }
+        _ => None,
+    })
+}

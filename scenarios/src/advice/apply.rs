@@ -1,0 +1,326 @@
+//! Applies changes to a cluster under load, and reads the cluster that results from the nodes of that run.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use redrill_reports::rehearsal::Loss;
+use redrill_reports::text::rough_time;
+use redrill_sim::dead_ends::unwritable;
+use redrill_sim::fault::Settling;
+use redrill_sim::scenario::{NodeSpec, Scenario};
+use redrill_sim::state::ClusterState;
+use redrill_sim::trace::NodeInfo;
+use redrill_sim::words::list;
+
+use super::change::{Act, Change, Work};
+use super::layout::{Layout, Nodes};
+use super::trial::{Seen, Trial, copy_us, loaded, preload};
+use crate::NewDrill;
+use crate::drill::{Condition, Trouble};
+
+/// A change as a drill.
+#[derive(Clone, Debug)]
+pub(crate) struct Application {
+    change: Change,
+    /// Whether a node has restarted before we came. What it has kept is for the reader to check.
+    has_unknown_past: bool,
+    /// The cluster with the new nodes as spare ones, and without what a person has repaired by hand.
+    pub(crate) layout: Layout,
+    pub(crate) drill: NewDrill,
+    pub(crate) scenario: Scenario,
+}
+
+/// A change that has worked in all its runs.
+#[derive(Clone, Debug)]
+pub(crate) struct Applied {
+    pub(crate) after: Layout,
+    /// The greatest of each.
+    pub(crate) cost: Cost,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Cost {
+    took_ms: f64,
+    /// `None` if the cluster was down before.
+    stop_ms: Option<f64>,
+    without_replica_ms: f64,
+    pub(crate) loss: Loss,
+}
+
+/// The time within which a change must be done.
+pub(crate) fn limit_us(scenario: &Scenario, change: &Change) -> u64 {
+    let each = change.acts().map(|(_, act)| match act {
+        Act::Sleep { seconds } => seconds * 1_000_000,
+        Act::Poll { until, .. }
+            if until.contains("aof_rewrite_in") || until.contains("link_status") =>
+        {
+            copy_us(scenario)
+        }
+        Act::Import { slots, .. } => slots.iter().map(|it| it.count() as u64 * 100_000).sum(),
+        Act::ByHand(_) => copy_us(scenario),
+        Act::Poll { .. } | Act::Run(_) | Act::Try(_) | Act::Set { .. } | Act::Forget { .. } => {
+            1_000_000
+        }
+    });
+    Settling::longest_us(scenario) + 10_000_000 + each.sum::<u64>()
+}
+
+impl Application {
+    /// # Errors
+    /// Why the drill is invalid.
+    pub(crate) fn new(before: &Layout, change: &Change) -> Result<Self, String> {
+        let layout = prepared(before, change)?;
+        let running = layout.all(|it| layout.runs(it));
+        let (first, steps) = change.steps(layout.name(*running.first().ok_or("no node runs")?));
+        let drill = loaded(&layout, limit_us(&layout.scenario, change), &[])
+            .set("question", "What does it cost to apply the plan?");
+        let drill = steps
+            .into_iter()
+            .fold(
+                drill.step(first.at("2s").set("jitter", "1s")),
+                NewDrill::step,
+            )
+            .step(preload());
+        let scenario = layout.scenario_of("plan", &drill)?;
+        Ok(Self {
+            change: change.clone(),
+            has_unknown_past: before.troubles.iter().any(|it| it.condition == Some(Condition::Replaced)),
+            layout,
+            drill,
+            scenario,
+        })
+    }
+
+    /// # Errors
+    /// Why the change has not worked.
+    pub(crate) fn result(&self, trials: &[Trial]) -> Result<Applied, String> {
+        let seen = trials.iter().map(worked).collect::<Result<Vec<_>, _>>()?;
+        let each = seen
+            .iter()
+            .map(|it| self.after(it))
+            .collect::<Result<Vec<_>, _>>()?;
+        let after = each.first().ok_or("it was interrupted")?;
+        if each.iter().any(|it| it.text() != after.text()) {
+            return Err("the roles that it leaves differ from run to run".to_owned());
+        }
+        let most = |of: fn(&Seen) -> f64| seen.iter().map(|it| of(it)).fold(0.0, f64::max);
+        let was_down = self
+            .layout
+            .masters()
+            .into_iter()
+            .any(|it| !self.layout.runs(it))
+            || trials
+                .iter()
+                .flat_map(|it| &it.summary.measures)
+                .flat_map(|it| &it.outages)
+                .any(|it| it.from_ms <= 0.0);
+        let cost = Cost {
+            took_ms: most(|it| it.took_ms),
+            stop_ms: (!was_down).then(|| most(|it| it.stop_ms)),
+            without_replica_ms: most(|it| it.without_replica_ms),
+            loss: match self.has_unknown_past {
+                true => Loss::Unknown,
+                false => seen.iter().map(|it| it.loss).fold(Loss::Nothing, Loss::max),
+            },
+        };
+        Ok(Applied {
+            after: after.clone(),
+            cost,
+        })
+    }
+
+    fn after(&self, seen: &Seen) -> Result<Layout, String> {
+        let is_forgotten = |name: &str| {
+            self.change
+                .acts()
+                .any(|it| matches!(it.1, Act::Forget { name: old, .. } if old == name))
+        };
+        let mut after = self.layout.with_nodes(|nodes| {
+            take_roles(nodes, &seen.at_end, &seen.nodes);
+            for (spec, trouble) in nodes {
+                trouble.lacks_address |= seen.moved.contains(&spec.name);
+                if trouble.condition.is_some_and(|it| !it.runs()) && is_forgotten(&spec.name) {
+                    spec.name.clear();
+                }
+            }
+        })?;
+        for (name, value) in settings(&self.change).collect::<indexmap::IndexSet<_>>() {
+            after = after.with_setting(None, name, value)?;
+        }
+        Ok(after)
+    }
+}
+
+fn worked(trial: &Trial) -> Result<&Seen, String> {
+    let seen = trial.seen.as_ref().ok_or("its run did not finish")?;
+    let broken = trial
+        .summary
+        .violations
+        .first()
+        .map(|it| format!("an invariant broke: {}", it.words));
+    let is_down = !unwritable(&seen.at_end, &seen.nodes).is_empty();
+    let down = is_down.then(|| "some slots took no writes after it".to_owned());
+    broken
+        .or_else(|| seen.obstacle.clone())
+        .or(down)
+        .map_or(Ok(seen), Err)
+}
+
+fn settings(change: &Change) -> impl Iterator<Item = (&'static str, &str)> {
+    change.acts().filter_map(|(_, act)| {
+        let Act::Set { name, value } = act else {
+            return None;
+        };
+        Some((*name, value.as_str()))
+    })
+}
+
+/// The cluster on which the steps of a change run.
+fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
+    let (mut layout, mut set) = (before.clone(), indexmap::IndexSet::new());
+    for (name, act) in change.acts() {
+        let with_condition = |layout: &Layout, condition| {
+            layout.with_nodes(|nodes| {
+                nodes
+                    .iter_mut()
+                    .filter(|it| it.0.name == name)
+                    .for_each(|(_, it)| {
+                        it.lacks_address |= it.condition == Some(Condition::Replaced);
+                        it.condition = condition;
+                    })
+            })
+        };
+        match act {
+            Act::Set { name, value } => drop(set.insert((*name, value))),
+            Act::ByHand(Work::Add { zone }) => {
+                layout = with_spare(&layout, name, zone)?;
+                for (directive, value) in &set {
+                    layout = layout.with_setting(Some(name), directive, value)?;
+                }
+            }
+            Act::ByHand(Work::Reconnect) => layout = with_condition(&layout, None)?,
+            Act::ByHand(Work::Find) => layout = with_condition(&layout, Some(Condition::Down))?,
+            Act::ByHand(Work::Start)
+            | Act::Run(_)
+            | Act::Try(_)
+            | Act::Poll { .. }
+            | Act::Sleep { .. }
+            | Act::Forget { .. }
+            | Act::Import { .. } => {}
+        }
+    }
+    Ok(layout)
+}
+
+/// With an empty node on a host of its own.
+fn with_spare(layout: &Layout, name: &str, zone: &str) -> Result<Layout, String> {
+    let zone = layout
+        .scenario
+        .cluster
+        .zones
+        .iter()
+        .position(|it| it == zone)
+        .unwrap_or(0);
+    layout.with_nodes(|nodes| {
+        let (first, last_port) = (
+            &nodes[0].0,
+            nodes.iter().map(|it| it.0.port).max().unwrap_or(0),
+        );
+        // 198.18.0.0/15 is reserved for tests.
+        let network = if first.ip.is_some_and(|it| it.is_loopback()) {
+            [127, 253]
+        } else {
+            [198, 18]
+        };
+        let ips = (1..=u16::MAX)
+            .map(u16::to_be_bytes)
+            .map(|[high, low]| IpAddr::from(Ipv4Addr::new(network[0], network[1], high, low)));
+        let ip = first.ip.and_then(|_| {
+            ips.into_iter()
+                .find(|ip| nodes.iter().all(|it| it.0.ip != Some(*ip)))
+        });
+        let spec = NodeSpec {
+            name: name.to_owned(),
+            id: None,
+            ip,
+            port: if ip.is_some() {
+                first.port
+            } else {
+                last_port + 1
+            },
+            zone,
+            replica_of: None,
+            slots: Vec::new(),
+            config_epoch: 0,
+            config: None,
+            engine: None,
+            is_spare: true,
+        };
+        nodes.push((
+            spec,
+            Trouble {
+                lacks_address: true,
+                ..Trouble::default()
+            },
+        ));
+    })
+}
+
+/// Gives the nodes the roles that they have in a state. One that does not run stays in its shard.
+pub(crate) fn take_roles(nodes: &mut Nodes, state: &ClusterState, infos: &[NodeInfo]) {
+    let owner = |slot: u16| {
+        state
+            .running()
+            .find(|it| it.1.slots.iter().any(|it| it.contains(slot)))
+            .map(|it| usize::from(it.0))
+    };
+    let heir = |master: usize| infos[master].slots.first().and_then(|it| owner(it.first));
+    for (node, (spec, trouble)) in nodes.iter_mut().enumerate() {
+        spec.config_epoch = node as u64 + 1;
+        let Some(now) = state.nodes[node]
+            .as_ref()
+            .filter(|it| it.knows > 1 || infos.len() == 1 || !it.slots.is_empty())
+        else {
+            let master = spec.replica_of.unwrap_or(node);
+            if let Some(heir) = heir(master) {
+                (spec.replica_of, spec.slots) = (Some(heir), Vec::new());
+            }
+            continue;
+        };
+        let master = |id| {
+            state
+                .find(id)
+                .map(usize::from)
+                .or_else(|| infos.iter().position(|it| it.id == id))
+        };
+        spec.id = spec.id.filter(|it| *it == now.id);
+        (spec.replica_of, spec.slots, spec.is_spare) =
+            (now.replica_of.and_then(master), now.slots.clone(), false);
+        trouble.importing.clone_from(&now.importing);
+        trouble.condition = trouble
+            .condition
+            .filter(|it| it.runs() && spec.replica_of.is_some() && !now.in_sync);
+    }
+}
+
+impl Cost {
+    pub(crate) fn sentences(&self) -> String {
+        let took = match self.took_ms < 1000.0 {
+            true => "takes less than a second".to_owned(),
+            false => format!("takes {}", rough_time(self.took_ms)),
+        };
+        let stop = self.stop_ms.map(|ms| match ms > 0.0 {
+            true => format!("stops writes for up to {}", rough_time(ms)),
+            false => "stops no write".to_owned(),
+        });
+        let loss = match self.loss {
+            Loss::Nothing => Some("loses no key".to_owned()),
+            Loss::Unknown => None,
+            Loss::Shard => Some("leaves a shard without its keys".to_owned()),
+            Loss::Writes { .. } | Loss::Unsaved { .. } => Some(format!("loses {}", self.loss.words())),
+        };
+        let unknown = if loss.is_none() { " What is lost is unknown." } else { "" };
+        let exposed = (self.without_replica_ms >= 1000.0).then(|| format!(" A master has no replica in sync for {}.", rough_time(self.without_replica_ms)));
+        let parts = Vec::from_iter([took].into_iter().chain(stop).chain(loss));
+        format!("In the simulation, under load, it {}.{unknown}{}", list(&parts), exposed.unwrap_or_default())
+    }
+}

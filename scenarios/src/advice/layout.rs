@@ -1,0 +1,361 @@
+//! A cluster without steps and load: its nodes, hosts and settings, as a drill has them.
+//!
+//! The keys of the drill are the truth, and all else is read from them. So a layout can always be written to a file,
+//! which gives the same runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_reports::rehearsal::PlacedNode;
+use redrill_sim::scenario::{NodeSpec, Scenario};
+use toml::{Table, Value};
+
+use super::shell::Shell;
+use crate::drill::node_patterns::{NodeNames, ZoneRule};
+use crate::drill::{Condition, DrillFile, Trouble, is_of_cluster, resolved};
+use crate::{Drill, NewDrill, RealServers};
+
+#[derive(Clone, Debug)]
+pub(crate) struct Layout {
+    keys: Table,
+    servers: RealServers,
+    /// By node, the host that `--host` gives it.
+    hosts: BTreeMap<String, String>,
+    pub(crate) scenario: Scenario,
+    pub(crate) troubles: Vec<Trouble>,
+}
+
+/// A host or a zone.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Place {
+    /// `host` or `zone`.
+    pub(crate) kind: &'static str,
+    pub(crate) name: String,
+    pub(crate) nodes: BTreeSet<usize>,
+}
+
+/// The nodes of a layout, to change them.
+pub(crate) type Nodes = Vec<(NodeSpec, Trouble)>;
+
+impl Layout {
+    /// `rules` name the hosts that the addresses do not tell.
+    ///
+    /// # Errors
+    /// A rule that matches no node.
+    pub(crate) fn of(drill: &Drill, rules: &[ZoneRule]) -> Result<Self, String> {
+        let mut keys = resolved(drill.shown(), drill.text(), &drill.invocation().set);
+        keys.retain(|key, _| is_of_cluster(key));
+        let mut layout = Self::read(keys, drill.servers.without_clients(), BTreeMap::new())?;
+        layout.hosts = given_hosts(&layout.scenario, rules)?;
+        Ok(layout)
+    }
+
+    fn read(
+        keys: Table,
+        servers: RealServers,
+        hosts: BTreeMap<String, String>,
+    ) -> Result<Self, String> {
+        let file = DrillFile::new("the cluster", "cluster", keys.to_string());
+        let parsed = servers.parse(&file, &[]).map_err(|bad| bad.to_string())?;
+        Ok(Self {
+            keys,
+            servers,
+            hosts,
+            scenario: parsed.scenario,
+            troubles: parsed.troubles,
+        })
+    }
+
+    /// Whether its drill said nothing about a cluster.
+    pub(crate) fn is_default(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    pub(crate) fn has_own_nodes(&self) -> bool {
+        self.keys.contains_key("cluster")
+    }
+
+    /// As a file for `on-cluster`, without the passwords.
+    pub(crate) fn text(&self) -> String {
+        let mut keys = self.keys.clone();
+        crate::replace_passwords(&mut keys);
+        keys.to_string()
+    }
+
+    /// A drill on this cluster.
+    ///
+    /// # Errors
+    /// Why it is invalid.
+    pub(crate) fn scenario_of(&self, name: &str, drill: &NewDrill) -> Result<Scenario, String> {
+        let file = DrillFile::new(name, name, drill.clone().with_keys(&self.keys).text());
+        Ok(self
+            .servers
+            .parse(&file, &[])
+            .map_err(|bad| bad.to_string())?
+            .scenario)
+    }
+
+    pub(crate) const fn servers(&self) -> &RealServers {
+        &self.servers
+    }
+
+    pub(crate) fn nodes(&self) -> &[NodeSpec] {
+        &self.scenario.cluster.nodes
+    }
+
+    pub(crate) fn name(&self, node: usize) -> &str {
+        &self.nodes()[node].name
+    }
+
+    pub(crate) fn find(&self, name: &str) -> Option<usize> {
+        self.nodes().iter().position(|it| it.name == name)
+    }
+
+    /// The nodes that a condition is true for.
+    pub(crate) fn all(&self, is_meant: impl Fn(usize) -> bool) -> Vec<usize> {
+        (0..self.nodes().len()).filter(|it| is_meant(*it)).collect()
+    }
+
+    pub(crate) fn names(&self, nodes: &[usize]) -> Vec<&str> {
+        nodes.iter().map(|it| self.name(*it)).collect()
+    }
+
+    pub(crate) fn runs(&self, node: usize) -> bool {
+        self.troubles[node].condition.is_none_or(Condition::runs)
+    }
+
+    pub(crate) fn is_well(&self, node: usize) -> bool {
+        self.troubles[node].condition.is_none()
+    }
+
+    /// The masters with slots, in the order of these.
+    pub(crate) fn masters(&self) -> Vec<usize> {
+        let mut masters = Vec::from_iter(self.scenario.cluster.masters());
+        masters.sort_by_key(|it| self.nodes()[*it].slots.iter().min());
+        masters
+    }
+
+    /// Those that run and are in sync.
+    pub(crate) fn replicas_of(&self, master: usize) -> Vec<usize> {
+        self.all(|it| self.nodes()[it].replica_of == Some(master) && self.is_well(it))
+    }
+
+    pub(crate) fn may_stand(&self, node: usize) -> bool {
+        self.is_well(node) && !self.scenario.config_of(node).cluster_replica_no_failover
+    }
+
+    /// Nodes with the same address share a host. One whose address is invented has a host of its own.
+    fn host(&self, node: usize) -> Option<String> {
+        let spec = &self.nodes()[node];
+        let own = self.troubles[node]
+            .lacks_address
+            .then(|| format!("of {}", spec.name));
+        self.hosts
+            .get(&spec.name)
+            .cloned()
+            .or(own)
+            .or_else(|| Some(spec.ip?.to_string()))
+    }
+
+    pub(crate) fn places(&self) -> Vec<Place> {
+        let zones = &self.scenario.cluster.zones;
+        let mut places: indexmap::IndexMap<(&'static str, String), BTreeSet<usize>> =
+            indexmap::IndexMap::new();
+        let mut by_address = self.all(|_| true);
+        by_address.sort_by_key(|it| (self.troubles[*it].lacks_address, self.nodes()[*it].ip));
+        for node in by_address {
+            self.host(node)
+                .map(|host| places.entry(("host", host)).or_default().insert(node));
+        }
+        for (zone, name) in zones.iter().enumerate().filter(|_| zones.len() > 1) {
+            places.insert(
+                ("zone", name.clone()),
+                self.all(|it| self.nodes()[it].zone == zone)
+                    .into_iter()
+                    .collect(),
+            );
+        }
+        let places = places.into_iter().filter(|it| !it.1.is_empty());
+        places
+            .map(|((kind, name), nodes)| Place { kind, name, nodes })
+            .collect()
+    }
+
+    pub(crate) fn shell(&self) -> Shell<'_> {
+        let mut shell = Shell::new(&self.scenario);
+        let names = |nodes: Vec<usize>| {
+            nodes
+                .into_iter()
+                .map(|it| self.name(it).to_owned())
+                .collect()
+        };
+        let is_replaced = |node: usize| self.troubles[node].condition == Some(Condition::Replaced);
+        shell.lack_address =
+            names(self.all(|it| self.troubles[it].lacks_address || is_replaced(it)));
+        shell.have_new_id = names(self.all(is_replaced));
+        shell
+    }
+
+    pub(crate) fn placed(&self) -> Vec<PlacedNode> {
+        let masters = self.masters();
+        let placed = self.nodes().iter().enumerate().map(|(node, spec)| {
+            let hostname = self.scenario.config_of(node).announce_hostname.as_deref();
+            let address = match (hostname, spec.ip) {
+                (Some(name), _) => Some(format!("{name}:{}", spec.port)),
+                _ if self.troubles[node].lacks_address => None,
+                (None, Some(ip)) => Some(std::net::SocketAddr::new(ip, spec.port).to_string()),
+                (None, None) => Some(format!(":{}", spec.port)),
+            };
+            PlacedNode {
+                name: spec.name.clone(),
+                zone: self.scenario.cluster.zones[spec.zone].clone(),
+                host: self.host(node),
+                address,
+                shard: masters
+                    .iter()
+                    .position(|it| *it == spec.replica_of.unwrap_or(node))
+                    .map(|it| it + 1),
+                is_master: spec.replica_of.is_none(),
+                state: self.troubles[node].condition.map(|it| it.word().to_owned()),
+            }
+        });
+        placed.collect()
+    }
+}
+
+/// Other layouts.
+impl Layout {
+    /// `change` may add nodes at the end. It removes one by giving it an empty name.
+    ///
+    /// # Errors
+    /// Why the new cluster is invalid.
+    pub(crate) fn with_nodes(&self, change: impl FnOnce(&mut Nodes)) -> Result<Self, String> {
+        let mut nodes: Nodes = self
+            .nodes()
+            .iter()
+            .cloned()
+            .zip(self.troubles.clone())
+            .collect();
+        change(&mut nodes);
+        let zones = &self.scenario.cluster.zones;
+        let listed = nodes
+            .iter()
+            .filter(|it| !it.0.name.is_empty())
+            .map(|it| node_keys(it, &nodes, zones));
+        let mut keys = self.keys.clone();
+        edit(&mut keys, "cluster", |cluster| {
+            cluster.retain(|key, _| ["formation", "starts-apart"].contains(&key));
+            cluster.insert("zones".to_owned(), zones.clone().into());
+            cluster.insert("node".to_owned(), Value::Array(listed.collect()));
+        });
+        let has_node = |name: &str| nodes.iter().any(|it| it.0.name == name);
+        edit(&mut keys, "config", |config| {
+            config.retain(|name, value| !value.is_table() || has_node(name))
+        });
+        Self::read(keys, self.servers.clone(), self.hosts.clone())
+    }
+
+    /// With a setting for one node, or else for all.
+    ///
+    /// # Errors
+    /// Why the new cluster is invalid.
+    pub(crate) fn with_setting(
+        &self,
+        node: Option<&str>,
+        name: &str,
+        value: &str,
+    ) -> Result<Self, String> {
+        let mut keys = self.keys.clone();
+        let remove = |table: &mut Table| {
+            table.retain(|key, _| {
+                redrill_node::Config::directive(key).is_none_or(|it| it.name != name)
+            })
+        };
+        let set = |table: &mut Table| {
+            remove(table);
+            table.insert(name.to_owned(), value.into());
+        };
+        edit(&mut keys, "config", |config| match node {
+            Some(node) => edit(config, node, set),
+            None => {
+                config
+                    .iter_mut()
+                    .filter_map(|it| it.1.as_table_mut())
+                    .for_each(remove);
+                set(config);
+            }
+        });
+        Self::read(keys, self.servers.clone(), self.hosts.clone())
+    }
+}
+
+/// Changes a table among some keys, or a new one.
+fn edit(keys: &mut Table, name: &str, change: impl FnOnce(&mut Table)) {
+    let mut table = keys
+        .get(name)
+        .and_then(Value::as_table)
+        .cloned()
+        .unwrap_or_default();
+    change(&mut table);
+    keys.insert(name.to_owned(), table.into());
+}
+
+fn node_keys((spec, trouble): &(NodeSpec, Trouble), all: &Nodes, zones: &[String]) -> Value {
+    let ranges = |ranges: &[redrill_node::SlotRange]| {
+        (!ranges.is_empty())
+            .then(|| Value::from(Vec::from_iter(ranges.iter().map(ToString::to_string))))
+    };
+    let address = spec.ip.map_or_else(
+        || format!(":{}", spec.port),
+        |ip| std::net::SocketAddr::new(ip, spec.port).to_string(),
+    );
+    let keys: [(&str, Option<Value>); 12] = [
+        ("name", Some(spec.name.as_str().into())),
+        ("id", spec.id.map(|it| it.to_string().into())),
+        ("address", Some(address.into())),
+        (
+            "address-is-unknown",
+            trouble.lacks_address.then_some(true.into()),
+        ),
+        ("zone", Some(zones[spec.zone].as_str().into())),
+        ("engine", spec.engine.map(|it| it.name().into())),
+        (
+            "replica-of",
+            spec.replica_of.map(|it| all[it].0.name.as_str().into()),
+        ),
+        ("slots", ranges(&spec.slots)),
+        ("config-epoch", Some(spec.config_epoch.cast_signed().into())),
+        ("spare", spec.is_spare.then_some(true.into())),
+        ("state", trouble.condition.map(|it| it.word().into())),
+        ("importing", ranges(&trouble.importing)),
+    ];
+    Value::Table(
+        keys.into_iter()
+            .filter_map(|(key, value)| Some((key.to_owned(), value?)))
+            .collect(),
+    )
+}
+
+fn given_hosts(
+    scenario: &Scenario,
+    rules: &[ZoneRule],
+) -> Result<BTreeMap<String, String>, String> {
+    let nodes = &scenario.cluster.nodes;
+    let identities = Vec::from_iter(nodes.iter().enumerate().map(|(node, spec)| NodeNames {
+        name: &spec.name,
+        ip: spec.ip,
+        port: spec.port,
+        hostname: scenario.config_of(node).announce_hostname.as_deref(),
+    }));
+    let mut hosts = BTreeMap::new();
+    for rule in rules {
+        let found = rule
+            .find(&identities)
+            .map_err(|pattern| format!("--host {}: no node matches `{pattern}`", rule.name()))?;
+        hosts.extend(
+            found
+                .into_iter()
+                .map(|it| (nodes[it].name.clone(), rule.name().to_owned())),
+        );
+    }
+    Ok(hosts)
+}

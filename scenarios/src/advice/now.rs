@@ -1,0 +1,261 @@
+//! What is wrong with a cluster before any failure, and the changes that repair it.
+
+use redrill_reports::advice::Advice;
+use redrill_reports::rehearsal::Loss;
+use redrill_sim::dead_ends::unwritable;
+use redrill_sim::words::list;
+
+use super::apply::{Application, Applied};
+use super::change::{Act, Change, Work, meet};
+use super::layout::Layout;
+use super::repair::Patient;
+use super::trial::Trial;
+use crate::drill::{Condition, owner};
+
+/// The facts of the layout, as sentences. Masters come first.
+pub(crate) fn facts(layout: &Layout) -> Vec<String> {
+    let of_node = |node: usize| {
+        let (spec, name) = (&layout.nodes()[node], layout.name(node));
+        let fact = match layout.troubles[node].condition? {
+            Condition::Down | Condition::Gone => "is down",
+            Condition::Replaced => "does not answer at its old address",
+            Condition::OutOfSync => "is not in sync with its master",
+            Condition::Stuck => return None,
+        };
+        Some(match spec.replica_of {
+            Some(master)
+                if layout.runs(master)
+                    && !layout
+                        .replicas_of(master)
+                        .iter()
+                        .any(|it| layout.may_stand(*it)) =>
+            {
+                format!(
+                    "Replica {name} {fact}, and no other replica can take over for {}.",
+                    layout.name(master)
+                )
+            }
+            Some(_) => format!("Replica {name} {fact}."),
+            None => format!("Master {name} {fact}."),
+        })
+    };
+    let open = layout
+        .troubles
+        .iter()
+        .enumerate()
+        .filter(|it| !it.1.importing.is_empty())
+        .map(|(node, it)| {
+            let slots = Vec::from_iter(it.importing.iter().map(ToString::to_string));
+            format!(
+                "The migration of slot {} to {} is not finished.",
+                list(&slots),
+                layout.name(node)
+            )
+        });
+    (0..layout.nodes().len())
+        .filter_map(of_node)
+        .chain(open)
+        .collect()
+}
+
+/// The cluster as it is, until it has settled.
+pub(crate) struct AsItIs {
+    idle: Application,
+    trial: Trial,
+}
+
+/// A change that has worked.
+pub(crate) struct Remedy {
+    /// When it is the right one, if another cause would look the same.
+    pub(crate) when: Option<String>,
+    pub(crate) change: Change,
+    pub(crate) application: Application,
+    pub(crate) applied: Applied,
+}
+
+impl AsItIs {
+    /// # Errors
+    /// Why the cluster cannot be simulated.
+    pub(crate) fn run(layout: &Layout) -> Result<Self, String> {
+        let idle = Application::new(layout, &Change::default())?;
+        let trial = Trial::run(&idle.scenario, 0).map_err(|error| error.to_string())?;
+        Ok(Self { idle, trial })
+    }
+
+    pub(crate) fn is_down(&self) -> bool {
+        self.trial
+            .seen
+            .as_ref()
+            .is_some_and(|it| !unwritable(&it.at_end, &it.nodes).is_empty())
+    }
+
+    /// Why it is down, as a sentence.
+    pub(crate) fn outage(&self) -> Option<String> {
+        let why = self
+            .trial
+            .aftermath()?
+            .at_end
+            .first()
+            .map(|it| format!(": {}", it.problem));
+        self.is_down()
+            .then(|| format!("The cluster is down now{}.", why.unwrap_or_default()))
+    }
+
+    /// The cluster when it has done what it does by itself, such as a failover that was under way.
+    pub(crate) fn settled(&self) -> Option<Layout> {
+        Some(
+            self.idle
+                .result(std::slice::from_ref(&self.trial))
+                .ok()?
+                .after,
+        )
+    }
+
+    /// The ways to bring back the nodes that are down. First the one that touches nothing else, unless it loses more
+    /// data than one that does without these nodes.
+    pub(crate) fn remedies(&self) -> Vec<Remedy> {
+        let layout = &self.idle.layout;
+        let patient = |after_healing| Patient {
+            layout,
+            scenario: &self.idle.scenario,
+            seed: 0,
+            after_healing,
+        };
+        let has_stranger = layout
+            .troubles
+            .iter()
+            .any(|it| it.condition == Some(Condition::Replaced));
+        let mut without = self
+            .is_down()
+            .then(|| patient(has_stranger).repair(&self.trial))
+            .flatten();
+        if let Some(repair) = without.as_mut().filter(|_| has_stranger) {
+            let caution = "Check first that the replica has its keys (DBSIZE): it may have copied the empty node.";
+            repair.change.cautions.insert(0, caution.to_owned());
+        }
+        let is_master = |node: usize| !layout.nodes()[node].slots.is_empty();
+        let lost = list(&layout.names(&layout.all(|it| {
+            !layout.runs(it)
+                && (is_master(it) || !layout.masters().iter().any(|it| !layout.runs(*it)))
+        })));
+        let [with, otherwise] = match has_stranger {
+            true => [
+                format!("{lost} runs at another address, with its files"),
+                format!("{lost} came back without its nodes.conf"),
+            ],
+            false => [
+                format!("{lost} can be started"),
+                format!("{lost} cannot be started"),
+            ],
+        };
+        let changes = [
+            (with, bring_back(layout)),
+            (otherwise, without.map(|it| it.change)),
+        ];
+        let mut remedies = Vec::from_iter(
+            changes
+                .into_iter()
+                .filter_map(|(when, change)| tried(layout, change?, Some(when)).ok()),
+        );
+        remedies.sort_by_key(|it| it.applied.cost.loss == Loss::Shard);
+        remedies
+    }
+}
+
+impl Remedy {
+    pub(crate) fn advice(&self) -> Advice {
+        self.application.layout.shell().advice(&self.change, [self.applied.cost.sentences()])
+    }
+}
+
+/// # Errors
+/// Why the change does not work.
+pub(crate) fn tried(
+    layout: &Layout,
+    change: Change,
+    when: Option<String>,
+) -> Result<Remedy, String> {
+    let application = Application::new(layout, &change)?;
+    let trial = Trial::run(&application.scenario, 0).map_err(|error| error.to_string())?;
+    let applied = application.result(&[trial])?;
+    Ok(Remedy {
+        when,
+        change,
+        application,
+        applied,
+    })
+}
+
+/// Starts the nodes that are down, masters first, and tells the cluster where those are that have moved.
+pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
+    let with = |condition| layout.all(|it| layout.troubles[it].condition == Some(condition));
+    let (down, moved) = (with(Condition::Down), with(Condition::Replaced));
+    let titles = [
+        (&down, "Start"),
+        (&moved, "Tell the cluster the new address of"),
+    ];
+    let titles = titles
+        .iter()
+        .filter(|it| !it.0.is_empty())
+        .map(|(nodes, verb)| format!("{verb} {}", list(&layout.names(nodes))));
+    let mut change = Change::new(Vec::from_iter(titles).join(". "));
+    change.on_each(layout.names(&down), [Act::ByHand(Work::Start)]);
+    for name in layout.names(&moved) {
+        change.cautions.push(format!("Check first that {name} has its old id (CLUSTER MYID) and its keys (DBSIZE): its replicas copy what it has."));
+        change.on(name, [Act::ByHand(Work::Find)]);
+        change.on(
+            layout.name(*layout.all(|it| layout.runs(it)).first()?),
+            [meet(name)],
+        );
+    }
+    for node in down.into_iter().chain(moved) {
+        let is_replica = layout.nodes()[node].replica_of.is_some();
+        change.on(
+            layout.name(node),
+            [if is_replica {
+                Act::until_in_sync()
+            } else {
+                Act::until_serving()
+            }],
+        );
+    }
+    (!change.tasks.is_empty()).then_some(change)
+}
+
+pub(crate) fn reconnect(layout: &Layout) -> Option<Change> {
+    let names =
+        layout.names(&layout.all(|it| layout.troubles[it].condition == Some(Condition::OutOfSync)));
+    let mut change = Change::new(format!("Let {} sync again", list(&names)));
+    change
+        .cautions
+        .push("redrill does not know the cause, so it has only tried the sync.".to_owned());
+    change.on_each(
+        names.iter().copied(),
+        [Act::ByHand(Work::Reconnect), Act::until_in_sync()],
+    );
+    (!names.is_empty()).then_some(change)
+}
+
+pub(crate) fn close_slots(layout: &Layout) -> Option<Change> {
+    let mut change = Change::new("Finish the migration of the open slots");
+    change
+        .cautions
+        .push("Make sure first that no resharding runs.".to_owned());
+    for (target, trouble) in layout.troubles.iter().enumerate() {
+        let slots = || trouble.importing.iter().flat_map(|it| it.first..=it.last);
+        let source = |slot: &u16| owner(&layout.scenario.cluster, *slot);
+        for from in std::collections::BTreeSet::from_iter(slots().filter_map(|it| source(&it))) {
+            let slots =
+                redrill_node::SlotSet::from_iter(slots().filter(|it| source(it) == Some(from)))
+                    .ranges();
+            change.on(
+                layout.name(target),
+                [Act::Import {
+                    slots,
+                    from: layout.name(from).to_owned(),
+                }],
+            );
+        }
+    }
+    (!change.tasks.is_empty()).then_some(change)
+}

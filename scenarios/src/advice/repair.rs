@@ -1,0 +1,203 @@
+//! Finds the commands that get a cluster out of a dead end: the run is repeated with them at its end.
+//!
+//! One repair can uncover the next problem. After a takeover, for example, the new master lacks replicas. So we go on
+//! from the state that the last run has left, and keep the first proposal that makes it better.
+
+use redrill_reports::advice::Advice;
+use redrill_reports::summary::RunSummary;
+use redrill_sim::dead_ends::{unserved, unwritable};
+use redrill_sim::scenario::{Scenario, Trigger};
+use redrill_sim::state::ClusterState;
+
+use super::apply::limit_us;
+use super::change::Change;
+use super::layout::Layout;
+use super::repair_rules::Situation;
+use super::trial::{Seen, Trial};
+use crate::NewDrill;
+
+const MOST_ROUNDS: usize = 4;
+
+/// Each try is a whole run, which takes minutes above this size.
+pub(crate) const MOST_NODES: usize = 200;
+
+/// A run that may need a repair.
+#[derive(Clone, Copy)]
+pub(crate) struct Patient<'a> {
+    pub(crate) layout: &'a Layout,
+    pub(crate) scenario: &'a Scenario,
+    pub(crate) seed: u64,
+    /// Whether the repair comes after all faults are undone. Otherwise the nodes that are down stay so.
+    pub(crate) after_healing: bool,
+}
+
+pub(crate) struct Repair {
+    pub(crate) change: Change,
+    /// The run with it.
+    pub(crate) trial: Trial,
+}
+
+/// Slots without a master, slots without writes, and other problems. Less is better, and the first counts most.
+type Harm = (usize, usize, usize);
+
+impl Patient<'_> {
+    fn state<'t>(&self, seen: &'t Seen) -> &'t ClusterState {
+        if self.after_healing {
+            &seen.healed
+        } else {
+            &seen.at_end
+        }
+    }
+
+    fn harm(&self, trial: &Trial) -> Option<Harm> {
+        let (seen, aftermath) = (trial.seen.as_ref()?, trial.aftermath()?);
+        let count = |ranges: Vec<redrill_node::SlotRange>| ranges.iter().map(|it| it.count()).sum();
+        let problems = if self.after_healing {
+            &aftermath.problems
+        } else {
+            &aftermath.at_end
+        };
+        let state = self.state(seen);
+        Some((
+            count(unserved(state, &seen.nodes)),
+            count(unwritable(state, &seen.nodes)),
+            problems.len(),
+        ))
+    }
+
+    /// The run with a change at its end; `None` if a command of it was refused, or a wait did not end.
+    pub(crate) fn try_out(&self, change: &Change, before: &Seen) -> Option<Trial> {
+        let running = self.state(before).running().next()?.0;
+        let (first, steps) = change.steps(self.layout.name(running.into()));
+        let drill = steps
+            .into_iter()
+            .fold(NewDrill::new().step(first.at("0s")), NewDrill::step);
+        let mut steps = self.layout.scenario_of("repair", &drill).ok()?.steps;
+        steps.retain(|it| it.trigger != Trigger::Before);
+        let within_us = limit_us(self.scenario, change);
+        steps.first_mut()?.trigger = Trigger::Repair {
+            after_healing: self.after_healing,
+            within_us,
+        };
+        let mut scenario = self.scenario.clone();
+        scenario.steps.append(&mut steps);
+        let trial = Trial::run(&scenario, self.seed).ok()?;
+        trial.seen.as_ref()?.obstacle.is_none().then_some(trial)
+    }
+
+    /// `sick` is the run without a repair. `None` if it needs none, or if no commands give all slots a master again.
+    pub(crate) fn repair(&self, sick: &Trial) -> Option<Repair> {
+        let before = sick
+            .seen
+            .as_ref()
+            .filter(|it| it.nodes.len() <= MOST_NODES)?;
+        let mut best = Repair {
+            change: Change::default(),
+            trial: sick.clone(),
+        };
+        for _ in 0..MOST_ROUNDS {
+            let (seen, harm) = (best.trial.seen.as_ref()?, self.harm(&best.trial)?);
+            let situation = Situation {
+                layout: self.layout,
+                state: self.state(seen),
+                infos: &seen.nodes,
+            };
+            let mut proposals = situation
+                .proposals(self.after_healing)
+                .into_iter()
+                .take_while(|_| harm != Harm::default());
+            let better = proposals.find_map(|next| {
+                let change = best.change.then(&next);
+                let trial = self.try_out(&change, before)?;
+                let is_safe = trial.summary.violations.len() <= sick.summary.violations.len();
+                (is_safe && self.harm(&trial)? < harm).then_some(Repair { change, trial })
+            });
+            let Some(better) = better else { break };
+            best = better;
+        }
+        (!best.change.tasks.is_empty() && self.harm(&best.trial)?.1 == 0).then_some(best)
+    }
+
+    /// The commands for people.
+    pub(crate) fn advice(&self, change: &Change, trial: &Trial) -> Advice {
+        let mut shell = self.layout.shell();
+        if let Some(seen) = &trial.seen {
+            let running = self
+                .state(seen)
+                .running()
+                .map(|(node, now)| (&seen.nodes[usize::from(node)], now));
+            shell.have_new_id.extend(
+                running
+                    .filter(|it| it.0.id != it.1.id)
+                    .map(|it| it.0.name.clone()),
+            );
+            shell.lack_address.extend(seen.moved.iter().cloned());
+        }
+        let left = self.harm(trial).is_some_and(|it| it.2 > 0);
+        let left = left
+            .then(|| trial.aftermath()?.problems.first())
+            .flatten()
+            .map(|it| format!("This remains: {}.", it.problem));
+        let lost = trial.summary.measures.as_ref().and_then(|it| it.lost_shards_text());
+        let worked = "In the simulation, all slots took writes after these commands.".to_owned();
+        shell.advice(change, [worked].into_iter().chain(lost).chain(left))
+    }
+}
+
+/// Adds the repair to the summary of a run that has left a problem. The runs have no programs of users.
+pub(crate) fn add_to(
+    summary: &mut RunSummary,
+    layout: &dyn Fn() -> Option<Layout>,
+    scenario: &Scenario,
+) {
+    let seed = summary.seed;
+    let Some(aftermath) = summary
+        .measures
+        .as_mut()
+        .and_then(|it| it.aftermath.as_mut())
+    else {
+        return;
+    };
+    let after_healing = !aftermath.problems.is_empty();
+    let needs_repair = after_healing || !aftermath.at_end.is_empty();
+    let Some(layout) =
+        (needs_repair && !scenario.has_exam && scenario.cluster.nodes.len() <= MOST_NODES)
+            .then(layout)
+            .flatten()
+    else {
+        return;
+    };
+    let mut scenario = scenario.clone();
+    scenario.workload.clients.retain(|it| !it.is_program);
+    scenario.servers.clone_from(&layout.scenario.servers);
+    let patient = Patient {
+        layout: &layout,
+        scenario: &scenario,
+        seed,
+        after_healing,
+    };
+    let repair = Trial::run(&scenario, seed)
+        .ok()
+        .and_then(|sick| patient.repair(&sick));
+    aftermath.repair = repair.map(|it| patient.advice(&it.change, &it.trial));
+    if let (Some(advice), false) = (&mut aftermath.repair, after_healing) {
+        advice.title = format!(
+            "If the nodes that were down do not return: {}",
+            advice.title
+        );
+    }
+    let remedy = aftermath
+        .repair
+        .as_ref()
+        .map_or("redrill found no commands that repair this", |it| &it.title);
+    let problems = if after_healing {
+        &mut aftermath.problems
+    } else {
+        &mut aftermath.at_end
+    };
+    problems
+        .iter_mut()
+        .take(1)
+        .filter(|it| it.remedy.is_empty())
+        .for_each(|it| remedy.clone_into(&mut it.remedy));
+}

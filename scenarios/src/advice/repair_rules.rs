@@ -1,0 +1,431 @@
+//! Proposes repairs for the state in which a run has left a cluster. Those that can do no harm come first.
+
+use std::collections::BTreeMap;
+
+use redrill_node::{NodeId, SlotRange, SlotSet};
+use redrill_sim::state::{ClusterState, NodeState, Shortage};
+use redrill_sim::succession::quorum;
+use redrill_sim::trace::NodeInfo;
+use redrill_sim::words::list;
+
+use super::change::{Act, Change, meet};
+use super::layout::Layout;
+use super::moves::{self, Mover, Seat};
+use super::settings::set;
+
+pub(super) struct Situation<'a> {
+    pub(super) layout: &'a Layout,
+    pub(super) state: &'a ClusterState,
+    pub(super) infos: &'a [NodeInfo],
+}
+
+impl Situation<'_> {
+    /// With `restores_replicas`, also those for a cluster that serves all slots.
+    pub(super) fn proposals(&self, restores_replicas: bool) -> Vec<Change> {
+        let urgent = [
+            self.meet_moved(),
+            self.promote("FORCE"),
+            self.promote("TAKEOVER"),
+            self.close_slots(),
+            self.give_away_slots(),
+        ];
+        let replicas = [
+            self.spread_replicas(restores_replicas),
+            self.let_copies_end(),
+        ];
+        let settings = [self.end_script(), self.more_memory(), self.fewer_replicas()];
+        urgent
+            .into_iter()
+            .chain(replicas)
+            .chain(settings)
+            .flatten()
+            .collect()
+    }
+
+    fn name(&self, node: u16) -> &str {
+        &self.infos[usize::from(node)].name
+    }
+
+    /// The nodes that run and know others.
+    fn members(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
+        self.state
+            .running()
+            .filter(|it| it.1.knows > 1 || !it.1.slots.is_empty())
+    }
+
+    fn masters(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
+        self.members().filter(|it| !it.1.slots.is_empty())
+    }
+
+    fn member_names(&self) -> Vec<&str> {
+        self.members().map(|it| self.name(it.0)).collect()
+    }
+
+    /// The masters of whose ids no process runs, with their slots. The others may not have noticed that yet.
+    fn lost_masters(&self) -> BTreeMap<NodeId, &[SlotRange]> {
+        let silent = self.members().flat_map(|it| &it.1.silent);
+        silent
+            .filter(|it| !it.slots.is_empty() && self.state.find(it.id).is_none())
+            .map(|it| (it.id, &it.slots[..]))
+            .collect()
+    }
+
+    /// `None` for an id that a node has got and lost during the run.
+    fn name_of_old(&self, id: NodeId) -> Option<&str> {
+        self.infos
+            .iter()
+            .find(|it| it.id == id)
+            .map(|it| it.name.as_str())
+    }
+
+    fn meet_moved(&self) -> Option<Change> {
+        let silent = self
+            .members()
+            .flat_map(|it| &it.1.silent)
+            .filter(|it| it.has_moved);
+        let moved =
+            std::collections::BTreeSet::from_iter(silent.filter_map(|it| self.state.find(it.id)));
+        let first = self
+            .masters()
+            .map(|it| it.0)
+            .min_by_key(|it| moved.contains(it))
+            .filter(|_| !moved.is_empty())?;
+        let mut change = Change::new(format!("Tell {} the new addresses", self.name(first)));
+        let others = self.members().map(|it| it.0).filter(|it| *it != first);
+        let has_moved = |node: &u16| moved.contains(node) || moved.contains(&first);
+        change.on(
+            self.name(first),
+            others
+                .filter(has_moved)
+                .map(|it| meet(self.name(it)))
+                .chain([Act::until_serving()]),
+        );
+        Some(change)
+    }
+
+    /// `FORCE` needs the votes of a majority. `TAKEOVER` needs none, so it gives slots two masters if the old one runs.
+    fn promote(&self, how: &str) -> Option<Change> {
+        let lost = self.lost_masters();
+        let has_majority = self.masters().count() >= quorum(self.masters().count() + lost.len());
+        let heir = |master: &NodeId| {
+            let replicas = self.members().filter(|it| it.1.replica_of == Some(*master));
+            replicas
+                .min_by_key(|it| (!self.layout.is_well(it.0.into()), !it.1.may_stand))
+                .map(|it| self.name(it.0))
+        };
+        let heirs = Vec::from_iter(lost.keys().filter_map(heir));
+        if heirs.is_empty() || how == "FORCE" && !has_majority {
+            return None;
+        }
+        let mut change = Change::new(format!("Promote {}", list(&heirs)));
+        if how == "TAKEOVER" {
+            let old = Vec::from_iter(
+                lost.keys()
+                    .filter(|it| heir(it).is_some())
+                    .filter_map(|it| self.name_of_old(*it)),
+            );
+            change.cautions.push(format!(
+                "Make sure first that {} cannot run: otherwise slots have two masters.",
+                list(&old)
+            ));
+        }
+        change
+            .cautions
+            .push("Writes that a replica does not have are lost.".to_owned());
+        for heir in heirs {
+            change.on(
+                heir,
+                [
+                    Act::Try(format!("CLUSTER FAILOVER {how}")),
+                    Act::until_master(),
+                ],
+            );
+        }
+        Some(change)
+    }
+
+    fn close_slots(&self) -> Option<Change> {
+        let mut change = Change::new("Finish the migration of the open slots");
+        for (target, node) in self.masters().filter(|it| !it.1.importing.is_empty()) {
+            let open: SlotSet = node.importing.iter().collect();
+            for (source, owner) in self.masters().filter(|it| it.0 != target) {
+                let owned = owner
+                    .slots
+                    .iter()
+                    .flat_map(|it| it.first..=it.last)
+                    .filter(|it| open.contains(*it));
+                let slots = SlotSet::from_iter(owned).ranges();
+                if !slots.is_empty() {
+                    change.on(
+                        self.name(target),
+                        [Act::Import {
+                            slots,
+                            from: self.name(source).to_owned(),
+                        }],
+                    );
+                }
+            }
+        }
+        (!change.tasks.is_empty()).then_some(change)
+    }
+
+    /// The last resort: slots without any copy of their data get another master.
+    fn give_away_slots(&self) -> Option<Change> {
+        let mut lost = self.lost_masters();
+        lost.retain(|id, _| self.members().all(|it| it.1.replica_of != Some(*id)));
+        let mut slots: SlotSet = self.infos.iter().flat_map(|it| &it.slots).collect();
+        let waiting = self
+            .lost_masters()
+            .into_iter()
+            .filter(|it| !lost.contains_key(&it.0))
+            .flat_map(|it| it.1);
+        slots.remove_all(
+            &self
+                .masters()
+                .flat_map(|it| &it.1.slots)
+                .chain(waiting)
+                .collect(),
+        );
+        let size = |it: &(u16, &NodeState)| {
+            (
+                it.1.slots.is_empty(),
+                it.1.slots.iter().map(|it| it.count()).sum::<usize>(),
+            )
+        };
+        let heir = self
+            .members()
+            .filter(|it| it.1.replica_of.is_none() && !slots.is_empty())
+            .min_by_key(size)?
+            .0;
+        let old = lost
+            .keys()
+            .map(|id| Some((self.name_of_old(*id)?, *id)))
+            .collect::<Option<Vec<_>>>()?;
+        let mut change = assign(self.layout, self.name(heir), &slots.ranges());
+        if !old.is_empty() {
+            let names = list(&Vec::from_iter(old.iter().map(|it| it.0)));
+            change.title = format!(
+                "Give the slots of {names} to {}, without their keys",
+                self.name(heir)
+            );
+            change.cautions.push(format!("This gives up all keys of {names}. Only their files or a backup have them, and redrill cannot try to restore one."));
+            let forget = old.into_iter().map(|(name, id)| Act::Forget {
+                name: name.to_owned(),
+                old_id: self.runs_anew(name).then_some(id),
+            });
+            let mut first = Change::default();
+            first.on_each(self.member_names(), forget);
+            change.tasks.splice(..0, first.tasks);
+        }
+        Some(change)
+    }
+
+    fn runs_anew(&self, name: &str) -> bool {
+        self.state.running().any(|it| self.name(it.0) == name)
+    }
+
+    /// Gives the shards that have too few replicas the nodes that know nobody, and those that others can spare.
+    fn spread_replicas(&self, as_at_start: bool) -> Option<Change> {
+        let masters = Vec::from_iter(self.masters());
+        let shard = |node: &NodeState| {
+            masters
+                .iter()
+                .position(|it| it.1.id == node.replica_of.unwrap_or(node.id))
+        };
+        let usable = self
+            .state
+            .running()
+            .filter(|it| !self.infos[usize::from(it.0)].is_spare || it.1.knows > 1);
+        let mut movers = Vec::from_iter(usable.map(|(number, node)| {
+            let seat = Seat {
+                shard: shard(node),
+                is_master: !node.slots.is_empty(),
+            };
+            let may_stand = !self
+                .layout
+                .scenario
+                .config_of(number.into())
+                .cluster_replica_no_failover;
+            Mover {
+                name: self.name(number).to_owned(),
+                now: seat,
+                wanted: seat,
+                is_member: node.knows > 1,
+                may_stand,
+            }
+        }));
+        let needs = |shard: usize| match masters[shard].1.lacks {
+            Some(Shortage::Replicas(needed)) => usize::from(needed),
+            Some(Shortage::Memory | Shortage::EndOfScript) | None => {
+                self.layout.scenario.config.min_replicas_to_write.into()
+            }
+        };
+        for _ in 0..movers.len() {
+            let replicas = |shard| {
+                movers
+                    .iter()
+                    .filter(|it| {
+                        it.wanted
+                            == Seat {
+                                shard: Some(shard),
+                                is_master: false,
+                            }
+                    })
+                    .count()
+            };
+            let poorest = (0..masters.len()).min_by_key(|it| replicas(*it))?;
+            let can_go = |it: &Mover| {
+                !it.wanted.is_master
+                    && it.wanted.shard.is_none_or(|from| {
+                        replicas(from) > (replicas(poorest) + 1).max(needs(from))
+                    })
+            };
+            let spared = movers
+                .iter()
+                .enumerate()
+                .filter(|it| can_go(it.1) && (as_at_start || replicas(poorest) < needs(poorest)));
+            let was_there = |it: &Mover| {
+                self.first_slot(&it.name)
+                    .is_some_and(|slot| masters[poorest].1.slots.iter().any(|it| it.contains(slot)))
+            };
+            let Some((node, _)) =
+                spared.min_by_key(|it| (it.1.wanted.shard.is_some(), !was_there(it.1)))
+            else {
+                break;
+            };
+            movers[node].wanted.shard = Some(poorest);
+        }
+        let mut change = moves::change(&movers, &self.layout.scenario)?;
+        self.forget_old_ids(&movers, &mut change);
+        Some(change)
+    }
+
+    /// A slot of the shard to which a node belonged at the start.
+    fn first_slot(&self, name: &str) -> Option<u16> {
+        let info = self.infos.iter().find(|it| it.name == name)?;
+        Some(
+            info.replica_of
+                .map_or(info, |it| &self.infos[usize::from(it)])
+                .slots
+                .first()?
+                .first,
+        )
+    }
+
+    fn forget_old_ids(&self, movers: &[Mover], change: &mut Change) {
+        let joined = movers
+            .iter()
+            .filter(|it| !it.is_member && it.wanted.shard.is_some());
+        let old = joined
+            .filter_map(|mover| self.infos.iter().find(|it| it.name == mover.name))
+            .filter(|it| self.state.find(it.id).is_none());
+        let forget = Vec::from_iter(old.map(|it| Act::Forget {
+            name: it.name.clone(),
+            old_id: Some(it.id),
+        }));
+        if !forget.is_empty() {
+            change.on_each(self.member_names(), forget);
+        }
+    }
+
+    fn let_copies_end(&self) -> Option<Change> {
+        let failing = Vec::from_iter(
+            self.members()
+                .filter(|it| it.1.unfinished_copies > 1)
+                .map(|it| self.name(it.0)),
+        );
+        let mut change = set(
+            self.member_names(),
+            "client-output-buffer-limit",
+            "replica 0 0 0",
+            &[],
+        );
+        change.cautions.push("A master then keeps all writes of the time of a copy in memory, without a limit: check the free memory.".to_owned());
+        change.on_each(failing.iter().copied(), [Act::until_in_sync()]);
+        (!failing.is_empty()).then_some(change)
+    }
+
+    fn lacking(&self, is_meant: impl Fn(Shortage) -> bool) -> Option<Vec<(u16, &NodeState)>> {
+        let masters = Vec::from_iter(
+            self.masters()
+                .filter(|it| it.1.lacks.is_some_and(&is_meant)),
+        );
+        (!masters.is_empty()).then_some(masters)
+    }
+
+    fn end_script(&self) -> Option<Change> {
+        let mut change = Change::new("End the script");
+        let busy = self.lacking(|it| it == Shortage::EndOfScript)?;
+        change.on_each(
+            busy.iter().map(|it| self.name(it.0)),
+            [Act::run("SCRIPT KILL")],
+        );
+        Some(change)
+    }
+
+    fn more_memory(&self) -> Option<Change> {
+        let full = self.lacking(|it| it == Shortage::Memory)?;
+        let bytes = full
+            .iter()
+            .map(|it| self.layout.scenario.config_of(it.0.into()).maxmemory_bytes)
+            .max()
+            .filter(|it| *it > 0)?;
+        let mut change = set(
+            self.member_names(),
+            "maxmemory",
+            &bytes.saturating_mul(4).to_string(),
+            &[],
+        );
+        change.cautions.push("That is four times as much: check the free memory. It only helps until it is full again.".to_owned());
+        Some(change)
+    }
+
+    /// Only in memory: it is meant for the time until the replicas are back.
+    fn fewer_replicas(&self) -> Option<Change> {
+        const NAME: &str = "min-replicas-to-write";
+        let masters = self.lacking(|it| matches!(it, Shortage::Replicas(_)))?;
+        let in_sync = |master: &NodeState| {
+            self.members()
+                .filter(|it| it.1.replica_of == Some(master.id) && it.1.in_sync)
+                .count()
+        };
+        let (left, names) = (
+            masters.iter().map(|it| in_sync(it.1)).min()?,
+            Vec::from_iter(masters.iter().map(|it| self.name(it.0))),
+        );
+        let mut change = Change::new(format!("Lower {NAME} to {left} on {}", list(&names)));
+        change.cautions.push(
+            "Writes then have fewer copies. Set it back when the replicas have returned."
+                .to_owned(),
+        );
+        change.on_each(names, [Act::Run(format!("CONFIG SET {NAME} {left}"))]);
+        Some(change)
+    }
+}
+
+/// Gives slots without an owner to a master.
+pub(crate) fn assign(layout: &Layout, master: &str, slots: &[SlotRange]) -> Change {
+    let mut change = Change::new(format!("Give the slots without an owner to {master}"));
+    let words = match layout
+        .scenario
+        .engines()
+        .iter()
+        .any(|it| it.version().starts_with("6."))
+    {
+        true => {
+            String::from("ADDSLOTS")
+                + &String::from_iter(
+                    slots
+                        .iter()
+                        .flat_map(|it| it.first..=it.last)
+                        .map(|it| format!(" {it}")),
+                )
+        }
+        false => {
+            String::from("ADDSLOTSRANGE")
+                + &String::from_iter(slots.iter().map(|it| format!(" {} {}", it.first, it.last)))
+        }
+    };
+    change.on(master, [Act::Run(format!("CLUSTER {words}"))]);
+    change
+}

@@ -1,0 +1,409 @@
+//! The lines that a person types for a change.
+//!
+//! A line has only what is known of the real cluster. For the rest it has a variable that must be set, so a line that is
+//! pasted as it is does nothing rather than something wrong. `redis-cli` exits with 0 after a refusal, so it is the waits
+//! that keep later lines from running too early.
+
+use std::collections::BTreeSet;
+
+use redrill_reports::advice::Advice;
+use redrill_reports::summary::command_line;
+use redrill_sim::operator::{self, Placeholder};
+use redrill_sim::scenario::{Scenario, StepAction, passwords};
+
+use super::change::{Act, Change, Task, Work, set_command};
+
+/// The terminal has 80 columns, and indents commands by 4.
+const COLUMNS: usize = 76;
+
+/// Encloses the index of a piece of shell syntax in a command. It is no part of any text that we quote.
+const MARK: char = '\u{1}';
+
+pub(crate) struct Shell<'a> {
+    scenario: &'a Scenario,
+    /// Nodes whose address in the scenario is invented, or out of date.
+    pub(crate) lack_address: BTreeSet<String>,
+    /// Nodes that have another id than at the start.
+    pub(crate) have_new_id: BTreeSet<String>,
+}
+
+fn quoted(word: &str) -> String {
+    command_line(&[word.to_owned()])
+}
+
+/// Such as `IP_OF_m1`.
+fn variable(what: &str, node: &str) -> String {
+    format!(
+        "{what}_OF_{}",
+        node.replace(|it: char| !it.is_ascii_alphanumeric(), "_")
+    )
+}
+
+/// A shell does not run a command with it, unless it is set.
+fn required(variable: &str) -> String {
+    format!("\"${{{variable}:?}}\"")
+}
+
+impl<'a> Shell<'a> {
+    pub(crate) const fn new(scenario: &'a Scenario) -> Self {
+        Self {
+            scenario,
+            lack_address: BTreeSet::new(),
+            have_new_id: BTreeSet::new(),
+        }
+    }
+
+    /// For the steps of a drill on the same cluster, which can have passwords.
+    pub(crate) const fn take_commands_of(&mut self, drill: &'a Scenario) {
+        self.scenario = drill;
+    }
+
+    pub(crate) fn advice(
+        &self,
+        change: &Change,
+        notes: impl IntoIterator<Item = String>,
+    ) -> Advice {
+        Advice {
+            title: change.title.clone(),
+            notes: change.cautions.iter().cloned().chain(notes).collect(),
+            commands: self.lines(change),
+        }
+    }
+
+    pub(crate) fn lines(&self, change: &Change) -> Vec<String> {
+        let mut lines = Vec::from_iter(change.tasks.iter().flat_map(|it| self.task(it)));
+        // One `--cluster fix` closes all open slots.
+        lines.dedup_by(|next, first| next == first && first.contains("--cluster fix"));
+        self.explained(lines)
+    }
+
+    /// With a comment for each variable that the lines need.
+    pub(crate) fn explained(&self, lines: Vec<String>) -> Vec<String> {
+        let has_variable = |name: &String| lines.iter().any(|it| it.contains(&required(name)));
+        let variables = self.scenario.cluster.nodes.iter().flat_map(|node| {
+            [
+                ("IP", "the IP address"),
+                ("OLD_ID", "the old id in CLUSTER NODES"),
+            ]
+            .map(|it| (variable(it.0, &node.name), it.1, &node.name))
+        });
+        let needed = variables.filter(|it| has_variable(&it.0));
+        let needed =
+            Vec::from_iter(needed.flat_map(|(name, what, node)| {
+                comment(&format!("Set {name} to {what} of {node}."))
+            }));
+        let passwords = (1..=self.passwords().len())
+            .map(|it| format!("PASSWORD_{it}"))
+            .filter(has_variable);
+        let passwords = Vec::from_iter(passwords.flat_map(|it| {
+            comment(&format!(
+                "Set {it} to the password that the drill has here."
+            ))
+        }));
+        [needed, passwords, lines].concat()
+    }
+
+    fn index(&self, name: &str) -> usize {
+        self.scenario
+            .cluster
+            .nodes
+            .iter()
+            .position(|it| it.name == name)
+            .unwrap_or(0)
+    }
+
+    fn program(&self) -> &'static str {
+        if self.scenario.engine.name().starts_with("valkey") {
+            "valkey-cli"
+        } else {
+            "redis-cli"
+        }
+    }
+
+    /// As a word for the shell.
+    pub(crate) fn ip(&self, node: usize) -> String {
+        let spec = &self.scenario.cluster.nodes[node];
+        match self.lack_address.contains(&spec.name) {
+            true => required(&variable("IP", &spec.name)),
+            false => spec
+                .ip
+                .map_or_else(|| "127.0.0.1".to_owned(), |ip| ip.to_string()),
+        }
+    }
+
+    fn host(&self, node: usize) -> String {
+        let name = self.scenario.config_of(node).announce_hostname.as_deref();
+        name.map_or_else(|| self.ip(node), quoted)
+    }
+
+    fn address(&self, node: usize) -> String {
+        format!(
+            "{}:{}",
+            self.host(node),
+            self.scenario.cluster.nodes[node].port
+        )
+    }
+
+    /// The start of a command for a node.
+    pub(crate) fn cli(&self, node: usize) -> String {
+        format!(
+            "{} -h {} -p {}",
+            self.program(),
+            self.host(node),
+            self.scenario.cluster.nodes[node].port
+        )
+    }
+
+    fn id(&self, node: usize) -> Option<redrill_node::NodeId> {
+        let spec = &self.scenario.cluster.nodes[node];
+        spec.id.filter(|_| !self.have_new_id.contains(&spec.name))
+    }
+
+    /// The passwords that the steps have, each once.
+    fn passwords(&self) -> Vec<String> {
+        let mut all = indexmap::IndexSet::new();
+        for action in self.scenario.actions() {
+            if let StepAction::Run { command, .. } | StepAction::Poll { command, .. } = action {
+                all.extend(
+                    passwords::in_command(command)
+                        .into_iter()
+                        .map(|it| passwords::unquoted(&command[it])),
+                );
+            }
+        }
+        all.into_iter().collect()
+    }
+
+    /// The words for a line of a drill. A password becomes `$PASSWORD_1` and so on.
+    fn words(&self, line: &str, is_one_word: bool) -> Vec<String> {
+        let pieces = std::cell::RefCell::new(Vec::new());
+        let mark = |piece: String| {
+            pieces.borrow_mut().push(piece);
+            format!("{MARK}{}{MARK}", pieces.borrow().len() - 1)
+        };
+        let line = line.replace(MARK, "");
+        let line = passwords::replace(&line, &passwords::in_command(&line), |password| {
+            let number = self
+                .passwords()
+                .iter()
+                .position(|it| *it == passwords::unquoted(password));
+            mark(required(&format!("PASSWORD_{}", number.unwrap_or(0) + 1)))
+        });
+        let fill_in = |what, name: &str| {
+            let node = self.index(name);
+            Some(match what {
+                Placeholder::Id => self.id(node).map_or_else(
+                    || mark(format!("\"$({} CLUSTER MYID)\"", self.cli(node))),
+                    |id| id.to_string(),
+                ),
+                Placeholder::Address => format!(
+                    "{} {}",
+                    mark(self.ip(node)),
+                    self.scenario.cluster.nodes[node].port
+                ),
+            })
+        };
+        let words = match is_one_word {
+            true => Vec::from_iter(operator::filled_in(&line, fill_in)),
+            false => Vec::from_iter(
+                operator::parse(&line, fill_in)
+                    .unwrap_or_default()
+                    .iter()
+                    .map(|it| String::from_utf8_lossy(it).into_owned()),
+            ),
+        };
+        let piece = |(index, text): (usize, &str)| match text
+            .parse::<usize>()
+            .ok()
+            .filter(|_| index % 2 == 1)
+        {
+            Some(number) => pieces.borrow().get(number).cloned().unwrap_or_default(),
+            None if text.is_empty() => String::new(),
+            None => quoted(text),
+        };
+        let word = |word: &String| {
+            if word.is_empty() {
+                quoted(word)
+            } else {
+                word.split(MARK).enumerate().map(piece).collect()
+            }
+        };
+        words.iter().map(word).collect()
+    }
+
+    fn task(&self, task: &Task) -> Vec<String> {
+        let nodes = Vec::from_iter(task.nodes.iter().map(|it| self.index(it)));
+        let each = |node: usize, cli: &str, columns| {
+            Vec::from_iter(
+                task.acts
+                    .iter()
+                    .flat_map(|act| self.act(act, node, cli, columns)),
+            )
+        };
+        // A URL with an IPv6 address needs a recent redis-cli.
+        let fits_url = |node: &usize| !self.host(*node).contains([':', '\'']);
+        let is_by_hand = task.acts.iter().any(|it| matches!(it, Act::ByHand(_)));
+        if nodes.len() < 3 || is_by_hand || !nodes.iter().all(fits_url) {
+            return nodes
+                .iter()
+                .flat_map(|node| each(*node, &self.cli(*node), COLUMNS))
+                .collect();
+        }
+        let mut head = Vec::from_iter(
+            ["for node in".to_owned()]
+                .into_iter()
+                .chain(nodes.iter().map(|it| self.address(*it))),
+        );
+        head.last_mut()
+            .into_iter()
+            .for_each(|it| it.push_str("; do"));
+        let body = each(
+            nodes[0],
+            &format!("{} -u \"redis://$node\"", self.program()),
+            COLUMNS - 2,
+        );
+        let body = body.into_iter().map(|it| format!("  {it}"));
+        folded(head, COLUMNS)
+            .into_iter()
+            .chain(body)
+            .chain(["done".to_owned()])
+            .collect()
+    }
+
+    fn act(&self, act: &Act, node: usize, cli: &str, columns: usize) -> Vec<String> {
+        let run = |words: Vec<String>| folded([cli.to_owned()].into_iter().chain(words), columns);
+        let name = &self.scenario.cluster.nodes[node].name;
+        match act {
+            Act::Run(line) | Act::Try(line) => run(self.words(line, false)),
+            Act::Set { name, value } => run(self.words(&set_command(name, value), false)),
+            Act::Poll { command, until } => self.poll(cli, command, until, columns),
+            Act::Sleep { seconds } => vec![format!("sleep {seconds}")],
+            Act::Forget { name, .. } => {
+                let id = self.scenario.cluster.nodes[self.index(name)].id;
+                let id =
+                    id.map_or_else(|| required(&variable("OLD_ID", name)), |id| id.to_string());
+                run(vec!["CLUSTER".to_owned(), "FORGET".to_owned(), id])
+            }
+            Act::Import { .. } => vec![format!(
+                "{} --cluster fix {}",
+                self.program(),
+                self.address(node)
+            )],
+            Act::ByHand(work) => {
+                comment(&by_hand(work, name, self.scenario.cluster.nodes[node].port))
+            }
+        }
+    }
+
+    /// A command of a drill, for a node.
+    pub(crate) fn run(&self, node: usize, line: &str) -> Vec<String> {
+        self.act(&Act::run(line), node, &self.cli(node), COLUMNS)
+    }
+
+    pub(crate) fn poll(
+        &self,
+        cli: &str,
+        command: &str,
+        until: &str,
+        columns: usize,
+    ) -> Vec<String> {
+        let ask = format!("until {cli} {} |", self.words(command, false).join(" "));
+        let text = self.words(until, true).concat();
+        let flags = if until.contains(['.', '*', '[', '\\', '^', '$']) || until.starts_with('-') {
+            "-qFe"
+        } else {
+            "-q"
+        };
+        let (grep, wait) = (format!("grep {flags} {text}"), "do sleep 1; done");
+        match (
+            ask.len() + grep.len() + wait.len() + 3 <= columns,
+            grep.len() + wait.len() + 4 <= columns,
+        ) {
+            (true, _) => vec![format!("{ask} {grep}; {wait}")],
+            (false, true) => vec![ask, format!("  {grep}; {wait}")],
+            (false, false) => vec![ask, format!("  {grep}"), wait.to_owned()],
+        }
+    }
+}
+
+fn by_hand(work: &Work, node: &str, port: u16) -> String {
+    match work {
+        Work::Start => format!("Start {node} as you always do, with its files."),
+        Work::Find => format!("Find the address at which {node} runs now."),
+        Work::Reconnect => {
+            format!("Find in the log of {node} why it does not sync, and remove the cause.")
+        }
+        Work::Add { zone } => format!(
+            "Start {node} on a new host in zone {zone}, on port {port}: without data, and with the settings that the others have now."
+        ),
+    }
+}
+
+/// zsh has no comments in a terminal, and reads one as a command. So a comment has no character that means anything.
+fn comment(text: &str) -> Vec<String> {
+    let plain = text.replace(
+        |it: char| !it.is_alphanumeric() && !" .,:_-".contains(it),
+        "_",
+    );
+    let lines = redrill_reports::text::wrapped(&plain, COLUMNS - 2);
+    lines.lines().map(|it| format!("# {it}")).collect()
+}
+
+/// A command in lines that end with a backslash.
+fn folded(words: impl IntoIterator<Item = String>, columns: usize) -> Vec<String> {
+    let words = Vec::from_iter(words);
+    if words.iter().map(|it| it.len() + 1).sum::<usize>() <= columns + 1 {
+        return vec![words.join(" ")];
+    }
+    let mut lines: Vec<String> = Vec::new();
+    for word in words {
+        match lines.last_mut() {
+            Some(last) if last.len() + word.len() + 3 <= columns => *last += &format!(" {word}"),
+            Some(last) => {
+                *last += " \\";
+                lines.push(format!("  {word}"));
+            }
+            None => lines.push(word),
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The line for the command of a step, on the first node.
+    fn line(command: &str) -> String {
+        let drill = crate::NewDrill::new()
+            .step(crate::NewStep::new("run", command).set("on", "m1").at("1s"));
+        let drill = drill.build().unwrap();
+        Shell::new(drill.scenario())
+            .run(0, command)
+            .join("\n")
+            .replace(" \\\n ", "")
+    }
+
+    #[test]
+    fn a_password_becomes_a_variable_that_must_be_set() {
+        assert!(
+            line("CONFIG SET masterauth 'a b'")
+                .ends_with(r#"CONFIG SET masterauth "${PASSWORD_1:?}""#)
+        );
+        assert!(line("ACL SETUSER u on >secret").ends_with(r#"on '>'"${PASSWORD_1:?}""#));
+    }
+
+    #[test]
+    fn the_text_of_a_drill_stays_text() {
+        assert!(line("SET '$(x)' '' `y`").ends_with("SET '$(x)' '' '`y`'"));
+        assert_eq!(comment("Start a;b\n$(c)."), ["# Start a_b___c_."]);
+    }
+
+    #[test]
+    fn an_id_that_the_drill_does_not_have_is_asked_for() {
+        assert!(
+            line("CLUSTER REPLICATE {id:m2}")
+                .ends_with(r#""$(redis-cli -h 127.0.0.1 -p 7001 CLUSTER MYID)""#)
+        );
+    }
+}

@@ -1,0 +1,299 @@
+//! One run, and what advice needs to know about it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
+
+use redrill_reports::measures::{Aftermath, Measures, longest_without_replica_ms};
+use redrill_reports::rehearsal::Loss;
+use redrill_reports::summary::RunSummary;
+use redrill_sim::checkers::{Findings, LossCause, LostWrite, SlotCoverage};
+use redrill_sim::scenario::{Scenario, Trigger};
+use redrill_sim::state::ClusterState;
+use redrill_sim::trace::{Event, NodeInfo, Phase, Trace};
+use redrill_sim::words::list;
+use redrill_sim::{RunError, WorldKind};
+use toml::Value;
+
+use super::layout::Layout;
+use crate::judge::judge;
+use crate::{FinishedRun, NewDrill, NewStep};
+
+/// Writes per second to each shard.
+const RATE: f64 = 20.0;
+
+/// With large shards a drill may take hours. Its clients write less then.
+const MOST_WRITES: f64 = 500_000.0;
+
+/// With `appendfsync no`, Linux writes a file to the disk within this time, ms.
+const WRITEBACK_MS: f64 = 30_000.0;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Trial {
+    pub(crate) summary: RunSummary,
+    /// `None` if the cluster did not form, or the run was stopped.
+    pub(crate) seen: Option<Seen>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Seen {
+    pub(crate) nodes: Vec<NodeInfo>,
+    /// When the drill ends, before its faults are undone.
+    pub(crate) at_end: ClusterState,
+    /// After that, and after the time to recover.
+    pub(crate) healed: ClusterState,
+    /// The longest time in which a slot took no writes. What begins when the faults are undone is our doing, and does
+    /// not count.
+    pub(crate) stop_ms: f64,
+    /// Whether a slot took no writes when the drill ended.
+    pub(crate) is_open: bool,
+    pub(crate) loss: Loss,
+    /// The first step that was refused, or waited in vain. In a run with a repair, only its steps count.
+    pub(crate) obstacle: Option<String>,
+    /// From the first step that waited to the last thing that an operator did.
+    pub(crate) took_ms: f64,
+    pub(crate) without_replica_ms: f64,
+    /// The nodes that have got another address.
+    pub(crate) moved: BTreeSet<String>,
+}
+
+impl Trial {
+    /// `look` gets the run with its event log. `command` repeats it.
+    ///
+    /// # Errors
+    /// If no seed of this scenario can be run.
+    pub(crate) fn watched(
+        scenario: &Scenario,
+        seed: u64,
+        command: &str,
+        look: &(dyn Fn(&FinishedRun<'_>) + Sync),
+    ) -> Result<Self, RunError> {
+        let world = if scenario.servers.is_some() {
+            WorldKind::Real
+        } else {
+            WorldKind::Event
+        };
+        let seen = OnceLock::new();
+        let run = redrill_sim::run(scenario, seed, world);
+        let summary = judge(scenario, seed, &|_| (), run, command, &|run| {
+            seen.get_or_init(|| {
+                Seen::of(
+                    scenario,
+                    run.trace?,
+                    run.findings?,
+                    run.summary.measures.as_ref()?,
+                )
+            });
+            look(run);
+        })?;
+        Ok(Self {
+            summary,
+            seen: seen.into_inner().flatten(),
+        })
+    }
+
+    /// # Errors
+    /// As [`Self::watched`].
+    pub(crate) fn run(scenario: &Scenario, seed: u64) -> Result<Self, RunError> {
+        Self::watched(scenario, seed, "", &|_| ())
+    }
+
+    pub(crate) fn aftermath(&self) -> Option<&Aftermath> {
+        self.summary.measures.as_ref()?.aftermath.as_ref()
+    }
+
+    /// What the run has destroyed, if that is more than the writes around a failure.
+    pub(crate) fn destroyed(&self) -> Option<String> {
+        match self.seen.as_ref()?.loss {
+            Loss::Shard => {
+                let shards = &self.summary.measures.as_ref()?.lost_shards;
+                Some(format!("all keys of a shard ({}), on its replicas too", list(shards)))
+            }
+            loss @ Loss::Unsaved { .. } => Some(format!("all that a shard has not saved yet, which is {}", loss.words())),
+            Loss::Nothing | Loss::Writes { .. } | Loss::Unknown => None,
+        }
+    }
+}
+
+impl Seen {
+    fn of(
+        scenario: &Scenario,
+        trace: &Trace,
+        findings: &Findings,
+        measures: &Measures,
+    ) -> Option<Self> {
+        let (mut states, mut healed_us, mut worked_us) = (Vec::new(), None, None::<(u64, u64)>);
+        let mut moved = BTreeSet::new();
+        for record in &trace.records {
+            let event = &record.event;
+            // A `poll` leaves a remark, and each change begins with one.
+            let is_work = matches!(event, Event::Remark { .. })
+                || worked_us.is_some() && matches!(event, Event::Operator { .. });
+            if let Event::State(state) = event {
+                states.push(&**state);
+            } else if let Event::AddressChanged { node, .. } = event {
+                moved.insert(trace.header.nodes[usize::from(*node)].name.clone());
+            } else if let Event::Stopped { .. } = event {
+                return None;
+            } else if event.begins(Phase::Heal) {
+                healed_us = Some(record.at_us);
+            } else if is_work && healed_us.is_none() {
+                worked_us.get_or_insert((record.at_us, 0)).1 = record.at_us;
+            }
+        }
+        let healed_us = healed_us?;
+        let unserved = Vec::from_iter(
+            findings
+                .coverage
+                .unserved
+                .iter()
+                .filter(|it| it.from_us < healed_us)
+                .cloned(),
+        );
+        Some(Self {
+            nodes: trace.header.nodes.clone(),
+            at_end: (*states.first()?).clone(),
+            healed: (*states.last()?).clone(),
+            is_open: unserved.iter().any(|it| it.to_us >= healed_us),
+            stop_ms: SlotCoverage {
+                unserved,
+                ..SlotCoverage::default()
+            }
+            .coverage_gap_us() as f64
+                / 1000.0,
+            loss: loss(scenario, findings, measures),
+            obstacle: obstacle(scenario, trace),
+            took_ms: worked_us.map_or(0.0, |(from_us, to_us)| (to_us - from_us) as f64 / 1000.0),
+            without_replica_ms: longest_without_replica_ms(trace),
+            moved,
+        })
+    }
+}
+
+fn obstacle(scenario: &Scenario, trace: &Trace) -> Option<String> {
+    let repair = scenario
+        .steps
+        .iter()
+        .position(|it| matches!(it.trigger, Trigger::Repair { .. }));
+    let (first, mut has_begun) = (repair.unwrap_or(0), repair.is_none());
+    let found = trace.records.iter().find_map(|record| {
+        has_begun |=
+            matches!(record.event, Event::FaultBegan { step, .. } if usize::from(step) >= first);
+        if let Event::FaultMissed {
+            step,
+            why,
+            optional: false,
+        } = &record.event
+        {
+            return (usize::from(*step) >= first).then(|| why.clone());
+        }
+        let Event::Operator {
+            node,
+            command,
+            reply,
+            failed: true,
+            optional: false,
+        } = &record.event
+        else {
+            return None;
+        };
+        has_begun.then(|| {
+            format!(
+                "{} answered {command} with {reply}",
+                trace.header.nodes[usize::from(*node)].name
+            )
+        })
+    });
+    found.or_else(|| (!has_begun).then(|| "the repair never began".to_owned()))
+}
+
+/// Each client of [`loaded`] writes to one shard at a fixed rate, so its lost writes are a time.
+fn loss(scenario: &Scenario, findings: &Findings, measures: &Measures) -> Loss {
+    let (ledger, mut by_client) = (&findings.ledger, BTreeMap::<usize, f64>::new());
+    for write in &ledger.lost {
+        let client = usize::from(write.client);
+        *by_client.entry(client).or_default() +=
+            1000.0 / scenario.workload.clients[client].rate_per_s;
+    }
+    let by_restart = ledger.lost.iter().filter_map(|it| unsaved(scenario, it));
+    let all = (by_client.into_values().map(|ms| Loss::Writes { ms }))
+        .chain(by_restart)
+        .chain((ledger.unchecked > 0).then_some(Loss::Unknown))
+        .chain((!measures.lost_shards.is_empty()).then_some(Loss::Shard));
+    all.fold(Loss::Nothing, Loss::max)
+}
+
+/// A run is too short to lose all that a restart can lose. The settings say how old the files can be.
+fn unsaved(scenario: &Scenario, write: &LostWrite) -> Option<Loss> {
+    let node = write
+        .node
+        .filter(|_| write.cause == LossCause::NotPersisted)?;
+    let config = scenario.config_of(node.into());
+    let up_to_ms = match (config.appendonly, config.get("appendfsync").as_deref()) {
+        (true, Some("no")) => WRITEBACK_MS,
+        (true, _) => return None,
+        (false, _) => config.save.iter().map(|it| it.after_s).max()? as f64 * 1000.0,
+    };
+    Some(Loss::Unsaved {
+        up_to_ms: Some(up_to_ms),
+    })
+}
+
+pub(crate) fn seconds(us: u64) -> String {
+    format!("{}s", (us / 1000) as f64 / 1000.0)
+}
+
+/// The longest time for a replica to get all data again: a master waits for more replicas, saves, and the replica
+/// deletes its old data.
+pub(crate) fn copy_us(scenario: &Scenario) -> u64 {
+    20_000_000 + 3 * scenario.config.data_speed.copy_time_us(scenario.cold_bytes)
+}
+
+/// A name that no node has or begins with.
+pub(crate) fn client_name(layout: &Layout, wanted: &str) -> String {
+    let mut name = wanted.to_owned();
+    while layout.nodes().iter().any(|it| it.name.starts_with(&name)) {
+        name.push('_');
+    }
+    name
+}
+
+/// A drill with old data and a client for each shard, which ends after `most_us` at the latest. `more` are the keys of a
+/// further client.
+pub(crate) fn loaded(layout: &Layout, most_us: u64, more: &[(&str, Value)]) -> NewDrill {
+    let writes_at_1 = (layout.masters().len() + 1) as f64 * most_us as f64 / 1e6;
+    let rate = (MOST_WRITES / writes_at_1 * 10.0)
+        .floor()
+        .clamp(1.0, RATE * 10.0)
+        / 10.0;
+    let client = |keys: &[(&str, Value)]| {
+        let common = [
+            ("rate", format!("{rate}/s").into()),
+            ("timeout", "200ms".into()),
+        ];
+        Value::Table(
+            keys.iter()
+                .chain(&common)
+                .map(|(key, value)| ((*key).to_owned(), value.clone()))
+                .collect(),
+        )
+    };
+    let writers = [
+        ("name", client_name(layout, "writer").into()),
+        ("per-master", 1.into()),
+        ("hedge", "50ms".into()),
+    ];
+    let clients = [&writers[..], more]
+        .into_iter()
+        .filter(|it| !it.is_empty())
+        .map(client);
+    NewDrill::new()
+        .set("duration", seconds(most_us))
+        .set("workload.clients", Vec::from_iter(clients))
+        .set("workload.keys", "unique")
+        .set("workload.writes", 1.0)
+}
+
+/// It comes last, so that the steps that people read about begin with number 1.
+pub(crate) fn preload() -> NewStep {
+    NewStep::new("preload", "masters").set("before", true)
+}

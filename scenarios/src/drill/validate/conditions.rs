@@ -1,0 +1,240 @@
+//! `state` and `importing` of a node: what is wrong with a cluster when the drill begins.
+//!
+//! The cluster forms as a healthy one, and steps then do to it what has happened to the real one. So the nodes know
+//! what real ones would know, and no world needs a second way to start.
+
+use redrill_node::SlotRange;
+use redrill_sim::network::Port;
+use redrill_sim::scenario::{
+    Cluster, CrashKind, NodeChange, Selector, Step, StepAction, StepExpectation, Trigger,
+};
+
+use super::Checker;
+use super::cluster_nodes::slot_ranges;
+use crate::drill::diagnostic::Draft;
+use crate::drill::schema;
+use crate::drill::source::Spanned;
+
+/// More open slots are not the remains of a resharding.
+const MOST_OPEN_SLOTS: usize = 1000;
+
+/// What can be wrong with a node.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Condition {
+    /// A replica that does not take over, although its master has failed.
+    Stuck,
+    /// A replica that cannot connect to its master.
+    OutOfSync,
+    Down,
+    /// Down, and no plan may start it.
+    Gone,
+    /// Another node answers at its address (`noaddr`).
+    Replaced,
+}
+
+impl Condition {
+    pub(crate) const WORDS: [(&'static str, Self); 5] = [
+        ("down", Self::Down),
+        ("gone", Self::Gone),
+        ("replaced", Self::Replaced),
+        ("out-of-sync", Self::OutOfSync),
+        ("stuck", Self::Stuck),
+    ];
+
+    pub(crate) fn word(self) -> &'static str {
+        Self::WORDS
+            .iter()
+            .find(|it| it.1 == self)
+            .map_or("", |it| it.0)
+    }
+
+    pub(crate) const fn runs(self) -> bool {
+        matches!(self, Self::Stuck | Self::OutOfSync)
+    }
+}
+
+/// What a drill says about a node besides its place in the cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Trouble {
+    pub(crate) condition: Option<Condition>,
+    pub(crate) importing: Vec<SlotRange>,
+    /// Its address in the drill is invented, so commands for people must not have it.
+    pub(crate) lacks_address: bool,
+}
+
+/// The trouble of each node of the cluster, and the steps that cause it.
+pub(super) fn read(
+    written: Option<&Spanned<schema::Cluster>>,
+    cluster: &Cluster,
+    checker: &mut Checker<'_, '_>,
+) -> (Vec<Trouble>, Vec<Step>) {
+    let mut troubles = vec![Trouble::default(); cluster.nodes.len()];
+    let (mut slots, mut states) = (Vec::new(), Vec::new());
+    for node in written
+        .and_then(|it| it.value.nodes.as_ref())
+        .map_or(&[][..], |it| &it.value)
+    {
+        let name = node.value.name.as_ref().map(|it| &it.value);
+        let Some(index) = cluster.nodes.iter().position(|it| Some(&it.name) == name) else {
+            continue;
+        };
+        let (trouble, line) = (
+            trouble(&node.value, index, cluster, checker),
+            checker.line(node.span),
+        );
+        slots.extend(opening(cluster, index, &trouble.importing).map(|it| step(it, line)));
+        let actions = trouble
+            .condition
+            .iter()
+            .flat_map(|it| causing(*it, cluster, index));
+        states.extend(actions.map(|it| (trouble.condition, step(it, line))));
+        troubles[index] = trouble;
+    }
+    // A replica must be stuck before its master fails.
+    states.sort_by_key(|it| it.0);
+    (
+        troubles,
+        slots
+            .into_iter()
+            .chain(states.into_iter().map(|it| it.1))
+            .collect(),
+    )
+}
+
+fn trouble(
+    node: &schema::ClusterNode,
+    index: usize,
+    cluster: &Cluster,
+    checker: &mut Checker<'_, '_>,
+) -> Trouble {
+    let spec = &cluster.nodes[index];
+    let condition = node.state.as_ref().and_then(|word| {
+        let condition = checker.choice(word, "state", &Condition::WORDS);
+        if condition.runs() && spec.replica_of.is_none() {
+            checker.add(Draft::error(
+                "only a replica can have this state",
+                word.span,
+                "the node has no `replica-of`",
+            ));
+            return None;
+        }
+        Some(condition)
+    });
+    let importing = node.importing.as_ref().map_or_else(Vec::new, |written| {
+        let ranges = Vec::from_iter(
+            slot_ranges(&written.value, checker)
+                .into_iter()
+                .map(|it| it.0),
+        );
+        let slots = || ranges.iter().flat_map(|it| it.first..=it.last);
+        let problem = if slots().count() > MOST_OPEN_SLOTS {
+            format!("expected at most {MOST_OPEN_SLOTS} slots")
+        } else if spec.replica_of.is_some()
+            || spec.is_spare
+            || slots().any(|it| owner(cluster, it).is_none_or(|it| it == index))
+        {
+            "a master imports slots that another master owns".to_owned()
+        } else {
+            return ranges;
+        };
+        checker.add(Draft::error(
+            "this node cannot import these slots",
+            written.span,
+            problem,
+        ));
+        Vec::new()
+    });
+    let lacks_address = node.address_is_unknown.as_ref().is_some_and(|it| it.value);
+    Trouble {
+        condition,
+        importing,
+        lacks_address,
+    }
+}
+
+pub(crate) fn owner(cluster: &Cluster, slot: u16) -> Option<usize> {
+    cluster
+        .nodes
+        .iter()
+        .position(|node| node.slots.iter().any(|it| it.contains(slot)))
+}
+
+fn named(cluster: &Cluster, node: usize) -> Selector {
+    Selector::Name(cluster.nodes[node].name.clone())
+}
+
+fn opening<'a>(
+    cluster: &'a Cluster,
+    target: usize,
+    ranges: &'a [SlotRange],
+) -> impl Iterator<Item = StepAction> + 'a {
+    let slots = ranges.iter().flat_map(|it| it.first..=it.last);
+    slots
+        .filter_map(|slot| Some((slot, owner(cluster, slot)?)))
+        .flat_map(move |(slot, source)| {
+            [(target, "IMPORTING", source), (source, "MIGRATING", target)].map(
+                |(node, word, peer)| StepAction::Run {
+                    command: format!(
+                        "CLUSTER SETSLOT {slot} {word} {{id:{}}}",
+                        cluster.nodes[peer].name
+                    ),
+                    on: named(cluster, node),
+                },
+            )
+        })
+}
+
+fn causing(condition: Condition, cluster: &Cluster, node: usize) -> Vec<StepAction> {
+    let (target, same) = (named(cluster, node), NodeChange::default());
+    let crash = |restart_after_us, change| StepAction::Crash {
+        target: named(cluster, node),
+        how: CrashKind::Kill,
+        restart_after_us,
+        change,
+    };
+    match condition {
+        Condition::Down | Condition::Gone => vec![crash(
+            None,
+            NodeChange {
+                is_gone: true,
+                ..same
+            },
+        )],
+        Condition::Replaced => vec![crash(
+            Some(1_000_000),
+            NodeChange {
+                empty_disk: true,
+                ..same
+            },
+        )],
+        Condition::Stuck => vec![StepAction::Run {
+            command: "CONFIG SET cluster-replica-no-failover yes".to_owned(),
+            on: target,
+        }],
+        // After a restart, a replica has never been connected, which counts as the oldest data.
+        Condition::OutOfSync => vec![
+            StepAction::Block {
+                from: target.clone(),
+                to: Selector::All,
+                port: Some(Port::Client),
+            },
+            StepAction::Restart {
+                target,
+                change: same,
+            },
+        ],
+    }
+}
+
+fn step(action: StepAction, line: usize) -> Step {
+    Step {
+        trigger: Trigger::Before,
+        expectation: matches!(action, StepAction::Crash { .. })
+            .then_some(StepExpectation::NoFailover),
+        action,
+        lasts_us: None,
+        optional: false,
+        while_forming: false,
+        line,
+    }
+}

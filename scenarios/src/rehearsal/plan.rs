@@ -1,0 +1,262 @@
+//! The search for a plan: repairs, then a placement, then settings, then further nodes.
+//!
+//! Each proposal is applied under load to the cluster that the earlier ones have left, and all failures run again. The
+//! search uses few seeds and built-in nodes. The plan as a whole is then applied once more, with all seeds and the servers
+//! of the rehearsal, and only that counts for what we promise.
+
+use redrill_reports::advice::Advice;
+use redrill_reports::rehearsal::{Effect, Emergency, Loss};
+
+use super::bench::{Bench, Tested, weight};
+use super::failures::Subject;
+use crate::advice::apply::{Application, Applied};
+use crate::advice::change::Change;
+use crate::advice::layout::Layout;
+use crate::advice::now::{self, AsItIs, Remedy};
+use crate::advice::{placement, settings};
+
+/// Of the failures that a change helps with, the rest is counted.
+const MOST_NAMED: usize = 3;
+
+pub(super) struct Accepted {
+    pub(super) change: Change,
+    pub(super) advice: Advice,
+    helps: Vec<Subject>,
+}
+
+pub(super) struct Search<'a> {
+    bench: Bench<'a>,
+    /// With the accepted changes.
+    layout: Layout,
+    /// Of that layout; `None` until somebody needs them.
+    results: Option<Vec<Tested>>,
+    pub(super) accepted: Vec<Accepted>,
+    pub(super) rejected: Vec<String>,
+    /// The repairs of what is wrong now that are not in the plan, because they have another cause or do more harm.
+    pub(super) otherwise: Vec<Emergency>,
+}
+
+impl<'a> Search<'a> {
+    /// `results` are those of the cluster as it is.
+    pub(super) fn run(
+        bench: Bench<'a>,
+        layout: &Layout,
+        as_it_is: Option<&AsItIs>,
+        results: &[Tested],
+    ) -> Result<Self, String> {
+        let mut search = Self {
+            bench: Bench {
+                is_built_in: true,
+                ..bench
+            },
+            layout: layout.clone(),
+            results: Some(results.to_vec()),
+            accepted: Vec::new(),
+            rejected: Vec::new(),
+            otherwise: Vec::new(),
+        };
+        if as_it_is.is_some_and(|it| !search.repair(it)) {
+            return Ok(search);
+        }
+        let placed = |layout: &Layout, _: &[Effect]| placement::of_existing(layout);
+        let grown = |layout: &Layout, _: &[Effect]| placement::with_new_nodes(layout);
+        let rules = [placed as settings::Rule].into_iter().chain(settings::RULES);
+        for rule in rules.chain([grown as settings::Rule]) {
+            let effects = Vec::from_iter(search.results()?.iter().map(|it| it.effect));
+            if effects.iter().any(|it| it.is_serious()) {
+                search.consider(rule(&search.layout, &effects))?;
+            }
+        }
+        Ok(search)
+    }
+
+    /// Returns whether the cluster is up then. A repair needs no failure to justify it.
+    fn repair(&mut self, as_it_is: &AsItIs) -> bool {
+        let mut remedies = as_it_is.remedies().into_iter();
+        match (remedies.next(), as_it_is.settled()) {
+            (Some(first), _) => self.accept_repair(first),
+            (None, Some(settled)) => self.layout = settled,
+            (None, None) => return false,
+        }
+        self.otherwise.extend(remedies.map(|it| Emergency {
+            when: it.when.clone().unwrap_or_default(),
+            advice: it.advice(),
+        }));
+        for rule in [now::bring_back, now::reconnect, now::close_slots] {
+            let Some(change) = rule(&self.layout) else {
+                continue;
+            };
+            match now::tried(&self.layout, change.clone(), None) {
+                Ok(remedy) => self.accept_repair(remedy),
+                Err(why) => self.reject(&change, &why),
+            }
+        }
+        true
+    }
+
+    fn accept_repair(&mut self, remedy: Remedy) {
+        let advice = remedy.advice();
+        (self.layout, self.results) = (remedy.applied.after, None);
+        self.accepted.push(Accepted {
+            change: remedy.change,
+            advice,
+            helps: Vec::new(),
+        });
+    }
+
+    fn reject(&mut self, change: &Change, why: &str) {
+        let sentence = format!("{}: {}.", change.title, why.trim_end_matches('.'));
+        self.rejected
+            .extend((!self.rejected.contains(&sentence)).then_some(sentence));
+    }
+
+    fn screen(&self, layout: &Layout) -> Result<Vec<Tested>, String> {
+        self.bench.rehearse("trying changes", layout, &|_| 1)
+    }
+
+    fn results(&mut self) -> Result<&[Tested], String> {
+        let results = self
+            .results
+            .take()
+            .map_or_else(|| self.screen(&self.layout), Ok)?;
+        Ok(self.results.insert(results))
+    }
+
+    fn consider(&mut self, change: Option<Change>) -> Result<(), String> {
+        let Some(change) = change.filter(|_| !self.bench.is_stopped()) else {
+            return Ok(());
+        };
+        let application = Application::new(&self.layout, &change)?;
+        let applied = match apply(self.bench, &application, 2).and_then(harmless) {
+            Ok(applied) => applied,
+            Err(why) => return Ok(self.reject(&change, &why)),
+        };
+        let after = self.screen(&applied.after)?;
+        let (gain, helps) = gain(self.results()?, &after);
+        if gain <= 0 || helps.is_empty() {
+            let why = if helps.is_empty() {
+                "it helped with no failure"
+            } else {
+                "it did more harm than good"
+            };
+            return Ok(self.reject(&change, why));
+        }
+        let remedy = Remedy {
+            when: None,
+            change,
+            application,
+            applied,
+        };
+        let advice = remedy.advice();
+        (self.layout, self.results) = (remedy.applied.after, Some(after));
+        self.accepted.push(Accepted {
+            change: remedy.change,
+            advice,
+            helps,
+        });
+        Ok(())
+    }
+
+    /// Applies the plan as a whole to the cluster as it is. If that fails, it loses its last change.
+    pub(super) fn confirm(
+        &mut self,
+        bench: Bench<'_>,
+        layout: &Layout,
+        seeds: u64,
+    ) -> Option<(Application, Applied)> {
+        while !bench.is_stopped() {
+            let last = self.accepted.last()?.change.clone();
+            let whole = self
+                .accepted
+                .iter()
+                .fold(Change::default(), |all, it| all.then(&it.change));
+            let applied = Application::new(layout, &whole).and_then(|application| {
+                let applied = apply(bench, &application, seeds)?;
+                // Only a repair may lose what a dead node has taken with it.
+                let may_lose = layout.masters().into_iter().any(|it| !layout.runs(it));
+                Ok((
+                    application,
+                    if may_lose {
+                        applied
+                    } else {
+                        harmless(applied)?
+                    },
+                ))
+            });
+            match applied {
+                Ok(applied) => return Some(applied),
+                Err(why) => self.reject(&last, &why),
+            }
+            self.accepted.pop();
+        }
+        None
+    }
+}
+
+fn apply(bench: Bench<'_>, application: &Application, seeds: u64) -> Result<Applied, String> {
+    application.result(
+        &bench
+            .trials("applying changes", &[(&application.scenario, seeds)])?
+            .concat(),
+    )
+}
+
+fn harmless(applied: Applied) -> Result<Applied, String> {
+    match applied.cost.loss {
+        Loss::Nothing => Ok(applied),
+        Loss::Unknown => Err("not all keys could be read after it".to_owned()),
+        loss @ (Loss::Writes { .. } | Loss::Unsaved { .. } | Loss::Shard) => {
+            Err(format!("applying it lost {}", loss.words()))
+        }
+    }
+}
+
+/// By how much all failures together are less bad, and those that are.
+fn gain(before: &[Tested], after: &[Tested]) -> (i64, Vec<Subject>) {
+    let (mut gain, mut helped) = (0, Vec::new());
+    for (old, named) in before
+        .iter()
+        .flat_map(|old| old.failure.all.iter().map(move |it| (old, it)))
+    {
+        let Some(new) = after.iter().find(|it| it.stands_for(&named.1)) else {
+            continue;
+        };
+        let difference = weight(old.effect) - weight(new.effect);
+        gain += difference;
+        helped.extend((difference > 0 && old.effect.is_serious()).then(|| named.1.clone()));
+    }
+    let is_new = |subject: &Subject| {
+        !before
+            .iter()
+            .any(|old| old.failure.all.iter().any(|it| it.1.is(subject)))
+    };
+    let new = after
+        .iter()
+        .filter(|it| it.effect.is_serious())
+        .flat_map(|new| {
+            new.failure
+                .all
+                .iter()
+                .filter(|it| is_new(&it.1))
+                .map(|_| weight(new.effect))
+        });
+    (gain - new.sum::<i64>(), helped)
+}
+
+impl Accepted {
+    pub(super) fn helps_with(&self, tested: &Tested) -> bool {
+        self.helps.iter().any(|it| tested.stands_for(it))
+    }
+
+    /// `results` are those of the cluster as it is, whose names the reader has seen.
+    pub(super) fn explained(mut self, results: &[Tested]) -> Advice {
+        let helped = results.iter().filter(|it| it.effect.is_serious() && self.helps_with(it));
+        let names = Vec::from_iter(helped.map(|it| it.failure.name()));
+        let sentence = match names.len().checked_sub(MOST_NAMED) {
+            Some(more @ 2..) => format!("It helps if {}, and in {more} more failures.", names[..MOST_NAMED].join(", ")),
+            _ => format!("It helps if {}.", names.join(", or ")),
+        };
+        self.advice.notes.splice(..0, (!names.is_empty()).then_some(sentence));
+        self.advice
+    }
+}
