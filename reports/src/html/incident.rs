@@ -63,6 +63,50 @@ pub struct IncidentDetails<'a> {
     pub remarks: &'a [Statement],
     /// Which logs were read.
     pub read: &'a [String],
+    pub comparison: Option<&'a Comparison>,
+}
+
+/// Whether the logs show what a drill predicts.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Comparison {
+    /// The answer.
+    pub sentence: String,
+    pub differs: bool,
+    /// The name of the drill.
+    pub drill: String,
+    /// `40 runs`
+    pub runs: String,
+    pub rows: Vec<ComparedRow>,
+    /// What was compared, and why rows are unknown.
+    pub notes: Vec<String>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ComparedRow {
+    pub what: String,
+    pub predicted: String,
+    pub seen: String,
+    /// `None`: the logs do not decide it.
+    pub agrees: Option<bool>,
+}
+
+impl Comparison {
+    /// Those of the columns of its table.
+    #[must_use]
+    pub fn titles(&self) -> [&str; 4] {
+        ["", &self.runs, "the logs", ""]
+    }
+}
+
+impl ComparedRow {
+    #[must_use]
+    pub const fn verdict(&self) -> &'static str {
+        match self.agrees {
+            Some(true) => "ok",
+            Some(false) => "DIFFERS",
+            None => "unknown",
+        }
+    }
 }
 
 /// What the logs show about each node. Unlike the timeline of a run, it has gaps.
@@ -147,6 +191,7 @@ pub fn incident_page(incident: &IncidentReport<'_>, details: &IncidentDetails<'_
                 }
                 main {
                     (super::lead::lead(&lead(incident)))
+                    @if let Some(it) = details.comparison { (comparison(it)) }
                     @if let Some(it) = details.timeline { (timeline(it)) }
                     section.explanations aria-label="What happened" {
                         @for explanation in incident.explanations { p { (explanation) } }
@@ -203,6 +248,7 @@ const STYLE: &str = "
 .statements .when { font-variant-numeric: tabular-nums; color: var(--soft); }
 .statements .untimed .what { grid-column: 1 / 3; }
 .explanations, .what, ul li { overflow-wrap: anywhere; }
+.comparison { max-width: 820px; }
 .follows { color: var(--soft); font-style: italic; }
 .places { font-size: 12px; }
 .places a, .places span { margin-right: 8px; display: inline-block; }
@@ -230,6 +276,32 @@ tr:target { background: var(--band); }
 
 /// A statement with more lines shows the first ones.
 const MAX_PLACES: usize = 6;
+
+fn comparison(comparison: &Comparison) -> Markup {
+    let class = |row: &ComparedRow| match row.agrees {
+        Some(true) => "state valid",
+        Some(false) => "state invalid",
+        None => "state unknown",
+    };
+    let rows = html! {
+        @for row in &comparison.rows {
+            tr {
+                td { (row.what) }
+                td { (row.predicted) }
+                td { (row.seen) }
+                td class=(class(row)) { (row.verdict()) }
+            }
+        }
+    };
+    html! {
+        section.comparison aria-labelledby="comparison" {
+            h2 #comparison { "Compared with the drill " (comparison.drill) }
+            p { strong.invalid[comparison.differs] { (comparison.sentence) } }
+            (sections::table(&comparison.titles().map(Words), &rows))
+            @for note in &comparison.notes { p.note { (note) } }
+        }
+    }
+}
 
 fn timeline(timeline: &Timeline) -> Markup {
     let place = |bar: &Bar| {

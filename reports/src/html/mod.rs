@@ -26,8 +26,8 @@ use crate::summary::DrillOutcome;
 use crate::timeline;
 use data::Data;
 pub use incident::{
-    Bar, BarKind, IncidentDetails, IncidentReport, Lane, LogLine, Statement, Timeline,
-    incident_page, incident_report,
+    Bar, BarKind, ComparedRow, Comparison, IncidentDetails, IncidentReport, Lane, LogLine,
+    Statement, Timeline, incident_page, incident_report,
 };
 pub use rehearsal::rehearsal_report;
 pub use runs::{RunsReport, runs_report, seed_folder};

@@ -3,7 +3,10 @@
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-use redrill::incident::{Evidence, Incident, IncidentError, Incidents, Knowledge, Outage, nodes};
+use redrill::Drill;
+use redrill::incident::{
+    Evidence, Incident, IncidentError, Incidents, Knowledge, Outage, Prediction, nodes,
+};
 use redrill::reports::html::{IncidentDetails, IncidentReport, LogLine, Statement, incident_page};
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::text::{TERMINAL_WIDTH, rough_time, wrapped};
@@ -24,7 +27,7 @@ const MOST_REMARKS: usize = 9;
 const MOST_PLACES: usize = 2;
 
 pub(crate) fn incident(arguments: &IncidentArguments) -> Exit {
-    let known = match knowledge(arguments) {
+    let mut known = match knowledge(arguments) {
         Ok(known) => known,
         Err(exit) => return exit,
     };
@@ -32,24 +35,35 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Exit {
         output::error("--cluster, --set and --seeds are for the drill of --against");
         return Exit::Usage;
     }
-    let read = Incidents::read(&arguments.logs, &known);
-    let explained = read.and_then(|incidents| {
-        let compared = compare(arguments, &incidents).unwrap_or_else(|exit| exit);
-        Ok(compared.max(explain(arguments, &incidents)?))
+    // The logs are explained even if the drill is invalid.
+    let drill = (arguments.against.as_ref()).map(|path| arguments.prediction.read(path));
+    if let Some(Ok(drill)) = &drill {
+        known.add_drill(drill);
+    }
+    let explained = Incidents::read(&arguments.logs, &known).and_then(|incidents| {
+        let at = arguments.at.as_ref().map(|time| incidents.at(time));
+        let at = at.transpose()?.flatten();
+        let compared = drill.map(|drill| compare(&drill?, &incidents, arguments.at.as_deref()));
+        let (prediction, exit) = match compared.transpose() {
+            Ok(Some(it)) => (Some(it.clone()), Exit::of(it.outcome())),
+            Ok(None) => (None, Exit::Pass),
+            Err(exit) => (None, exit),
+        };
+        let chosen = at.or_else(|| incidents.longest());
+        Ok(exit.max(explain(arguments, &incidents, chosen, prediction.as_ref())?))
     });
-    match explained {
-        Ok(exit) => exit,
-        Err(error) => {
-            output::error(&error.to_string());
-            match error {
-                IncidentError::Mixed(_) => Exit::of(DrillOutcome::Inconclusive),
-                IncidentError::Unreadable { .. }
-                | IncidentError::NoServer
-                | IncidentError::Sentinel
-                | IncidentError::SingleServer
-                | IncidentError::NoTime(_) => Exit::InvalidDrill,
-            }
-        }
+    explained.unwrap_or_else(|error| refuse(&error))
+}
+
+fn refuse(error: &IncidentError) -> Exit {
+    output::error(&error.to_string());
+    match error {
+        IncidentError::Mixed(_) => Exit::of(DrillOutcome::Inconclusive),
+        IncidentError::Unreadable { .. }
+        | IncidentError::NoServer
+        | IncidentError::Sentinel
+        | IncidentError::SingleServer
+        | IncidentError::NoTime(_) => Exit::InvalidDrill,
     }
 }
 
@@ -80,34 +94,33 @@ fn knowledge(arguments: &IncidentArguments) -> Result<Knowledge, Exit> {
 }
 
 /// `--against`
-fn compare(arguments: &IncidentArguments, incidents: &Incidents) -> Result<Exit, Exit> {
-    let Some(path) = &arguments.against else {
-        return Ok(Exit::Pass);
-    };
-    let drill = arguments.prediction.read(path)?;
+fn compare(drill: &Drill, incidents: &Incidents, at: Option<&str>) -> Result<Prediction, Exit> {
     let outcome = drill.run_with(|_| ()).map_err(|error| {
         output::error(&error.to_string());
         Exit::NothingRan
     })?;
-    let prediction = incidents.against(drill.scenario(), &outcome.summary);
+    let prediction = incidents.against(drill, &outcome.summary, at);
+    let prediction = prediction.map_err(|error| refuse(&error))?;
     output::result(&(prediction.text() + "\n"));
-    Ok(Exit::of(prediction.outcome()))
+    Ok(prediction)
 }
 
-fn explain(arguments: &IncidentArguments, incidents: &Incidents) -> Result<Exit, IncidentError> {
-    let chosen = match &arguments.at {
-        Some(time) => incidents.at(time)?,
-        None => incidents.longest(),
-    };
+fn explain(
+    arguments: &IncidentArguments,
+    incidents: &Incidents,
+    chosen: Option<usize>,
+    prediction: Option<&Prediction>,
+) -> Result<Exit, IncidentError> {
     let Some(chosen) = chosen else {
         let overview = incidents.overview();
         output::result(&summary(&overview));
         if arguments.drill.is_some() {
             output::result("\nNo drill was written, because there is no outage to repeat.\n");
         }
-        let has_page = arguments.out.is_some() || !overview.remarks.is_empty();
+        let has_page =
+            arguments.out.is_some() || prediction.is_some() || !overview.remarks.is_empty();
         return Ok(if has_page {
-            write_page(arguments, &overview)
+            write_page(arguments, &overview, prediction)
         } else {
             Exit::Pass
         });
@@ -116,7 +129,7 @@ fn explain(arguments: &IncidentArguments, incidents: &Incidents) -> Result<Exit,
     let mut text = outages(incidents, chosen);
     text += &summary(&incident);
     output::result(&text);
-    let mut exit = write_page(arguments, &incident);
+    let mut exit = write_page(arguments, &incident, prediction);
     if let Some(path) = &arguments.drill {
         exit = exit.max(write_drill(incidents, &incident, path));
     }
@@ -249,13 +262,17 @@ fn hanging(start: &str, text: &str) -> String {
     )
 }
 
-fn write_page(arguments: &IncidentArguments, incident: &Incident) -> Exit {
+fn write_page(
+    arguments: &IncidentArguments,
+    incident: &Incident,
+    prediction: Option<&Prediction>,
+) -> Exit {
     let folder = arguments.out.clone();
     let folder = folder.unwrap_or_else(|| {
         PathBuf::from("redrill-out").join(format!("incident-{}", incident.name))
     });
     let _lock = files::lock_folder(&folder);
-    match page(arguments, incident, &folder) {
+    match page(arguments, incident, prediction, &folder) {
         Ok(path) => {
             output::result(&format!("\nreport  {}\n", path.display()));
             Exit::Pass
@@ -270,6 +287,7 @@ fn write_page(arguments: &IncidentArguments, incident: &Incident) -> Exit {
 fn page(
     arguments: &IncidentArguments,
     incident: &Incident,
+    prediction: Option<&Prediction>,
     folder: &Path,
 ) -> Result<PathBuf, String> {
     let statement = |it: &Evidence| Statement {
@@ -303,6 +321,7 @@ fn page(
         timeline: incident.timeline.as_ref(),
         remarks: &incident.remarks.iter().map(statement).collect::<Vec<_>>(),
         read: &incident.read,
+        comparison: prediction.map(Prediction::comparison),
     };
     let page = incident_page(&report, &details);
     let path = folder.join("report.html");

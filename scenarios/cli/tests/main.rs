@@ -13,6 +13,7 @@ mod command_line;
 mod docs;
 mod failures;
 mod import;
+mod incidents;
 mod library;
 mod passwords;
 mod plans;

@@ -95,6 +95,12 @@ impl Absence {
         self.find(|it| matches!(it, Clue::Answers | Clue::Serves))
     }
 
+    /// The first line that shows that its process had ended, unless it was marked FAIL before.
+    pub(super) fn process_end(&self) -> Option<Sign> {
+        let ended = self.find(|it| matches!(it, Clue::Ends | Clue::Refuses { .. }));
+        ended.filter(|it| self.mark().is_none_or(|mark| it.at_ms() < mark.at_ms()))
+    }
+
     /// Whether its process had ended.
     pub(super) fn has_ended(&self) -> bool {
         self.find(|it| matches!(it, Clue::Ends | Clue::Starts { .. } | Clue::Refuses { .. }))

@@ -8,6 +8,7 @@ use super::masters::{self, Term};
 use super::nodes::{Nodes, Who};
 use super::notables::{self, Notable};
 use super::outages::{self, Episode};
+use super::timeout::Timeout;
 use super::{Knowledge, clocks, clues, identity, names};
 use crate::import::{NodeSettings, RealCluster};
 
@@ -24,24 +25,17 @@ pub(super) struct Analysis {
     /// The output of `CLUSTER NODES`. It may be from any time, so no statement rests on its roles.
     pub(super) listed: Vec<SavedNode>,
     pub(super) settings: NodeSettings,
-    /// `cluster-node-timeout`, if the user has given it.
-    pub(super) timeout_ms: Option<i64>,
+    pub(super) timeout: Timeout,
     /// Whether results may contain only our own words, numbers and times.
     pub(super) hides: bool,
     /// The short names of the files.
     pub(super) files: Vec<String>,
 }
 
-/// The longest node-timeout that is possible, ms.
-const LONGEST_TIMEOUT_MS: i64 = 86_400_000;
-
 impl Analysis {
     pub(super) fn new(mut input: Input, streams: Vec<Stream>, known: &Knowledge) -> Self {
         let listed = known.nodes.as_ref().map_or(&[][..], RealCluster::nodes);
         input.known.ids.extend(listed.iter().map(|node| node.id));
-        let timeout = known.settings.get("cluster-node-timeout");
-        let timeout_ms =
-            timeout.and_then(|ms| Some(ms.parse::<i64>().ok()?.clamp(1, LONGEST_TIMEOUT_MS)));
 
         let mut nodes = Nodes::of_logs(&input, streams);
         let mut terms = masters::terms(&nodes);
@@ -57,8 +51,9 @@ impl Analysis {
         let absences: Vec<Absence> = clues
             .flat_map(|(who, clues)| absences::find(who, &clues))
             .collect();
+        let timeout = Timeout::new(known, &nodes, &absences);
         Self {
-            episodes: outages::episodes(&nodes, &absences, timeout_ms),
+            episodes: outages::episodes(&nodes, &absences, timeout.ms()),
             notables: notables::find(&nodes),
             files: match known.hides_addresses {
                 true => (1..=input.files.len())
@@ -73,7 +68,7 @@ impl Analysis {
             nodes,
             terms,
             absences,
-            timeout_ms,
+            timeout,
         }
     }
 

@@ -78,10 +78,12 @@ impl Analysis {
             world: LIVE_WORLD.to_owned(),
             engine: nodes.iter().find_map(|it| it.engine).unwrap_or_default(),
             node_timeout_ms: self
-                .timeout_ms
+                .timeout
+                .ms()
                 .unwrap_or(Config::default().cluster_node_timeout_ms),
             config: BTreeMap::from_iter(
-                self.timeout_ms
+                self.timeout
+                    .ms()
                     .map(|ms| ("cluster-node-timeout".to_owned(), ms.to_string())),
             ),
             zones: vec!["unknown".to_owned()],

@@ -9,7 +9,7 @@
 //! | --- | --- |
 //! | find the lines of servers | `input` |
 //! | who wrote them, and by which clock | `processes`, `nodes`, `identity`, `masters`, `clocks` |
-//! | what follows from them | `clues`, `absences`, `lengths`, `outages`, `notables` |
+//! | what follows from them | `clues`, `absences`, `timeout`, `lengths`, `outages`, `notables` |
 //! | put it into words | `deeds`, `course`, `story`, `losses`, `unknowns`, `explained`, `event_log` |
 //! | repeat it, with assumptions | `stand_in`, `drill` |
 //! | compare it with a drill | `prediction` |
@@ -41,6 +41,7 @@ mod prediction;
 mod processes;
 mod stand_in;
 mod story;
+mod timeout;
 #[cfg(test)]
 mod truth;
 mod unknowns;
@@ -77,6 +78,8 @@ pub struct Knowledge {
     pub hides_addresses: bool,
     /// The field or column that names the node in an export, if it is none of the usual ones.
     pub node_field: Option<String>,
+    /// The node-timeout, ms, if `settings` has none. See [`Self::add_drill`].
+    pub timeout_of_drill_ms: Option<i64>,
 }
 
 impl Knowledge {
@@ -103,6 +106,14 @@ pub struct Outage {
     pub shards: Vec<String>,
     /// The replicas that are known to have taken over.
     pub successors: Vec<String>,
+}
+
+/// The time of `--at`, and the outage that is nearest to it.
+#[derive(Clone, Copy, Debug)]
+struct Nearest {
+    at_ms: i64,
+    outage: Option<usize>,
+    apart_ms: i64,
 }
 
 /// Why there is nothing to explain.
@@ -188,14 +199,28 @@ impl Incidents {
     /// # Errors
     /// [`IncidentError::NoTime`]
     pub fn at(&self, time: &str) -> Result<Option<usize>, IncidentError> {
-        let last_ms = self.outages.last().map_or(0, |outage| outage.from_ms);
-        let at_ms =
-            dates::given(time, last_ms).ok_or_else(|| IncidentError::NoTime(time.to_owned()))?;
-        let distance_ms = |index: &usize| {
-            let episode = &self.analysis.episodes[*index];
-            (episode.from_ms - at_ms).max(at_ms - episode.to_ms).max(0)
+        Ok(self.nearest(time)?.outage)
+    }
+
+    /// A time without a day is on the day on which an outage is nearest to it.
+    fn nearest(&self, time: &str) -> Result<Nearest, IncidentError> {
+        let on_day_of = |ms| dates::given(time, ms);
+        let without_outage = Nearest {
+            at_ms: on_day_of(self.analysis.span_ms().1)
+                .ok_or_else(|| IncidentError::NoTime(time.to_owned()))?,
+            outage: None,
+            apart_ms: i64::MAX,
         };
-        Ok((0..self.outages.len()).min_by_key(distance_ms))
+        let episodes = self.analysis.episodes.iter().enumerate().rev();
+        let each = episodes.filter_map(|(index, episode)| {
+            let at_ms = on_day_of(episode.from_ms)?;
+            Some(Nearest {
+                at_ms,
+                outage: Some(index),
+                apart_ms: (episode.from_ms - at_ms).max(at_ms - episode.to_ms).max(0),
+            })
+        });
+        Ok(each.min_by_key(|it| it.apart_ms).unwrap_or(without_outage))
     }
 
     /// Explains an outage. `index` is that in [`Self::outages`].

@@ -33,10 +33,10 @@ pub(super) struct Episode {
 }
 
 /// What begins so soon after something else has ended, ms, belongs to the same outage.
-const APART_MS: i64 = 3000;
+pub(super) const APART_MS: i64 = 3000;
 
 /// What is shorter is an outage only if other nodes have noticed it, ms.
-const SHORTEST_MS: i64 = 1000;
+pub(super) const SHORTEST_MS: i64 = 1000;
 
 impl Stop {
     pub(super) fn length_ms(&self) -> Option<i64> {

@@ -9,7 +9,6 @@ use redrill_node::SlotRange;
 
 use super::absences::End;
 use super::analysis::Analysis;
-use super::clues::Clue;
 use super::input::Role;
 use super::nodes::Who;
 use super::outages::Episode;
@@ -52,7 +51,7 @@ impl Analysis {
                     .to_owned(),
             );
         }
-        let timeout_ms = self.timeout_ms.unwrap_or_else(|| {
+        let timeout_ms = self.timeout.ms().unwrap_or_else(|| {
             let ms = likely_timeout_ms(episode);
             assumptions.push(format!("The drill assumes a node-timeout of {ms} ms. --config redis.conf gives the real one."));
             ms
@@ -162,10 +161,8 @@ impl Analysis {
 /// The usual node-timeout that best fits the time from a closed port to the FAIL mark.
 fn likely_timeout_ms(episode: &Episode) -> i64 {
     let took_ms = episode.downs.iter().find_map(|down| {
-        let ended = down
-            .absence
-            .find(|it| matches!(it, Clue::Ends | Clue::Refuses { .. }))?;
-        Some(down.absence.mark()?.at_ms() - ended.at_ms()).filter(|ms| *ms > 0)
+        let ended = down.absence.process_end()?;
+        Some(down.absence.mark()?.at_ms() - ended.at_ms())
     });
     let distance = |ms: &i64| took_ms.map_or(0, |took_ms| (detection_ms(*ms) - took_ms).abs());
     USUAL_MS

@@ -141,7 +141,7 @@ impl Analysis {
             down.proof.from.line.said,
             Said::MarksFailed(_) | Said::HearsFailed { .. }
         );
-        self.timeout_ms.is_none() && begins_with_mark
+        self.timeout.ms().is_none() && begins_with_mark
     }
 
     fn end(&self, down: &Down) -> String {

@@ -54,6 +54,7 @@ impl Analysis {
             let (name, by) = (&node.name, length(node.ahead_ms.abs()));
             read.push(format!("The clock of {name} is {by} {way}, judging by the events that other logs have too. Its times are corrected."));
         }
+        read.extend(self.timeout.origin());
         let skipped = &self.input.skipped;
         read.extend(skipped.iter().take(MOST).map(|(file, error)| match error {
             Some(error) if !self.hides => {

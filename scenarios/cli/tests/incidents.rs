@@ -1,0 +1,170 @@
+//! `redrill incident --against`, with logs of real servers. Their node-timeout was 5 s.
+
+use std::fs;
+use std::path::Path;
+
+use tempfile::TempDir;
+
+use crate::support::redrill;
+
+/// Clients could not write for 7.08 s.
+const KILLED: &str = "kill-redis-7.4";
+
+/// Clients could not write for 7.39 s.
+const PAUSED: &str = "stall-valkey-9.0";
+
+/// A folder with `logs`, each changed by `change`, and clusters with three node-timeouts.
+fn with_logs(name: &str, change: impl Fn(String) -> String) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/incidents");
+    fs::create_dir(folder.path().join("logs")).unwrap();
+    for file in fs::read_dir(logs.join(name)).unwrap() {
+        let file = file.unwrap();
+        let text = change(fs::read_to_string(file.path()).unwrap());
+        fs::write(folder.path().join("logs").join(file.file_name()), text).unwrap();
+    }
+    let engine = if name == PAUSED {
+        "valkey-9.0"
+    } else {
+        "redis-7.4"
+    };
+    for seconds in [1, 5, 15] {
+        let cluster = format!(
+            "engine = '{engine}'\ncluster.masters = 3\nconfig.cluster-node-timeout = {seconds}000"
+        );
+        fs::write(folder.path().join(format!("{seconds}s.toml")), cluster).unwrap();
+    }
+    folder
+}
+
+/// The output is compared without its layout.
+#[track_caller]
+fn assert_against(folder: &TempDir, options: &str, code: i32, wanted: &[&str]) -> String {
+    let seeds = if options.contains("--seeds") {
+        ""
+    } else {
+        " --seeds 3"
+    };
+    let command = format!("incident logs --out out{seeds} --against {options}");
+    let done = redrill(folder.path(), &Vec::from_iter(command.split(' ')));
+    let text = Vec::from_iter(done.out.split_whitespace()).join(" ");
+    for wanted in wanted {
+        assert!(text.contains(wanted), "no {wanted:?} in:\n{}", done.out);
+    }
+    assert_eq!(done.code, code, "{}", done.out);
+    text
+}
+
+#[test]
+fn a_pause_gets_the_node_timeout_of_the_cluster_and_its_lower_bound_is_no_match() {
+    let text = assert_against(
+        &with_logs(PAUSED, |it| it),
+        "debug-sleep-master --cluster 5s.toml",
+        0,
+        &["at least 5.28 s unknown", "down for at least 5.28 s ("],
+    );
+    assert!(!text.contains("--config redis.conf gives it"), "{text}");
+}
+
+#[test]
+fn a_drill_of_the_library_does_not_say_the_node_timeout_of_real_servers() {
+    assert_against(
+        &with_logs(PAUSED, |it| it),
+        "debug-sleep-master --set engine=valkey-9.0",
+        0,
+        &["at least 273 ms + node-timeout unknown"],
+    );
+}
+
+#[test]
+fn the_outage_of_a_killed_master_can_be_as_predicted_or_longer_or_shorter() {
+    let logs = with_logs(KILLED, |it| it);
+    assert_against(&logs, "kill-master --cluster 5s.toml", 0, &["7.04 s ok"]);
+    assert_against(
+        &logs,
+        "kill-master --cluster 1s.toml",
+        100,
+        &["7.04 s DIFFERS"],
+    );
+    let shorter = [
+        "7.04 s DIFFERS",
+        "down for at least 7.04 s",
+        "node-timeout, 15.0 s, is not used",
+    ];
+    assert_against(&logs, "kill-master --cluster 15s.toml", 100, &shorter);
+}
+
+#[test]
+fn a_drill_with_another_node_timeout_than_the_servers_differs() {
+    let logs = with_logs(PAUSED, |it| it);
+    fs::write(logs.path().join("conf"), "cluster-node-timeout 5000").unwrap();
+    assert_against(
+        &logs,
+        "debug-sleep-master --cluster 15s.toml --config conf",
+        100,
+        &["node-timeout 15.0 s 5.00 s (--config) DIFFERS"],
+    );
+}
+
+#[test]
+fn another_successor_is_a_difference_only_after_enough_runs() {
+    let logs = with_logs(KILLED, |it| it);
+    let node = |number: usize| {
+        let log = fs::read_to_string(logs.path().join(format!("logs/n{number}.log"))).unwrap();
+        let id = &log.split("found, I'm ").nth(1).unwrap()[..40];
+        let role = match ["0-99", "100-199", "200-16383"].get(number) {
+            Some(slots) => format!("slots = '{slots}'"),
+            None => format!("replica-of = 'n{}'", number - 3),
+        };
+        format!("{{ name = 'n{number}', id = '{id}', address = '10.0.0.1:700{number}', {role} }},")
+    };
+    let drill = format!(
+        "duration = '12s'\nconfig.cluster-node-timeout = 5000\nstep = [{{ at = '1s', crash = 'n1' }}]\ncluster.node = [{}]",
+        (0..6).map(node).collect::<String>()
+    );
+    fs::write(logs.path().join("mine.toml"), drill).unwrap();
+    assert_against(&logs, "mine.toml", 0, &["successor of n1 n4 n4 ok"]);
+    let other = "mine.toml --set step.1.crash=n0 --seeds";
+    assert_against(&logs, &format!("{other} 7"), 0, &["none n4 unknown"]);
+    assert_against(&logs, &format!("{other} 8"), 100, &["none n4 DIFFERS"]);
+}
+
+#[test]
+fn at_chooses_the_outage_that_is_compared() {
+    let twice = |text: String| {
+        let later = text.replace(" 05:00:", " 07:30:");
+        text + &later.replace(
+            "No cluster configuration found",
+            "Node configuration loaded",
+        )
+    };
+    let logs = with_logs(KILLED, twice);
+    assert_against(&logs, "kill-master", 100, &["--at TIME chooses one"]);
+    let one = ["automatic failovers 1 1 ok", "05:00:30 is compared"];
+    assert_against(&logs, "kill-master --at 05:00:31", 0, &one);
+    let none = ["no outage within 10 minutes of 24 Dec 2026, 12:00:00"];
+    assert_against(&logs, "kill-master --at 12:00", 103, &none);
+}
+
+#[test]
+fn logs_that_could_not_show_a_failover_do_not_confirm_that_there_was_none() {
+    let warnings = |text: String| {
+        let lines = text.split_inclusive('\n');
+        lines.filter(|it| it.contains(" # ")).collect()
+    };
+    let logs = with_logs(KILLED, warnings);
+    assert_against(&logs, "overloaded-host", 103, &["not shown unknown"]);
+}
+
+#[test]
+fn the_page_has_the_comparison_even_without_an_outage() {
+    let start = |text: String| text.split_inclusive('\n').take(3).collect();
+    for (logs, code, sentence) in [
+        (with_logs(KILLED, |it| it), 0, "It went as predicted"),
+        (with_logs(KILLED, start), 103, "The logs show too little"),
+    ] {
+        assert_against(&logs, "kill-master", code, &[sentence]);
+        let page = fs::read_to_string(logs.path().join("out/report.html")).unwrap();
+        assert!(page.contains(sentence) && page.contains("<td>writes stop</td>"));
+    }
+}
