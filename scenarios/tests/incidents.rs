@@ -35,7 +35,8 @@ fn explained(paths: &[PathBuf]) -> String {
     explain(&read(paths)).explanations[0].clone()
 }
 
-/// Everything that is said about a log, whose lines are `SECONDS ROLE TEXT`. `ID1` to `ID3` stand for node ids.
+/// Everything that is said about a log, whose lines are `SECONDS ROLE TEXT`. `ID1` to `ID3` stand for node ids. The text
+/// of a warning begins with `#`.
 fn said_about(log: &str) -> String {
     said_with(log, &Knowledge::default())
 }
@@ -46,7 +47,9 @@ fn said_with(log: &str, known: &Knowledge) -> String {
     let incidents = Incidents::read(&[folder.path().to_owned()], known).unwrap();
     let explained = incidents.longest().map(|it| incidents.explain(it).unwrap());
     let it = explained.unwrap_or_else(|| incidents.overview());
-    let statements = it.course.iter().chain(&it.losses).chain(&it.remarks);
+    let statements = [&it.course, &it.losses, &it.remarks, &it.warnings]
+        .into_iter()
+        .flatten();
     let statements: Vec<&str> = statements.map(|it| it.text.as_str()).collect();
     let sentences = [&it.explanations[..], &it.unknown, &it.read]
         .concat()
@@ -69,7 +72,11 @@ fn written(log: &str) -> String {
             ms / 1000 % 60,
             ms % 1000
         );
-        format!("1:{} {day:02} Jan 2026 {time} * {}\n", words[1], words[2])
+        let level = if words[2].starts_with("# ") { "" } else { "* " };
+        format!(
+            "1:{} {day:02} Jan 2026 {time} {level}{}\n",
+            words[1], words[2]
+        )
     };
     let text: String = log.trim().lines().map(line).collect();
     ["1", "2", "3"].iter().fold(text, |text, it| {
@@ -278,6 +285,70 @@ fn what_is_remarkable_is_said_without_an_outage_too() {
     }
 }
 
+#[test]
+fn lines_that_can_be_the_cause_are_explained() {
+    for (line, meaning) in [
+        (
+            "Address updated for node ID2 (), now 10.0.0.9:6379",
+            "learned a new address of 22222222",
+        ),
+        (
+            "PONG contains mismatching sender ID. About node ID2 added 9 ms ago",
+            "found another node at the address of 22222222",
+        ),
+        (
+            "Disconnecting timedout replica (streaming sync): 10.0.0.9:6379",
+            "(repl-timeout)",
+        ),
+        (
+            "I have keys for slot 7, but the slot is assigned to another node. Deleting keys in the slot.",
+            "deleted its keys",
+        ),
+        (
+            "I have keys for slot 7, but the slot is assigned to another node. Setting it to importing state.",
+            "had keys of a slot",
+        ),
+        (
+            "Dual channel replication: Unable to AUTH to Primary: -WRONGPASS",
+            "could not authenticate",
+        ),
+    ] {
+        assert_says(&said_about(&format!("0 M {line}")), meaning);
+    }
+}
+
+#[test]
+fn a_new_address_is_blamed_only_if_the_replica_never_reached_its_master_there() {
+    const BLAME: &str =
+        "got a new address for its master 22222222 at 10.0.0.9:6379, and could not connect";
+    let log = "4 S Address updated for node ID2, now 10.0.0.9:6379
+               4 S Connecting to MASTER 10.0.0.9:6379
+               65 S Timeout connecting to the MASTER...";
+    assert_says(said_about(log).lines().next().unwrap(), BLAME);
+    let reached = format!("{log}\n66 S Master replied to PING, replication can continue...");
+    let of_another_node = log.replace("now 10.0.0.9", "now 10.0.0.8");
+    for log in [reached, of_another_node] {
+        assert!(!said_about(&log).contains("a new address for its master"));
+    }
+}
+
+#[test]
+fn an_unknown_warning_is_shown_once_but_no_routine_and_no_crash_report() {
+    let text = said_about(
+        "0 M # Configuration loaded
+         1 M # Module search lost 3 indexes
+         2 M A notice of a module
+         3 M # Module search lost 14 indexes
+         4 M # Redis 7.0.15 crashed by signal: 11, si_code: 0
+         4 M # Accessing address: (nil)",
+    );
+    let warnings = Vec::from_iter(text.lines().filter(|it| it.contains("warned")));
+    assert_eq!(
+        warnings,
+        ["secret warned: \"Module search lost 3 indexes\" (2 times, until 00:00:03.000)"]
+    );
+}
+
 /// What a voter logs when a master is replaced, from this second on.
 fn failover_at(second: u32) -> String {
     format!(
@@ -466,6 +537,9 @@ fn with_hidden_addresses_no_text_of_a_log_is_left() {
                3 S FAIL message received from ID1 (secret-1) about ID2 (secret 2)
                3 S Cluster state changed: fail
                4 S Redis version=7.secret, bits=64
+               4 S # Address updated for node ID2 (secret 2), now secret:1
+               4 S # Cluster forget ID2 (user request from 'secret').
+               4 S # A secret warning
                5 S Guru Meditation: secret";
     let known = Knowledge {
         hides_addresses: true,

@@ -20,6 +20,7 @@ mod late_data;
 mod library;
 mod limits;
 mod operators;
+mod messages;
 mod other_clusters;
 mod released;
 mod replay;

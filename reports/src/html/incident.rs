@@ -61,6 +61,8 @@ pub struct IncidentDetails<'a> {
     pub timeline: Option<&'a Timeline>,
     /// What is remarkable outside of all outages.
     pub remarks: &'a [Statement],
+    /// The warnings that redrill does not know.
+    pub warnings: &'a [Statement],
     /// Which logs were read.
     pub read: &'a [String],
     pub comparison: Option<&'a Comparison>,
@@ -200,6 +202,7 @@ pub fn incident_page(incident: &IncidentReport<'_>, details: &IncidentDetails<'_
                     (statements(&places, "lost", "Lost data", incident.losses))
                     (list("unknown", "What the logs do not show", incident.unknown))
                     (statements(&places, "remarks", remarks, details.remarks))
+                    (statements(&places, "warnings", "Warnings that redrill does not know", details.warnings))
                     (list("read", "What was read", details.read))
                     (log(incident.lines))
                 }

@@ -117,8 +117,9 @@ fn explain(
         if arguments.drill.is_some() {
             output::result("\nNo drill was written, because there is no outage to repeat.\n");
         }
-        let has_page =
-            arguments.out.is_some() || prediction.is_some() || !overview.remarks.is_empty();
+        let has_page = arguments.out.is_some()
+            || prediction.is_some()
+            || overview.remarks.len() + overview.warnings.len() > 0;
         return Ok(if has_page {
             write_page(arguments, &overview, prediction)
         } else {
@@ -209,6 +210,10 @@ fn summary(incident: &Incident) -> String {
         ("Lost data\n", statements(&incident.losses, MOST_REMARKS)),
         ("Not in the logs\n", sentences(&incident.unknown)),
         (remarkable, statements(&incident.remarks, most_remarks)),
+        (
+            "Warnings that redrill does not know\n",
+            statements(&incident.warnings, MOST_REMARKS),
+        ),
         ("Read\n", sentences(&incident.read)),
     ] {
         if !lines.is_empty() {
@@ -320,6 +325,7 @@ fn page(
     let details = IncidentDetails {
         timeline: incident.timeline.as_ref(),
         remarks: &incident.remarks.iter().map(statement).collect::<Vec<_>>(),
+        warnings: &incident.warnings.iter().map(statement).collect::<Vec<_>>(),
         read: &incident.read,
         comparison: prediction.map(Prediction::comparison),
     };

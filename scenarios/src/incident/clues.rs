@@ -69,7 +69,7 @@ pub(super) fn collect(nodes: &Nodes, terms: &[Term]) -> Vec<Vec<(Sign, Clue)>> {
     let shows_messages = (nodes.signs()).any(|it| matches!(it.line.said, Said::HearsFailed { .. }));
     for (who, node) in nodes.logged() {
         clues[who].extend(about_itself(node).map(|(line, clue)| (Sign { who, line }, clue)));
-        let has_all_marks = shows_messages || node.lines.iter().any(|it| it.said == Said::Other);
+        let has_all_marks = shows_messages || node.lines.iter().any(|it| it.said.is_aside());
         about_peers(nodes, who, has_all_marks, |peer, line, clue| {
             clues[peer].push((Sign { who, line }, clue))
         });
@@ -114,7 +114,8 @@ fn about_itself(node: &Node) -> impl Iterator<Item = (Line, Clue)> {
                 Some(Clue::IsMaster)
             }
             // The lines right after a promotion still have the old role.
-            Said::Replaces(_) | Said::Other if last == Some(Clue::Promoted) => None,
+            Said::Replaces(_) if last == Some(Clue::Promoted) => None,
+            said if said.is_aside() && last == Some(Clue::Promoted) => None,
             _ if line.role == Role::Replica => {
                 waits_since_ms = None;
                 Some(Clue::IsReplica)

@@ -33,6 +33,24 @@ const REPEATED_MS: i64 = 60_000;
 const MOST_NAMES: usize = 6;
 
 impl Statement {
+    pub(super) fn new(sign: Sign, deed: Deed) -> Self {
+        Self {
+            deed,
+            signs: vec![sign],
+            last: None,
+            count: 1,
+            is_concluded: false,
+        }
+    }
+
+    /// Counts a later line that says the same.
+    pub(super) fn add(&mut self, sign: Sign) {
+        if self.signs.iter().all(|it| it.who != sign.who) {
+            self.signs.push(sign);
+        }
+        (self.last, self.count) = (Some(sign), self.count + 1);
+    }
+
     pub(super) fn at_ms(&self) -> i64 {
         self.signs[0].at_ms()
     }
@@ -51,7 +69,7 @@ impl Statement {
             && is_alone
             && sign.at_ms() - self.last_ms() <= REPEATED_MS
         {
-            (self.last, self.count) = (Some(sign), self.count + 1);
+            self.add(sign);
         } else {
             return false;
         }
@@ -76,6 +94,7 @@ const fn repeats(said: Said) -> bool {
             | Said::OpensSlot { .. }
             | Said::ClosesSlot(_)
             | Said::Ends(_)
+            | Said::Remark(_)
     )
 }
 
@@ -98,24 +117,23 @@ impl Analysis {
                 continue;
             };
             // A reshard moves thousands of slots, which is one statement.
-            let is_of_slot = matches!(sign.line.said, Said::OpensSlot { .. } | Said::ClosesSlot(_));
-            let words = if is_of_slot {
-                "slots".to_owned()
-            } else {
-                deed.words.clone()
+            let words = match sign.line.said {
+                _ if is_of_slot(sign) => "slots".to_owned(),
+                Said::Remark(remark) => format!("{remark:?}"),
+                _ => deed.words.clone(),
             };
             let index = latest
                 .entry((words, repeats(sign.line.said).then_some(sign.who)))
                 .or_insert(all.len());
             if !all.get_mut(*index).is_some_and(|it| it.takes(sign)) {
                 *index = all.len();
-                all.push(statement(sign, deed));
+                all.push(Statement::new(sign, deed));
             }
         }
         let concluded = |it: &Notable| Statement {
             last: it.other,
             is_concluded: true,
-            ..statement(it.sign, self.notable_deed(it))
+            ..Statement::new(it.sign, self.notable_deed(it))
         };
         let is_within = |it: &&Notable| {
             it.sign.at_ms() <= to_ms
@@ -137,7 +155,10 @@ impl Analysis {
         let words = &statement.deed.words;
         match statement.last.filter(|_| statement.count > 1) {
             None => format!("{names} {words}"),
-            Some(last) => match self.deed(last).filter(|it| it.words != *words) {
+            Some(last) => match self
+                .deed(last)
+                .filter(|it| is_of_slot(last) && it.words != *words)
+            {
                 Some(deed) => format!(
                     "{names} {words}, and in the last of {} such steps, at {}, {}",
                     statement.count,
@@ -173,12 +194,6 @@ const fn has_deed(said: Said) -> bool {
     )
 }
 
-fn statement(sign: Sign, deed: Deed) -> Statement {
-    Statement {
-        deed,
-        signs: vec![sign],
-        last: None,
-        count: 1,
-        is_concluded: false,
-    }
+const fn is_of_slot(sign: Sign) -> bool {
+    matches!(sign.line.said, Said::OpensSlot { .. } | Said::ClosesSlot(_))
 }

@@ -11,6 +11,7 @@ use super::analysis::Analysis;
 use super::input::Role;
 use super::nodes::Sign;
 use super::notables::{Notable, What};
+use super::quoted;
 
 /// A sentence without its subject.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,9 +29,11 @@ pub(super) enum Weight {
     Leading,
     /// It belongs into the first sentences.
     Grave,
+    /// A crash, or lost data.
+    Dire,
 }
 
-use Weight::{Grave, Leading, Plain, Remarkable};
+use Weight::{Dire, Grave, Leading, Plain, Remarkable};
 
 /// Of a longer text, a quote has only the start.
 const LONGEST_QUOTE: usize = 160;
@@ -45,7 +48,7 @@ pub(super) fn length(ms: i64) -> String {
 
 impl Analysis {
     /// `: "text"`, or nothing if texts are hidden.
-    fn quote(&self, sign: Sign) -> String {
+    pub(super) fn quote(&self, sign: Sign) -> String {
         let text = self.input.text(&sign.line);
         match text.char_indices().nth(LONGEST_QUOTE) {
             _ if self.hides => String::new(),
@@ -102,7 +105,12 @@ impl Analysis {
                     ending_in_words(ending)
                 )),
             ),
-            Said::Ends(ending) => (Grave, quoted(&ending_in_words(ending))),
+            Said::Ends(Ending::InOrder) => (Grave, quoted(&ending_in_words(Ending::InOrder))),
+            Said::Ends(ending) => (Dire, quoted(&ending_in_words(ending))),
+            Said::Remark(remark) => {
+                let (weight, words) = quoted::words(remark)?;
+                (weight, quoted(words))
+            }
             Said::CannotSave => (Grave, quoted("could not write a snapshot")),
             Said::CannotSaveState => (Grave, quoted("could not write nodes.conf")),
             Said::DiskIsSlow => (
@@ -133,6 +141,22 @@ impl Analysis {
             Said::State { ok: false } => (Remarkable, "changed to cluster state fail".into()),
             Said::State { ok: true } => (Plain, "changed to cluster state ok".into()),
             Said::Minority => (Plain, "saw no majority of the masters".into()),
+            Said::Moved { id, .. } => (
+                Leading,
+                format!(
+                    "learned a new address of {}{}",
+                    self.peer(id),
+                    self.quote(sign)
+                ),
+            ),
+            Said::Displaced(id) => (
+                Grave,
+                format!(
+                    "found another node at the address of {}, and dropped that address (noaddr). If that node runs at a new \
+                         address, CLUSTER MEET with it connects them again",
+                    self.peer(id)
+                ),
+            ),
             Said::OpensSlot {
                 slot,
                 peer,
@@ -249,12 +273,16 @@ impl Analysis {
                 self.quote(sign),
                 until("that")
             ),
+            What::MasterMoved => format!(
+                "got a new address for {}, and could not connect to it there. No later line shows that it did",
+                self.master_in_words(other.unwrap_or(sign))
+            ),
             What::Copies(count) => format!("began {} within {apart}", counted(count as u64, "full resync")),
         };
-        let weight = if matches!(what, What::Copies(_)) {
-            Leading
-        } else {
-            Grave
+        let weight = match what {
+            What::Copies(_) => Leading,
+            What::EmptyCopy | What::WinsWithoutData { .. } => Dire,
+            _ => Grave,
         };
         Deed { words, weight }
     }

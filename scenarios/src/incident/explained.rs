@@ -32,6 +32,8 @@ pub struct Incident {
     pub losses: Vec<Evidence>,
     /// What is remarkable in the logs outside of all outages, in the order of time.
     pub remarks: Vec<Evidence>,
+    /// The warnings that redrill does not know, each kind once. Those around the outage come first.
+    pub warnings: Vec<Evidence>,
     /// What the logs do not show, and which log or option would.
     pub unknown: Vec<String>,
     /// Which logs were read, and which were not.
@@ -156,9 +158,11 @@ impl Analysis {
             .collect();
         let (from_ms, to_ms) = index.map_or_else(|| self.span_ms(), |index| self.window_ms(index));
         let (course, remarks) = (Weighed::of(course), Weighed::of(remarks));
+        let warnings = Weighed::of(self.unknown_warnings((from_ms, to_ms)));
         let cited = course
             .signs()
             .chain(remarks.signs())
+            .chain(warnings.signs())
             .chain(losses.iter().flat_map(|it| it.1.clone()));
         let lines = self.lines_of_page(cited, from_ms, to_ms);
         let trace = self.event_log(&lines);
@@ -174,6 +178,7 @@ impl Analysis {
                 .map(|(text, signs)| self.cite(None, text.clone(), true, signs))
                 .collect(),
             remarks: self.evidence(&remarks, began_ms),
+            warnings: self.evidence(&warnings, began_ms),
             unknown: episode.map_or_else(
                 || self.unknown_everywhere(),
                 |it: &Episode| self.unknown(it),

@@ -61,6 +61,8 @@ struct Cutter {
     is_candidate: bool,
     /// Until when an operator's request explains an election.
     asked_until_ms: Option<i64>,
+    /// The last line about a new address of a node.
+    moved: Option<Line>,
 }
 
 impl Cutter {
@@ -98,12 +100,15 @@ impl Cutter {
                     self.cut(index, true);
                 }
                 self.term.address = Some(address);
+                let moved = self.moved.and_then(|it| moved_to(&it, line));
+                self.term.id = self.term.id.or(moved);
             }
             Said::Copies { history, .. } | Said::Adopts(history) => {
                 self.term.history = Some(history)
             }
             Said::InSync { .. } => (self.term.is_fresh, self.is_candidate) = (false, false),
             Said::Renames { from, .. } if !self.term.is_fresh => self.term.history = Some(from),
+            Said::Moved { .. } => self.moved = Some(*line),
             Said::Replaces(id) => self.term.id = Some(id),
             Said::MarksFailed(id) | Said::HearsFailed { id, .. } => {
                 self.marks.insert(id, line.at_ms);
@@ -134,6 +139,15 @@ impl Cutter {
             self.term.id.get_or_insert(*id);
         }
     }
+}
+
+/// The node whose new address a replica learns in the first line, if it connects to that address in the second.
+pub(super) fn moved_to(news: &Line, connects: &Line) -> Option<Id> {
+    let Said::Moved { id, address } = news.said else {
+        return None;
+    };
+    // Old servers connect in their next cron of replication.
+    (connects.said == Said::Connects(address) && connects.at_ms - news.at_ms <= 1500).then_some(id)
 }
 
 /// The log of the master that wrote each history.

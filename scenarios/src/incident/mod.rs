@@ -10,7 +10,7 @@
 //! | find the lines of servers | `input` |
 //! | who wrote them, and by which clock | `processes`, `nodes`, `identity`, `masters`, `clocks` |
 //! | what follows from them | `clues`, `absences`, `timeout`, `lengths`, `outages`, `notables` |
-//! | put it into words | `deeds`, `course`, `story`, `losses`, `unknowns`, `explained`, `event_log` |
+//! | put it into words | `deeds`, `quoted`, `course`, `story`, `losses`, `unknowns`, `explained`, `event_log` |
 //! | repeat it, with assumptions | `stand_in`, `drill` |
 //! | compare it with a drill | `prediction` |
 
@@ -39,6 +39,7 @@ mod notables;
 mod outages;
 mod prediction;
 mod processes;
+mod quoted;
 mod stand_in;
 mod story;
 mod timeout;

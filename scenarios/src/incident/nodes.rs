@@ -221,7 +221,8 @@ impl Node {
             | Said::SaveFailed { .. }
             | Said::Writes(_) => true,
             // A line of its start may be missing, and these are the first ones after it.
-            Said::Other | Said::State { ok: true } | Said::LoadedKeys(_) => false,
+            Said::State { ok: true } | Said::LoadedKeys(_) => false,
+            said if said.is_aside() => false,
             said => {
                 let near = self.within(line.at_ms - SETTLES_MS, line.at_ms);
                 !processes::is_of_start(said)

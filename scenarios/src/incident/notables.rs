@@ -3,6 +3,7 @@
 use redrill_sim::server_lines::words::Said;
 
 use super::input::{Line, Role};
+use super::masters::moved_to;
 use super::nodes::{Node, Nodes, Sign};
 
 #[derive(Clone, Copy, Debug)]
@@ -25,6 +26,8 @@ pub(super) enum What {
     SaveFails,
     /// The same for the append-only file.
     AofFails,
+    /// Its master got a new address, and it has not reached it since. The other line is its last attempt.
+    MasterMoved,
     /// It began so many full copies, the last one in the other line.
     Copies(usize),
 }
@@ -49,6 +52,7 @@ pub(super) fn find(nodes: &Nodes) -> Vec<Notable> {
         };
         replication(node, &mut found);
         saves(node, &mut found);
+        last_address(node, &mut found);
         let copies: Vec<&Line> = node
             .lines
             .iter()
@@ -88,6 +92,30 @@ fn replication(node: &Node, found: &mut impl FnMut(&Line, Option<&Line>, What)) 
             }
             _ => {}
         }
+    }
+}
+
+fn last_address(node: &Node, found: &mut impl FnMut(&Line, Option<&Line>, What)) {
+    let (mut news, mut moved, mut failed) = (None::<&Line>, None, None);
+    let mut master = None;
+    for line in &node.lines {
+        match line.said {
+            Said::Moved { .. } => news = Some(line),
+            Said::Connects(address) if master.replace(address) != Some(address) => {
+                (moved, failed) = (news.filter(|it| moved_to(it, line).is_some()), None);
+            }
+            Said::CannotConnect { .. } => failed = Some(line),
+            Said::Answered
+            | Said::Continues { .. }
+            | Said::Copies { .. }
+            | Said::InSync { .. }
+            | Said::Wins
+            | Said::TakesOver => moved = None,
+            _ => {}
+        }
+    }
+    if let (Some(moved), Some(_)) = (moved, failed) {
+        found(moved, failed, What::MasterMoved);
     }
 }
 

@@ -28,7 +28,8 @@ pub(super) const fn is_of_start(said: Said) -> bool {
 
 /// Whether the process of the node itself wrote the line: no child, and not the parent of a daemon.
 fn is_of_server(line: &Line) -> bool {
-    let may_be_of_child = matches!(line.said, Said::Other | Said::Saved | Said::CannotSave);
+    let may_be_of_child =
+        line.said.is_aside() || matches!(line.said, Said::Saved | Said::CannotSave);
     let is_child = line.role == Role::Child || line.role == Role::Unknown && may_be_of_child;
     !is_child && line.said != Said::Boots
 }
@@ -95,7 +96,7 @@ fn one_after_another(mut lines: Vec<Line>) -> Vec<Vec<Line>> {
                 id = None;
             }
             start = start.filter(|_| {
-                line.said == Said::Other || is_of_start(line.said) && line.said != Said::Ready
+                line.said.is_aside() || is_of_start(line.said) && line.said != Said::Ready
             });
         }
     }

@@ -64,7 +64,7 @@ impl Analysis {
             story.push(format!("The logs show more such times of {names}."));
         }
         story.extend(
-            self.first_sentences(course.iter().filter(|it| it.deed.weight == Weight::Grave)),
+            self.first_sentences(course.iter().filter(|it| it.deed.weight >= Weight::Grave)),
         );
         story.extend(self.stops(&episode.stops));
         story.extend(self.first_sentences(course.iter().filter(|it| is_untold(episode, it))));

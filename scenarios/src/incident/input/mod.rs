@@ -12,6 +12,8 @@ use std::path::PathBuf;
 
 use indexmap::{IndexMap, IndexSet};
 use redrill_sim::server_lines::phrases::Known;
+use redrill_sim::server_lines::remarks::Remark;
+use redrill_sim::server_lines::unimportant::is_unimportant;
 use redrill_sim::server_lines::words::Said;
 use rustc_hash::FxBuildHasher;
 
@@ -129,7 +131,10 @@ impl Input {
     fn line(&mut self, file: u16, number: u32, entry: &Entry<'_>) -> Line {
         self.count += 1;
         self.lacks_years |= entry.precision == Precision::NoYear;
-        let said = self.known.read(entry.text);
+        let said = self.known.read(entry.text).or_else(|| {
+            let is_shown = !entry.is_notice && !is_unimportant(entry.text);
+            is_shown.then_some(Said::Remark(Remark::UnknownWarning))
+        });
         let kept = &entry.text[..entry.text.len().min(LONGEST_TEXT)];
         let text = said.map(|_| {
             let index = self.texts.get_index_of(kept);

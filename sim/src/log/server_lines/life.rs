@@ -123,6 +123,8 @@ const PLAIN: &[(&[&str], Said)] = &[
             "Could not open temp cluster config file",
             "Could not sync tmp cluster config file",
             "Could not rename tmp cluster config file",
+            "Could not sync cluster config file dir",
+            "Cluster config updated even though",
             "Failed after writing (",
         ],
         Said::CannotSaveState,
@@ -150,6 +152,8 @@ const PLAIN: &[(&[&str], Said)] = &[
             "Unrecoverable error: corrupted cluster config file",
             "Loading the cluster node config from",
             "Sorry, the cluster configuration file",
+            "Impossible to lock ",
+            "Unable to obtain the cluster node config file",
         ],
         Said::Ends(Ending::CannotReadStateFile),
     ),
@@ -158,7 +162,11 @@ const PLAIN: &[(&[&str], Said)] = &[
         Said::Ends(Ending::CannotWriteStateFile),
     ),
     (
-        &["Can't persist AOF", "Can't recover from AOF write error"],
+        &[
+            "Can't persist AOF",
+            "Can't recover from AOF write error",
+            "FATAL: * the AOF can't be turned on",
+        ],
         Said::Ends(Ending::CannotWriteAof),
     ),
     (
@@ -170,7 +178,13 @@ const PLAIN: &[(&[&str], Said)] = &[
         Said::Ends(Ending::CannotLoadData),
     ),
     (
-        &["Failed listening on port"],
+        &[
+            "Failed listening on port",
+            "Redis port number too high",
+            "Valkey port number too high",
+            "No bind address is configured",
+            "Missing connection type",
+        ],
         Said::Ends(Ending::CannotListen),
     ),
 ];

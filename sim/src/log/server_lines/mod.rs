@@ -2,5 +2,7 @@
 
 mod life;
 pub mod phrases;
+pub mod remarks;
 mod replication;
+pub mod unimportant;
 pub mod words;

@@ -7,6 +7,7 @@ use memchr::memmem::find;
 use redrill_node::{FailCleared, FailoverKind, FailoverObstacle, NodeId};
 use rustc_hash::FxBuildHasher;
 
+use super::remarks::Remark;
 use super::words::{Id, Refusal, Said, Text};
 
 /// Names that occur in many lines.
@@ -48,11 +49,24 @@ impl Known {
 
     /// What a line means; `None` if it says nothing about failures.
     pub fn read(&mut self, line: &[u8]) -> Option<Said> {
+        let line = without_channel(line);
         self.life(line)
             .or_else(|| self.replication(line))
             .or_else(|| self.failure(line))
             .or_else(|| self.election(line))
             .or_else(|| self.slots(line))
+            .or_else(|| self.addresses(line))
+            .or_else(|| Remark::of(line).map(Said::Remark))
+    }
+
+    fn addresses(&mut self, line: &[u8]) -> Option<Said> {
+        if let Some(id) = after(line, &["Address updated for node "]) {
+            let (id, rest) = self.id(id)?;
+            let address = self.text(between(rest, b", now ")?)?;
+            return Some(Said::Moved { id, address });
+        }
+        let id = after(line, &["PONG contains mismatching sender ID. About node "])?;
+        Some(Said::Displaced(self.id(id)?.0))
     }
 
     fn slots(&mut self, line: &[u8]) -> Option<Said> {
@@ -66,6 +80,7 @@ impl Known {
         }
         let closes = [
             "Assigning slot ",
+            "Marking slot ",
             "configEpoch updated after importing slot ",
             "ConfigEpoch updated after importing slot ",
         ];
@@ -246,10 +261,32 @@ pub(super) fn epoch_of(text: &[u8]) -> Option<u32> {
     u32::try_from(number(text)?).ok()
 }
 
-/// The meaning of the first list that has a start of the line.
+/// The meaning of the first list with a pattern that [`fits`].
 pub fn said(line: &[u8], meanings: &[(&[&str], Said)]) -> Option<Said> {
     let mut meanings = meanings.iter();
-    meanings.find_map(|(starts, said)| after(line, starts).map(|_| *said))
+    meanings.find_map(|(starts, said)| fits(line, starts).then_some(*said))
+}
+
+/// Whether a line begins with one of the patterns. A `*` in them stands for any text.
+pub(super) fn fits(line: &[u8], patterns: &[&str]) -> bool {
+    let is_whole = |pattern: &&str| {
+        let mut parts = pattern.split('*').map(str::as_bytes);
+        let rest = parts.next().and_then(|start| line.strip_prefix(start));
+        rest.and_then(|rest| parts.try_fold(rest, between))
+            .is_some()
+    };
+    // Most lines of a long log fit no pattern, and most patterns differ from them in the first two letters.
+    let mut patterns = patterns.iter();
+    patterns.any(|it| it.as_bytes().get(..2) == line.get(..2) && is_whole(it))
+}
+
+/// Valkey writes the usual lines about a copy after the name of the channel or thread that makes it.
+pub(super) fn without_channel(line: &[u8]) -> &[u8] {
+    after(
+        line,
+        &["Dual channel replication: ", "Replica bio thread: "],
+    )
+    .unwrap_or(line)
 }
 
 pub fn after<'a>(line: &'a [u8], starts: &[&str]) -> Option<&'a [u8]> {

@@ -2,6 +2,8 @@
 
 use redrill_node::{FailCleared, FailoverKind, FailoverObstacle, VoteRefusal};
 
+use super::remarks::Remark;
+
 /// The index of a node id in [`super::phrases::Known::ids`].
 pub type Id = u16;
 
@@ -16,6 +18,7 @@ pub type History = u32;
 pub enum Said {
     /// Nothing about failures. It only shows that the process ran, and its role.
     Other,
+    Remark(Remark),
 
     // -- life
     Starts,
@@ -85,6 +88,14 @@ pub enum Said {
         id: Id,
         why: FailCleared,
     },
+
+    /// It has learned that a node has another address.
+    Moved {
+        id: Id,
+        address: Text,
+    },
+    /// Another node has answered at the address of this one, so it has dropped the address.
+    Displaced(Id),
 
     // -- elections
     WillAsk {
@@ -229,9 +240,19 @@ impl Said {
             | Self::ManualAskedBy(id)
             | Self::Replaces(id)
             | Self::Migrates(id)
+            | Self::Moved { id, .. }
+            | Self::Displaced(id)
             | Self::Follows(id) => [Some(id), None],
             _ => [None, None],
         }
+    }
+
+    /// Whether the line says nothing about the role or the life of the process that wrote it.
+    pub const fn is_aside(self) -> bool {
+        matches!(
+            self,
+            Self::Other | Self::Remark(_) | Self::Moved { .. } | Self::Displaced(_)
+        )
     }
 
     /// Whether only a node of a cluster says this.
