@@ -360,6 +360,36 @@ fn failover_at(second: u32) -> String {
     )
 }
 
+/// What a replica of Redis 7.0 logs with `loglevel warning` when it takes over.
+const WARNED_ELECTION: &str =
+    "15.4 S # Start of election delayed for 730 milliseconds (rank #0, offset 251).
+    16.2 S # Starting a failover election for epoch 6.
+    16.3 S # Failover election won: I'm the new master.";
+
+#[test]
+fn the_warnings_of_redis_7_0_prove_an_outage() {
+    let refused =
+        |second| format!("{second} S # Error condition on socket for SYNC: Connection refused\n");
+    let refusals: String = (11..=15).map(refused).collect();
+    let text = said_about(&format!(
+        "11 S # Connection with master lost.\n{refusals}{WARNED_ELECTION}"
+    ));
+    assert_says(&text, "The master of secret was down for at least 5.30 s");
+    assert_says(&text, "FAIL marks need loglevel notice, the default.\n");
+    // It may have been back after an earlier restart.
+    let text = said_about(&format!(
+        "1 S # Connection with master lost.\n{}{WARNED_ELECTION}",
+        refused(1)
+    ));
+    assert_says(&text, "for at least 900 ms plus the node-timeout");
+}
+
+#[test]
+fn the_warnings_of_a_manual_failover_prove_no_outage() {
+    let text = said_about(&WARNED_ELECTION.replace("730", "0"));
+    assert_says(&text, "do not prove that a master was down");
+}
+
 #[test]
 fn a_vote_does_not_prove_who_took_over() {
     let text = said_about(&failover_at(9));

@@ -46,6 +46,7 @@ impl Analysis {
         nodes.complete(&input, listed, known.hides_addresses);
         masters::resolve(&mut terms, &nodes, &input, &writers);
         clocks::compare(&mut nodes);
+        masters::add_nameless(&mut terms, &mut nodes);
 
         let clues = clues::collect(&nodes, &terms).into_iter().enumerate();
         let absences: Vec<Absence> = clues

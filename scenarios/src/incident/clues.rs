@@ -62,6 +62,26 @@ const AT_ONCE_MS: i64 = 20;
 /// A replica tries to connect once per second. A master that starts serves no earlier than after this time, ms.
 pub(super) const WRITABLE_DELAY_MS: i64 = 2000;
 
+/// A replica logs each connection that it loses. If it has not, its master was not back between two refusals that are at most
+/// this far apart, ms: that master would have to start, wait, serve and end again while the replica does not try.
+const UNINTERRUPTED_MS: i64 = 5000;
+
+/// A replica waits at least 500 ms for an election only if it has marked its master FAIL. A manual failover does not wait.
+pub(super) const fn implies_mark(said: Said) -> bool {
+    matches!(
+        said,
+        Said::WillAsk {
+            delay_ms: 400..,
+            ..
+        }
+    )
+}
+
+/// Whether the node-timeout has passed before this line about a master.
+pub(super) const fn is_mark(said: Said) -> bool {
+    matches!(said, Said::MarksFailed(_) | Said::HearsFailed { .. }) || implies_mark(said)
+}
+
 /// The clues about each node, in the order of time.
 pub(super) fn collect(nodes: &Nodes, terms: &[Term]) -> Vec<Vec<(Sign, Clue)>> {
     let mut clues = vec![Vec::new(); nodes.all.len()];
@@ -191,12 +211,16 @@ fn about_peers(
 /// Whether the cluster state becomes fail right after this mark, and after no other one.
 fn stops_cluster(lines: &[Line], index: usize) -> bool {
     let is_near = |other: &&Line| (other.at_ms - lines[index].at_ms).abs() <= AT_ONCE_MS;
-    let is_mark =
+    let names_failed =
         |line: &Line| matches!(line.said, Said::MarksFailed(_) | Said::HearsFailed { .. });
-    let is_alone = !lines[..index].iter().rev().take_while(is_near).any(is_mark);
+    let is_alone = !lines[..index]
+        .iter()
+        .rev()
+        .take_while(is_near)
+        .any(names_failed);
     let mut after = lines[index + 1..].iter().take_while(is_near);
-    let next =
-        after.find(|it| is_mark(it) || matches!(it.said, Said::State { .. } | Said::Suspects(_)));
+    let next = after
+        .find(|it| names_failed(it) || matches!(it.said, Said::State { .. } | Said::Suspects(_)));
     is_alone && next.is_some_and(|it| it.said == Said::State { ok: false })
 }
 
@@ -204,6 +228,11 @@ fn about_master(nodes: &Nodes, term: &Term, master: Who, clues: &mut Vec<(Sign, 
     let (who, lines) = (term.replica, &nodes[term.replica].lines);
     let is_master = |id| nodes.with_id(id) == Some(master);
     let (mut mark, mut lost) = (None, None::<Sign>);
+    let is_quiet = nodes[who].has_only_warnings;
+    let gap_ms = match lines.get(term.lines.start) {
+        Some(first) if is_quiet && first.said == Said::LinkLost => UNINTERRUPTED_MS,
+        _ => WRITABLE_DELAY_MS,
+    };
     // The index in `clues` of the refusals that have not ended.
     let mut refusals: Option<usize> = None;
     for line in &lines[term.lines.start..term.promotion.unwrap_or(term.lines.end)] {
@@ -214,6 +243,17 @@ fn about_master(nodes: &Nodes, term: &Term, master: Who, clues: &mut Vec<(Sign, 
                 mark = Some(sign)
             }
             Said::Clears { id, .. } if is_master(id) => mark = None,
+            said if is_quiet && mark.is_none() && implies_mark(said) => {
+                mark = Some(sign);
+                let stops_cluster = false;
+                clues.extend(
+                    [
+                        Clue::Marked { stops_cluster },
+                        Clue::Contested { mark: sign },
+                    ]
+                    .map(|it| (sign, it)),
+                );
+            }
             Said::WillAsk { .. } | Said::AsksForVotes { .. } => {
                 clues.extend(mark.map(|mark| (sign, Clue::Contested { mark })))
             }
@@ -223,7 +263,9 @@ fn about_master(nodes: &Nodes, term: &Term, master: Who, clues: &mut Vec<(Sign, 
             }
             Said::CannotConnect { is_refused: true } => {
                 match refusals.map(|index| &mut clues[index].1) {
-                    Some(Clue::Refuses { until }) if is_recent(until) => *until = sign,
+                    Some(Clue::Refuses { until }) if line.at_ms - until.at_ms() <= gap_ms => {
+                        *until = sign
+                    }
                     _ => {
                         refusals = Some(clues.len());
                         clues.push((

@@ -60,7 +60,10 @@ impl Analysis {
     fn master_in_words(&self, sign: Sign) -> String {
         let term = self.term(sign.who, sign.at_ms());
         let address = term.and_then(|it| self.input.known.texts.get_index(it.address?.into()));
-        let master = term.and_then(|it| it.master).map(|who| self.name(who));
+        let master = term
+            .and_then(|it| it.master)
+            .filter(|who| self.nodes[*who].master_in.is_none());
+        let master = master.map(|who| self.name(who));
         // The address can be the cause, but only of a connection that fails.
         let matters =
             master.is_none() || sign.line.said == Said::CannotConnect { is_refused: false };

@@ -7,9 +7,10 @@ use std::ops::Range;
 
 use redrill_sim::server_lines::words::{History, Id, Said, Text};
 
+use super::clues::{WRITABLE_DELAY_MS, implies_mark};
 use super::identity::identify_if_unambiguous;
 use super::input::{Input, Line, Role};
-use super::nodes::{Node, Nodes, Who};
+use super::nodes::{Node, Nodes, Sign, Who};
 
 /// A part of the log of a replica in which it had one master.
 #[derive(Clone, Debug, Default)]
@@ -37,12 +38,18 @@ const CRON_MS: i64 = 250;
 /// The lines about a promotion follow each other within this time, ms.
 const PROMOTION_MS: i64 = 1000;
 
+/// Elections within this time, ms, may be about the same master.
+const RIVALS_MS: i64 = 60_000;
+
 /// The terms of all replicas. They do not have their [`Term::master`] yet.
 pub(super) fn terms(nodes: &Nodes) -> Vec<Term> {
     let of_log = |(who, node): (Who, &Node)| {
         let mut cutter = Cutter::default();
         cutter.term.replica = who;
         for index in 0..node.lines.len() {
+            if node.has_only_warnings {
+                cutter.warning(&node.lines[index], index);
+            }
             cutter.line(&node.lines, index);
         }
         cutter.cut(node.lines.len(), false);
@@ -63,6 +70,8 @@ struct Cutter {
     asked_until_ms: Option<i64>,
     /// The last line about a new address of a node.
     moved: Option<Line>,
+    /// When its master last refused a connection.
+    refused_ms: Option<i64>,
 }
 
 impl Cutter {
@@ -76,6 +85,20 @@ impl Cutter {
         self.term.lines.end = index;
         self.done.push(std::mem::replace(&mut self.term, next));
         self.is_candidate = false;
+    }
+
+    /// Warnings do not say that a replica has reached its master again, or has got another one. So each failure of a master
+    /// is a term of its own.
+    fn warning(&mut self, line: &Line, index: usize) {
+        let is_refused = (self.refused_ms).is_some_and(|ms| line.at_ms - ms <= WRITABLE_DELAY_MS);
+        match line.said {
+            Said::CannotConnect { is_refused: true } => self.refused_ms = Some(line.at_ms),
+            Said::LinkLost if line.role == Role::Replica && self.term.promotion.is_none() => {
+                self.cut(index, false)
+            }
+            said if implies_mark(said) && !is_refused => self.cut(index, false),
+            _ => {}
+        }
     }
 
     fn line(&mut self, lines: &[Line], index: usize) {
@@ -230,6 +253,26 @@ pub(super) fn resolve(
                         .filter(|old| successions.contains(&(*old, term.replica))),
                 )
             });
+    }
+}
+
+/// Up to Redis 7.0, elections are warnings, and FAIL marks are not. Such a log proves that a master was down, without its name.
+pub(super) fn add_nameless(terms: &mut [Term], nodes: &mut Nodes) {
+    for term in terms.iter_mut().filter(|it| it.master.is_none()) {
+        let (who, node) = (term.replica, &nodes[term.replica]);
+        let mut lines = node.lines[term.lines.clone()].iter();
+        let Some(&line) = lines.find(|it| node.has_only_warnings && implies_mark(it.said)) else {
+            continue;
+        };
+        // The winner may be a replica of the same master, which must not count twice.
+        let wins = || {
+            nodes.within(line.at_ms - RIVALS_MS, line.at_ms + RIVALS_MS, |it| {
+                it.said == Said::Wins
+            })
+        };
+        if term.promotion.is_some() || wins().is_empty() {
+            term.master = Some(nodes.add_master_in(Sign { who, line }));
+        }
     }
 }
 

@@ -27,6 +27,8 @@ pub(super) struct Node {
     /// Its log in the order of time; may be empty.
     pub(super) lines: Vec<Line>,
     pub(super) has_only_warnings: bool,
+    /// All that is known about it: it was the master of the writer of this line.
+    pub(super) master_in: Option<Sign>,
     /// Times of nodes with the same number can be compared, see [`super::clocks`].
     pub(super) clock: usize,
     /// What was subtracted from its times, ms.
@@ -154,12 +156,23 @@ impl Nodes {
         names::make_unique(self.all.iter_mut().map(|node| &mut node.name));
     }
 
+    /// Adds the master of the writer of a line, if nothing else names it.
+    pub(super) fn add_master_in(&mut self, sign: Sign) -> Who {
+        self.all.push(Node {
+            name: format!("the master of {}", self[sign.who].name),
+            master_in: Some(sign),
+            clock: self.all.len(),
+            ..Node::default()
+        });
+        self.all.len() - 1
+    }
+
     pub(super) fn with_id(&self, id: Id) -> Option<Who> {
         self.by_id.get(&id).copied()
     }
 
     /// The nodes that have a log.
-    pub(super) fn logged(&self) -> impl Iterator<Item = (Who, &Node)> {
+    pub(super) fn logged(&self) -> impl Iterator<Item = (Who, &Node)> + Clone {
         self.all
             .iter()
             .enumerate()

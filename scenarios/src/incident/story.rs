@@ -7,7 +7,7 @@ use redrill_sim::server_lines::words::Said;
 
 use super::absences::{End, Rank};
 use super::analysis::Analysis;
-use super::clues::Clue;
+use super::clues::{Clue, is_mark};
 use super::course::Statement;
 use super::deeds::{Weight, length};
 use super::input::dates;
@@ -105,10 +105,11 @@ impl Analysis {
 
     pub(super) fn down(&self, down: &Down) -> String {
         let (absence, proof) = (&down.absence, down.proof);
-        let what = if absence.rank == Rank::MasterWithSlots {
-            "Shard"
-        } else {
-            "Master"
+        let name = self.name(absence.who);
+        let subject = match self.nodes[absence.who].master_in {
+            Some(sign) => format!("The master of {}", self.name(sign.who)),
+            None if absence.rank == Rank::MasterWithSlots => format!("Shard {name}"),
+            None => format!("Master {name}"),
         };
         let long = match (proof.length_ms(), self.lacks_timeout(down)) {
             (0, true) => " for at least the node-timeout".to_owned(),
@@ -125,23 +126,19 @@ impl Analysis {
                 "{} could not connect to it from {from} on",
                 self.name(proof.from.who)
             ),
+            Said::WillAsk { .. } => format!(
+                "{} scheduled an election at {from}",
+                self.name(proof.from.who)
+            ),
             Said::Ends(_) => format!("its process ended at {from}"),
             _ => format!("it started again at {from}"),
         };
-        format!(
-            "{what} {} was down{long} ({since}). {}",
-            self.name(absence.who),
-            self.end(down)
-        )
+        format!("{subject} was down{long} ({since}). {}", self.end(down))
     }
 
     /// Whether the node-timeout would make the length longer, and is not known.
     pub(super) fn lacks_timeout(&self, down: &Down) -> bool {
-        let begins_with_mark = matches!(
-            down.proof.from.line.said,
-            Said::MarksFailed(_) | Said::HearsFailed { .. }
-        );
-        self.timeout.ms().is_none() && begins_with_mark
+        self.timeout.ms().is_none() && is_mark(down.proof.from.line.said)
     }
 
     fn end(&self, down: &Down) -> String {
@@ -287,10 +284,13 @@ impl Analysis {
             }
             (None, None) => String::new(),
         };
+        let began = match mark.line.said {
+            Said::WillAsk { .. } => "scheduled its election".to_owned(),
+            _ => format!("marked {} FAIL", self.name(absence.who)),
+        };
         Some(format!(
-            "{} marked {} FAIL{after}, asked for votes {} later, and won after another {}.",
+            "{} {began}{after}, asked for votes {} later, and won after another {}.",
             self.name(won.who),
-            self.name(absence.who),
             between(mark, asked),
             between(asked, won)
         ))

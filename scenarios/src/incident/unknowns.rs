@@ -1,6 +1,7 @@
 //! What was read, what it does not show, and which log or option would.
 
 use redrill_reports::text::counted;
+use redrill_sim::server_lines::words::Said;
 
 use super::absences::End;
 use super::analysis::Analysis;
@@ -93,9 +94,20 @@ impl Analysis {
             .filter(|it| it.1.has_only_warnings)
             .peekable();
         if quiet.peek().is_some() {
+            let is_of_election = |said| {
+                matches!(
+                    said,
+                    Said::WillAsk { .. } | Said::Grants { .. } | Said::Wins
+                )
+            };
+            let mut lines = quiet.clone().flat_map(|it| &it.1.lines);
+            let elections = match lines.any(|it| is_of_election(it.said)) {
+                true => "",
+                false => " In Valkey, and from Redis 7.2 on, so do elections.",
+            };
             unknown.push(format!(
-                "Whatever is no warning: the lines of {} are only warnings, as with loglevel warning. FAIL marks, votes and \
-                 promotions need loglevel notice, the default.",
+                "Whatever is no warning: the lines of {} are only warnings, as with loglevel warning. FAIL marks need loglevel \
+                 notice, the default.{elections}",
                 self.names(quiet.map(|it| it.0))
             ));
         }
@@ -136,6 +148,9 @@ impl Analysis {
             return None;
         }
         Some(match (before, absence.has_ended()) {
+            _ if node.master_in.is_some() => format!(
+                "Which node was {name}, and why it was down. No warning names it, so it may also appear under its own name."
+            ),
             (None, _) if node.lines.is_empty() => format!(
                 "Why {name} was down: no log is known to be its own. Give its log, back to its start."
             ),

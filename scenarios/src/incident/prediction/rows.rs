@@ -90,8 +90,13 @@ impl Row {
 
 impl Sides<'_> {
     pub(super) fn rows(&self) -> Vec<Row> {
-        let is_replaced = |it: &&Absence| {
-            it.mark().is_some() && matches!(it.end, Some(End::Succeeded(_) | End::Replaced { .. }))
+        let is_replaced = |it: &&Absence| match it.end {
+            Some(End::Succeeded(_)) => it.mark().is_some(),
+            // Each replica of a master without a name reports it.
+            Some(End::Replaced { .. }) => {
+                it.mark().is_some() && self.analysis.nodes[it.who].master_in.is_none()
+            }
+            _ => false,
         };
         let absences = self.downs().map(|it| &it.absence);
         let replaced = Vec::from_iter(absences.filter(is_replaced));

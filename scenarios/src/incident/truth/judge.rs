@@ -9,7 +9,7 @@ use super::damage::Given;
 use super::world::{Promotion, State, World};
 use crate::incident::absences::{End, Rank};
 use crate::incident::analysis::Analysis;
-use crate::incident::clues::Clue;
+use crate::incident::clues::{Clue, is_mark};
 use crate::incident::nodes::{Sign, Who};
 use crate::incident::outages::Down;
 use crate::incident::{IncidentError, Incidents, Knowledge, nodes};
@@ -28,6 +28,8 @@ pub(super) struct Tally {
     pub(super) shards: usize,
     pub(super) successors: usize,
     pub(super) durations: usize,
+    /// The incidents in which the logs have a won election as a warning.
+    pub(super) with_warned_elections: usize,
     /// The lengths that include a time in which a master executed writes, although it was marked FAIL.
     served_while_marked: usize,
 }
@@ -57,6 +59,9 @@ impl Tally {
         let main = main_failover(world);
         self.incidents += 1;
         self.failovers += usize::from(main.is_some());
+        let mut lines = given.logs.iter().flat_map(|it| &it.lines);
+        self.with_warned_elections +=
+            usize::from(lines.any(|it| it.1.contains("# Failover election won")));
         let before = self.wrong.len();
         match read(world, given, folder.path()) {
             Ok(incidents) => {
@@ -146,6 +151,14 @@ impl Judge<'_> {
     }
 
     fn real(&self, who: Who) -> Option<usize> {
+        if let Some(sign) = self.analysis.nodes[who].master_in {
+            let (replica, at_ms) = (self.real(sign.who)?, self.true_ms(sign));
+            let is_master = |node: &usize| {
+                self.world
+                    .was(replica, at_ms, at_ms, |it| it.master == Some(*node))
+            };
+            return (0..self.world.logs.len()).find(is_master);
+        }
         let first = self.analysis.nodes[who].lines.first();
         first
             .map(|it| self.given.logs[usize::from(it.file)].node)
@@ -225,7 +238,9 @@ impl Judge<'_> {
                 let Some(master) = self
                     .analysis
                     .term(sign.who, sign.at_ms())
-                    .and_then(|it| self.real(it.master?))
+                    .and_then(|it| it.master)
+                    .filter(|who| self.analysis.nodes[*who].master_in.is_none())
+                    .and_then(|who| self.real(who))
                 else {
                     return;
                 };
@@ -245,10 +260,7 @@ impl Judge<'_> {
     fn longest_ms(&self, down: &Down, is_down: impl Fn(State) -> bool) -> Option<i64> {
         let from_ms = self.true_ms(down.proof.from);
         // A node may hear of a failure when it is over.
-        let may_be_late = matches!(
-            down.proof.from.line.said,
-            Said::MarksFailed(_) | Said::HearsFailed { .. }
-        );
+        let may_be_late = is_mark(down.proof.from.line.said);
         let spans = self.world.spans(self.real(down.absence.who)?, is_down);
         let fitting = spans
             .iter()

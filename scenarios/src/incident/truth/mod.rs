@@ -47,9 +47,9 @@ fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tall
 fn no_statement_about_damaged_logs_is_false_and_whole_logs_show_the_failover() {
     let worlds = (0..8).filter_map(|seed| runs::world(seed, None));
     for (damage, tally) in tallies(worlds, 2) {
-        // At `loglevel warning`, no line names a node.
         let least = match damage {
-            Damage::OnlyWarnings => [0; 3],
+            // Elections are warnings only up to Redis 7.0.
+            Damage::OnlyWarnings if tally.with_warned_elections == 0 => [0; 3],
             _ if damage.removes_lines() => [1, 1, 0],
             _ => [3, 3, 1].map(|quarters| tally.failovers * quarters / 4),
         };
