@@ -45,7 +45,7 @@ fn said_with(log: &str, known: &Knowledge) -> String {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("secret.log"), written(log)).unwrap();
     let incidents = Incidents::read(&[folder.path().to_owned()], known).unwrap();
-    let explained = incidents.longest().map(|it| incidents.explain(it).unwrap());
+    let explained = incidents.worst().map(|it| incidents.explain(it).unwrap());
     let it = explained.unwrap_or_else(|| incidents.overview());
     let statements = [&it.course, &it.losses, &it.remarks, &it.warnings]
         .into_iter()
@@ -177,6 +177,10 @@ fn masters_that_no_line_names_are_not_blamed() {
     let incident = explain(&read(&[folder(MAJORITY_PAUSED)]));
     assert_says(
         &incident.explanations[0],
+        "reached no quorum of the masters",
+    );
+    assert_says(
+        &incident.explanations[1],
         "The cluster state was fail (CLUSTERDOWN) on n2 for 13.5 s",
     );
     assert_says(
@@ -388,6 +392,106 @@ fn the_warnings_of_redis_7_0_prove_an_outage() {
 fn the_warnings_of_a_manual_failover_prove_no_outage() {
     let text = said_about(&WARNED_ELECTION.replace("730", "0"));
     assert_says(&text, "do not prove that a master was down");
+}
+
+/// Reads one log for each node, which is called `n0`, `n1` and so on.
+fn of_nodes(logs: &[&str]) -> Incidents {
+    let folder = tempfile::tempdir().unwrap();
+    for (number, log) in logs.iter().enumerate() {
+        fs::write(folder.path().join(format!("n{number}.log")), written(log)).unwrap();
+    }
+    read(&[folder.path().to_owned()])
+}
+
+#[test]
+fn two_masters_that_are_gone_leave_no_quorum_unless_a_replica_wins() {
+    let replica = |host: u8| {
+        let attempt = |second| {
+            format!(
+                "{second} S Connecting to MASTER 10.0.0.{host}:6379
+             {second} S MASTER <-> REPLICA sync started
+             {second} S Error condition on socket for SYNC: Connection refused\n"
+            )
+        };
+        (1..12).map(attempt).collect::<String>() + "7.5 S Cluster state changed: fail\n"
+    };
+    let first = |logs: &[&str]| of_nodes(logs).overview().explanations.join("\n");
+    assert!(
+        first(&[&replica(1), &replica(2)]).starts_with("There was no quorum: 2 masters were down")
+    );
+    assert!(!first(&[&replica(1), &replica(1)]).contains("2 masters"));
+    let warnings: String = (1..14)
+        .map(|it| format!("{it} S # Error condition on socket for SYNC: Connection refused\n"))
+        .collect();
+    let warnings = warnings + "7.5 S # Cluster state changed: fail";
+    assert_says(
+        &first(&[&warnings, &warnings]),
+        "If those are half of all masters or more",
+    );
+    assert!(!first(&[&warnings]).contains("quorum"));
+    let winner = replica(2) + "11.5 S Failover election won: I'm the new master.";
+    assert!(!first(&[&replica(1), &winner]).contains("quorum"));
+    for name in [KILLED, PAUSED, SHARD_LOST, TWO_KILLED] {
+        assert!(
+            !explain(&read(&[folder(name)]))
+                .explanations
+                .join(" ")
+                .contains("quorum"),
+            "{name}"
+        );
+    }
+}
+
+const STORM: &str = "5000.1 M FAIL message received from ID1 about ID2
+    5000.3 M FAIL message received from ID2 about ID3
+    5000.4 M FAIL message received from ID2 about ID1\n";
+
+#[test]
+fn the_first_sentence_is_about_the_worst_event_or_that_at_the_given_time() {
+    let incidents = of_nodes(&[&format!(
+        "60 M Manual failover timed out.\n{STORM}9000 M Migrating slot 7 to node ID2 ()"
+    )]);
+    assert_says(
+        &incidents.overview().explanations[0],
+        "At 01:23:20.100, 3 nodes were marked FAIL within 300 ms",
+    );
+    let early = incidents.other_event_at("00:01").unwrap().unwrap();
+    assert_says(&early.explanations[0], "gave up a manual failover");
+}
+
+#[test]
+fn an_outage_does_not_hide_a_storm_at_another_time() {
+    let incidents = of_nodes(&[&(failover_at(9) + STORM)]);
+    assert_says(
+        &explain(&incidents).explanations.join(" "),
+        "3 nodes were marked FAIL",
+    );
+    assert!(incidents.other_event_at("01:23").unwrap().is_some());
+    assert!(incidents.other_event_at("00:00").unwrap().is_none());
+}
+
+#[test]
+fn an_outage_that_has_not_ended_is_worse_than_a_longer_one() {
+    let open = "900 M FAIL message received from ID2 about ID1\n900 M Cluster state changed: fail";
+    let closed = "9 M Cluster state changed: fail\n19 M Cluster state changed: ok";
+    let incidents = of_nodes(&[&format!("{closed}\n{open}")]);
+    assert_eq!((incidents.longest(), incidents.worst()), (Some(0), Some(1)));
+}
+
+#[test]
+fn resyncs_that_go_on_after_an_outage_did_not_happen_before_it() {
+    let said = |last: u32| {
+        let copies =
+            [1, 2, last].map(|second| format!("{second} S Full resync from master: ID1:{second}"));
+        explain(&of_nodes(&[&failover_at(100), &copies.join("\n")]))
+            .explanations
+            .join(" ")
+    };
+    assert_says(
+        &said(3),
+        "Shortly before: At 00:00:01.000, n1 began 3 full resyncs",
+    );
+    assert!(!said(110).contains("Shortly before"));
 }
 
 #[test]

@@ -41,16 +41,19 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Exit {
         known.add_drill(drill);
     }
     let explained = Incidents::read(&arguments.logs, &known).and_then(|incidents| {
-        let at = arguments.at.as_ref().map(|time| incidents.at(time));
-        let at = at.transpose()?.flatten();
+        let subject = subject(arguments, &incidents)?;
         let compared = drill.map(|drill| compare(&drill?, &incidents, arguments.at.as_deref()));
         let (prediction, exit) = match compared.transpose() {
             Ok(Some(it)) => (Some(it.clone()), Exit::of(it.outcome())),
             Ok(None) => (None, Exit::Pass),
             Err(exit) => (None, exit),
         };
-        let chosen = at.or_else(|| incidents.longest());
-        Ok(exit.max(explain(arguments, &incidents, chosen, prediction.as_ref())?))
+        Ok(exit.max(explain(
+            arguments,
+            &incidents,
+            &subject,
+            prediction.as_ref(),
+        )))
     });
     explained.unwrap_or_else(|error| refuse(&error))
 }
@@ -105,46 +108,52 @@ fn compare(drill: &Drill, incidents: &Incidents, at: Option<&str>) -> Result<Pre
     Ok(prediction)
 }
 
+/// What is explained, and its index if it is an outage.
+fn subject(
+    arguments: &IncidentArguments,
+    incidents: &Incidents,
+) -> Result<(Incident, Option<usize>), IncidentError> {
+    let chosen = match &arguments.at {
+        Some(time) => match incidents.other_event_at(time)? {
+            Some(event) => return Ok((event, None)),
+            None => incidents.at(time)?,
+        },
+        None => incidents.worst(),
+    };
+    let incident = chosen.map(|it| incidents.explain(it)).transpose()?;
+    Ok((incident.unwrap_or_else(|| incidents.overview()), chosen))
+}
+
 fn explain(
     arguments: &IncidentArguments,
     incidents: &Incidents,
-    chosen: Option<usize>,
+    (incident, chosen): &(Incident, Option<usize>),
     prediction: Option<&Prediction>,
-) -> Result<Exit, IncidentError> {
-    let Some(chosen) = chosen else {
-        let overview = incidents.overview();
-        output::result(&summary(&overview));
-        if arguments.drill.is_some() {
-            output::result("\nNo drill was written, because there is no outage to repeat.\n");
-        }
-        let has_page = arguments.out.is_some()
-            || prediction.is_some()
-            || overview.remarks.len() + overview.warnings.len() > 0;
-        return Ok(if has_page {
-            write_page(arguments, &overview, prediction)
-        } else {
-            Exit::Pass
-        });
-    };
-    let incident = incidents.explain(chosen)?;
-    let mut text = outages(incidents, chosen);
-    text += &summary(&incident);
-    output::result(&text);
-    let mut exit = write_page(arguments, &incident, prediction);
-    if let Some(path) = &arguments.drill {
-        exit = exit.max(write_drill(incidents, &incident, path));
+) -> Exit {
+    output::result(&(outages(incidents, *chosen) + &summary(incident)));
+    if arguments.drill.is_some() && chosen.is_none() {
+        output::result("\nNo drill was written, because there is no outage to repeat.\n");
     }
-    Ok(exit)
+    let is_empty = chosen.is_none() && incident.remarks.is_empty() && incident.warnings.is_empty();
+    if is_empty && arguments.out.is_none() && prediction.is_none() {
+        return Exit::Pass;
+    }
+    let exit = write_page(arguments, incident, prediction);
+    match arguments.drill.as_ref().filter(|_| chosen.is_some()) {
+        Some(path) => exit.max(write_drill(incidents, incident, path)),
+        None => exit,
+    }
 }
 
-/// The list of outages, if there were several.
-fn outages(incidents: &Incidents, chosen: usize) -> String {
+/// The list of outages, if there were others than the one that is explained.
+fn outages(incidents: &Incidents, chosen: Option<usize>) -> String {
     let all = incidents.outages();
-    if all.len() < 2 {
+    if all.len() == usize::from(chosen.is_some()) {
         return String::new();
     }
     let mut longest: Vec<usize> = (0..all.len()).collect();
     longest.sort_by(|one, other| all[*other].lasted_ms.total_cmp(&all[*one].lasted_ms));
+    longest.sort_by_key(|index| Some(*index) != chosen);
     longest.truncate(MOST_LISTED);
     longest.sort_unstable();
     let mut text = match all.len() > MOST_LISTED {
@@ -152,6 +161,9 @@ fn outages(incidents: &Incidents, chosen: usize) -> String {
             "{} outages. The longest ones, and how long they lasted at least:\n",
             all.len()
         ),
+        false if all.len() == 1 => {
+            "1 outage at another time, and how long it lasted at least:\n".to_owned()
+        }
         false => format!(
             "{} outages, and how long they lasted at least:\n",
             all.len()
@@ -164,7 +176,7 @@ fn outages(incidents: &Incidents, chosen: usize) -> String {
             day = outage.day();
             let _ = writeln!(text, "  {day}");
         }
-        let mark = if index == chosen { '>' } else { ' ' };
+        let mark = if Some(index) == chosen { '>' } else { ' ' };
         let lasted = match outage.lasted_ms > 0.0 {
             true => rough_time(outage.lasted_ms),
             false => "unknown".to_owned(),
@@ -174,7 +186,10 @@ fn outages(incidents: &Incidents, chosen: usize) -> String {
             &short(outage),
         );
     }
-    text + "--at TIME explains another one than that with the >.\n\n"
+    text + match chosen {
+        Some(_) => "--at TIME explains another one than that with the >.\n\n",
+        None => "\n",
+    }
 }
 
 /// `n1 (n4 took over)`

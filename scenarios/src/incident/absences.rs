@@ -101,6 +101,11 @@ impl Absence {
         ended.filter(|it| self.mark().is_none_or(|mark| it.at_ms() < mark.at_ms()))
     }
 
+    /// Whether a line shows that its slots had a master again.
+    pub(super) fn is_covered(&self) -> bool {
+        self.find(|it| it == Clue::Covered).is_some()
+    }
+
     /// Whether its process had ended.
     pub(super) fn has_ended(&self) -> bool {
         self.find(|it| matches!(it, Clue::Ends | Clue::Starts { .. } | Clue::Refuses { .. }))

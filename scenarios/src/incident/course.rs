@@ -55,6 +55,11 @@ impl Statement {
         self.signs[0].at_ms()
     }
 
+    /// What follows from several lines is true only from the last one on.
+    pub(super) fn is_before(&self, at_ms: i64) -> bool {
+        self.at_ms() < at_ms && !(self.is_concluded && self.last_ms() >= at_ms)
+    }
+
     fn last_ms(&self) -> i64 {
         self.last.unwrap_or(self.signs[0]).at_ms()
     }

@@ -15,6 +15,7 @@ use super::deeds::Weight;
 use super::input::dates;
 use super::nodes::Sign;
 use super::outages::Episode;
+use super::worst;
 
 /// An outage, its causes, and the lines that show them.
 #[derive(Debug)]
@@ -82,6 +83,9 @@ const BEFORE_MS: i64 = 20_000;
 /// And until this time after it, ms: the old master returns.
 const AFTER_MS: i64 = 30_000;
 
+/// People give a time to the minute, ms.
+const MINUTE_MS: i64 = 60_000;
+
 /// The most lines that a page contains, besides those that it cites.
 const MOST_LINES: usize = 2000;
 
@@ -141,24 +145,61 @@ impl Analysis {
 
     /// Explains an episode; without one, the whole logs.
     pub(super) fn explain(&self, index: Option<usize>) -> Incident {
+        self.incident(index, self.remarks(), None)
+    }
+
+    /// Explains the event without an outage that is nearest to a time, if it is less than `within_ms` from it. `time` gives
+    /// that time on the day of another one.
+    pub(super) fn explain_event(
+        &self,
+        time: impl Fn(i64) -> Option<i64>,
+        within_ms: i64,
+    ) -> Option<Incident> {
+        let remarks = self.remarks();
+        let apart_ms = |event: &[Statement]| {
+            time(event[0].at_ms()).map_or(i64::MAX, |ms| worst::apart_ms(event, ms))
+        };
+        let nearest = worst::events(&remarks).min_by_key(|it| apart_ms(it));
+        let event = nearest
+            .filter(|it| apart_ms(it) < within_ms.saturating_sub(MINUTE_MS))?
+            .to_vec();
+        Some(self.incident(None, remarks, Some(&event)))
+    }
+
+    fn incident(
+        &self,
+        index: Option<usize>,
+        mut remarks: Vec<Statement>,
+        event: Option<&[Statement]>,
+    ) -> Incident {
         let episode = index.map(|index| &self.episodes[index]);
         let course = index.map_or_else(Vec::new, |index| self.course(index));
-        let mut remarks = self.remarks();
         remarks.retain(|it| {
             course
                 .binary_search_by_key(&it.at_ms(), Statement::at_ms)
                 .is_err()
         });
-        let explanations =
-            episode.map_or_else(|| self.overview(&remarks), |it| self.story(it, &course));
+        let (from_ms, to_ms) = index.map_or_else(|| self.span_ms(), |index| self.window_ms(index));
+        let warnings = Weighed::of(self.unknown_warnings((from_ms, to_ms)));
+        let explanations = match episode {
+            Some(it) => [
+                self.story(it, &course),
+                Vec::from_iter(self.elsewhere(&remarks)),
+            ]
+            .concat(),
+            None => self.overview(&remarks, event, !warnings.kept.is_empty()),
+        };
+        let told = || Some(event.or_else(|| self.worst_event(&remarks))?[0].at_ms());
+        let began_ms = episode
+            .map(|it| it.from_ms)
+            .or_else(told)
+            .unwrap_or(from_ms);
         let downs = episode.iter().flat_map(|it| &it.downs);
         let losses: Vec<_> = downs
             .filter_map(|down| self.loss(down))
             .take(MOST_STATEMENTS)
             .collect();
-        let (from_ms, to_ms) = index.map_or_else(|| self.span_ms(), |index| self.window_ms(index));
         let (course, remarks) = (Weighed::of(course), Weighed::of(remarks));
-        let warnings = Weighed::of(self.unknown_warnings((from_ms, to_ms)));
         let cited = course
             .signs()
             .chain(remarks.signs())
@@ -167,7 +208,6 @@ impl Analysis {
         let lines = self.lines_of_page(cited, from_ms, to_ms);
         let trace = self.event_log(&lines);
         let findings = check(&trace);
-        let began_ms = episode.map_or(from_ms, |it| it.from_ms);
         Incident {
             measures: self.measures(&trace, &findings, episode),
             explanations,
@@ -199,21 +239,6 @@ impl Analysis {
             trace,
             findings,
         }
-    }
-
-    /// The first sentences about logs that prove no outage.
-    fn overview(&self, remarks: &[Statement]) -> Vec<String> {
-        let mut heaviest: Vec<&Statement> = remarks.iter().collect();
-        heaviest.sort_by_key(|it| std::cmp::Reverse(it.deed.weight));
-        let mut sentences = self.first_sentences(heaviest.into_iter());
-        sentences.extend(self.open_slots());
-        sentences.push(match sentences.is_empty() {
-            true => "These logs show no outage, and no FAIL mark, election, restart, lost connection to a master or failed save. They \
-                     say nothing about other nodes or times, or about a pause that is shorter than the node-timeout.",
-            false => "These logs do not prove that a master was down, or that none was. The logs of a master and of its replicas \
-                      together would decide it for that shard.",
-        }.to_owned());
-        sentences
     }
 
     /// A statement names its day if that is not the one of the statement before, or at first of `title_ms`.

@@ -9,8 +9,8 @@
 //! | --- | --- |
 //! | find the lines of servers | `input` |
 //! | who wrote them, and by which clock | `processes`, `nodes`, `identity`, `masters`, `clocks` |
-//! | what follows from them | `clues`, `absences`, `timeout`, `lengths`, `outages`, `notables` |
-//! | put it into words | `deeds`, `quoted`, `course`, `story`, `losses`, `unknowns`, `explained`, `event_log` |
+//! | what follows from them | `clues`, `absences`, `timeout`, `lengths`, `outages`, `quorum`, `notables` |
+//! | put it into words | `deeds`, `quoted`, `course`, `story`, `worst`, `losses`, `unknowns`, `explained`, `event_log` |
 //! | repeat it, with assumptions | `stand_in`, `drill` |
 //! | compare it with a drill | `prediction` |
 
@@ -39,6 +39,7 @@ mod notables;
 mod outages;
 mod prediction;
 mod processes;
+mod quorum;
 mod quoted;
 mod stand_in;
 mod story;
@@ -46,6 +47,7 @@ mod timeout;
 #[cfg(test)]
 mod truth;
 mod unknowns;
+mod worst;
 
 use std::path::PathBuf;
 
@@ -55,6 +57,7 @@ use crate::import::{ImportError, NodeSettings, RealCluster};
 use absences::End;
 use analysis::Analysis;
 use input::{Input, Role, Stream, dates};
+use notables::{Notable, What};
 use outages::Episode;
 
 pub use drill::{RepeatError, Repetition};
@@ -193,6 +196,38 @@ impl Incidents {
     pub fn longest(&self) -> Option<usize> {
         let length = |index: &usize| self.outages[*index].lasted_ms;
         (0..self.outages.len()).max_by(|one, other| length(one).total_cmp(&length(other)))
+    }
+
+    /// The index of the worst outage: one in which all data of a shard were lost, or in which the cluster still is when the
+    /// logs end, or else the longest. `None` if there was none.
+    #[must_use]
+    pub fn worst(&self) -> Option<usize> {
+        let episodes = &self.analysis.episodes;
+        let is_loss =
+            |it: &&Notable| matches!(it.what, What::EmptyCopy | What::WinsWithoutData { .. });
+        let losses = Vec::from_iter(self.analysis.notables.iter().filter(is_loss));
+        (0..episodes.len()).max_by_key(|index| {
+            let (episode, (_, to_ms)) = (&episodes[*index], self.analysis.window_ms(*index));
+            let has_loss = losses
+                .iter()
+                .any(|it| (episode.from_ms..=to_ms).contains(&it.sign.at_ms()));
+            let mut stops = episode.stops.iter();
+            let goes_on = *index + 1 == episodes.len()
+                && episode.is_open()
+                && stops.any(|it| it.is_outage() && it.to.is_none());
+            (has_loss, goes_on, episode.least_ms())
+        })
+    }
+
+    /// Explains what is remarkable at a time, unless an outage is as near to it.
+    ///
+    /// # Errors
+    /// [`IncidentError::NoTime`]
+    pub fn other_event_at(&self, time: &str) -> Result<Option<Incident>, IncidentError> {
+        let nearest = self.nearest(time)?;
+        Ok(self
+            .analysis
+            .explain_event(|ms| dates::given(time, ms), nearest.apart_ms))
     }
 
     /// The index of the outage at a time, or of the one that is nearest to it.

@@ -90,9 +90,7 @@ impl Episode {
 
     /// Whether the logs do not show its end.
     pub(super) fn is_open(&self) -> bool {
-        let is_open = |it: &Down| {
-            it.absence.end.is_none() && it.absence.find(|it| it == Clue::Covered).is_none()
-        };
+        let is_open = |it: &Down| it.absence.end.is_none() && !it.absence.is_covered();
         self.downs.iter().any(is_open)
             || self.downs.is_empty() && self.stops.iter().all(|it| it.to.is_none())
     }

@@ -12,7 +12,7 @@ use super::course::Statement;
 use super::deeds::{Weight, length};
 use super::input::dates;
 use super::nodes::Sign;
-use super::outages::{Down, Episode, Stop};
+use super::outages::{APART_MS, Down, Episode, Stop};
 
 /// Of more masters that were down, the first sentences have only the longest outages.
 const MOST_DOWNS: usize = 4;
@@ -63,16 +63,23 @@ impl Analysis {
             let names = self.names(more.iter().map(|it| it.absence.who));
             story.push(format!("The logs show more such times of {names}."));
         }
-        story.extend(
-            self.first_sentences(course.iter().filter(|it| it.deed.weight >= Weight::Grave)),
-        );
+        if let Some(quorum) = self.no_quorum(episode.from_ms, episode.to_ms + APART_MS) {
+            let place = if quorum.masters_down.is_some() {
+                0
+            } else {
+                story.len()
+            };
+            story.insert(place, quorum.sentence);
+        }
+        let grave = course.iter().filter(|it| it.deed.weight >= Weight::Grave);
+        story.extend(self.first_sentences(self.worst_first(grave).into_iter()));
         story.extend(self.stops(&episode.stops));
         story.extend(self.first_sentences(course.iter().filter(|it| is_untold(episode, it))));
         story.extend(downs.first().and_then(|down| self.absent_successor(down)));
         story.extend(downs.first().and_then(|down| self.phases(down)));
         let before = course
             .iter()
-            .filter(|it| it.at_ms() < episode.from_ms && it.deed.weight == Weight::Leading);
+            .filter(|it| it.is_before(episode.from_ms) && it.deed.weight == Weight::Leading);
         let before: Vec<&Statement> = before.collect();
         let last = self.first_sentences(
             before[before.len().saturating_sub(MOST_OTHERS)..]

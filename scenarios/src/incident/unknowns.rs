@@ -8,7 +8,7 @@ use super::analysis::Analysis;
 use super::clues::Clue;
 use super::deeds::length;
 use super::input::{Line, dates};
-use super::outages::{Down, Episode};
+use super::outages::{APART_MS, Down, Episode};
 
 /// Of more things of one kind, only the first are named.
 const MOST: usize = 3;
@@ -124,7 +124,8 @@ impl Analysis {
         if downs.iter().any(|it| self.lacks_timeout(it)) {
             unknown.push("The node-timeout, for which a node is silent before it is marked FAIL. --config redis.conf gives it.".into());
         }
-        unknown.push(match downs.is_empty() {
+        let quorum = self.no_quorum(episode.from_ms, episode.to_ms + APART_MS);
+        unknown.push(match downs.is_empty() && quorum.is_none_or(|it| it.masters_down.is_none()) {
             false => "The exact start. A master can hang or be cut off before any node logs it, so each length is a lower bound. \
                       The errors of your clients would show it.",
             true => "Why the cluster state was fail: no line proves that a master was down. A node also stops if it reaches no \

@@ -11,7 +11,8 @@ use crate::incident::absences::{End, Rank};
 use crate::incident::analysis::Analysis;
 use crate::incident::clues::{Clue, is_mark};
 use crate::incident::nodes::{Sign, Who};
-use crate::incident::outages::Down;
+use crate::incident::outages::{APART_MS, Down, Episode};
+use crate::incident::quorum::NoQuorum;
 use crate::incident::{IncidentError, Incidents, Knowledge, nodes};
 
 /// How far a time may be from the truth, ms: a message takes time, and a server acts in its next cron.
@@ -206,6 +207,7 @@ impl Judge<'_> {
         analysis.nodes.signs().for_each(|sign| self.roles(sign));
         for episode in &analysis.episodes {
             episode.downs.iter().for_each(|down| self.down(down));
+            self.quorum(episode);
             for (from, to) in episode
                 .stops
                 .iter()
@@ -221,6 +223,32 @@ impl Judge<'_> {
                 self.check(!was_ok, from, |_| "the length of this cluster state".into());
             }
         }
+    }
+
+    /// If there is no quorum for certain, at most half of the masters with slots serve.
+    fn quorum(&mut self, episode: &Episode) {
+        let quorum = self
+            .analysis
+            .no_quorum(episode.from_ms, episode.to_ms + APART_MS);
+        let Some(NoQuorum {
+            sentence,
+            masters_down: Some(sign),
+        }) = quorum.filter(|it| it.sentence.starts_with("There was no quorum"))
+        else {
+            return;
+        };
+        let at_ms = self.true_ms(sign);
+        let count = |is_wanted: &dyn Fn(State) -> bool| {
+            let nodes = 0..self.world.logs.len();
+            nodes
+                .filter(|it| self.world.was(*it, at_ms, at_ms, is_wanted))
+                .count()
+        };
+        let (all, serving) = (
+            count(&|it| it.leads && it.has_slots),
+            count(&|it| it.leads && it.has_slots && it.serves),
+        );
+        self.check(2 * serving <= all, sign, |_| sentence);
     }
 
     /// The course names the master of a replica, and says that a master was replaced.

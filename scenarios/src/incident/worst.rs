@@ -1,0 +1,180 @@
+//! Finds the worst event among the statements that belong to no outage, and puts it into the first sentences.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_sim::server_lines::words::{Id, Said};
+
+use super::analysis::Analysis;
+use super::course::Statement;
+use super::deeds::{Weight, length};
+use super::input::dates;
+use super::nodes::Sign;
+
+/// Statements that follow each other within this time, ms, are one event.
+const EVENT_MS: i64 = 30_000;
+
+/// Nodes that are marked FAIL within this time of each other, ms, have failed together.
+const TOGETHER_MS: i64 = 10_000;
+
+/// An event of this severity is mentioned beside an outage: a crash, lost data, or three nodes that have failed.
+const SEVERE: u32 = 18;
+
+/// `remarks` are in the order of time.
+pub(super) fn events(remarks: &[Statement]) -> impl Iterator<Item = &[Statement]> {
+    remarks.chunk_by(|one, next| next.at_ms() - one.at_ms() <= EVENT_MS)
+}
+
+/// How far an event is from a time, ms.
+pub(super) fn apart_ms(event: &[Statement], at_ms: i64) -> i64 {
+    let (from_ms, to_ms) = span_ms(event);
+    (from_ms - at_ms).max(at_ms - to_ms).max(0)
+}
+
+fn span_ms(event: &[Statement]) -> (i64, i64) {
+    (event[0].at_ms(), event[event.len() - 1].at_ms())
+}
+
+const fn marked(sign: Sign) -> Option<Id> {
+    match sign.line.said {
+        Said::MarksFailed(id) | Said::HearsFailed { id, .. } => Some(id),
+        _ => None,
+    }
+}
+
+impl Analysis {
+    /// Only the order matters: two failed nodes are worse than one grave line, and better than a crash.
+    fn severity(&self, statement: &Statement) -> u32 {
+        let sign = statement.signs[0];
+        match (statement.deed.weight, sign.line.said) {
+            (Weight::Dire, _) => 100,
+            (_, Said::State { ok: false }) if self.stops_without_mark(sign) => 20,
+            (Weight::Grave, _) => 10,
+            (_, Said::State { ok: false } | Said::MarksFailed(_) | Said::HearsFailed { .. }) => 6,
+            (_, Said::Wins | Said::TakesOver) => 4,
+            (Weight::Leading, _) => 2,
+            _ => 1,
+        }
+    }
+
+    /// What is said again adds nothing. Lesser things count only between events that are equal otherwise.
+    fn severity_of(&self, event: &[Statement]) -> (u32, u32) {
+        let kinds = BTreeMap::from_iter(event.iter().map(|it| (&it.deed.words, self.severity(it))));
+        let sum = |least| kinds.values().filter(|it| **it >= least).sum();
+        (sum(4), sum(0))
+    }
+
+    /// Of equal events, the last one is most likely what the user asks about.
+    pub(super) fn worst_event<'a>(&self, remarks: &'a [Statement]) -> Option<&'a [Statement]> {
+        events(remarks).max_by_key(|it| self.severity_of(it))
+    }
+
+    /// The worst of some statements first.
+    pub(super) fn worst_first<'a>(
+        &self,
+        statements: impl Iterator<Item = &'a Statement>,
+    ) -> Vec<&'a Statement> {
+        let mut all = Vec::from_iter(statements);
+        all.sort_by_cached_key(|it| Reverse(self.severity(it)));
+        all
+    }
+
+    /// The first sentences about logs that prove no outage. Without `event`, they are about the worst one, and about what is
+    /// grave at other times.
+    pub(super) fn overview(
+        &self,
+        remarks: &[Statement],
+        event: Option<&[Statement]>,
+        has_warnings: bool,
+    ) -> Vec<String> {
+        let others = if event.is_some() { &[] } else { remarks };
+        let Some(chosen) = event.or_else(|| self.worst_event(remarks)) else {
+            let warnings = has_warnings
+                .then(|| "They have warnings that redrill does not know; see below.".to_owned());
+            let nothing = "These logs show no outage, and no FAIL mark, election, restart, lost connection to a master or failed save. They \
+                           say nothing about other nodes or times, or about a pause that is shorter than the node-timeout.";
+            return [self.open_slots(), Some(nothing.to_owned()), warnings]
+                .into_iter()
+                .flatten()
+                .collect();
+        };
+        let (from_ms, to_ms) = span_ms(chosen);
+        let (quorum, storm) = (self.no_quorum(from_ms, to_ms), self.storm(chosen));
+        let is_proven = quorum.as_ref().is_some_and(|it| it.masters_down.is_some());
+        let is_new = |it: &&Statement| storm.is_none() || it.deed.weight >= Weight::Leading;
+        let own = self.worst_first(chosen.iter().filter(is_new));
+        let grave = self.worst_first(others.iter().filter(|it| it.deed.weight >= Weight::Grave));
+        let statements = self.first_sentences(own.into_iter().chain(grave));
+        let mut sentences = Vec::from_iter(quorum.map(|it| it.sentence));
+        sentences.extend(storm.into_iter().chain(statements).chain(self.open_slots()));
+        let then = if event.is_some() { " then" } else { "" };
+        sentences.extend((!is_proven).then(|| format!(
+            "These logs do not prove that a master was down{then}, or that none was. The logs of a master and of its replicas \
+             together would decide it for that shard."
+        )));
+        sentences
+    }
+
+    /// What may be worse than the outage that is explained.
+    pub(super) fn elsewhere(&self, remarks: &[Statement]) -> Option<String> {
+        let event = self
+            .worst_event(remarks)
+            .filter(|it| self.severity_of(it).0 >= SEVERE)?;
+        let (from_ms, to_ms) = span_ms(event);
+        let sentence = (self.no_quorum(from_ms, to_ms).map(|it| it.sentence))
+            .or_else(|| self.storm(event))
+            .or_else(|| {
+                self.first_sentences(self.worst_first(event.iter()).into_iter())
+                    .into_iter()
+                    .next()
+            })?;
+        let (day, time) = (self.day(from_ms), dates::time_of_day(from_ms));
+        Some(format!(
+            "At another time (--at \"{day} {}\"): {sentence}",
+            &time[..8]
+        ))
+    }
+
+    /// Several nodes were marked FAIL at once.
+    fn storm(&self, event: &[Statement]) -> Option<String> {
+        let mut seen = BTreeSet::new();
+        let signs = event.iter().map(|it| it.signs[0]);
+        let marks = Vec::from_iter(
+            signs
+                .clone()
+                .filter(|it| marked(*it).is_some_and(|id| seen.insert(id))),
+        );
+        let together = marks.chunk_by(|one, next| next.at_ms() - one.at_ms() <= TOGETHER_MS);
+        let marks @ [first, .., last] = together.max_by_key(|it| it.len())? else {
+            return None;
+        };
+        let candidate = |sign: Sign| match sign.line.said {
+            Said::Grants { to, .. } | Said::Refuses { to, .. } => self.nodes.with_id(to),
+            _ => None,
+        };
+        let later = signs.filter(|it| it.at_ms() >= first.at_ms());
+        let candidates = BTreeSet::from_iter(later.filter_map(candidate));
+        let votes = match candidates.len() {
+            0 => String::new(),
+            1 => format!(
+                " Then {} asked for votes.",
+                self.names(candidates.into_iter())
+            ),
+            count => format!(
+                " Then {count} replicas competed for votes: {}.",
+                self.names(candidates.into_iter())
+            ),
+        };
+        Some(format!(
+            "At {}, {} nodes were marked FAIL within {}: {}.{votes}",
+            self.time(*first),
+            marks.len(),
+            length(last.at_ms() - first.at_ms()),
+            self.names(
+                marks
+                    .iter()
+                    .filter_map(|it| self.nodes.with_id(marked(*it)?))
+            )
+        ))
+    }
+}
