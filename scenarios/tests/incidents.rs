@@ -544,6 +544,33 @@ fn lines_of_several_nodes_with_one_pid_ask_for_the_field() {
 }
 
 #[test]
+fn a_table_with_unknown_titles_says_which_column_is_the_node() {
+    let read_with = |titles: &str, row: fn(&str) -> String| {
+        let logs = merged(KILLED, |node, line| {
+            format!("{},\"{}\"", row(node), line.replace('"', "\"\""))
+        });
+        let path = logs.path().join("all.txt");
+        fs::write(
+            &path,
+            format!("{titles}\n{}", fs::read_to_string(&path).unwrap()),
+        )
+        .unwrap();
+        explain(&read(&[path]))
+    };
+    let clear = read_with("Stufe,Rechner,Meldung", |node| format!("info,{node}"));
+    assert_eq!(clear.explanations[0], explained(&[folder(KILLED)]));
+    assert_says(
+        &clear.read.join(" "),
+        "the only column with names (Rechner)",
+    );
+    let unclear = read_with("a,b,c", |node| format!("{node},x{node}"));
+    assert_says(
+        &unclear.read.join(" "),
+        "no column (a, b, c) is known to name the node",
+    );
+}
+
+#[test]
 #[cfg(unix)]
 fn a_named_pipe_is_read_once() {
     let logs = merged(KILLED, |node, line| format!("[pod/{node}/redis] {line}"));

@@ -7,7 +7,7 @@ use super::absences::End;
 use super::analysis::Analysis;
 use super::clues::Clue;
 use super::deeds::length;
-use super::input::{Line, dates};
+use super::input::{Line, Naming, dates};
 use super::outages::{APART_MS, Down, Episode};
 
 /// Of more things of one kind, only the first are named.
@@ -56,6 +56,7 @@ impl Analysis {
             read.push(format!("The clock of {name} is {by} {way}, judging by the events that other logs have too. Its times are corrected."));
         }
         read.extend(self.timeout.origin());
+        read.extend(self.tables());
         let skipped = &self.input.skipped;
         read.extend(skipped.iter().take(MOST).map(|(file, error)| match error {
             Some(error) if !self.hides => {
@@ -71,6 +72,22 @@ impl Analysis {
             ));
         }
         read
+    }
+
+    /// How the lines of a table were given to nodes, if no title said it.
+    fn tables(&self) -> impl Iterator<Item = String> {
+        let shown = |titles: &[String]| match self.hides {
+            true => String::new(),
+            false => format!(" ({})", titles.join(", ").replace(char::is_control, " ")),
+        };
+        self.input.tables.iter().take(MOST).map(move |(file, naming)| {
+            let how = match naming {
+                Naming::Inferred(title) => format!("the only column with names{} is taken for the node", shown(std::slice::from_ref(title))),
+                Naming::Unknown(titles) => format!("no column{} is known to name the node, so only process ids tell nodes apart", shown(titles)),
+                Naming::Known => String::new(),
+            };
+            format!("In {}, {how}. --node-field NAME chooses the column.", self.files[*file])
+        })
     }
 
     /// Why lines that seem to be of one node are not used.

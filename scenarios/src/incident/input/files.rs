@@ -10,7 +10,7 @@ use flate2::bufread::MultiGzDecoder;
 
 use crate::decode_text;
 
-/// The largest line, JSON document or file in UTF-16, in bytes. These must fit into memory.
+/// The largest line or file in UTF-16, in bytes. These must fit into memory.
 pub(super) const LARGEST_PIECE: u64 = 500_000_000;
 
 const BUFFER: usize = 1 << 18;
@@ -109,8 +109,45 @@ fn decoded(mut file: impl BufRead + 'static) -> io::Result<Box<dyn BufRead>> {
     }
 }
 
+/// The rest of a file whose lines may end with CR alone, as in Excel's "CSV (Macintosh)". They end with LF here.
+pub(super) struct LineEnds<R> {
+    rest: R,
+    has_cr: bool,
+}
+
+impl<R> LineEnds<R> {
+    /// Also changes the line ends of `head`, which is the start of the file.
+    pub(super) fn new(head: &mut [u8], rest: R) -> Self {
+        // A terminal ends lines with CR CR LF, and a cell of a table can contain LF.
+        let count = |byte| memchr::memchr_iter(byte, head).count();
+        let ends = Self {
+            rest,
+            has_cr: count(b'\r') > 2 * count(b'\n') + 1 || count(b'\n') == 0 && count(b'\r') > 0,
+        };
+        ends.change(head);
+        ends
+    }
+
+    fn change(&self, bytes: &mut [u8]) {
+        if self.has_cr {
+            bytes
+                .iter_mut()
+                .filter(|it| **it == b'\r')
+                .for_each(|it| *it = b'\n');
+        }
+    }
+}
+
+impl<R: Read> Read for LineEnds<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.rest.read(buffer)?;
+        self.change(&mut buffer[..count]);
+        Ok(count)
+    }
+}
+
 /// Reads what cannot be read line by line.
-pub(super) fn whole(file: impl Read) -> io::Result<Vec<u8>> {
+fn whole(file: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     if file.take(LARGEST_PIECE).read_to_end(&mut bytes)? as u64 == LARGEST_PIECE {
         let why = "it is too large for its format: export a shorter time, or as lines of UTF-8";

@@ -5,15 +5,17 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::io::{self, BufRead, Cursor, Read};
+use std::io::{self, BufRead, BufReader, Read};
 
+use memchr::memchr_iter;
 use memchr::memmem::find;
 use serde_json::{Map, Value};
 
-use super::dates;
 use super::entry::{Entry, Role};
-use super::files::{LARGEST_PIECE, whole};
+use super::files::{LARGEST_PIECE, LineEnds};
 use super::labels::{Fields, Label};
+use super::table::{self, Layout, Naming};
+use super::{dates, document};
 
 /// Reads one file.
 pub(super) struct Scanner<'a, F> {
@@ -27,50 +29,63 @@ pub(super) struct Scanner<'a, F> {
     pub(super) headings: BTreeMap<Label, String>,
 }
 
+/// The format of a file is decided by its first bytes.
+const HEAD: u64 = 1 << 18;
+
 impl<F: FnMut(u32, Label, &Entry<'_>)> Scanner<'_, F> {
-    pub(super) fn scan(&mut self, mut file: impl BufRead) -> io::Result<()> {
-        let mut line = Vec::new();
-        let mut number = 0_u32;
-        let mut is_first = true;
+    /// For a table, returns which of its columns names the node.
+    pub(super) fn scan(&mut self, mut file: impl Read) -> io::Result<Naming> {
+        let mut head = Vec::new();
+        (&mut file).take(HEAD).read_to_end(&mut head)?;
+        let file = LineEnds::new(&mut head, file);
+        let file = BufReader::with_capacity(HEAD as usize, head.as_slice().chain(file));
+        if begins_document(&head) {
+            let before = &head[..head.len() - head.trim_ascii_start().len()];
+            self.document(1 + memchr_iter(b'\n', before).count() as u32, file)?;
+        } else if let Some(layout) = Layout::of(&head, self.node_field) {
+            self.table(file, &layout)?;
+            return Ok(layout.naming);
+        } else {
+            self.lines(file)?;
+        }
+        Ok(Naming::Known)
+    }
+
+    fn lines(&mut self, mut file: impl BufRead) -> io::Result<()> {
+        let (mut line, mut number) = (Vec::new(), 0_u32);
         while (&mut file)
             .take(LARGEST_PIECE)
             .read_until(b'\n', &mut line)?
             > 0
         {
             number = number.saturating_add(1);
-            if is_first && !line.trim_ascii().is_empty() {
-                is_first = false;
-                if begins_document(&line) {
-                    return self.document(number, &whole(Cursor::new(line).chain(file))?);
-                }
-                if let Some(delimiter) = delimiter_of_table(&line) {
-                    return self.table(Cursor::new(line).chain(file), delimiter);
-                }
-            }
             self.line(number, &line, &Fields::new(self.node_field));
             line.clear();
         }
         Ok(())
     }
 
-    /// JSON of several lines. Its parts have the number of the line in which it begins.
-    fn document(&mut self, number: u32, text: &[u8]) -> io::Result<()> {
-        for value in serde_json::Deserializer::from_slice(text).into_iter() {
-            self.value(number, &value?, &Fields::new(self.node_field));
-        }
-        Ok(())
+    /// JSON of several lines, or of a very long one. Its parts have the number of the line in which it begins.
+    fn document(&mut self, number: u32, file: impl Read) -> io::Result<()> {
+        Ok(document::read(file, |value, is_whole| {
+            let mut fields = Fields::new(self.node_field);
+            collect(&mut fields, "", value);
+            let is_complete = is_whole || fields.label().is_unique;
+            if is_complete {
+                self.texts(number, value, &fields);
+            }
+            is_complete
+        })?)
     }
 
-    fn table(&mut self, file: impl Read, delimiter: u8) -> io::Result<()> {
-        let mut builder = csv::ReaderBuilder::new();
-        let mut table = builder
-            .delimiter(delimiter)
-            .flexible(true)
-            .from_reader(file);
-        let titles = table.byte_headers()?.clone();
-        for row in table.byte_records() {
+    fn table(&mut self, file: impl Read, layout: &Layout) -> io::Result<()> {
+        let node_field = match &layout.naming {
+            Naming::Inferred(title) => Some(title.as_str()),
+            Naming::Known | Naming::Unknown(_) => self.node_field,
+        };
+        for row in table::reader(file, layout.delimiter).byte_records() {
             let row = row?;
-            let cells = titles.iter().zip(&row).map(|(title, cell)| {
+            let cells = layout.titles.iter().zip(&row).map(|(title, cell)| {
                 // Labels and attributes are often JSON.
                 let json = cell
                     .starts_with(b"{")
@@ -78,13 +93,13 @@ impl<F: FnMut(u32, Label, &Entry<'_>)> Scanner<'_, F> {
                 let cell = json
                     .flatten()
                     .unwrap_or_else(|| String::from_utf8_lossy(cell).into());
-                (String::from_utf8_lossy(title).trim().to_owned(), cell)
+                (title.clone(), cell)
             });
             let number = row.position().map_or(0, |it| it.line() as u32);
             self.value(
                 number,
                 &Value::Object(cells.collect()),
-                &Fields::new(self.node_field),
+                &Fields::new(node_field),
             );
         }
         Ok(())
@@ -234,44 +249,16 @@ fn start_of_json(line: &[u8]) -> Option<usize> {
     }
 }
 
-fn begins_document(line: &[u8]) -> bool {
-    let rest = line.iter().find(|byte| !b"[{ \t\r\n".contains(byte));
-    let begins =
-        matches!(line.trim_ascii_start(), [b'[' | b'{', ..]) && matches!(rest, None | Some(b'"'));
-    begins && serde_json::from_slice::<serde::de::IgnoredAny>(line).is_err_and(|it| it.is_eof())
-}
-
-/// `None` if this is not the first row of a table with log lines.
-fn delimiter_of_table(line: &[u8]) -> Option<u8> {
-    const TITLES: [&str; 9] = [
-        "message",
-        "msg",
-        "log",
-        "line",
-        "raw",
-        "content",
-        "textpayload",
-        "text",
-        "body",
-    ];
-    let line = std::str::from_utf8(line)
-        .ok()
-        .filter(|it| !it.contains('{'))?;
-    let is_title = |cell: &str| {
-        let last = cell.rsplit('.').next().unwrap_or(cell);
-        let letters = last.trim_matches(|letter: char| !letter.is_ascii_alphanumeric());
-        TITLES
-            .iter()
-            .any(|title| title.eq_ignore_ascii_case(letters))
-    };
-    let is_table =
-        |it: &u8| line.contains(char::from(*it)) && line.split(char::from(*it)).any(is_title);
-    let is_of_server = Entry::parse(line.as_bytes(), 0).is_some();
-    b",;\t"
-        .iter()
-        .copied()
-        .find(is_table)
-        .filter(|_| !is_of_server)
+/// Whether the first line is the start of JSON that goes on after it, or after `head`.
+fn begins_document(head: &[u8]) -> bool {
+    let mut lines = head.trim_ascii_start().split(|byte| *byte == b'\n');
+    let line = lines.next().unwrap_or_default();
+    let rest = line.iter().find(|byte| !b"[{ \t\r".contains(byte));
+    let begins = matches!(line, [b'[' | b'{', ..]) && matches!(rest, None | Some(b'"'));
+    let is_cut = head.len() as u64 == HEAD && lines.next().is_none();
+    begins
+        && serde_json::from_slice::<serde::de::IgnoredAny>(line)
+            .is_err_and(|it| it.is_eof() || is_cut)
 }
 
 #[cfg(test)]
@@ -328,6 +315,51 @@ mod tests {
         ] {
             assert_eq!(found(export, None), ["n1 Text"], "{export}");
         }
+    }
+
+    #[test]
+    fn a_table_may_have_any_titles_lines_before_them_and_any_line_ends() {
+        let rows = "5,n1,LINE\n6,n2,LINE\n7,n1,\"LINE\"\n8,n2,LINE\n";
+        for start in [
+            "time,host,message\n",
+            "sep=,\ntime,host,message\n",
+            "Export of Monday,,\n\nby ops, for you\nZeit,Rechner,Meldung\n",
+            "Export,log,\ntime,host,message\n",
+            ",source,event\n",
+            "",
+        ] {
+            for (delimiter, end) in [(",", "\n"), (";", "\r\n"), (",", "\r")] {
+                let table = format!("{start}{rows}")
+                    .replace(',', delimiter)
+                    .replace('\n', end);
+                assert_eq!(
+                    found(&table, None),
+                    ["n1 Text", "n2 Text"].repeat(2),
+                    "{table:?}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_plain_log_with_commas_is_no_table() {
+        let log = "Hello, here is my log\rn1 | LINE, more\rn1 | LINE\rn1 | LINE\r";
+        assert_eq!(found(log, None), ["n1 Text, more", "n1 Text", "n1 Text"]);
+        for log in [
+            "n1 | Starting\nn1 | LINE",
+            "n1\tStarting\nn1\tLINE",
+            "n1 {\"a\":\"b\",\"log\":\"Starting\"}\nn1 {\"a\":\"c\",\"log\":\"LINE\"}",
+            r#"[{"pod":"n1","values":[["1","LINE"]]}]"#,
+        ] {
+            assert_eq!(found(log, None), ["n1 Text"], "{log}");
+        }
+    }
+
+    #[test]
+    fn the_items_of_a_long_list_get_a_node_that_is_named_after_it() {
+        let values = vec![r#"["1798088436374000000","LINE"]"#; 5000].join(",");
+        let export = format!(r#"{{"result":[{{"values":[{values}],"stream":{{"pod":"n1"}}}}]}}"#);
+        assert_eq!(found(&export, None), vec!["n1 Text"; 5000]);
     }
 
     #[test]

@@ -1,10 +1,12 @@
 //! Reads the files once, and keeps the lines that mean something.
 
 pub(super) mod dates;
+mod document;
 mod entry;
 mod files;
 mod formats;
 mod labels;
+mod table;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -24,6 +26,7 @@ use formats::Scanner;
 use labels::Label;
 
 pub(super) use entry::Role;
+pub(super) use table::Naming;
 
 /// A line of a server. A long log has millions, so it is small.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,6 +63,8 @@ pub(super) struct Input {
     pub(super) files: Vec<String>,
     /// The files without a line of a server, each with the reason if it could not be read.
     pub(super) skipped: Vec<(usize, Option<String>)>,
+    /// The tables in which no column is known to name the node.
+    pub(super) tables: Vec<(usize, Naming)>,
     pub(super) known: Known,
     texts: IndexSet<Box<[u8]>, FxBuildHasher>,
     /// The number of lines that servers wrote.
@@ -125,7 +130,10 @@ impl Input {
             found,
             headings: BTreeMap::new(),
         };
-        scanner.scan(file.open()?)
+        let naming = scanner.scan(file.open()?)?;
+        self.tables
+            .extend((naming != Naming::Known).then_some((index.into(), naming)));
+        Ok(())
     }
 
     fn line(&mut self, file: u16, number: u32, entry: &Entry<'_>) -> Line {
