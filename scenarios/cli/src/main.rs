@@ -535,7 +535,7 @@ pub(crate) struct IncidentArguments {
     #[arg(required = true, value_name = "LOG")]
     logs: Vec<PathBuf>,
     /// If there were several outages, explain the one at this time, such as 05:00 or "24 Dec 2026 05:00:36". Otherwise it
-    /// is the longest one.
+    /// is the worst one.
     #[arg(long, value_name = "TIME")]
     at: Option<String>,
     /// The field or column that names the node in an export, if it is none of the usual ones (pod, logStreamName, host, ...).
