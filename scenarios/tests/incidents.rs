@@ -389,6 +389,12 @@ fn the_warnings_of_redis_7_0_prove_an_outage() {
 }
 
 #[test]
+fn the_warnings_of_a_quick_promotion_are_of_one_node() {
+    let log = "1 S # Cluster state changed: fail\n1.004 M # Cluster state changed: fail";
+    assert_says(&said_about(log), "2 lines of secret");
+}
+
+#[test]
 fn the_warnings_of_a_manual_failover_prove_no_outage() {
     let text = said_about(&WARNED_ELECTION.replace("730", "0"));
     assert_says(&text, "do not prove that a master was down");

@@ -139,7 +139,10 @@ pub(super) fn contradiction(lines: &[Line]) -> Option<[Line; 2]> {
         let apart_ms = line.at_ms - before.at_ms;
         let has_two_roles = before.role != line.role && apart_ms < 20;
         let is_impossible = match once {
-            Once::StateFail => shows_ok && apart_ms < 2000 || has_two_roles,
+            // A replica of Valkey can win within milliseconds, and its warnings show nothing in between.
+            Once::StateFail => {
+                shows_ok && apart_ms < 2000 || has_two_roles && before.role != Role::Replica
+            }
             Once::Mark(_) => has_two_roles,
             Once::Vote(_) => apart_ms < 100,
             Once::Id => before.said != line.said && apart_ms < 5000,
