@@ -63,6 +63,9 @@ const WINDOW_US: (u64, u64) = (8_000_000, 60_000_000);
 /// usual.
 const WARM_UP_US: (u64, u64) = (4_000_000, 10_000_000);
 
+/// A pause of this length counts as an outage, however patient the clients are. So every node-timeout must run it.
+const COUNTED_US: u64 = 1_000_000;
+
 /// How long a run continues after its faults.
 const SETTLES_US: u64 = 5_000_000;
 
@@ -314,7 +317,8 @@ fn singles(
     timeout_us: f64,
 ) -> Vec<Group> {
     let clients = scenario.workload.clients.iter();
-    let noticed_us = clients.map(|it| it.timeout_us).min().unwrap_or(u64::MAX);
+    let noticed_us = clients.map(|it| it.timeout_us.min(COUNTED_US));
+    let noticed_us = noticed_us.min().unwrap_or(u64::MAX);
     let groups = members.iter().filter_map(|member| {
         let kind = if sources[member.source].ends_processes {
             WeatherRunKind::Crash
