@@ -136,6 +136,9 @@ fn panel(
     let (of, statistic) = compared;
     let what = match statistic {
         Compared::Quantile(share) => format!("{} p{:.0}", measure(of), share * 100.0),
+        Compared::Mean if of == Measure::FalseFailovers && sweep.data.has_yearly_rates => {
+            format!("{} per year", measure(of))
+        }
         Compared::Mean => format!("{} per run", measure(of)),
     };
     let style = frame.text_style(12.0).bold();
@@ -245,7 +248,7 @@ const fn verdict(theme: Theme, it: &Difference) -> (&'static str, Shape, Colour)
         Finding::Lower => ("better", Shape::Disc, theme.good),
         Finding::Higher => ("worse", Shape::Square, theme.bad),
         Finding::Inconclusive if it.estimate == 0.0 && it.low == 0.0 && it.high == 0.0 => {
-            ("no difference", Shape::Diamond, theme.soft_ink)
+            ("same in these runs", Shape::Diamond, theme.soft_ink)
         }
         Finding::Inconclusive => ("unclear", Shape::Diamond, theme.soft_ink),
     }

@@ -5,7 +5,7 @@ use redrill_sim::scenario::{Measure, Unit};
 use super::colour_scale::{colour, text_on};
 use super::frame::{Frame, Look};
 use super::line::ends;
-use super::words::{capitalized, facts, measure, short_number, tick_time};
+use super::words::{advised, capitalized, facts, measure, short_number, tick_time};
 use crate::drawing::font;
 use crate::drawing::sheet::{Anchor, Rect, Sheet, TextStyle};
 use crate::sweep::{DAYS_PER_YEAR, MeasureStatistics, Statistics, Sweep};
@@ -305,13 +305,8 @@ impl Map {
     /// Draws frames around the cells of the current and the recommended configuration.
     fn frame_marked_cells(&self, frame: &mut Frame, sweep: &Sweep) {
         let (ink, paper) = (frame.theme.ink, frame.theme.paper);
-        for (configuration, word) in [
-            (sweep.data.current, "current"),
-            (sweep.advice.recommended(), "recommended"),
-        ] {
-            let Some(configuration) = configuration else {
-                continue;
-            };
+        let current = sweep.data.current.map(|it| (it, "current"));
+        for (configuration, word) in current.into_iter().chain(advised(sweep)) {
             let [column, row] = sweep.data.configurations[configuration].value_indexes[..] else {
                 continue;
             };

@@ -66,6 +66,11 @@ impl Chart {
         sheet_svg(&self.sheet, &self.title, false)
     }
 
+    #[cfg(test)]
+    pub(crate) const fn sheet(&self) -> &Sheet {
+        &self.sheet
+    }
+
     /// Paints the chart as a PNG file.
     ///
     /// # Errors

@@ -158,7 +158,7 @@ fn keys(theme: Theme, sweep: &Sweep, candidates: &[Candidate]) -> Vec<(Key, &'st
             "not on the front",
         ));
     }
-    if sweep.advice.recommended().is_some() {
+    if sweep.advice.chosen.is_some() {
         keys.push((Key::Mark(Shape::Star, theme.good, false), "recommended"));
     }
     keys.push((Key::Rule(theme.soft_ink, Dash::SOLID), "95 % intervals"));
@@ -242,7 +242,7 @@ impl Candidate {
     }
 
     fn marker_style(&self, sweep: &Sweep, theme: Theme) -> (Shape, Colour) {
-        if sweep.advice.recommended() == Some(self.configuration) {
+        if sweep.advice.chosen == Some(self.configuration) {
             (Shape::Star, theme.good)
         } else if self.on_front {
             (Shape::Disc, theme.series[0])
@@ -310,7 +310,9 @@ impl Candidate {
 }
 
 fn notes(sweep: &Sweep, candidates: &[Candidate], statistic: Statistic) -> Vec<String> {
-    let mut notes = Vec::new();
+    let front =
+        "The front follows the estimates. Where intervals overlap, the order may be chance.";
+    let mut notes = vec![front.to_owned()];
     if statistic.name == P95.name {
         notes.push("The chart shows the p95 because some configuration has too few values for a p99 bound.".to_owned());
     }
@@ -329,7 +331,7 @@ fn notes(sweep: &Sweep, candidates: &[Candidate], statistic: Statistic) -> Vec<S
     let missing = sweep.data.configurations.len() - candidates.len();
     if missing > 0 {
         notes.push(format!(
-            "{} had no failover.",
+            "Not shown, because one of the two measures has no value: {}.",
             counted(missing as u64, "configuration")
         ));
     }

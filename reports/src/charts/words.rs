@@ -10,27 +10,25 @@ pub(super) fn values(sweep: &Sweep, configuration: usize) -> String {
     sweep.data.values_of(configuration).join(", ")
 }
 
-/// The values of a configuration, marked if it is the current or the recommended one.
+/// The values of a configuration, marked if it is the current one (that of the drill file) or [`advised`].
 pub(super) fn marked_values(sweep: &Sweep, configuration: usize) -> String {
+    let current = sweep.data.current.map(|it| (it, "current"));
+    let marks = current.into_iter().chain(advised(sweep));
+    let marks = Vec::from_iter(marks.filter(|it| it.0 == configuration).map(|it| it.1));
     let values = values(sweep, configuration);
-    match marker(sweep, configuration) {
-        Some(marker) => format!("{values} ({marker})"),
-        None => values,
+    match marks.is_empty() {
+        true => values,
+        false => format!("{values} ({})", marks.join(", ")),
     }
 }
 
-/// Says whether a configuration is the current one (that of the drill file) or the recommended one.
-pub(super) fn marker(sweep: &Sweep, configuration: usize) -> Option<&'static str> {
-    let is_current = sweep.data.current == Some(configuration);
-    match (
-        is_current,
-        sweep.advice.recommended() == Some(configuration),
-    ) {
-        (true, true) => Some("current, recommended"),
-        (true, false) => Some("current"),
-        (false, true) => Some("recommended"),
-        (false, false) => None,
-    }
+/// The configuration that the advice names, and what it is. An undecided sweep recommends nothing.
+pub(super) fn advised(sweep: &Sweep) -> Option<(usize, &'static str)> {
+    let word = match sweep.advice.chosen {
+        Some(_) => "recommended",
+        None => "unproven candidate",
+    };
+    Some((sweep.advice.recommended()?, word))
 }
 
 /// The paths of the axes, for the subtitle.

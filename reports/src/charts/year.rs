@@ -1,5 +1,5 @@
-//! What people want to see first: how long a shard accepts no writes in a year, by real failures and by
-//! false failovers, and how often the cluster replaces a healthy master or loses writes.
+//! What people want to see first: how long a shard accepts no writes in a year, in real and false
+//! failovers and in pauses, and how often the cluster replaces a healthy master or loses writes.
 
 use redrill_sim::scenario::Measure;
 
@@ -8,7 +8,7 @@ use super::line::{Line, Point};
 use super::trade_off::{Layout, Panel};
 use super::words::short_number;
 use crate::drawing::sheet::Sheet;
-use crate::sweep::{DAYS_PER_YEAR, GoalStatistic, Sweep, YearlyCosts};
+use crate::sweep::{DAYS_PER_YEAR, GoalStatistic, Sweep, Total, YearlyCosts};
 
 /// `None` for sweeps that did not measure yearly rates.
 pub(super) fn draw(sweep: &Sweep, look: Look) -> Option<Sheet> {
@@ -16,11 +16,28 @@ pub(super) fn draw(sweep: &Sweep, look: Look) -> Option<Sheet> {
         return None;
     }
     let layout = Layout::of(sweep, look.theme)?;
-    let panels = vec![
+    let mut panels = vec![
         outages(&layout),
-        rate(&layout, Measure::FalseFailovers, "false failovers per year"),
-        rate(&layout, Measure::LostAckedWrites, "lost writes per year"),
+        pauses(&layout),
+        rate(
+            &layout,
+            Measure::FalseFailovers,
+            "false failovers per year, 95 % intervals",
+        ),
+        rate(
+            &layout,
+            Measure::LostAckedWrites,
+            "lost writes per year, where any were seen",
+        ),
     ];
+    panels.retain(|it| {
+        it.lines
+            .iter()
+            .any(|line| line.points.iter().any(Option::is_some))
+    });
+    if panels.is_empty() {
+        return None;
+    }
     Some(layout.draw("A year with each setting", panels, &[], look))
 }
 
@@ -29,14 +46,7 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
     let costs = &layout.sweep.advice.costs;
     let by_failures = |it: &YearlyCosts| it.failure_minutes;
     let by_mistakes = |it: &YearlyCosts| it.false_failover_minutes;
-    let totals = layout.lines_of(true, |index| {
-        let total = layout.sweep.total(index).filter(|it| it.estimate > 0.0)?;
-        Some(Point {
-            estimate: Some(total.estimate),
-            low: Some(total.low),
-            high: total.high,
-        })
-    });
+    let totals = layout.lines_of(true, |index| point(layout.sweep.total(index)?));
     let lines = |of: &dyn Fn(&YearlyCosts) -> Option<f64>| {
         layout.lines_of(true, |index| {
             of(&costs[index]).filter(|it| *it > 0.0).map(exact)
@@ -60,7 +70,7 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
         _ => totals,
     };
     Panel {
-        title: "minutes per year in which a shard is down".to_owned(),
+        title: "minutes down per year in failovers".to_owned(),
         lines,
         goals: Vec::new(),
         references: Vec::new(),
@@ -69,15 +79,37 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
     }
 }
 
+fn pauses<'a>(layout: &Layout<'a>) -> Panel<'a> {
+    Panel {
+        title: "minutes down per year in pauses without one".to_owned(),
+        lines: layout.lines_of(false, |index| point(layout.sweep.pauses(index)?)),
+        goals: Vec::new(),
+        references: Vec::new(),
+        is_rate: true,
+        tick: short_number,
+    }
+}
+
+/// `None` if nothing was observed.
+fn point(total: Total) -> Option<Point> {
+    (total.estimate > 0.0).then_some(Point {
+        estimate: Some(total.estimate),
+        low: Some(total.low),
+        high: total.high,
+    })
+}
+
 fn rate<'a>(layout: &Layout<'a>, measure: Measure, title: &str) -> Panel<'a> {
     let statistics = &layout.sweep.statistics;
     Panel {
-        title: format!("{title}, 95 % intervals"),
+        title: title.to_owned(),
         lines: layout.lines_of(false, |index| {
             // A lower bound is not drawn, because it would look like a result.
             let measured = statistics[index].measure(measure);
             let rate = measured.filter(|it| it.lower_bounds == 0)?.rate()?;
-            Some(Point::from(rate).times(DAYS_PER_YEAR))
+            // Nothing bounds how many writes a loss would take, and falling bounds would look like a gain.
+            let is_known = rate.amount > 0.0 || measure != Measure::LostAckedWrites;
+            is_known.then(|| Point::from(rate).times(DAYS_PER_YEAR))
         }),
         goals: layout.goals(measure, |statistic| statistic == GoalStatistic::PerDay),
         references: Vec::new(),

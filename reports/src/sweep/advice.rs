@@ -21,13 +21,14 @@ pub struct Advice {
     /// The best trade-offs between fast and false failovers.
     pub pareto: Pareto,
     /// Index of the recommended configuration: among those that meet every objective, the one with
-    /// the lowest [`Total`], or without totals the one with the largest margin.
+    /// the lowest [`Total`] of failovers, or without totals the one with the largest margin. It is never one that is
+    /// clearly down for longer than another if pauses count too.
     pub chosen: Option<usize>,
     /// The margin: the highest upper bound of the recommended configuration, as a share of its
     /// limit.
     pub uses_of_limit: Option<f64>,
     /// Index of the configuration to prefer as long as none is known to meet every objective: the
-    /// cheapest one of those that may meet them.
+    /// cheapest one of those that may meet them. One whose estimates are within the limits comes first.
     pub preferred: Option<usize>,
     /// What each configuration costs per year.
     pub costs: Vec<YearlyCosts>,
@@ -118,6 +119,12 @@ impl Advice {
             .zip(&costs)
             .map(|((it, statistics), costs)| Total::of(&it.runs, costs, statistics, data));
         let totals = Vec::from_iter(totals);
+        let downtimes = each().zip(&costs).zip(&totals);
+        let downtimes = Vec::from_iter(downtimes.map(|(((it, statistics), costs), total)| {
+            Total::sum(*total, Total::of_pauses(&it.runs, costs, statistics, data))
+        }));
+        let cheapest =
+            |candidates| cheapest(&not_beaten(candidates, &downtimes), &totals, data.current);
         let share = |index: usize| highest_share_of_limit(&data.goals, &judged[index]);
         let mut met = justified.clone();
         met.retain(|index| not_tested.is_empty() && share(*index).is_some());
@@ -126,7 +133,7 @@ impl Advice {
                 .unwrap_or(0.0)
                 .total_cmp(&share(*other).unwrap_or(0.0))
         });
-        let chosen = cheapest(&met, &totals, data.current);
+        let chosen = cheapest(met);
         let mut advice = Self {
             uses_of_limit: chosen.and_then(share),
             judged,
@@ -141,7 +148,8 @@ impl Advice {
             let undecided: Vec<usize> = (justified.into_iter())
                 .filter(|index| advice.judgement(*index) < Some(Judgement::Missed))
                 .collect();
-            advice.preferred = cheapest(&safest(undecided, statistics), &totals, data.current);
+            let likely = likeliest(undecided, &data.goals, &advice.judged);
+            advice.preferred = cheapest(safest(likely, statistics));
         }
         advice
     }
@@ -169,6 +177,27 @@ impl Advice {
         let mut open = open.filter(|goal| goal.judgement == Judgement::Inconclusive);
         open.try_fold(0, |most: u64, goal| Some(most.max(goal.more_runs?)))
     }
+}
+
+/// Those whose estimates are within all limits, if there are any.
+fn likeliest(mut candidates: Vec<usize>, goals: &[Goal], judged: &[Vec<Judged>]) -> Vec<usize> {
+    let is_likely = |index: &usize| {
+        let mut goals = goals.iter().zip(&judged[*index]);
+        goals.all(|(goal, it)| goal.allows_estimate(it))
+    };
+    if candidates.iter().any(is_likely) {
+        candidates.retain(is_likely);
+    }
+    candidates
+}
+
+/// Leaves out those that are clearly down for longer than another one. A high node-timeout has few failovers, because it
+/// waits for the end of long pauses.
+fn not_beaten(candidates: Vec<usize>, downtimes: &[Option<Total>]) -> Vec<usize> {
+    let highs = candidates.iter().filter_map(|it| downtimes[*it]?.high);
+    let lowest = highs.fold(f64::INFINITY, f64::min);
+    let is_beaten = |index: &usize| downtimes[*index].is_some_and(|it| it.low > lowest);
+    candidates.into_iter().filter(|it| !is_beaten(it)).collect()
 }
 
 /// Leaves out the configurations that clearly have more false failovers than another one.

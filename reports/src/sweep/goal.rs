@@ -148,6 +148,11 @@ impl Goal {
         }
     }
 
+    /// Whether the estimate is within the limit, whatever its interval is.
+    pub(super) fn allows_estimate(&self, judged: &Judged) -> bool {
+        judged.estimate.is_some_and(|it| self.allows(it))
+    }
+
     fn allows(&self, value: f64) -> bool {
         match self.comparison {
             Comparison::Less => value < self.bound,

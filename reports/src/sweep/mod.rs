@@ -5,6 +5,7 @@
 //! computed from the runs. Tables, charts and `sweep.json` are created from it.
 
 mod advice;
+mod between;
 pub mod compare;
 mod costs;
 mod csv;
@@ -32,6 +33,7 @@ use crate::summary::{DrillOutcome, RunSummary, measures_of};
 use crate::text::counted;
 
 pub use advice::{Advice, Pareto, ParetoPoint};
+pub use between::Between;
 pub use costs::{FAILURES_PER_YEAR, YearlyCosts};
 pub use csv::csv;
 pub use goal::{Goal, GoalStatistic, Judged, Judgement, PERIODS};
@@ -247,17 +249,6 @@ impl Sweep {
             base,
             advice,
         }
-    }
-
-    /// The time per year in which a shard is down for a failover, by which the advice compares configurations.
-    #[must_use]
-    pub fn total(&self, configuration: usize) -> Option<Total> {
-        let runs = &self.data.configurations.get(configuration)?.runs;
-        let (costs, statistics) = (
-            self.advice.costs.get(configuration)?,
-            self.statistics.get(configuration)?,
-        );
-        Total::of(runs, costs, statistics, &self.data)
     }
 
     /// The overall result: whether every run was valid, and whether some configuration meets the

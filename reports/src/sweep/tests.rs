@@ -9,7 +9,7 @@ use crate::measures::{Failover, Measures, ShardOutage};
 use crate::statistics::Bound;
 
 /// A run of one day with one failover per write gap.
-fn run(seed: u64, gaps_ms: &[f64], false_failovers: u64) -> RunSummary {
+pub(super) fn run(seed: u64, gaps_ms: &[f64], false_failovers: u64) -> RunSummary {
     let failover = |gap_ms: &f64| Failover {
         fault_at_ms: Some(1000.0),
         won_ms: gap_ms - 50.0,
@@ -30,7 +30,7 @@ fn run(seed: u64, gaps_ms: &[f64], false_failovers: u64) -> RunSummary {
 }
 
 /// A run in which a master fails and nothing replaces it.
-fn run_without_recovery(seed: u64) -> RunSummary {
+pub(super) fn run_without_recovery(seed: u64) -> RunSummary {
     let mut run = run(seed, &[], 0);
     if let Some(measures) = &mut run.measures {
         measures.outages.push(ShardOutage {
@@ -49,7 +49,7 @@ fn run_without_recovery(seed: u64) -> RunSummary {
 }
 
 /// A sweep over node-timeouts of 1000, 2000 (the current one), and so on.
-fn sweep(configurations: Vec<Vec<RunSummary>>, goals: Vec<Goal>) -> Sweep {
+pub(super) fn sweep(configurations: Vec<Vec<RunSummary>>, goals: Vec<Goal>) -> Sweep {
     let texts: Vec<String> = (1..=configurations.len())
         .map(|it| format!("{it}000"))
         .collect();
@@ -109,7 +109,7 @@ fn trade(seeds: u64, goals: Vec<Goal>) -> Sweep {
     sweep(configurations, goals)
 }
 
-fn goal(measure: Measure, statistic: GoalStatistic, bound: f64) -> Goal {
+pub(super) fn goal(measure: Measure, statistic: GoalStatistic, bound: f64) -> Goal {
     Goal {
         measure,
         statistic,
@@ -126,7 +126,8 @@ fn judgements(sweep: &Sweep) -> Vec<Judgement> {
 }
 
 const GAP: fn(f64) -> Goal = |bound| goal(Measure::WriteGap, GoalStatistic::Quantile(0.99), bound);
-const FALSE: fn(f64) -> Goal = |bound| goal(Measure::FalseFailovers, GoalStatistic::PerDay, bound);
+pub(super) const FALSE: fn(f64) -> Goal =
+    |bound| goal(Measure::FalseFailovers, GoalStatistic::PerDay, bound);
 
 #[test]
 fn the_configuration_that_meets_every_objective_is_chosen() {

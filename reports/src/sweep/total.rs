@@ -1,29 +1,152 @@
-//! The one number by which configurations are compared: the time per year in which a shard is down for a failover.
+//! What a configuration costs per year, with intervals: the numbers that the advice compares.
 //!
-//! It is the sum of real and false failovers. Pauses that end without one are left out: they take nearly as long with every
-//! configuration, and their estimate is mostly noise, which would hide the differences.
+//! A shard is down in failovers, and in pauses that end without one. We keep the two apart, because the estimate of pauses is
+//! much less certain, and would hide the differences between failovers.
 
 use redrill_sim::scenario::Measure;
 use statrs::distribution::{ContinuousCDF, StudentsT};
 
+use super::failures::failures;
 use super::statistics::Statistics;
-use super::{SweepData, YearlyCosts};
+use super::weather_runs::{DAYS_PER_YEAR, pause_rate};
+use super::{Faults, PerDay, Sweep, SweepData, YearlyCosts};
 use crate::summary::RunSummary;
 
 const MINUTE_MS: f64 = 60_000.0;
 
-/// In minutes per year, with a 95 % interval.
+/// An amount per year, with a 95 % interval. Times are in minutes.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Total {
     pub estimate: f64,
     pub low: f64,
     /// `None`: unknown.
     pub high: Option<f64>,
-    /// Whether some outages had not ended when their run did.
+    /// Whether the amount is only a lower bound, for example because some outages had not ended when their run did.
     pub is_at_least: bool,
 }
 
+impl Sweep {
+    /// The time per year in which a shard is down for a failover, by which the advice compares configurations.
+    #[must_use]
+    pub fn total(&self, configuration: usize) -> Option<Total> {
+        let runs = &self.data.configurations.get(configuration)?.runs;
+        let (costs, statistics) = (
+            self.advice.costs.get(configuration)?,
+            self.statistics.get(configuration)?,
+        );
+        Total::of(runs, costs, statistics, &self.data)
+    }
+
+    /// The time per year in which a shard is down for a pause that ends without a failover. `None` if the drill has no weather
+    /// that could cause one.
+    #[must_use]
+    pub fn pauses(&self, configuration: usize) -> Option<Total> {
+        let runs = &self.data.configurations.get(configuration)?.runs;
+        let (costs, statistics) = (
+            self.advice.costs.get(configuration)?,
+            self.statistics.get(configuration)?,
+        );
+        Total::of_pauses(runs, costs, statistics, &self.data)
+    }
+
+    /// Failovers and pauses together.
+    pub(super) fn downtime(&self, configuration: usize) -> Option<Total> {
+        Total::sum(self.total(configuration), self.pauses(configuration))
+    }
+
+    pub(super) fn false_failovers(&self, configuration: usize) -> Option<Total> {
+        self.advice.costs[configuration].false_failovers?;
+        self.yearly(configuration, Measure::FalseFailovers)
+    }
+
+    pub(super) fn lost_writes(&self, configuration: usize) -> Total {
+        let costs = &self.advice.costs[configuration];
+        match self.yearly(configuration, Measure::LostAckedWrites) {
+            Some(lost) if self.data.has_yearly_rates || costs.lost_writes == 0.0 => lost,
+            // The rate of an older sweep is that of its runs, in which masters fail far more often than in a year.
+            lost => Total {
+                is_at_least: lost.is_none_or(|it| it.is_at_least),
+                ..Total::without_interval(costs.lost_writes)
+            },
+        }
+    }
+
+    fn yearly(&self, configuration: usize, measure: Measure) -> Option<Total> {
+        let statistics = &self.statistics[configuration];
+        let rate = statistics.measure(measure)?.rate()?;
+        Some(Total::of_rate(rate, 1.0, statistics.is_incomplete(measure)))
+    }
+
+    /// Whether a master really failed in some run.
+    pub(super) fn has_failures(&self) -> bool {
+        let runs = self.data.configurations.iter().flat_map(|it| &it.runs);
+        (runs.filter_map(|it| it.measures.as_ref())).any(|it| failures(it) > 0)
+    }
+
+    /// The real failures that the costs assume. `None` if they contain none, or only those of the weather.
+    pub(super) fn failures_per_year(&self) -> Option<f64> {
+        Some(self.data.failures_per_year).filter(|it| *it > 0.0 && self.has_failures())
+    }
+}
+
 impl Total {
+    /// Whether the intervals show that this is less.
+    pub(super) fn is_below(self, other: Self) -> bool {
+        self.high.is_some_and(|high| high < other.low)
+    }
+
+    pub(super) fn differs(self, other: Self) -> bool {
+        self.is_below(other) || other.is_below(self)
+    }
+
+    pub(super) fn plus(self, other: Self) -> Self {
+        Self {
+            estimate: self.estimate + other.estimate,
+            low: self.low + other.low,
+            high: self.high.zip(other.high).map(|(one, other)| one + other),
+            is_at_least: self.is_at_least || other.is_at_least,
+        }
+    }
+
+    /// The sum of those that exist.
+    pub(super) fn sum(one: Option<Self>, other: Option<Self>) -> Option<Self> {
+        one.into_iter().chain(other).reduce(Self::plus)
+    }
+
+    const fn without_interval(estimate: f64) -> Self {
+        Self {
+            estimate,
+            low: 0.0,
+            high: None,
+            is_at_least: false,
+        }
+    }
+
+    fn of_rate(rate: PerDay, unit: f64, is_at_least: bool) -> Self {
+        let per_year = |per_day: f64| per_day * DAYS_PER_YEAR / unit;
+        Self {
+            estimate: per_year(rate.estimate),
+            low: per_year(rate.low),
+            high: rate.high.filter(|_| !is_at_least).map(per_year),
+            is_at_least,
+        }
+    }
+
+    pub(super) fn of_pauses(
+        runs: &[RunSummary],
+        costs: &YearlyCosts,
+        statistics: &Statistics,
+        data: &SweepData,
+    ) -> Option<Self> {
+        let minutes = costs.pause_minutes?;
+        if !data.has_yearly_rates {
+            return (minutes > 0.0).then(|| Self::without_interval(minutes));
+        }
+        let is_at_least = statistics.is_incomplete(Measure::WriteUnavailability);
+        let pauses = Self::of_rate(pause_rate(data, runs), MINUTE_MS, is_at_least);
+        (pauses.estimate > 0.0 || data.faults != Some(Faults::Failures)).then_some(pauses)
+    }
+
     /// The ends of the intervals of both parts are added, which errs on the wide side.
     pub(super) fn of(
         runs: &[RunSummary],
@@ -43,7 +166,10 @@ impl Total {
                 mistaken * rate.low / rate.estimate,
                 rate.high.map(|it| mistaken * it / rate.estimate),
             ),
-            None => (0.0, Some(costs.false_failover_minutes_below.unwrap_or(0.0))),
+            None if data.has_yearly_rates && rate.is_some_and(|it| it.high != Some(0.0)) => {
+                (0.0, costs.false_failover_minutes_below)
+            }
+            None => (0.0, Some(0.0)),
         };
         Some(Self {
             estimate: real + mistaken,

@@ -226,9 +226,25 @@ pub(super) fn rate(measure: Measure, data: &SweepData, runs: &[RunSummary]) -> O
             found.add(weight, of_real_failures(measure, run));
         }
     }
-    let recorded_years = data.recorded_ms.map(|ms| ms / 86_400_000.0 / DAYS_PER_YEAR);
     let is_count = measure.unit() == Unit::Number;
-    Some(found.per_day(is_count, recorded_years))
+    Some(found.per_day(is_count, recorded_years(data)))
+}
+
+/// For how long per day a shard takes no writes because of faults that end without a failover, ms.
+pub(super) fn pause_rate(data: &SweepData, runs: &[RunSummary]) -> PerDay {
+    let mut found = WeightedSum::default();
+    let seeds = runs.len().max(1) as f64;
+    for run in runs.iter().flat_map(|run| &run.weather_runs) {
+        found.add(run.per_year / seeds, run.harm.map_or(0.0, |it| it.pause_ms));
+    }
+    // With few seeds, a rare fault may have had no run at all. So nothing observed is no proof.
+    let rate = found.per_day(false, recorded_years(data));
+    let high = rate.high.filter(|_| rate.amount > 0.0);
+    PerDay { high, ..rate }
+}
+
+fn recorded_years(data: &SweepData) -> Option<f64> {
+    data.recorded_ms.map(|ms| ms / 86_400_000.0 / DAYS_PER_YEAR)
 }
 
 /// What real failures did in a run. The weather went on meanwhile, but its own runs count that.

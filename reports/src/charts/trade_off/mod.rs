@@ -7,14 +7,15 @@ use redrill_sim::scenario::Measure;
 
 use super::frame::{Dash, Frame, Key, Look, SeriesStyle};
 use super::line::{Line, Point, XAxis};
-use super::words::{capitalized, facts, measure, short_number, tick_time};
+use super::words::{advised, capitalized, facts, measure, short_number, tick_time, values};
 use super::{ReferencePoint, Theme};
 use crate::drawing::font::{self, Weight};
 use crate::drawing::sheet::{Anchor, Rect, Sheet};
 use crate::sweep::{
-    Axis, DAYS_PER_YEAR, Goal, GoalStatistic, MeasureStatistics, PerDay, QuantileEstimate, Sweep,
+    Axis, DAYS_PER_YEAR, Goal, GoalStatistic, MeasureStatistics, NODE_TIMEOUT, PerDay,
+    QuantileEstimate, Sweep,
 };
-use crate::theme::Shape;
+use crate::theme::{Colour, Shape};
 
 /// Space for the names of lines at the right edge, if all of them fit there.
 const NAMES: f64 = 128.0;
@@ -44,7 +45,10 @@ pub(super) struct Layout<'a> {
 }
 
 pub(super) fn draw(sweep: &Sweep, references: &[ReferencePoint], look: Look) -> Sheet {
-    let title = "The cost of faster failovers";
+    let title = match sweep.data.axes.iter().any(|it| it.path == NODE_TIMEOUT) {
+        true => "The cost of faster failovers",
+        false => "Failovers with each setting",
+    };
     match Layout::of(sweep, look.theme) {
         Some(layout) => layout.draw(title, layout.panels(references), references, look),
         None => {
@@ -258,7 +262,10 @@ impl<'a> Layout<'a> {
             );
         }
         Panel {
-            title: format!("{name} and failover time, with 95 % intervals"),
+            title: match delay == Measure::FailoverTime {
+                true => format!("{name}, with 95 % intervals"),
+                false => format!("{name} and failover time, with 95 % intervals"),
+            },
             lines,
             goals: self.goals(delay, |statistic| statistic != GoalStatistic::PerDay),
             references: Vec::new(),
@@ -390,44 +397,49 @@ impl<'a> Layout<'a> {
         keys
     }
 
-    /// Marks the current and the recommended setting with vertical lines.
-    fn rules(&self, frame: &mut Frame, x_axis: &XAxis, plots: &[Rect], top: f64) {
-        let data = &self.sweep.data;
-        let axis = &data.axes[self.axis];
-        let at = |configuration: usize| {
-            let value = *data.configurations[configuration]
-                .value_indexes
-                .get(self.axis)?;
-            let text = axis.values.get(value)?.text.as_str();
-            Some((*x_axis.xs.get(value)?, text))
+    /// The position, the label and the colour of the current setting and of the advised one.
+    fn marks(&self, x_axis: &XAxis) -> Vec<(f64, String, Colour)> {
+        let (sweep, theme) = (self.sweep, self.theme);
+        let mark = |configuration: usize, word: &str, colour: Colour| {
+            let indexes = &sweep.data.configurations[configuration].value_indexes;
+            let x = *x_axis.xs.get(*indexes.get(self.axis)?)?;
+            Some((
+                x,
+                format!("{word}: {}", values(sweep, configuration)),
+                colour,
+            ))
         };
         let own = || {
-            let own = axis.own.as_ref()?;
-            Some((x_axis.scale?.at(own.position?), own.text.as_str()))
+            let own = sweep.data.axes[self.axis].own.as_ref()?;
+            let words = format!("current: {}", own.text.trim_matches('"'));
+            Some((x_axis.scale?.at(own.position?), words, theme.ink))
         };
-        let current = data.current.and_then(at).or_else(own);
-        let chosen = self.sweep.advice.recommended().and_then(at);
-        let (ink, good) = (frame.theme.ink, frame.theme.good);
-        let rules = match (current, chosen) {
-            (Some(one), Some(other)) if one == other => vec![(one, "current, recommended", good)],
-            _ => {
-                let current = current.map(|it| (it, "current", ink));
-                let chosen = chosen.map(|it| (it, "recommended", good));
-                current.into_iter().chain(chosen).collect()
+        let colour = sweep.advice.chosen.map_or(theme.soft_ink, |_| theme.good);
+        match (sweep.data.current, advised(sweep)) {
+            (Some(current), Some((advised, word))) if current == advised => {
+                Vec::from_iter(mark(current, &format!("current, {word}"), colour))
             }
-        };
-        for ((x, text), word, colour) in rules {
-            let (dash, width) = match word {
-                "current" => (Dash::DASHED, 1.4),
-                _ => (Dash::SOLID, 2.0),
+            (current, advised) => {
+                let current = current.and_then(|it| mark(it, "current", theme.ink));
+                let advised = advised.and_then(|(it, word)| mark(it, word, colour));
+                current.or_else(own).into_iter().chain(advised).collect()
+            }
+        }
+    }
+
+    /// Draws the marks as vertical lines. Only a recommendation has a solid one.
+    fn rules(&self, frame: &mut Frame, x_axis: &XAxis, plots: &[Rect], top: f64) {
+        for (x, words, colour) in self.marks(x_axis) {
+            let (dash, width) = match colour == self.theme.good {
+                true => (Dash::SOLID, 2.0),
+                false => (Dash::DASHED, 1.4),
             };
             for plot in plots {
                 frame.dashed(&[(x, plot.top), (x, plot.bottom)], dash, colour, width);
                 frame.reserve(Rect::new(x - 2.0, plot.top, x + 2.0, plot.bottom));
             }
-            let words = format!("{word}: {}", text.trim_matches('"'));
             let style = frame.text_style(12.0).colour(colour).bold();
-            let words = font::fitted(&words, style.size, style.weight, 220.0);
+            let words = font::fitted(&words, style.size, style.weight, 260.0);
             let near = plots.first().map_or(top, |plot| plot.top) - 6.0;
             let positions: Vec<((f64, f64), Anchor)> = [near, top - 5.0, top - 19.0]
                 .into_iter()
@@ -451,7 +463,10 @@ impl<'a> Layout<'a> {
     ) -> Vec<String> {
         let mut notes = Vec::new();
         if panels.is_empty() {
-            notes.push("No run had a failover or a false alarm.".to_owned());
+            notes.push(
+                "The runs measured neither the time of a real failover nor a rate of false ones."
+                    .to_owned(),
+            );
         }
         let shown: usize = self.series.iter().flatten().flatten().count();
         let all = self.sweep.data.configurations.len();

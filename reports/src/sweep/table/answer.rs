@@ -1,13 +1,18 @@
 //! The first lines of a sweep: the value to take, what it costs beside today's, and what this rests on.
 
-use super::recommendation::{PAUSES, expected, long_time, number, rounded_up};
+use redrill_node::{Change, Config};
+
+use super::recommendation::{PAUSES, long_time, number, rounded_up};
 use super::{Page, percent_of};
 use crate::lead::Lead;
+use crate::summary::command_line;
 use crate::sweep::goal::Judgement;
 use crate::sweep::record::{limits_false_failovers, needed_ms};
 use crate::sweep::tested::not_tested;
-use crate::sweep::{Faults, Sweep, SweepData, Total};
+use crate::sweep::{Faults, NODE_TIMEOUT, Sweep, SweepData, Total};
 use crate::text::{TERMINAL_WIDTH, wrapped};
+
+const AMONG_MET: &str = "of those that are shown to meet every objective";
 
 /// The advice of a sweep.
 #[must_use]
@@ -19,11 +24,8 @@ pub fn answer(sweep: &Sweep) -> Lead {
         is_alarm: sweep.advice.chosen.is_none() && !sweep.data.goals.is_empty(),
         writes_stopped: value.map_or_else(|| "see the table".to_owned(), |it| page.outages(it)),
         data_lost: value.map_or_else(|| "see the table".to_owned(), |it| page.losses(it)),
-        to_do: sweep
-            .advice
-            .chosen
-            .map_or_else(|| "Change nothing yet.".to_owned(), |it| page.change(it)),
-        basis: basis(&sweep.data),
+        to_do: page.to_do(),
+        basis: basis(sweep),
     };
     if sweep.statistics.iter().any(|it| it.invalid > 0) {
         lead.headline = format!(
@@ -36,15 +38,13 @@ pub fn answer(sweep: &Sweep) -> Lead {
 }
 
 /// [`answer`] for the terminal.
-pub(super) fn lines(sweep: &Sweep) -> [String; 2] {
-    let lead = answer(sweep);
+pub(super) fn lines(sweep: &Sweep, lead: &Lead) -> [String; 2] {
     let mut lines = Vec::new();
     if sweep.advice.recommended().is_some() {
         lines.push(format!("Writes stop {}.", lead.writes_stopped));
         lines.push(format!("Lost: {}.", lead.data_lost));
     }
-    lines.extend(sweep.advice.chosen.map(|_| lead.to_do));
-    lines.push(lead.basis);
+    lines.extend([&lead.to_do, &lead.basis].map(String::clone));
     let lines = lines
         .iter()
         .map(|it| wrapped(&format!("  {it}"), TERMINAL_WIDTH) + "\n");
@@ -75,29 +75,19 @@ pub fn forewarning(data: &SweepData) -> Option<String> {
     (needed_ms > recorded_ms).then(|| wrapped(&text, TERMINAL_WIDTH))
 }
 
-fn basis(data: &SweepData) -> String {
+fn basis(sweep: &Sweep) -> String {
+    let data = &sweep.data;
     let weather = match (data.recorded_ms, data.has_weather) {
         (Some(ms), _) => format!("a record of {}", long_time(ms)),
         (None, true) => "the weather that the drill assumes".to_owned(),
-        (None, false) => "machines that never pause".to_owned(),
+        (None, false) => "the steps of the drill, without weather".to_owned(),
     };
-    match data.failures_per_year {
-        0.0 => format!("This is a simulation. It rests on {weather}."),
-        failures => format!(
-            "This is a simulation. It rests on {weather}, and on {} real failures per year.",
-            number(failures)
-        ),
-    }
-}
-
-/// In minutes: `1.6 (1.5 to 1.8)`.
-pub(super) fn total_words(total: Total) -> String {
-    let estimate = number(total.estimate);
-    match total.high {
-        _ if total.is_at_least => format!(">= {estimate}"),
-        Some(high) => format!("{estimate} ({} to {})", number(total.low), number(high)),
-        None => estimate,
-    }
+    let failures = match sweep.failures_per_year() {
+        Some(failures) => format!(", and on {} real failures per year", number(failures)),
+        None if sweep.has_failures() => String::new(),
+        None => ". No master really failed in it, so the costs omit real failures".to_owned(),
+    };
+    format!("This is a simulation. It rests on {weather}{failures}.")
 }
 
 impl Page<'_> {
@@ -116,17 +106,7 @@ impl Page<'_> {
             return format!("Not tested: {}.{nothing}", names.join(", "));
         }
         if let Some(chosen) = advice.chosen {
-            let why = match self.sweep.total(chosen) {
-                _ if self.judged(Judgement::Met).len() == 1 => {
-                    "it is shown to meet every objective".to_owned()
-                }
-                Some(_) => "it costs least of those that meet every objective".to_owned(),
-                None => format!(
-                    "it meets every objective, at {} of the limit",
-                    percent_of(advice.uses_of_limit.unwrap_or(1.0))
-                ),
-            };
-            return format!("Take {}: {why}.", self.words(chosen));
+            return format!("Take {}: {}.", self.words(chosen), self.why(chosen));
         }
         if let Some(preferred) = advice.preferred {
             return format!(
@@ -140,91 +120,109 @@ impl Page<'_> {
         let why = match data.goals.iter().any(limits_false_failovers) {
             true => "This sweep cannot show that false failovers would be rare enough.",
             false => {
-                "No objective limits the rate of false failovers, so the shortest one always looks best. Add one to --slo, \
+                "No objective limits the rate of false failovers. Add one to --slo, \
                  such as \"false-failovers < 1/month\"."
             }
         };
         format!("Do not lower cluster-node-timeout yet. {why}")
     }
 
-    /// The current configuration, if it was swept and is another one.
-    fn today(&self, chosen: usize) -> Option<usize> {
-        self.sweep.data.current.filter(|it| *it != chosen)
-    }
-
-    fn outages(&self, chosen: usize) -> String {
-        let Some(total) = self.sweep.total(chosen) else {
-            return "for an unknown time".to_owned();
-        };
-        let today = self.today(chosen).and_then(|today| {
-            let (total, value) = (
-                total_words(self.sweep.total(today)?),
-                self.values(today).join(", "),
-            );
-            let is_missed = self.sweep.advice.judgement(today) == Some(Judgement::Missed);
-            let misses = if is_missed {
-                ", which misses an objective"
-            } else {
-                ""
-            };
-            Some(format!(", instead of {total} with today's {value}{misses}"))
-        });
-        format!(
-            "for {} minutes per year{}",
-            total_words(total),
-            today.unwrap_or_default()
-        )
-    }
-
-    fn losses(&self, chosen: usize) -> String {
-        let writes = |index: usize| {
-            let costs = &self.sweep.advice.costs[index];
-            let sign = if costs.lost_writes_is_at_least {
-                ">= "
-            } else {
-                ""
-            };
-            format!(
-                "{sign}{}",
-                expected(
-                    costs.lost_writes,
-                    costs.lost_writes_at_most.filter(|_| sign.is_empty())
-                )
-            )
-        };
-        let today = self
-            .today(chosen)
-            .map(|it| format!(", instead of {}", writes(it)));
-        format!(
-            "{} writes per year{}",
-            writes(chosen),
-            today.unwrap_or_default()
-        )
-    }
-
-    fn change(&self, chosen: usize) -> String {
-        let data = &self.sweep.data;
-        let values = data.axes.iter().zip(data.values_of(chosen));
-        let settings = values.filter_map(|(axis, value)| {
-            let name = axis.path.strip_prefix("config.")?;
-            // A drill may write a time with its unit, and a server may not.
-            let value = data.configurations[chosen]
-                .config
-                .get(name)
-                .map_or(value, String::as_str);
-            Some(crate::summary::command_line(
-                &["CONFIG", "SET", name, value].map(str::to_owned),
-            ))
-        });
-        match Vec::from_iter(settings) {
-            _ if data.current == Some(chosen) => {
-                "Change nothing: that is today's configuration.".to_owned()
-            }
-            settings if settings.is_empty() => format!("Change to {}.", self.words(chosen)),
-            settings => format!(
-                "On every node: {}, then CONFIG REWRITE",
-                settings.join(", ")
+    fn why(&self, chosen: usize) -> String {
+        let sweep = self.sweep;
+        let others = self.also_met(chosen);
+        let is_least = |of| others.iter().all(|it| self.is_below(of, chosen, *it));
+        match sweep.advice.uses_of_limit {
+            _ if others.is_empty() => "it is shown to meet every objective".to_owned(),
+            _ if is_least(Sweep::downtime) => format!("it is down least {AMONG_MET}"),
+            _ if is_least(Sweep::total) => format!("its failovers cost least {AMONG_MET}"),
+            Some(share) if sweep.total(chosen).is_none() => format!(
+                "it is shown to meet every objective, and uses at most {} of a limit",
+                percent_of(share)
             ),
+            Some(_) | None => "it is shown to meet every objective".to_owned(),
         }
     }
+
+    fn also_met(&self, chosen: usize) -> Vec<usize> {
+        let mut others = self.judged(Judgement::Met);
+        others.retain(|it| *it != chosen);
+        others
+    }
+
+    fn is_below(&self, of: fn(&Sweep, usize) -> Option<Total>, one: usize, other: usize) -> bool {
+        let both = of(self.sweep, one).zip(of(self.sweep, other));
+        both.is_some_and(|(one, other)| one.is_below(other))
+    }
+
+    /// The others that meet every objective, and that are not shown to cost more.
+    pub(super) fn as_good_as(&self, chosen: usize) -> Vec<usize> {
+        let mut others = self.also_met(chosen);
+        others.retain(|it| {
+            !self.is_below(Sweep::downtime, chosen, *it)
+                && !self.is_below(Sweep::total, chosen, *it)
+        });
+        others
+    }
+
+    fn to_do(&self) -> String {
+        let Sweep { data, advice, .. } = self.sweep;
+        let today = data.current.and_then(|index| {
+            let name = self.values(index).join(", ");
+            match advice.judgement(index)? {
+                Judgement::Missed => Some(format!("Today's {name} misses an objective. ")),
+                Judgement::Met if self.as_good_as(advice.chosen?).contains(&index) => {
+                    Some(format!(
+                        "Today's {name} meets every objective too, so the change is optional. "
+                    ))
+                }
+                Judgement::Met | Judgement::Inconclusive => None,
+            }
+        });
+        let action = match (advice.chosen, self.sweep.between()) {
+            _ if data.goals.is_empty() => "Add objectives with --slo.".to_owned(),
+            (Some(chosen), _) if data.current == Some(chosen) => {
+                "Change nothing: that is today's configuration.".to_owned()
+            }
+            (Some(chosen), _) => self.change(chosen),
+            (None, Some(it)) => format!(
+                "The answer may lie between {low} and {high}, because each does better in another objective. Sweep again with \
+                 --set {NODE_TIMEOUT}={low},{},{high}",
+                it.middle_ms,
+                low = it.low_ms,
+                high = it.high_ms
+            ),
+            (None, None) => "This sweep justifies no change yet.".to_owned(),
+        };
+        today.unwrap_or_default() + &action
+    }
+
+    /// Names every varied value: the result holds only for all of them together.
+    fn change(&self, chosen: usize) -> String {
+        let data = &self.sweep.data;
+        let (mut commands, mut others) = (Vec::new(), Vec::new());
+        for (axis, value) in data.axes.iter().zip(data.values_of(chosen)) {
+            let Some(name) = axis.path.strip_prefix("config.").filter(|it| can_set(it)) else {
+                others.push(format!("{} {value}", axis.path));
+                continue;
+            };
+            // A drill may write a time with its unit, and a server may not.
+            let config = &data.configurations[chosen].config;
+            let value = config.get(name).map_or(value, String::as_str);
+            commands.push(command_line(
+                &["CONFIG", "SET", name, value].map(str::to_owned),
+            ));
+        }
+        let (commands, others) = (commands.join(", "), others.join(", "));
+        let set = format!("On every node: {commands}, then CONFIG REWRITE");
+        match (commands.is_empty(), others.is_empty()) {
+            (true, _) => format!("Change to {others}."),
+            (false, true) => set,
+            (false, false) => format!("The result holds only with {others}. {set}"),
+        }
+    }
+}
+
+/// Whether `CONFIG SET` can change a directive.
+fn can_set(name: &str) -> bool {
+    Config::directive(name).is_none_or(|it| it.change == Change::AtRunTime)
 }

@@ -3,6 +3,9 @@
 
 mod answer;
 mod recommendation;
+#[cfg(test)]
+mod tests;
+mod year;
 
 use std::collections::BTreeMap;
 
@@ -26,14 +29,6 @@ const RED: &str = "1;31";
 
 /// Maximum number of reasons for invalid or unknown runs. `sweep.json` contains all of them.
 const MAX_REASONS: usize = 5;
-
-const SAME_FAULTS: &str = "Differences between the values in the tables above; the last digit can \
-                           differ because of rounding. All configurations had the same seeds and \
-                           weather.";
-
-const CURRENT_IS_BASE: &str = "This is the current configuration. The differences are those between \
-                               the values in the tables above; the last digit can differ because of \
-                               rounding. All configurations had the same seeds and weather.";
 
 /// An empty cell.
 const NONE: &str = "-";
@@ -84,12 +79,9 @@ fn with_answer(sweep: &Sweep, color: bool, parts: &[Part]) -> String {
     if sweep.data.goals.is_empty() {
         return rest;
     }
-    let [headline, lines] = answer::lines(sweep);
-    let colour = if sweep.advice.chosen.is_some() {
-        GREEN
-    } else {
-        YELLOW
-    };
+    let lead = answer(sweep);
+    let [headline, lines] = answer::lines(sweep, &lead);
+    let colour = if lead.is_alarm { YELLOW } else { GREEN };
     format!("{}\n{lines}\n{rest}", paint(color, colour, &headline))
 }
 
@@ -371,8 +363,7 @@ impl<'a> Page<'a> {
         ];
         self.title(
             "Where a failover's time goes",
-            "Medians. The first four phases add up to roughly the time of the promotion, and the last \
-             two start there.",
+            "Medians. The first four phases lead to the promotion, and the last two start there.",
         );
         self.table(&PHASES.map(|(_, name)| name), |it| {
             PHASES
@@ -481,7 +472,7 @@ impl<'a> Page<'a> {
             if let Some(lost) = causes.get(cause.code()).filter(|lost| **lost > 0) {
                 let (lost, code, words) =
                     (counted(*lost, "lost write"), cause.code(), cause.words());
-                self.line(&format!("  {lost}: cause {code}, {words}"));
+                self.line(&format!("  {lost} in all runs: cause {code}, {words}"));
             }
         }
     }
@@ -491,14 +482,7 @@ impl<'a> Page<'a> {
             return;
         }
         let base = self.words(self.sweep.base);
-        let is_current = self.sweep.data.current == Some(self.sweep.base);
-        self.title(
-            &format!("Compared with {base}"),
-            match is_current {
-                true => CURRENT_IS_BASE,
-                false => SAME_FAULTS,
-            },
-        );
+        self.title(&format!("Compared with {base}"), &self.about_differences());
         let columns = [
             "write gap p50",
             "write gap p95",
@@ -529,6 +513,28 @@ impl<'a> Page<'a> {
         });
     }
 
+    fn about_differences(&self) -> String {
+        let data = &self.sweep.data;
+        let current = match data.current == Some(self.sweep.base) {
+            true => "This is the current configuration. ",
+            false => "",
+        };
+        let mut seeds = data.configurations.iter().map(|it| it.runs.len());
+        let differences = match seeds.all(|it| it == data.seeds.len()) {
+            true => {
+                "The differences are those between the values in the tables above, apart from rounding."
+            }
+            false => {
+                "A difference uses only the seeds that both configurations ran, and the tables above use all."
+            }
+        };
+        let weather = match data.axes.iter().any(|it| it.path.starts_with("weather")) {
+            true => "",
+            false => " A seed has the same weather in each configuration.",
+        };
+        [current, differences, weather].concat()
+    }
+
     fn notes(&mut self) {
         let statistics = &self.sweep.statistics;
         let sum = |of: fn(&Statistics) -> usize| statistics.iter().map(of).sum::<usize>() as u64;
@@ -551,7 +557,7 @@ impl<'a> Page<'a> {
             ));
         }
         if self.has_no_difference {
-            self.line("=  no difference for any seed");
+            self.line("=  no difference in these runs");
         }
         if self.has_open_differences {
             self.line("~  unclear: the interval contains 0");
@@ -628,7 +634,13 @@ impl<'a> Page<'a> {
         if goals.is_empty() {
             return;
         }
-        self.title("Objectives", "Met or missed with 95 % confidence.");
+        let about = match goals.iter().any(|it| it.statistic == GoalStatistic::Max) {
+            true => {
+                "A max holds only for these runs. Other objectives are met or missed with 95 % confidence."
+            }
+            false => "Met or missed with 95 % confidence.",
+        };
+        self.title("Objectives", about);
         let titles: Vec<&str> = goals.iter().map(|goal| goal.text.as_str()).collect();
         let (sweep, color) = (self.sweep, self.color);
         self.rows(&titles, |configuration| {

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use redrill_sim::scenario::{Measure, Per};
 
-use super::answer::total_words;
-use super::{NONE, Page};
-use crate::measures::Value;
+use super::Page;
+use crate::statistics::Bound;
 use crate::sweep::goal::Judgement;
 use crate::sweep::record::{is_too_short, limits_false_failovers, needed_ms, node_timeouts};
-use crate::sweep::{DAYS_PER_YEAR, Faults, Sweep, YearlyCosts};
-use crate::text::{grouped, time};
+use crate::sweep::{DAYS_PER_YEAR, Faults, GoalStatistic, Sweep};
+use crate::text::{counted, grouped, time};
 
 /// Weather as an example.
 pub(super) const PAUSES: [&str; 5] = [
@@ -20,6 +19,38 @@ pub(super) const PAUSES: [&str; 5] = [
     "rate = \"1/h\"",
     "length = \"lognormal(p50 = 200ms, p99 = 3s)\"",
 ];
+
+/// What is missing to decide whether a configuration meets the objectives.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Lack {
+    Record,
+    Values(Measure),
+    CompleteRuns(Measure),
+    Events(Measure),
+    Distance,
+    Seeds(u64),
+}
+
+impl Lack {
+    fn words(self) -> String {
+        match self {
+            Self::Record => "That takes a longer record: more seeds only repeat this one.".to_owned(),
+            Self::Values(it) => format!("The runs have no value of {}.", it.name()),
+            Self::CompleteRuns(it) => format!(
+                "Some runs could not measure {} completely, and more seeds do not change that.",
+                it.name()
+            ),
+            Self::Events(it) => format!(
+                "The runs saw no {}, so nothing bounds how long it can be.",
+                it.name()
+            ),
+            Self::Distance => "More seeds would not decide this in practice: a result is too close to its limit, or a limit \
+                               is too low to measure."
+                .to_owned(),
+            Self::Seeds(more) => format!("About {} would probably decide.", counted(more, "more seed")),
+        }
+    }
+}
 
 impl Page<'_> {
     pub(super) fn advice(&mut self) {
@@ -35,6 +66,7 @@ impl Page<'_> {
             self.not_tested();
             self.record();
             self.yearly_costs();
+            self.ties();
             self.undecided();
             self.missing_data();
         }
@@ -93,23 +125,17 @@ impl Page<'_> {
         }
         let no_faults = self.sweep.data.faults == Some(Faults::None);
         if no_faults {
-            self.line("  Every configuration looks good. Add a [[step]] that crashes a master, and weather such as");
+            self.line("  Nothing fails in this drill. Add a [[step]] that crashes a master, and weather such as");
         } else {
             self.line(
-                "  Nothing in this drill could replace a healthy master, so the shortest cluster-node-timeout \
-                 always looks best. Add weather, which are the disturbances of your machines, and sweep again:",
+                "  No weather of this drill disturbs a healthy master, so it cannot show how often one is \
+                 replaced. Add the disturbances of your machines, and sweep again:",
             );
         }
         for line in PAUSES {
             self.line(&format!("      {line}"));
         }
         self.line("  `redrill drills tune-three-zones` has more examples.");
-        if let Some(preferred) = advice.preferred.filter(|_| !no_faults) {
-            let words = self.words(preferred);
-            self.line(&format!(
-                "  Of what was tested, {words} has the shortest outages after failures."
-            ));
-        }
     }
 
     /// The configurations with this result.
@@ -126,42 +152,50 @@ impl Page<'_> {
         names.join("; ")
     }
 
+    fn ties(&mut self) {
+        let Some(chosen) = self.sweep.advice.chosen else {
+            return;
+        };
+        let others = self.as_good_as(chosen);
+        if !others.is_empty() {
+            self.line(&format!(
+                "  Also met, and not shown to cost more than {}: {}.",
+                self.names(&[chosen]),
+                self.names(&others)
+            ));
+        }
+    }
+
     fn undecided(&mut self) {
-        let mut undecided: BTreeMap<Option<u64>, Vec<usize>> = BTreeMap::new();
         if !self.sweep.advice.not_tested.is_empty() || self.sweep.advice.chosen.is_some() {
             return;
         }
-        let (by_record, by_seeds): (Vec<usize>, Vec<usize>) =
-            (self.judged(Judgement::Inconclusive).into_iter())
-                .partition(|index| self.needs_longer_record(*index));
-        if !by_record.is_empty() {
-            self.line(&format!(
-                "  Undecided: {}. That takes a longer record: more seeds only repeat this one.",
-                self.names(&by_record)
-            ));
+        let mut undecided: BTreeMap<Lack, Vec<usize>> = BTreeMap::new();
+        for index in self.judged(Judgement::Inconclusive) {
+            undecided.entry(self.lack(index)).or_default().push(index);
         }
-        for index in by_seeds {
-            let more = self.sweep.advice.more_runs(index);
-            undecided.entry(more).or_default().push(index);
+        for (lack, configurations) in undecided {
+            let names = self.names(&configurations);
+            self.line(&format!("  Undecided: {names}. {}", lack.words()));
         }
-        for (more, configurations) in undecided {
-            let words = match (more, configurations.len()) {
-                (Some(more), _) => {
-                    format!("About {} more seeds would probably decide.", grouped(more))
-                }
-                (None, 1) => {
-                    "More seeds would not decide this: it is too close to a limit, or the \
-                              limit is too low to measure."
-                        .to_owned()
-                }
-                (None, _) => "More seeds would not decide this: for these objectives they are \
-                              equivalent in practice. Compare their costs below."
-                    .to_owned(),
-            };
-            self.line(&format!(
-                "  Undecided: {}. {words}",
-                self.names(&configurations)
-            ));
+    }
+
+    fn lack(&self, configuration: usize) -> Lack {
+        let Sweep { data, advice, .. } = self.sweep;
+        let statistics = &self.sweep.statistics[configuration];
+        let goals = data.goals.iter().zip(&advice.judged[configuration]);
+        let mut open = goals.filter(|(_, it)| it.judgement == Judgement::Inconclusive);
+        let of_measure = open.find_map(|(goal, judged)| match statistics.measure(goal.measure) {
+            None => Some(Lack::Values(goal.measure)),
+            Some(it) if it.lower_bounds > 0 => Some(Lack::CompleteRuns(goal.measure)),
+            Some(_) => (goal.statistic == GoalStatistic::PerDay && judged.high.is_none())
+                .then_some(Lack::Events(goal.measure)),
+        });
+        match (of_measure, advice.more_runs(configuration)) {
+            _ if self.needs_longer_record(configuration) => Lack::Record,
+            (Some(lack), _) => lack,
+            (None, Some(more)) => Lack::Seeds(more),
+            (None, None) => Lack::Distance,
         }
     }
 
@@ -174,11 +208,16 @@ impl Page<'_> {
         };
         let goals = sweep.data.goals.iter();
         if let Some(goal) = goals.clone().find(|goal| has_no_values(goal.measure)) {
-            self.line(&format!(
-                "  No master really failed in these runs, so {} cannot be judged. Add a [[step]] \
-                 that crashes a master, or [[weather.crash]].",
-                goal.measure.name()
-            ));
+            let name = goal.measure.name();
+            self.line(&match sweep.has_failures() {
+                true => format!(
+                    "  Masters failed, but no run measured {name}. `redrill explain {name}` says what it needs."
+                ),
+                false => format!(
+                    "  No master really failed in these runs, so {name} cannot be judged. Add a [[step]] \
+                     that crashes a master, or [[weather.crash]]."
+                ),
+            });
         }
         let is_limited = goals
             .clone()
@@ -215,98 +254,52 @@ impl Page<'_> {
         let mut rates = pareto.points.iter().map(|it| it.per_day.unwrap_or(0.0));
         let none_seen = rates.all(|rate| rate == 0.0);
         let names = self.names(&front);
-        let words = match (front.len(), none_seen) {
-            (0, _) => format!("  No configuration has a finite {delay} p95 to compare."),
+        let chance = |is_clear: bool| match is_clear {
+            true => "",
+            false => " The intervals do not exclude chance.",
+        };
+        let words = match (&front[..], none_seen) {
+            ([], _) => format!("  No configuration has a finite {delay} p95 to compare."),
             // The shortest node-timeout would look best, whatever the record justifies.
             (_, true) if self.sweep.advice.record.is_some() => return,
-            (_, true) => format!(
-                "  No {rate} were observed: less than {} per year. By {delay} p95 alone, the best \
-                 value is {}.",
-                number(self.highest_rate() * DAYS_PER_YEAR),
-                names.replace("; ", " or ")
+            ([first, ..], true) => format!(
+                "  No {rate} were observed. The lowest {delay} p95 was that of {}.{}",
+                names.replace("; ", " and "),
+                chance(self.has_clearly_least_delay(*first))
             ),
-            (1, false) => format!("  {names} is the best in both {delay} p95 and {rate}."),
-            (_, false) => format!("  Best trade-offs between {delay} p95 and {rate}: {names}."),
+            ([only], false) => format!(
+                "  No other value did better than {names} in {delay} p95 or {rate}.{}",
+                chance(self.has_clearly_least_delay(*only) && self.has_clearly_least_rate(*only))
+            ),
+            (_, false) => format!(
+                "  By the estimates, the best trade-offs between {delay} p95 and {rate} are: {names}."
+            ),
         };
         self.line(&words);
     }
 
-    /// The highest upper bound of the rate in the Pareto front.
-    fn highest_rate(&self) -> f64 {
-        let rate = self.sweep.advice.pareto.rate;
-        (self.sweep.statistics.iter())
-            .filter_map(|it| it.measure(rate)?.rate()?.high)
-            .fold(0.0, f64::max)
+    fn has_clearly_least_delay(&self, configuration: usize) -> bool {
+        let delay = self.sweep.advice.pareto.delay;
+        let p95 = |index: usize| Some(self.sweep.statistics[index].measure(delay)?.p95);
+        let high = p95(configuration).and_then(|it| it.high.value());
+        self.others(configuration)
+            .all(|other| match p95(other).map(|it| it.low) {
+                Some(Bound::At(low)) => high.is_some_and(|high| high < low),
+                Some(Bound::Censored) => high.is_some(),
+                Some(Bound::TooFew { .. }) | None => false,
+            })
     }
 
-    fn yearly_costs(&mut self) {
-        let sweep = self.sweep;
-        let data = &sweep.data;
-        let failures = match data.failures_per_year {
-            0.0 => String::new(),
-            failures => format!(
-                " in which {} masters really fail (--failures-per-year)",
-                number(failures)
-            ),
-        };
-        self.line(&format!("  One year{failures}. A shard is down for real and false failovers, with 95 % intervals:"));
-        let mut titles = Vec::from_iter((!data.goals.is_empty()).then_some("SLO"));
-        titles.extend(["minutes down", "false failovers", "lost writes"]);
-        self.rows(&titles, |index| {
-            let total = sweep
-                .total(index)
-                .map_or_else(|| NONE.to_owned(), total_words);
-            let judgement = sweep.advice.judgement(index).map(|it| match it {
-                Judgement::Met => "met",
-                Judgement::Inconclusive => "open",
-                Judgement::Missed => "missed",
-            });
-            let cells = std::iter::once(total).chain(cells(&sweep.advice.costs[index]));
-            judgement
-                .map(str::to_owned)
-                .into_iter()
-                .chain(cells)
-                .collect()
-        });
-        let pauses =
-            sweep.advice.costs.iter().filter_map(|it| {
-                Some(it.pause_minutes? - it.false_failover_minutes.unwrap_or(0.0))
-            });
-        let pauses = Vec::from_iter(pauses);
-        if pauses.iter().any(|it| *it > 0.0) {
-            let mean = long_time(pauses.iter().sum::<f64>() / pauses.len() as f64 * 60_000.0);
-            self.line(&format!(
-                "  Pauses without a failover add about {mean}, nearly the same with each value."
-            ));
-        }
-        if !data.has_weather && self.sweep.advice.not_tested.is_empty() {
-            self.line(
-                "  No background fault hit a master in these runs, so they cannot show false \
-                 failovers. Add [weather] before you choose a low node-timeout.",
-            );
-        }
+    fn has_clearly_least_rate(&self, configuration: usize) -> bool {
+        let rate = |index: usize| self.sweep.false_failovers(index);
+        let mut pairs = self
+            .others(configuration)
+            .map(|it| rate(configuration).zip(rate(it)));
+        pairs.all(|both| both.is_some_and(|(own, other)| own.is_below(other)))
     }
-}
 
-fn cells(costs: &YearlyCosts) -> [String; 2] {
-    let false_failovers = costs
-        .false_failovers
-        .map(|it| expected(it, costs.false_failovers_at_most));
-    let lost = Value {
-        value: costs.lost_writes,
-        at_least: costs.lost_writes_is_at_least,
-    };
-    [
-        false_failovers.unwrap_or_else(|| NONE.to_owned()),
-        lost.marked(">= ", expected(lost.value, costs.lost_writes_at_most)),
-    ]
-}
-
-/// An expected number, or its upper bound if nothing was observed. Only what is impossible is 0.
-pub(super) fn expected(estimate: f64, at_most: Option<f64>) -> String {
-    match (estimate > 0.0, at_most) {
-        (false, Some(high)) if high > 0.0 => format!("< {}", number(high)),
-        _ => number(estimate),
+    fn others(&self, configuration: usize) -> impl Iterator<Item = usize> {
+        (0..self.sweep.statistics.len()).filter(move |it| *it != configuration)
     }
 }
 
