@@ -109,9 +109,14 @@ impl Page<'_> {
             return format!("Take {}: {}.", self.words(chosen), self.why(chosen));
         }
         if let Some(preferred) = advice.preferred {
+            let mut goals = data.goals.iter().zip(&advice.judged[preferred]);
+            let missed =
+                goals.find(|(goal, it)| it.estimate.is_some() && !goal.allows_estimate(it));
+            let doubt = missed.map(|(goal, _)| format!(" Its estimate misses {}.", goal.text));
             return format!(
-                "Undecided: no value is shown to meet every objective. The best candidate is {}.",
-                self.words(preferred)
+                "Undecided: no value is shown to meet every objective. The best candidate is {}.{}",
+                self.words(preferred),
+                doubt.unwrap_or_default()
             );
         }
         if advice.record.is_none() || advice.best() == Some(Judgement::Missed) {

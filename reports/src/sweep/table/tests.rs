@@ -193,8 +193,10 @@ fn the_best_candidate_is_one_whose_estimates_are_within_the_limits() {
     assert_says(
         open,
         &["The best candidate is cluster-node-timeout 2000."],
-        &[],
+        &["estimate misses"],
     );
+    let doubtful = data(&[with(14, FAST), with(15, SLOW)], &[FALSE(12.0 / 365.0)]);
+    assert_says(doubtful, &["Its estimate misses false-failovers <"], &[]);
 }
 
 #[test]
