@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Shard;
 use redrill::reports::charts::ReferencePoint;
 use redrill::reports::summary::{DrillOutcome, command_line};
-use redrill::reports::sweep::{NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
+use redrill::reports::sweep::{Between, NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, wrapped};
 use redrill::sweep::{Finished, Journal, Options, Sweep, SweepError};
 
@@ -170,6 +170,8 @@ fn default_folder(sweep: &Sweep) -> PathBuf {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Missing {
     Interrupted,
+    /// The planned ones are complete, but not those of an added node-timeout.
+    InterruptedBetween,
     /// The others come from another simulation.
     OtherSimulation,
 }
@@ -208,7 +210,7 @@ fn run(
     if let Some(sweep) = in_rounds
         && let Some(swept) = run_in_rounds(sweep, &journal, &mut finished, stop)?
     {
-        return Ok((swept, None));
+        return run_between(sweep, swept, &journal, &finished, stop);
     }
     if done < total && !Sweep::can_continue(&finished) {
         let none = AtomicBool::new(true);
@@ -239,8 +241,37 @@ fn run(
         ));
     }
     let swept = swept?;
-    let is_complete = swept.data.seeds.len() as u64 == sweep.seed_count();
-    Ok((swept, (!is_complete).then_some(Missing::Interrupted)))
+    match swept.data.seeds.len() as u64 == sweep.seed_count() {
+        true => run_between(sweep, swept, &journal, &finished, stop),
+        false => Ok((swept, Some(Missing::Interrupted))),
+    }
+}
+
+fn run_between(
+    sweep: &Sweep,
+    swept: SweepResult,
+    journal: &Journal,
+    finished: &Finished,
+    stop: &AtomicBool,
+) -> Result<(SweepResult, Option<Missing>), SweepError> {
+    if swept.between().is_none() {
+        return Ok((swept, None));
+    }
+    let style = ProgressStyle::with_template("{spinner} {pos} more runs, {per_sec}");
+    let progress =
+        progress(0, 0).with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
+    let adding = |it: Between| {
+        let (low, middle, high) = (it.low_ms, it.middle_ms, it.high_ms);
+        let text =
+            format!("the answer may lie between {low} and {high}, so the sweep adds {middle}");
+        progress.suspend(|| output::message(&text));
+    };
+    let finer = sweep.run_between(swept.clone(), finished, stop, adding, |number, run| {
+        progress.inc(1);
+        journal.append(number, run)
+    });
+    progress.finish_and_clear();
+    Ok(finer?.map_or((swept, Some(Missing::InterruptedBetween)), |it| (it, None)))
 }
 
 /// `None` if it was interrupted.
@@ -359,6 +390,10 @@ fn report_incomplete(
         Missing::Interrupted => format!(
             "interrupted: every configuration has finished {done} of {all} seeds. All finished \
              runs are in {shown}. To continue, run the same command again"
+        ),
+        Missing::InterruptedBetween => format!(
+            "interrupted: these results lack the added values. All finished runs are in {shown}. To \
+             continue, run the same command again"
         ),
         Missing::OtherSimulation => format!(
             "every configuration has finished {done} of {all} seeds. The simulation of redrill has \

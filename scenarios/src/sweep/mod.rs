@@ -19,6 +19,7 @@
 //! # }
 //! ```
 
+mod between;
 mod identity;
 mod journal;
 mod plan;

@@ -10,9 +10,8 @@ use redrill_sim::scenario::{Scenario, passwords};
 
 use super::journal::Finished;
 use super::weather_runs::Risks;
-use crate::RealServers;
-use crate::Shard;
 use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill, grid};
+use crate::{LibraryDrill, RealServers, Shard};
 
 /// Default seeds of each configuration.
 const DEFAULT_SEEDS: Range<u64> = 0..100;
@@ -55,9 +54,11 @@ pub struct Options {
 #[derive(Clone, Debug)]
 pub struct Sweep {
     pub(super) text: String,
-    pub(super) shown: String,
+    pub(super) file: DrillFile,
     pub(super) fixed: Vec<String>,
     pub(super) axes: Vec<Axis>,
+    /// Whether redrill has chosen the node-timeouts, so that it may add some.
+    pub(super) has_own_grid: bool,
     pub(super) goals: Vec<Goal>,
     pub(super) seeds: Range<u64>,
     /// The seeds that rounds plan with; `None` if the options decide which ones run.
@@ -144,9 +145,13 @@ impl Sweep {
         let load = |set: &[String]| servers.parse(&file, set);
         let base = load(&arguments.fixed)?;
         let is_varied = |axis: &Axis| axis.values.len() > 1;
+        let mut has_own_grid = LibraryDrill::named(&file.shown)
+            .is_some_and(|it| it.text == file.text)
+            && arguments.axes.iter().all(|it| it.path != NODE_TIMEOUT);
         if options.records.is_some()
             && !base.sweep.axes.iter().chain(&arguments.axes).any(is_varied)
         {
+            has_own_grid = true;
             arguments
                 .axes
                 .extend(Arguments::read(&[TIMEOUTS.to_owned()], None, &[])?.axes);
@@ -171,6 +176,7 @@ impl Sweep {
         Ok(Self {
             fixed: arguments.fixed,
             axes,
+            has_own_grid,
             goals,
             seeds: seeds.unwrap_or(DEFAULT_SEEDS),
             planned_seeds,
@@ -182,8 +188,8 @@ impl Sweep {
             base: base.scenario,
             configurations,
             warnings: base.warnings,
-            text: file.text + base.cluster_text.as_deref().unwrap_or_default(),
-            shown: file.shown,
+            text: file.text.clone() + base.cluster_text.as_deref().unwrap_or_default(),
+            file,
         })
     }
 
@@ -328,22 +334,24 @@ fn add_own_timeout(axes: &mut [Axis], cluster: &Scenario, arguments: &Arguments)
     let own = cluster.config.cluster_node_timeout_ms;
     let axis = axes.iter_mut().find(|it| is_timeout(it));
     if let Some(axis) = axis.filter(|_| !arguments.axes.iter().any(is_timeout)) {
+        axis.insert(own.unsigned_abs());
+    }
+}
+
+impl Axis {
+    /// Adds a number in its order, unless the axis has it.
+    pub(super) fn insert(&mut self, number: u64) {
         let position = |value: &String| grid::position(value);
-        if !axis
-            .values
-            .iter()
-            .any(|it| position(it) == Some(own as f64))
-        {
-            let index = axis
-                .values
-                .partition_point(|it| position(it) < Some(own as f64));
-            axis.values.insert(index, own.to_string());
+        let wanted = Some(number as f64);
+        if !self.values.iter().any(|it| position(it) == wanted) {
+            let index = self.values.partition_point(|it| position(it) < wanted);
+            self.values.insert(index, number.to_string());
         }
     }
 }
 
 /// Parses the drill for every combination of values. Reports each error once.
-fn configurations(
+pub(super) fn configurations(
     axes: &[Axis],
     fixed: &[String],
     load: impl Fn(&[String]) -> Result<ParsedDrill, InvalidDrill>,

@@ -32,13 +32,18 @@ impl Sweep {
     /// it has few seeds anyway.
     #[must_use]
     pub fn for_rounds(&self) -> Option<Self> {
-        let Range { start, end } = self.planned_seeds.clone()?;
-        let is_worth_it = !self.goals.is_empty() && end - start > FIRST_SEEDS;
-        let seeds = start..start.saturating_add((end - start).saturating_mul(OVERTIME));
+        let planned = self.planned_seeds.as_ref()?;
+        let is_worth_it = !self.goals.is_empty() && planned.end - planned.start > FIRST_SEEDS;
         is_worth_it.then(|| Self {
-            seeds,
+            seeds: overtime(planned),
             ..self.clone()
         })
+    }
+
+    pub(super) fn is_for_rounds(&self) -> bool {
+        self.planned_seeds
+            .as_ref()
+            .is_some_and(|it| self.seeds.end == overtime(it).end)
     }
 
     /// Like [`Self::run_until`], but a configuration runs only the first seeds, as many as the advice needs. `round` gets the
@@ -96,6 +101,11 @@ impl Sweep {
             }
         }
     }
+}
+
+/// The planned seeds, and those that an open configuration can get beyond them.
+fn overtime(&Range { start, end }: &Range<u64>) -> Range<u64> {
+    start..start.saturating_add((end - start).saturating_mul(OVERTIME))
 }
 
 /// The configurations that get more seeds.

@@ -195,7 +195,7 @@ impl Sweep {
     fn invocation(&self, planned: &PlannedConfiguration) -> Invocation {
         let is_default = self.world == redrill_sim::WorldKind::Event || !self.servers.is_empty();
         Invocation {
-            drill: self.shown.clone(),
+            drill: self.file.shown.clone(),
             world: (!is_default).then(|| self.world.name().to_owned()),
             set: planned.set.clone(),
             further: self.servers.arguments().to_vec(),

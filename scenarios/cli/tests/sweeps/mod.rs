@@ -633,3 +633,30 @@ fn measured_points_are_drawn_and_an_invalid_file_is_reported_first() {
     let chart = std::fs::read_to_string(folder.path().join("out/charts/trade-off.svg")).unwrap();
     assert!(chart.contains("redis 7.0.15 measured, a master killed: write gap median"));
 }
+
+#[test]
+fn values_are_added_between_those_of_the_library_but_not_between_those_of_the_user() {
+    let folder = tempfile::tempdir().unwrap();
+    let sweep = |out: &str, more: &[&str]| {
+        let slo = "detection-time max < 2100ms, bus-bandwidth max < 27000";
+        let arguments = [
+            "sweep", "tune-lan", "--seeds", "1", "--slo", slo, "--out", out,
+        ];
+        let done = redrill(folder.path(), &[&arguments, more].concat());
+        let runs = std::fs::read_to_string(folder.path().join(out).join("runs.ndjson"));
+        (done, runs.unwrap())
+    };
+    let (done, runs) = sweep("own", &[]);
+    assert!(
+        done.err
+            .contains("between 1300 and 2100, so the sweep adds 1700"),
+        "{}",
+        done.err
+    );
+    assert!(done.out.contains(" 1700 "), "{}", done.out);
+    let (again, same_runs) = sweep("own", &[]);
+    assert_eq!((again.out, same_runs), (done.out, runs));
+    let (given, runs) = sweep("given", &["--set", "config.cluster-node-timeout=1300,2100"]);
+    assert_eq!(runs.lines().count(), 1 + 2);
+    assert!(given.out.contains("=1300,1700,2100"), "{}", given.out);
+}

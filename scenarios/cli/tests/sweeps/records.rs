@@ -126,7 +126,7 @@ fn assert_advice(swept: &SweepResult, timeout: Option<&str>, sentences: &[&str])
     for sentence in sentences {
         assert!(said.contains(sentence), "{sentence}\n{text}");
     }
-    assert!(!said.contains("the best value"), "{text}");
+    assert!(!said.contains("The lowest"), "{text}");
     assert!(!said.contains("more seeds would probably"), "{text}");
 }
 
