@@ -88,6 +88,12 @@ impl WeatherRun {
     #[must_use]
     pub fn with(self, run: &Measures, findings: &Findings) -> Self {
         let mut harm = Harm::of(run);
+        match self.kind {
+            WeatherRunKind::Crash => harm.failure_ms += further_gaps_ms(run),
+            WeatherRunKind::Long | WeatherRunKind::Partial | WeatherRunKind::Short => {
+                harm.pause_ms += further_gaps_ms(run)
+            }
+        }
         if self.kind == WeatherRunKind::Short {
             (harm.failovers, harm.false_failovers, harm.mistakes) = (0, 0, 0);
             (harm.lost_acked_writes, harm.false_failover_ms) = (0, 0.0);
@@ -180,9 +186,22 @@ impl Harm {
 
 /// The write gaps of masters that really failed, ms.
 fn real_gaps(run: &Measures) -> impl Iterator<Item = f64> {
-    let failovers = run.real_failovers().map(|it| it.write_gap_ms);
-    let outages = run.unresolved_outages().map(|it| it.write_gap_ms);
-    failovers.chain(outages).flatten()
+    let failovers = run.real_failovers().filter(|it| !it.is_false);
+    let outages = run.unresolved_outages().filter(|it| it.weather.is_some());
+    let gaps = failovers.map(|it| it.write_gap_ms);
+    gaps.chain(outages.map(|it| it.write_gap_ms)).flatten()
+}
+
+/// The write gaps of outages that only follow from the fault, for example because a master lacks replicas. One gap can span
+/// several outages, and counts once.
+fn further_gaps_ms(run: &Measures) -> f64 {
+    let of_failovers = run.failovers.iter().filter_map(|it| it.write_gap_ms);
+    let counted = Vec::from_iter(of_failovers.chain(survived_gaps(run)).chain(real_gaps(run)));
+    let further = run.unresolved_outages().filter(|it| it.weather.is_none());
+    further
+        .filter_map(|it| it.write_gap_ms)
+        .filter(|it| !counted.contains(it))
+        .sum()
 }
 
 /// What a seed says about the harm by the weather per year. The mean over the seeds is the rate. Older
@@ -343,7 +362,10 @@ fn gamma_interval(sum: f64, variance: f64, jump: f64) -> (f64, f64) {
 
 #[cfg(test)]
 mod tests {
+    use redrill_sim::weather::WeatherKind;
+
     use super::*;
+    use crate::measures::ShardOutage;
     use crate::statistics::poisson_rate;
 
     #[test]
@@ -361,6 +383,28 @@ mod tests {
             );
             assert!((found.high.expect("a bound") / exact.high - 1.0).abs() < 1e-9);
         }
+    }
+
+    #[test]
+    fn an_outage_that_follows_from_a_pause_is_no_real_failure_and_counts_once() {
+        let outage = |weather, gap_ms| ShardOutage {
+            weather,
+            write_gap_ms: Some(gap_ms),
+            ..ShardOutage::default()
+        };
+        let run = Measures {
+            outages: vec![
+                outage(Some(WeatherKind::VmSteal), 5000.0),
+                outage(None, 5000.0),
+                outage(None, 2000.0),
+            ],
+            ..Measures::default()
+        };
+        let found = WeatherRun::new(WeatherRunKind::Long, 1.0).with(&run, &Findings::default());
+        assert_eq!(
+            found.harm.map(|it| (it.failure_ms, it.pause_ms)),
+            Some((0.0, 7000.0))
+        );
     }
 
     #[test]
