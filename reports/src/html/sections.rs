@@ -434,6 +434,9 @@ pub(super) fn losses(model: &Model, run: &RunReport<'_>) -> Markup {
                 @if ledger.unchecked > 0 {
                     " " (grouped(ledger.unchecked as u64)) " acknowledged writes could not be checked."
                 }
+                @if ledger.evicted > 0 {
+                    " Keys evicted because of maxmemory, which is no loss: " (grouped(ledger.evicted as u64)) "."
+                }
                 @if ledger.unread > 0 {
                     " " (ledger.unread) " keys could not be read."
                 }

@@ -127,6 +127,11 @@ fn of_clients(measure: Measure, trace: &Trace, findings: &Findings) -> Option<St
             "not checked, because a client used TLS, a write command that redrill does not know, or very large keys"
                 .to_owned(),
         ),
+        Measure::LostAckedWrites if ledger.evicted_or_lost > 0 => Some(format!(
+            "servers evicted keys, so {} of {} acknowledged writes could not be checked",
+            grouped(ledger.unchecked as u64),
+            grouped(ledger.acknowledged as u64)
+        )),
         Measure::LostAckedWrites if ledger.unchecked > 0 => Some(format!(
             "{} of {} acknowledged writes could not be checked",
             grouped(ledger.unchecked as u64),

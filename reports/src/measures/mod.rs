@@ -116,6 +116,9 @@ pub struct Measures {
     /// `preload` step can show that.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost_shards: Vec<String>,
+    /// Number of keys that are gone because of `maxmemory`, if there are any. Their writes do not count as lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub evicted_keys: Option<u64>,
     pub operations: Operations,
     /// Bytes per second that a node sent on the cluster bus under load, averaged over the nodes.
     /// `None` if the world does not count them.
@@ -269,6 +272,7 @@ impl Measures {
             coverage_gap_ms: ms(findings.coverage.coverage_gap_us()),
             dual_master_ms: ms(findings.coverage.dual_master_us()),
             lost_acked_writes: findings.ledger.lost.len() as u64,
+            evicted_keys: Some(findings.ledger.evicted as u64).filter(|it| *it > 0),
             lost_by_cause: by_cause
                 .into_iter()
                 .map(|(cause, number)| (cause.code().to_owned(), number as u64))

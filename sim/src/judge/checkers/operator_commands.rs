@@ -13,6 +13,8 @@ pub struct OperatorCommands {
     pub data_us: Option<u64>,
     /// The configuration was changed (`CONFIG SET`, or a step with `edit-config`).
     pub config_us: Option<u64>,
+    /// The same for `maxmemory` and `maxmemory-policy`.
+    pub maxmemory_us: Option<u64>,
     /// A node was given another master, or had to forget one (`CLUSTER REPLICATE`, `FORGET`).
     pub roles_us: Option<u64>,
     /// A command that can pause writes: `CLIENT PAUSE`, `SHUTDOWN` or an atomic slot migration.
@@ -77,7 +79,12 @@ impl OperatorCommands {
             ("CLIENT", "PAUSE") | ("SHUTDOWN", _) | ("CLUSTER", "MIGRATION" | "MIGRATESLOTS") => {
                 &mut self.pause_us
             }
-            ("CONFIG", "SET") | ("EDIT", "REDIS.CONF:") => &mut self.config_us,
+            ("CONFIG", "SET") | ("EDIT", "REDIS.CONF:") => {
+                if words.any(|it| it == "MAXMEMORY" || it == "MAXMEMORY-POLICY") {
+                    self.maxmemory_us = Some(at_us);
+                }
+                &mut self.config_us
+            }
             (name, _) if WRITES.contains(&name) => &mut self.data_us,
             _ => return,
         };

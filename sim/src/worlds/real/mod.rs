@@ -125,11 +125,7 @@ struct RealWorld<'a> {
 /// What the log of this world can show.
 fn evidence(scenario: &Scenario, history: &History) -> Vec<Evidence> {
     // We recognize the data of a node by their latest write, which must still exist.
-    let mut configs = (0..scenario.cluster.nodes.len()).map(|node| scenario.config_of(node));
-    let evicts = configs.any(|it| {
-        it.maxmemory_bytes > 0 && it.get("maxmemory-policy").as_deref() != Some("noeviction")
-    });
-    let keys_vanish = evicts || scenario.workload.ttl_ms.is_some();
+    let keys_vanish = history.has_evicted || scenario.workload.ttl_ms.is_some();
     let is_missing = |kind: &Evidence| match kind {
         Evidence::Reasons => true,
         Evidence::DataVersions => keys_vanish,

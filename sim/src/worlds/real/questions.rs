@@ -140,6 +140,15 @@ impl Questions<'_, '_> {
         }
     }
 
+    pub(super) fn has_evicted(&mut self) -> bool {
+        let replies = self.ask(&[["INFO", "stats"]]).unwrap_or_default();
+        let text = replies.first().map(show).unwrap_or_default();
+        let mut counts = text
+            .lines()
+            .filter_map(|it| it.strip_prefix("evicted_keys:"));
+        counts.any(|it| it.trim() != "0")
+    }
+
     pub(super) fn describe_keys(&mut self, keys: &[&Word]) -> Option<Vec<KeyDescription>> {
         if keys.is_empty() {
             return Some(Vec::new());

@@ -10,6 +10,7 @@ use super::turning_points::{Crash, TurningPoints};
 use super::{LossCause, OldVersions};
 use crate::judge::checkers::ClusterModel;
 use crate::judge::checkers::keyspaces::{Data, Execution, Keyspace, Keyspaces};
+use crate::log::evidence::Evidence;
 
 pub(super) struct Causes<'b, 't> {
     pub(super) cluster: &'b ClusterModel<'t>,
@@ -22,6 +23,8 @@ pub(super) struct Explanation {
     pub(super) why: String,
     /// Indexes of records.
     pub(super) evidence: Vec<usize>,
+    /// Whether the write reached the final data, and nothing in the log has removed its key.
+    pub(super) has_vanished: bool,
 }
 
 impl Explanation {
@@ -30,6 +33,14 @@ impl Explanation {
             cause,
             why,
             evidence: evidence.to_vec(),
+            has_vanished: false,
+        }
+    }
+
+    pub(super) fn vanished(why: String, evidence: &[usize]) -> Self {
+        Self {
+            has_vanished: true,
+            ..Self::new(LossCause::Unexplained, why, evidence)
         }
     }
 }
@@ -60,6 +71,11 @@ impl Causes<'_, '_> {
             && OldVersions::are_needed(self.cluster.header())
         {
             return open("event logs of 0.1 and 0.2 do not say which data the nodes had");
+        }
+        if explanation.cause == LossCause::Unexplained
+            && !self.cluster.header().has(Evidence::DataVersions)
+        {
+            return open("the log does not say which data the nodes had");
         }
         explanation
     }

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::slice;
 
 use super::causes::{Causes, Explanation};
+use super::evictions::Evictions;
 use super::key_index::KeyIndex;
 use super::{LossCause, LostWrite, TurningPoints};
 use crate::judge::checkers::keyspaces::{Data, Execution, KeyspaceNumber, Keyspaces};
@@ -132,6 +133,7 @@ impl LedgerBuilder {
             cluster,
             keyspaces,
             ledger: &self,
+            evictions: Evictions::of(cluster),
             causes: Causes {
                 cluster,
                 keyspaces,
@@ -166,7 +168,9 @@ impl LedgerBuilder {
                 .and_then(|(_, mut indexes)| self.audits.get(indexes.next_back()?));
             match audit.map(|(_, audit)| audit) {
                 Some(audit) if audit.node.is_some() => {
-                    search.find_in_key(&writes, audit, &mut lost, findings);
+                    if let Some(audit) = search.before_eviction(&writes, *audit, findings) {
+                        search.find_in_key(&writes, &audit, &mut lost, findings);
+                    }
                     continue;
                 }
                 Some(audit) => unread.push(audit.index),
@@ -202,10 +206,37 @@ struct Search<'b, 't> {
     cluster: &'b ClusterModel<'t>,
     keyspaces: &'b Keyspaces,
     ledger: &'b LedgerBuilder,
+    evictions: Evictions,
     causes: Causes<'b, 't>,
 }
 
 impl Search<'_, '_> {
+    /// What the audit would have found if no key had been evicted; `None` if the log cannot show that.
+    fn before_eviction(
+        &self,
+        writes: &[Write],
+        audit: Audit,
+        findings: &mut Findings,
+    ) -> Option<Audit> {
+        if audit.found.is_some() || self.evictions == Evictions::Impossible {
+            return Some(audit);
+        }
+        if self.evictions == Evictions::Indistinguishable {
+            let acknowledged = writes.iter().filter(|it| it.acknowledged).count();
+            findings.ledger.unchecked += acknowledged;
+            findings.ledger.evicted_or_lost += acknowledged;
+            return None;
+        }
+        let data = audit.node.and_then(|node| self.final_data(node));
+        let evicted = writes.iter().rfind(|write| {
+            let executions = self.ledger.executions_of(write.write);
+            self.explain(write, executions, data).has_vanished
+        });
+        findings.ledger.evicted += usize::from(evicted.is_some());
+        let found = evicted.map(|it| it.write);
+        Some(Audit { found, ..audit })
+    }
+
     /// Adds the lost writes of one key to `lost`.
     fn find_in_key(
         &self,

@@ -4,6 +4,7 @@
 //! did the cluster continue with those?
 
 mod causes;
+mod evictions;
 mod key_index;
 mod lost_writes;
 mod moved_keys;
@@ -36,6 +37,12 @@ pub struct LossLedger {
     /// lost than `lost` has.
     #[serde(default)]
     pub unchecked: usize,
+    /// Number of keys that are gone because of `maxmemory`. Their writes are not lost.
+    #[serde(default)]
+    pub evicted: usize,
+    /// The part of `unchecked` whose keys are gone, although the log does not show whether they were evicted or lost.
+    #[serde(default)]
+    pub evicted_or_lost: usize,
 }
 
 /// An acknowledged write that the audit did not find.

@@ -46,7 +46,7 @@ impl Causes<'_, '_> {
             return self.of_importer(slot, last);
         }
         let why = "the node that the audit read had executed it".to_owned();
-        Explanation::new(LossCause::Unexplained, why, &[])
+        Explanation::vanished(why, &[])
     }
 
     /// The copy of a key was deleted because its atomic migration failed. So only the executions before count.
@@ -157,7 +157,7 @@ impl Causes<'_, '_> {
             Explanation::new(LossCause::Open, why, &[moved.index])
         } else {
             let why = format!("the slot moved to {owner} without this key");
-            Explanation::new(LossCause::Unexplained, why, &[moved.index])
+            Explanation::vanished(why, &[moved.index])
         })
     }
 }

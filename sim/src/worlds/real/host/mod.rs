@@ -225,6 +225,7 @@ impl Host {
     /// The log has the writes of a master, but not how far a replica has come.
     pub(super) fn record_last_data(&mut self, run: &mut Shared<'_>) -> Result<(), String> {
         self.ask(run, |questions, observer, history| {
+            observer.look_for_evictions(history, questions);
             if observer.is_replica() {
                 observer.record_version(KeyspaceChange::Ended, history, questions);
             }

@@ -81,6 +81,7 @@ impl Observer {
             history.begin_line(self.node, 0);
         }
         self.record_imports(history, questions);
+        self.look_for_evictions(history, questions);
         let has_lost_slots = before.is_some_and(|it| it.slots.len() > myself.slots.len());
         if has_lost_slots && is_master(myself) && keys < self.keys && self.commands.is_empty() {
             self.facts.push(Fact::DirtySlotsDeleted {
@@ -92,6 +93,17 @@ impl Observer {
             self.copies = 0;
         }
         (self.in_sync, self.keys) = (info.in_sync && before.is_some(), keys);
+    }
+
+    /// A server can evict keys only if it has `maxmemory`, and then it is unpredictable.
+    pub(in crate::worlds::real) fn look_for_evictions(
+        &self,
+        history: &mut History,
+        questions: &mut Questions<'_, '_>,
+    ) {
+        if self.is_unpredictable && !history.has_evicted {
+            history.has_evicted = questions.has_evicted();
+        }
     }
 
     /// The keys that have come with the atomic slot migrations of this answer.

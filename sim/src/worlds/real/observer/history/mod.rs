@@ -29,6 +29,8 @@ pub(in crate::worlds::real) struct History {
     lines: Lines,
     /// Whether a user's client has written something that is not in here.
     pub(in crate::worlds::real) misses_writes: bool,
+    /// Whether a server has evicted a key.
+    pub(in crate::worlds::real) has_evicted: bool,
 }
 
 struct Execution {
@@ -55,6 +57,7 @@ impl History {
             writes: FxHashMap::default(),
             lines: Lines::new(numbers.len()),
             misses_writes: false,
+            has_evicted: false,
             shards: (0..numbers.len() as NodeNumber).collect(),
             numbers,
         }
