@@ -13,6 +13,7 @@ mod arbitrary_input;
 mod calibration;
 mod conformance;
 mod connections;
+mod false_alarms;
 mod first_lines;
 mod incidents;
 mod language;

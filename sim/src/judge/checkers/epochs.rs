@@ -1,5 +1,5 @@
-//! V4: epochs never decrease on a node, and after convergence no two masters have the same config
-//! epoch.
+//! V4: epochs never decrease on a node, and after convergence no two masters of a cluster have the
+//! same config epoch.
 //!
 //! Redis does not sync an epoch that a node learned from others, so a crash may undo it. Two things
 //! must survive:
@@ -240,13 +240,13 @@ impl Epochs {
             .collect();
         owners.sort_unstable();
         let bound_us = cluster.node_timeout_us() + COLLISION_SLACK_US;
-        for pair in owners.windows(2) {
-            let &[(epoch, one), (other_epoch, other)] = pair else {
+        for (index, &(epoch, one)) in owners.iter().enumerate() {
+            // Masters of separate clusters never see each other's epochs.
+            let mut same = owners[index + 1..].iter().take_while(|it| it.0 == epoch);
+            let Some(&(_, other)) = same.find(|it| cluster.membership.are_together(one, it.1))
+            else {
                 continue;
             };
-            if epoch != other_epoch {
-                continue;
-            }
             let since_us = [one, other]
                 .into_iter()
                 .flat_map(|node| {
