@@ -5,6 +5,7 @@
 mod errors;
 mod findings;
 mod hunts;
+mod observer;
 mod programs;
 mod runs;
 mod safety;

@@ -19,7 +19,8 @@ use std::collections::BTreeMap;
 use redrill_node::{Fact, FailCleared, FailureReport, Quirk};
 
 use super::duties::SAVE_US;
-use super::{Check, Checker, ClusterModel, Findings};
+use super::{Check, Checker, ClusterModel, Findings, Violation};
+use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, NodeNumber, Record};
 
 #[derive(Default)]
@@ -106,6 +107,10 @@ impl Checker for FailureMarks {
                 at_us: record.at_us,
             };
             self.check(cluster, &mark, reports, *counted_self, findings);
+        } else if let Fact::ElectionWon { .. } = fact {
+            if !cluster.header().has(Evidence::Reasons) {
+                doubt_marks_of(cluster, *listener, record.at_us, findings);
+            }
         } else if let Fact::PossiblyFailing {
             node: suspect,
             silent_ms,
@@ -172,6 +177,28 @@ impl Checker for FailureMarks {
                 findings.violation(Check::FailMessage, record.at_us, &nodes, &[index], words);
             }
         }
+    }
+}
+
+/// Seen from outside, a promotion and a FAIL mark of the same moment can be in the wrong order. A master counts itself, so
+/// the mark may have had its quorum.
+fn doubt_marks_of(
+    cluster: &ClusterModel<'_>,
+    winner: NodeNumber,
+    at_us: u64,
+    findings: &mut Findings,
+) {
+    let is_doubtful = |it: &mut Violation| {
+        it.check == Some(Check::FailQuorum)
+            && it.at_us == at_us
+            && it.nodes.first() == Some(&winner)
+    };
+    for violation in Vec::from_iter(findings.violations.extract_if(.., is_doubtful)) {
+        let words = format!(
+            "{} marked a node FAIL in the moment of its promotion, and the log does not show which came first",
+            cluster.name(winner)
+        );
+        findings.undecided(Check::FailQuorum, at_us, &violation.evidence, words);
     }
 }
 

@@ -1,6 +1,6 @@
 //! What a node has done between two answers, in an order in which it can have done it.
 
-use redrill_node::{EpochChange, Fact, NodeId, RoleChange, SavedNode, SlotChange, SlotSet};
+use redrill_node::{Body, EpochChange, Fact, NodeId, RoleChange, SavedNode, SlotChange, SlotSet};
 
 use super::Observer;
 use super::table::{Table, is_master};
@@ -28,8 +28,11 @@ impl Observer {
         for added in new.peers().filter(|it| !old.nodes.contains_key(&it.id)) {
             self.failures.adopt(added);
         }
+        let comes_later =
+            |node| (self.sent_as_master.iter()).any(|it| it.0.body == Body::Fail(node));
+        let times = (self.now_us, self.timeout_us);
         self.failures
-            .compare(new, (self.now_us, self.timeout_us), &mut self.facts);
+            .compare(new, comes_later, times, &mut self.facts);
         let replaced = before
             .replica_of
             .filter(|_| is_master(myself) && !myself.slots.is_empty());

@@ -1,7 +1,6 @@
 //! Elections, from the packets of candidates and voters.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 
 use redrill_node::{
     Body, CommandLine, Fact, FailoverKind, Header, Message, MessageFlags, NodeFlags, NodeId, Packet,
@@ -72,16 +71,10 @@ impl Elections {
         }
     }
 
-    pub(super) fn voted(&self, header: &Header, to: SocketAddr, table: &Table) -> Option<Fact> {
-        let mut candidates = self.candidates.iter();
-        let (to, master) = candidates.find(|(id, _)| {
-            table.nodes.get(id).is_some_and(|it| {
-                (it.address.ip, it.address.bus_port) == (Some(to.ip()), to.port())
-            })
-        })?;
+    pub(super) fn voted(&self, header: &Header, to: NodeId) -> Option<Fact> {
         Some(Fact::VoteGranted {
-            to: *to,
-            master: Box::new(*master),
+            to,
+            master: Box::new(*self.candidates.get(&to)?),
             epoch: header.current_epoch,
         })
     }

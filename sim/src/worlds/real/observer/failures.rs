@@ -87,8 +87,15 @@ impl Failures {
             .retain(|(node, by), _| *node != removed && *by != removed);
     }
 
-    pub(super) fn compare(&mut self, table: &Table, times: (u64, u64), facts: &mut Vec<Fact>) {
-        for peer in table.nodes.values() {
+    /// Records the marks that have changed, except for the peers whose mark `comes_later`.
+    pub(super) fn compare(
+        &mut self,
+        table: &Table,
+        comes_later: impl Fn(NodeId) -> bool,
+        times: (u64, u64),
+        facts: &mut Vec<Fact>,
+    ) {
+        for peer in table.nodes.values().filter(|it| !comes_later(it.id)) {
             let (node, mark) = (peer.id, mark_of(peer));
             match (self.marks.get(&node).copied(), mark, self.told.get(&node)) {
                 (before, _, _) if before == mark => continue,

@@ -19,6 +19,7 @@ mod table;
 mod traffic;
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 use redrill_node::{
     Body, CommandLine, Config, Fact, Header, Message, NodeId, Reply, SavedNode, SavedState,
@@ -88,6 +89,8 @@ pub(super) struct Observer {
     known: Known,
     /// The header of each peer's last packet, and when the node read it, µs.
     last_packets: BTreeMap<NodeId, (Header, u64)>,
+    /// The node behind each bus address. Its table cannot say that: `CLUSTER NODES` may show addresses for clients.
+    senders: BTreeMap<SocketAddr, NodeId>,
     /// The highest config epoch that each peer has sent as a master. Its last packet can be an older one.
     claimed_epochs: BTreeMap<NodeId, u64>,
 
@@ -99,6 +102,8 @@ pub(super) struct Observer {
     /// The answers to `WAIT`, each with the write that it was about.
     waits: Vec<(u64, u16)>,
     requests_for_votes: Vec<Message>,
+    /// FAIL messages that it has sent after a promotion. They are recorded after it, because a master counts itself.
+    sent_as_master: Vec<(Message, SocketAddr)>,
     /// The owners that UPDATE packets were about.
     updates: Vec<NodeId>,
     pub(super) rewrites: super::rewrite::Rewrites,
@@ -191,7 +196,17 @@ impl Observer {
         };
         for heard in traffic.heard.drain(..) {
             match heard {
-                Heard::Read(message, at_us) => self.read(message, at_us, &table),
+                Heard::Read(message, from, at_us) => {
+                    let Header {
+                        sender, bus_port, ..
+                    } = message.header;
+                    self.senders.insert(SocketAddr::new(from, bus_port), sender);
+                    self.read(message, at_us, &table);
+                }
+                Heard::Sent(message, to) if is_fail_of_new_master(&message, &table) => {
+                    self.must_ask = true;
+                    self.sent_as_master.push((message, to));
+                }
                 Heard::Sent(message, to) => self.sent(message, to, &table),
                 Heard::Undecodable(error) => self.facts.push(Fact::BadPacket {
                     error: error.into(),
@@ -229,9 +244,10 @@ impl Observer {
             .insert(message.header.sender, (message.header, at_us));
     }
 
-    fn sent(&mut self, message: Message, to: std::net::SocketAddr, table: &Table) {
+    fn sent(&mut self, message: Message, to: SocketAddr, table: &Table) {
         self.must_ask = true;
-        let sent = self.packets.sent(&message, to, table);
+        let to = self.senders.get(&to).copied();
+        let sent = self.packets.sent(&message, to);
         if let Body::Fail(failed) = message.body {
             (self.failures).marks(
                 failed,
@@ -241,7 +257,7 @@ impl Observer {
             );
         } else if message.body == Body::FailoverAuthAck {
             self.facts
-                .extend(self.elections.voted(&message.header, to, table));
+                .extend(to.and_then(|to| self.elections.voted(&message.header, to)));
         } else if message.body == Body::FailoverAuthRequest {
             self.requests_for_votes.push(message);
         }
@@ -285,6 +301,17 @@ impl Observer {
             self.record_writes(history, questions);
         }
         self.record_requests_for_votes();
+        // Others may read them before the next answer.
+        if let Some(table) = self.table.take() {
+            self.record_sent_as_master(&table);
+            self.table = Some(table);
+        }
+    }
+
+    fn record_sent_as_master(&mut self, table: &Table) {
+        for (message, to) in std::mem::take(&mut self.sent_as_master) {
+            self.sent(message, to, table);
+        }
     }
 
     fn record_requests_for_votes(&mut self) {
@@ -314,6 +341,7 @@ impl Observer {
         };
         self.packets.answered(&mut self.facts);
         self.compare_tables(&old, &new, status.info.replication_offset);
+        self.record_sent_as_master(&new);
         let answered = self.answered_us.map(|_| &old);
         self.compare_data((answered, &new), &status.info, history, questions);
         self.compare_service(&new, status.info.state_ok, questions);
@@ -348,6 +376,13 @@ impl Observer {
             self.facts.push(Fact::ClusterState { ok, why });
         }
     }
+}
+
+/// Whether a node that was a replica in this table sends a FAIL message as a master.
+fn is_fail_of_new_master(message: &Message, table: &Table) -> bool {
+    matches!(message.body, Body::Fail(_))
+        && message.header.replica_of.is_none()
+        && !is_master(table.myself())
 }
 
 /// The value of a `CONFIG SET cluster-node-timeout`.

@@ -1,8 +1,6 @@
 //! The packets that go into the event log.
 
-use std::net::SocketAddr;
-
-use redrill_node::{Body, Fact, Message, Packet};
+use redrill_node::{Body, Fact, Message, NodeId, Packet};
 
 use super::failures::mark_of;
 use super::table::Table;
@@ -32,17 +30,9 @@ impl Packets {
         waits
     }
 
-    pub(super) fn sent(
-        &mut self,
-        message: &Message,
-        to: SocketAddr,
-        table: &Table,
-    ) -> Option<Fact> {
+    pub(super) fn sent(&mut self, message: &Message, to: Option<NodeId>) -> Option<Fact> {
         if let Body::Update { node: about, .. } = message.body {
-            let to = table
-                .peers()
-                .find(|it| (it.address.ip, it.address.bus_port) == (Some(to.ip()), to.port()))?;
-            return Some(Fact::UpdateSent { to: to.id, about });
+            return Some(Fact::UpdateSent { to: to?, about });
         }
         let packet = matches!(message.body, Body::Fail(_)).then(|| Packet::of(message))?;
         let is_new = self.last_fail.replace(packet.clone()).as_ref() != Some(&packet);

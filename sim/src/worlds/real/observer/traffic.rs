@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use bytes::{Buf, BytesMut};
 use memchr::memmem::find;
@@ -32,8 +32,8 @@ pub(in crate::worlds::real) struct Traffic {
 }
 
 pub(super) enum Heard {
-    /// With the time, µs.
-    Read(Message, u64),
+    /// With the host that it came from, and the time in µs.
+    Read(Message, IpAddr, u64),
     /// A packet that is not a ping, and where it goes.
     Sent(Message, SocketAddr),
     Undecodable(String),
@@ -132,10 +132,11 @@ impl Tap for Traffic {
         let is_over = match &mut link.kind {
             Kind::Bus => {
                 let packets = std::iter::from_fn(|| next_packet(&mut link.read, |_| true));
-                self.heard
-                    .extend(packets.map(|it| {
-                        it.map_or_else(Heard::Undecodable, |it| Heard::Read(it, now_us))
-                    }));
+                self.heard.extend(packets.map(|it| {
+                    it.map_or_else(Heard::Undecodable, |it| {
+                        Heard::Read(it, link.peer.ip(), now_us)
+                    })
+                }));
                 false
             }
             Kind::Client(decoder, _, open) => read_commands(
@@ -146,12 +147,16 @@ impl Tap for Traffic {
                 link.transaction.is_some(),
             ),
             Kind::Outgoing { has_asked } => {
-                let read = std::mem::take(&mut link.read);
-                let answer = read.trim_ascii_start();
-                let is_answer = *has_asked && answer.starts_with(b"+");
+                // The server reads this answer byte by byte, and its master may send empty lines first.
+                let answer = link.read.trim_ascii_start();
+                let is_whole = answer.contains(&b'\n');
+                let is_answer = *has_asked && is_whole && answer.starts_with(b"+");
                 let is_full = !answer.starts_with(b"+CONTINUE");
                 self.heard
                     .extend(is_answer.then_some(Heard::Sync { is_full }));
+                if is_whole || !*has_asked {
+                    link.read.clear();
+                }
                 is_answer
             }
         };
