@@ -75,3 +75,33 @@ fn a_directive_that_the_server_does_not_know_either_is_shown_in_its_words() {
         assert!(printed.contains(wanted), "{printed}");
     }
 }
+
+#[test]
+fn trouble_of_our_own_machine_is_named() {
+    let drill = Drill::new(KILL);
+    for (trouble, name) in [
+        ("export TMPDIR=missing", "TMPDIR"),
+        ("ulimit -n 512", "open files"),
+    ] {
+        let script = format!("{trouble}; exec \"$0\" run d.toml --server redis-server");
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", &script, env!("CARGO_BIN_EXE_redrill")]);
+        let done = shell.current_dir(drill.0.path()).output().unwrap();
+        let said = String::from_utf8_lossy(&done.stderr).replace('│', " ");
+        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(said.contains(name) && !said.contains("network"), "{said}");
+    }
+}
+
+#[test]
+fn a_server_that_reports_a_full_disk_ends_the_run_unless_the_drill_has_filled_it() {
+    let reports = Drill::new(&super::command(
+        "m1",
+        "DEBUG LOG \"No space left on device\"",
+    ));
+    assert!(reports.ends_with(4, &[]).contains("TMPDIR"));
+    let filled =
+        Drill::new("appendonly = 'yes'\n[[step]]\nat = '1s'\nfill-disk = 'm1'\nfor = '1s'\n");
+    filled.ends_with(0, &[]);
+    assert!(filled.read("o/logs/m1.log").contains("No space left"));
+}

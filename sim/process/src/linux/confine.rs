@@ -29,6 +29,11 @@ const FORBIDDEN: [c_long; 5] = [
     libc::SYS_ptrace,
 ];
 
+const NONE: libc::rlimit = libc::rlimit {
+    rlim_cur: 0,
+    rlim_max: 0,
+};
+
 /// Starts a confined process in a group of its own, so that Ctrl-C reaches only redrill. It gets its standard streams, and
 /// each first descriptor of `inherited` under the second number.
 pub(super) fn spawn(
@@ -36,6 +41,7 @@ pub(super) fn spawn(
     only_folder: Option<&Path>,
     inherited: Vec<(RawFd, RawFd)>,
 ) -> io::Result<Child> {
+    check_limit(&inherited)?;
     let rules = only_folder.map_or(Ok(None), writes_only_in)?;
     let (filter, parent) = (socket_filter(), std::process::id());
     let confine = move || {
@@ -46,6 +52,27 @@ pub(super) fn spawn(
     };
     // SAFETY: `confine` only makes system calls, with memory that exists before the fork.
     unsafe { command.process_group(0).pre_exec(confine) }.spawn()
+}
+
+/// The inherited descriptors have fixed numbers, and [`keep_only`] needs as many above them.
+fn check_limit(inherited: &[(RawFd, RawFd)]) -> io::Result<()> {
+    let above = inherited.iter().map(|(_, to)| to + 1).max().unwrap_or(0);
+    let (needed, most) = (
+        above as u64 + inherited.len() as u64,
+        open_files().map(|it| it.rlim_max),
+    );
+    match most.filter(|most| *most < needed) {
+        Some(most) => Err(io::Error::other(format!(
+            "the limit of open files is {most}, and a simulated process needs {needed}. Raise it with `ulimit -n`"
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn open_files() -> Option<libc::rlimit> {
+    let mut limit = NONE;
+    // SAFETY: the limit is valid.
+    (unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) } == 0).then_some(limit)
 }
 
 fn checked(result: impl Into<c_long>) -> io::Result<c_long> {
@@ -132,15 +159,11 @@ fn end_with(parent: u32) -> io::Result<()> {
 /// Gives the process fixed addresses, all the descriptors that it may have, and no core dumps. Some containers forbid the
 /// first; then only crash reports differ between runs.
 fn make_repeatable() {
-    let mut limit = libc::rlimit {
-        rlim_cur: 0,
-        rlim_max: 0,
-    };
-    // SAFETY: the limit is valid, and the other call uses no memory.
+    // SAFETY: the limits are valid, and the other call uses no memory.
     unsafe {
         libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong);
-        libc::setrlimit(libc::RLIMIT_CORE, &limit);
-        if libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) == 0 {
+        libc::setrlimit(libc::RLIMIT_CORE, &NONE);
+        if let Some(mut limit) = open_files() {
             limit.rlim_cur = limit.rlim_max;
             libc::setrlimit(libc::RLIMIT_NOFILE, &limit);
         }

@@ -9,6 +9,7 @@ use redrill_process::{Launch, Role};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::folder::RunFolder;
+use super::folder_error;
 use crate::scenario::servers::{Build, Module, Server};
 
 /// The headers of a program are within this many bytes at its start.
@@ -36,6 +37,8 @@ pub enum ServerError {
         "{0} is linked statically, so redrill cannot replace its clock and its sockets. Use a server that is linked dynamically, as `make` builds it"
     )]
     Static(String),
+    #[error("{0}")]
+    NoFolder(String),
     #[error("cannot start {path} without access to the network: {why}")]
     CannotStart { path: String, why: String },
     #[error(
@@ -68,7 +71,8 @@ pub fn find_server(name: &Path) -> Result<Server, ServerError> {
         Some(false) => return Err(ServerError::Static(shown)),
         Some(true) => {}
     }
-    let answer = version_line(&path).map_err(|error| ServerError::CannotStart {
+    let folder = RunFolder::new().map_err(|error| ServerError::NoFolder(folder_error(error)))?;
+    let answer = version_line(&path, &folder).map_err(|error| ServerError::CannotStart {
         path: shown.clone(),
         why: error.to_string(),
     })?;
@@ -187,8 +191,7 @@ fn has_loader(head: &[u8]) -> Option<bool> {
     Some((0..count).any(|index| number(first + index * size, 4) == Some(INTERPRETER)))
 }
 
-fn version_line(program: &Path) -> io::Result<String> {
-    let folder = RunFolder::new()?;
+fn version_line(program: &Path, folder: &RunFolder) -> io::Result<String> {
     let output = redrill_process::output_of(&Launch::server(program, "--version", folder.path()))?;
     let line = String::from_utf8_lossy(&output)
         .lines()

@@ -148,6 +148,11 @@ impl Folder {
         self.saves.extend(state.map(|state| (state, is_synced)));
     }
 
+    /// Fails if the real disk is full.
+    pub(super) fn try_space(&self) -> io::Result<()> {
+        io::Write::write_all(&mut tempfile::tempfile_in(&self.path)?, &[1; 8192])
+    }
+
     /// Removes everything that was not synced.
     pub(super) fn lose_power(&mut self, now_us: u64) -> io::Result<()> {
         self.disk.lose_power(now_us);

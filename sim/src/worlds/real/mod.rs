@@ -83,6 +83,8 @@ struct Shared<'a> {
     access: Access,
     history: History,
     passwords: Vec<String>,
+    /// Whether the drill has filled the disk of a node.
+    had_full_disk: bool,
     recorder: Rc<RefCell<Recorder>>,
 }
 
@@ -246,6 +248,7 @@ impl<'a> Shared<'a> {
                 )
                 .filter(|it| !it.is_empty())
                 .collect(),
+            had_full_disk: false,
             recorder,
         }
     }

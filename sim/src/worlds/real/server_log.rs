@@ -10,6 +10,13 @@ use crate::scenario::passwords::HIDDEN;
 /// How many lines a message about a server shows.
 const LAST_LINES: usize = 6;
 
+/// The errors of the system, and what a server says if a write stores only a part.
+const NO_SPACE: [&str; 3] = [
+    "No space left on device",
+    "Disk quota exceeded",
+    "Short write while writing to the AOF",
+];
+
 #[derive(Default)]
 pub(super) struct ServerLog {
     /// What the server has printed, and what is not a whole line yet.
@@ -22,6 +29,8 @@ pub(super) struct ServerLog {
     /// Whether it gave up a snapshot that it then found to be intact.
     refused_good_snapshot: bool,
     pub(super) reads_processor_counter: bool,
+    /// Whether it could not write a file for lack of space, since this was last reset.
+    pub(super) lacks_space: bool,
 }
 
 impl ServerLog {
@@ -50,6 +59,7 @@ impl ServerLog {
         self.refused_good_snapshot |= line.ends_with("RDB looks OK! \\o/");
         self.assertion = self.assertion.take().or(found.map(str::to_owned));
         self.reads_processor_counter |= message.starts_with("monotonic clock: X86 TSC");
+        self.lacks_space |= NO_SPACE.iter().any(|it| message.contains(it));
         if !line.trim().is_empty() && self.of_report < LAST_LINES - 1 {
             self.of_report += usize::from(self.of_report > 0 || line.contains("BUG REPORT START"));
             self.last.push_back(line.to_owned());

@@ -1,5 +1,7 @@
 //! What goes into the event log about a server: its facts, its log, its pauses and its end.
 
+use std::io;
+
 use redrill_node::Fact;
 use redrill_process::Turn;
 
@@ -7,10 +9,10 @@ use super::Host;
 use crate::log::recorder::MIN_PAUSE_US;
 use crate::log::trace::{Event, PauseKind, ProcessChange};
 use crate::scenario::CrashKind;
-use crate::worlds::real::Shared;
 use crate::worlds::real::kernel::Activity;
 use crate::worlds::real::questions::NoStatus;
 use crate::worlds::real::server_log::message;
+use crate::worlds::real::{Shared, folder_error};
 
 impl Host {
     pub(super) fn record(&mut self, run: &Shared<'_>) {
@@ -74,6 +76,19 @@ impl Host {
                 PauseKind::Script => recorder.fact(now_us, node, Fact::ScriptBlocks),
                 _ => recorder.process(now_us, node, ProcessChange::Stalled(kind)),
             }
+        }
+    }
+
+    /// A full disk of our own machine is an error, and no fault of the drill. If the drill has filled a disk too, the log
+    /// cannot tell them apart, so we try ours.
+    pub(super) fn check_space(&mut self, run: &mut Shared<'_>) -> Result<(), String> {
+        run.had_full_disk |= self.folder.disk.is_full();
+        let lacks_space =
+            (self.server.as_mut()).is_some_and(|it| std::mem::take(&mut it.log.lacks_space));
+        match (lacks_space, run.had_full_disk) {
+            (false, _) => Ok(()),
+            (true, false) => Err(folder_error(io::ErrorKind::StorageFull.into())),
+            (true, true) => self.folder.try_space().map_err(folder_error),
         }
     }
 
