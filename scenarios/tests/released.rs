@@ -178,3 +178,14 @@ fn drills_and_results_can_move_to_another_thread() {
     is_send::<redrill::sim::Run>();
     is_send::<redrill::sim::trace::Trace>();
 }
+
+#[test]
+fn a_step_of_a_rolling_drill_keeps_the_number_that_it_had_in_0_3() {
+    for name in ["rolling-restart", "rolling-upgrade"] {
+        let drill = || redrill::Drill::from_library(name).unwrap();
+        let moved = drill().set("step.4.at=41s").unwrap();
+        let step = &moved.scenario().steps[3];
+        assert!(format!("{step:?}").contains("41000000"), "{step:?}");
+        assert!(drill().set("step.10.at=41s").is_err());
+    }
+}

@@ -7,7 +7,7 @@ use redrill_sim::limits::NAME_BYTES;
 use super::diagnostic::{Diagnostic, InvalidDrill};
 use super::suggest::similar_names;
 use super::{Nodes, ParsedDrill, parse_for, read_text};
-use crate::library::LibraryDrill;
+use crate::library::{LibraryDrill, with_numbered_steps};
 
 /// The text of a drill, and what it is called.
 #[derive(Clone, Debug)]
@@ -85,12 +85,12 @@ impl DrillFile {
         nodes: Nodes,
         overrides: &[String],
     ) -> Result<ParsedDrill, InvalidDrill> {
-        let mut drill = parse_for(
-            nodes,
-            (&self.shown, &self.default_name),
-            &self.text,
-            overrides,
-        )?;
+        let parse = |text| parse_for(nodes, (&self.shown, &self.default_name), text, overrides);
+        let mut drill = parse(&self.text).or_else(|bad| {
+            let names_step = overrides.iter().any(|it| it.starts_with("step"));
+            let numbered = with_numbered_steps(&self.shown, &self.text).filter(|_| names_step);
+            numbered.and_then(|text| parse(text).ok()).ok_or(bad)
+        })?;
         drill.warnings.extend(self.warning.clone());
         Ok(drill)
     }

@@ -19,6 +19,16 @@ macro_rules! library {
     };
 }
 
+/// The text that a drill had while its steps were written out for each node. Commands with `--set step.4.at=41s` refer to it.
+pub(crate) fn with_numbered_steps(name: &str, text: &str) -> Option<&'static str> {
+    LibraryDrill::named(name).filter(|it| it.text == text)?;
+    match name {
+        "rolling-restart" => Some(include_str!("numbered/rolling-restart.toml")),
+        "rolling-upgrade" => Some(include_str!("numbered/rolling-upgrade.toml")),
+        _ => None,
+    }
+}
+
 /// All drills of the library, sorted by name.
 pub const LIBRARY: &[LibraryDrill] = library! {
     "az-loss"
