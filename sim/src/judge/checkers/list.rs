@@ -57,6 +57,7 @@ checkers! {
     crashes::Crashes::default() sees decisions;
     invitations::Invitations::default() sees decisions;
     exam::Exam::default() sees decisions;
+    failed_copies::FailedCopies::default() sees decisions;
     candidates::Candidates::default() sees decisions;
     ranks::Ranks::default() sees decisions;
     idle_replicas::IdleReplicas::default() sees decisions;

@@ -37,6 +37,7 @@ mod elections;
 mod epochs;
 mod exam;
 mod fail_messages;
+mod failed_copies;
 mod failure_marks;
 mod followers;
 mod forgotten_nodes;
