@@ -7,6 +7,9 @@ use redrill_sim::scenario::Scenario;
 /// A run that cannot fit is refused. The estimate can be too high by this factor.
 const MARGIN: f64 = 1.3;
 
+/// What `redrill bench --server` measures for each of 100 servers. In a small cluster, a server needs a third less.
+const BYTES_PER_SERVER: f64 = 8e6;
+
 /// A run needs more memory than this process can get.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
 #[error(
@@ -23,7 +26,19 @@ pub(crate) struct TooLarge {
 /// # Errors
 /// [`TooLarge`] if not even one run fits.
 pub(crate) fn threads(scenario: &Scenario, jobs: usize) -> Result<usize, TooLarge> {
-    fitting(scenario.memory_bytes(), available_bytes(), jobs)
+    let own = scenario.memory_bytes();
+    // Each server has an address space of its own.
+    let address_space = limit("/proc/self/limits", "Max address space");
+    let jobs = fitting(own, address_space, jobs)?;
+    fitting(own + bytes_of_servers(scenario), available_bytes(), jobs)
+}
+
+/// What the processes of real servers need, without their keys.
+fn bytes_of_servers(scenario: &Scenario) -> f64 {
+    match scenario.servers {
+        Some(_) => scenario.cluster.nodes.len() as f64 * BYTES_PER_SERVER,
+        None => 0.0,
+    }
 }
 
 fn fitting(needed: f64, available: Option<f64>, jobs: usize) -> Result<usize, TooLarge> {
@@ -41,18 +56,17 @@ fn fitting(needed: f64, available: Option<f64>, jobs: usize) -> Result<usize, To
 
 /// The memory that this process can get; `None` if the system does not say.
 fn available_bytes() -> Option<f64> {
-    let number = |path: &str, line: &str, factor: f64| {
-        let text = read_to_string(path).ok()?;
-        Some(number_in(&text, line)? * factor)
-    };
     let limits = [
-        number("/proc/meminfo", "MemAvailable:", 1024.0),
-        number("/proc/self/limits", "Max address space", 1.0),
+        limit("/proc/meminfo", "MemAvailable:").map(|kib| kib * 1024.0),
         // Of a container.
-        number("/sys/fs/cgroup/memory.max", "", 1.0),
-        number("/sys/fs/cgroup/memory/memory.limit_in_bytes", "", 1.0),
+        limit("/sys/fs/cgroup/memory.max", ""),
+        limit("/sys/fs/cgroup/memory/memory.limit_in_bytes", ""),
     ];
     limits.into_iter().flatten().reduce(f64::min)
+}
+
+fn limit(path: &str, label: &str) -> Option<f64> {
+    number_in(&read_to_string(path).ok()?, label)
 }
 
 /// The number after a label, at the start of a line.
