@@ -33,6 +33,9 @@ const MAX_REASONS: usize = 5;
 /// An empty cell.
 const NONE: &str = "-";
 
+/// An amount without an estimate and without an upper bound.
+const NONE_SEEN: &str = "none seen";
+
 /// A part of the text.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Part {
@@ -159,6 +162,8 @@ struct Page<'a> {
     has_open_differences: bool,
     /// Whether some configuration does not differ from the base for any seed.
     has_no_difference: bool,
+    /// Whether some cell is [`NONE_SEEN`].
+    has_unseen: bool,
 }
 
 impl<'a> Page<'a> {
@@ -171,6 +176,7 @@ impl<'a> Page<'a> {
             has_open_bounds: false,
             has_open_differences: false,
             has_no_difference: false,
+            has_unseen: false,
         }
     }
 
@@ -252,6 +258,7 @@ impl<'a> Page<'a> {
             self.has_open_bounds |= columns.iter().any(|cell| cell.contains("?]"));
             self.has_open_differences |= columns.iter().any(|cell| cell.ends_with(" ~"));
             self.has_no_difference |= columns.iter().any(|cell| cell == "=");
+            self.has_unseen |= columns.iter().any(|cell| cell == NONE_SEEN);
             cells.extend(columns);
             rows.push(cells);
         }
@@ -555,6 +562,9 @@ impl<'a> Page<'a> {
             self.line(&format!(
                 "?  no upper bound: it takes at least {p95} values for p95 and {p99} for p99"
             ));
+        }
+        if self.has_unseen {
+            self.line("none seen: not in these runs, which does not mean 0");
         }
         if self.has_no_difference {
             self.line("=  no difference in these runs");

@@ -1,7 +1,7 @@
 //! What a year costs, in sentences and in a table. Two configurations differ only if their intervals do not overlap.
 
 use super::recommendation::number;
-use super::{NONE, Page};
+use super::{NONE, NONE_SEEN, Page};
 use crate::measures::Value;
 use crate::sweep::goal::Judgement;
 use crate::sweep::{Sweep, Total};
@@ -165,7 +165,7 @@ fn count(total: Total) -> String {
 /// Minutes or writes. If none were seen, they have no upper bound, because one event can have any size.
 fn amount(total: Total) -> String {
     match total.estimate == 0.0 && total.high != Some(0.0) && !total.is_at_least {
-        true => "none seen".to_owned(),
+        true => NONE_SEEN.to_owned(),
         false => words(total),
     }
 }
