@@ -211,7 +211,9 @@ fn shortened(drill: Drill) -> Drill {
             at_us,
             at_us + jitter_us + step.length_us().unwrap_or(AFTER_US),
         )),
-        Trigger::After { .. } => None,
+        Trigger::After { .. } | Trigger::Then { .. } | Trigger::Before | Trigger::Repair { .. } => {
+            None
+        }
     };
     let scenario = drill.scenario();
     if drill.text().contains("\nthen ") {

@@ -33,7 +33,9 @@ fn steps(drill: &Drill) -> Vec<String> {
             at_us / 1_000_000,
             step.action.words(&scenario.cluster.zones)
         ),
-        Trigger::After { .. } => String::new(),
+        Trigger::After { .. } | Trigger::Then { .. } | Trigger::Before | Trigger::Repair { .. } => {
+            String::new()
+        }
     });
     steps.collect()
 }

@@ -172,7 +172,11 @@ impl Rehearsal {
     }
 
     pub(crate) fn new_failures(&self) -> impl Iterator<Item = &Rehearsed> {
-        self.plan.iter().flat_map(|plan| plan.failures.iter().filter(|it| plan.new_failures.contains(&it.name)))
+        self.plan.iter().flat_map(|plan| {
+            plan.failures
+                .iter()
+                .filter(|it| plan.new_failures.contains(&it.name))
+        })
     }
 
     /// What the plan makes worse, as sentences.
@@ -196,7 +200,8 @@ impl Rehearsal {
                 )
             })
         });
-        let new = self.new_failures()
+        let new = self
+            .new_failures()
             .filter(|it| it.result.effect.is_serious());
         let new = new.map(|it| {
             let Effect { stop, loss } = it.result.effect;

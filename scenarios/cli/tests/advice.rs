@@ -12,15 +12,34 @@ const AOF: &str = "appendonly = 'yes'\n";
 /// each replica.
 fn cluster(config: &str, hosts: &[u8], replicas: &[&str]) -> String {
     let masters = ["0-5460", "5461-10922", "10923-16383"].map(|it| format!("slots = '{it}'"));
-    let keys = masters.iter().map(String::as_str).chain(replicas.iter().copied());
-    let nodes = hosts.iter().zip(keys).enumerate().map(|(index, (host, keys))| {
-        let name = if index < 3 { format!("m{}", index + 1) } else { format!("r{}", index - 2) };
-        format!("[[cluster.node]]\nname = '{name}'\naddress = '10.0.0.{host}:{}'\n{}\n", 7000 + index, keys.replace("; ", "\n"))
-    });
+    let keys = masters
+        .iter()
+        .map(String::as_str)
+        .chain(replicas.iter().copied());
+    let nodes = hosts
+        .iter()
+        .zip(keys)
+        .enumerate()
+        .map(|(index, (host, keys))| {
+            let name = if index < 3 {
+                format!("m{}", index + 1)
+            } else {
+                format!("r{}", index - 2)
+            };
+            format!(
+                "[[cluster.node]]\nname = '{name}'\naddress = '10.0.0.{host}:{}'\n{}\n",
+                7000 + index,
+                keys.replace("; ", "\n")
+            )
+        });
     format!("[config]\n{FAST}{config}{}", String::from_iter(nodes))
 }
 
-const ONE_EACH: [&str; 3] = ["replica-of = 'm1'", "replica-of = 'm2'", "replica-of = 'm3'"];
+const ONE_EACH: [&str; 3] = [
+    "replica-of = 'm1'",
+    "replica-of = 'm2'",
+    "replica-of = 'm3'",
+];
 const APART: [u8; 6] = [1, 2, 3, 4, 5, 6];
 
 struct Place(TempDir);
@@ -39,50 +58,120 @@ impl Place {
     /// Standard output and error in one line.
     fn says(&self, command: &str) -> String {
         let done = self.run(command);
-        Vec::from_iter(done.out.split_whitespace().chain(done.err.split_whitespace())).join(" ")
+        Vec::from_iter(
+            done.out
+                .split_whitespace()
+                .chain(done.err.split_whitespace()),
+        )
+        .join(" ")
     }
 
     fn rehearse(&self, options: &str) -> Rehearsal {
-        let done = self.run(&format!("rehearse mine.toml --seeds 1 --format json{options}"));
+        let done = self.run(&format!(
+            "rehearse mine.toml --seeds 1 --format json{options}"
+        ));
         Rehearsal::read(&done.out).unwrap_or_else(|error| panic!("{error}: {}", done.err))
     }
 }
 
 fn failure<'a>(all: &'a [Rehearsed], name: &str) -> &'a Rehearsed {
-    all.iter().find(|it| it.name == name).unwrap_or_else(|| panic!("{name}: {all:#?}"))
+    all.iter()
+        .find(|it| it.name == name)
+        .unwrap_or_else(|| panic!("{name}: {all:#?}"))
 }
 
 fn titles(rehearsal: &Rehearsal) -> Vec<&str> {
-    rehearsal.changes().iter().map(|it| it.title.as_str()).collect()
+    rehearsal
+        .changes()
+        .iter()
+        .map(|it| it.title.as_str())
+        .collect()
 }
 
 #[test]
 fn a_cluster_that_needs_nothing_gets_no_change() {
     let rehearsal = Place::with(&cluster(AOF, &APART, &ONE_EACH)).rehearse("");
-    assert_eq!((titles(&rehearsal), rehearsal.on_the_day.len(), rehearsal.wrong_now.len()), (vec![], 0, 0));
-    assert!(rehearsal.lead().headline.contains("recovers by itself from all"));
+    assert_eq!(
+        (
+            titles(&rehearsal),
+            rehearsal.on_the_day.len(),
+            rehearsal.wrong_now.len()
+        ),
+        (vec![], 0, 0)
+    );
+    assert!(
+        rehearsal
+            .lead()
+            .headline
+            .contains("recovers by itself from all")
+    );
 }
 
 #[test]
 fn shards_on_one_host_each_are_spread_with_the_nodes_that_exist() {
     let rehearsal = Place::with(&cluster(AOF, &[1, 2, 3, 1, 2, 3], &ONE_EACH)).rehearse("");
-    let [change] = rehearsal.changes() else { panic!("{}", rehearsal.text()) };
-    assert_eq!(change.commands.iter().filter(|it| it.contains("CLUSTER REPLICATE")).count(), 3);
-    assert!(change.notes.concat().contains("A master has no replica in sync for"), "{change:?}");
+    let [change] = rehearsal.changes() else {
+        panic!("{}", rehearsal.text())
+    };
+    assert_eq!(
+        change
+            .commands
+            .iter()
+            .filter(|it| it.contains("CLUSTER REPLICATE"))
+            .count(),
+        3
+    );
+    assert!(
+        change
+            .notes
+            .concat()
+            .contains("A master has no replica in sync for"),
+        "{change:?}"
+    );
     let host = failure(&rehearsal.failures, "host 10.0.0.2 fails");
-    assert_eq!((host.result.effect.stop, host.fix.as_ref()), (Stop::UntilItReturns, Some(&change.title)));
-    assert!(rehearsal.plan.unwrap().failures.iter().all(|it| !it.result.effect.is_serious()));
+    assert_eq!(
+        (host.result.effect.stop, host.fix.as_ref()),
+        (Stop::UntilItReturns, Some(&change.title))
+    );
+    assert!(
+        rehearsal
+            .plan
+            .unwrap()
+            .failures
+            .iter()
+            .all(|it| !it.result.effect.is_serious())
+    );
 }
 
 #[test]
 fn a_loss_is_a_whole_shard_without_files_and_an_hour_with_snapshots() {
-    for (save, loss) in [("", Loss::Shard), ("3600 1 60 10000", Loss::Unsaved { up_to_ms: Some(3.6e6) })] {
-        let rehearsal = Place::with(&cluster(&format!("save = '{save}'\n"), &APART, &ONE_EACH)).rehearse("");
+    for (save, loss) in [
+        ("", Loss::Shard),
+        (
+            "3600 1 60 10000",
+            Loss::Unsaved {
+                up_to_ms: Some(3.6e6),
+            },
+        ),
+    ] {
+        let rehearsal =
+            Place::with(&cluster(&format!("save = '{save}'\n"), &APART, &ONE_EACH)).rehearse("");
         let restart = failure(&rehearsal.failures, "m1 crashes and restarts at once");
-        assert_eq!((restart.result.effect.loss, restart.with_plan.as_ref().unwrap().effect.loss), (loss, Loss::Nothing));
+        assert_eq!(
+            (
+                restart.result.effect.loss,
+                restart.with_plan.as_ref().unwrap().effect.loss
+            ),
+            (loss, Loss::Nothing)
+        );
         assert!(rehearsal.lead().headline.contains(&loss.words()));
         let commands = rehearsal.changes()[0].commands.join("\n");
-        let order = ["CONFIG SET appendonly yes", "aof_rewrite_in_progress:0", "CONFIG REWRITE"].map(|it| commands.find(it).unwrap());
+        let order = [
+            "CONFIG SET appendonly yes",
+            "aof_rewrite_in_progress:0",
+            "CONFIG REWRITE",
+        ]
+        .map(|it| commands.find(it).unwrap());
         assert!(order.is_sorted(), "{commands}");
     }
 }
@@ -94,18 +183,39 @@ fn a_dead_replica_comes_first_and_is_started_unless_it_is_gone() {
         Place::with(&cluster(AOF, &APART, &[&first, ONE_EACH[1], ONE_EACH[2]])).rehearse("")
     };
     let down = with("down");
-    assert!(down.text().starts_with("Replica r1 is down, and no other replica can take over for m1."));
-    assert_eq!(failure(&down.failures, "master m1 is killed").result.effect.stop, Stop::UntilItReturns);
+    assert!(
+        down.text()
+            .starts_with("Replica r1 is down, and no other replica can take over for m1.")
+    );
+    assert_eq!(
+        failure(&down.failures, "master m1 is killed")
+            .result
+            .effect
+            .stop,
+        Stop::UntilItReturns
+    );
     assert_eq!(titles(&down), ["Start r1"]);
     assert_eq!(titles(&with("out-of-sync")), ["Let r1 sync again"]);
-    assert_eq!(titles(&with("gone")), ["Add a node on a new host. Make new1 a replica of m1"]);
+    assert_eq!(
+        titles(&with("gone")),
+        ["Add a node on a new host. Make new1 a replica of m1"]
+    );
 }
 
 #[test]
 fn a_master_without_files_is_not_started_before_its_replica_has_taken_over() {
     let down = |config: &str| {
-        let text = cluster(config, &APART, &["replica-of = 'm1'; state = 'stuck'", ONE_EACH[1], ONE_EACH[2]]);
-        Place::with(&text.replace("slots = '0-5460'", "slots = '0-5460'\nstate = 'down'")).rehearse("")
+        let text = cluster(
+            config,
+            &APART,
+            &[
+                "replica-of = 'm1'; state = 'stuck'",
+                ONE_EACH[1],
+                ONE_EACH[2],
+            ],
+        );
+        Place::with(&text.replace("slots = '0-5460'", "slots = '0-5460'\nstate = 'down'"))
+            .rehearse("")
     };
     let without_files = down("save = ''\n");
     assert!(without_files.wrong_now[0].starts_with("The cluster is down now"));
@@ -115,62 +225,130 @@ fn a_master_without_files_is_not_started_before_its_replica_has_taken_over() {
 
 #[test]
 fn with_two_zones_nothing_helps_and_the_way_out_is_a_takeover() {
-    let place = Place::with(&format!("cluster.zones = ['a', 'b']\n[config]\n{FAST}{AOF}"));
+    let place = Place::with(&format!(
+        "cluster.zones = ['a', 'b']\n[config]\n{FAST}{AOF}"
+    ));
     let rehearsal = place.rehearse("");
-    assert!(rehearsal.text().contains("redrill found no change that helps."));
-    let [way_out] = &rehearsal.on_the_day[..] else { panic!("{}", rehearsal.text()) };
+    assert!(
+        rehearsal
+            .text()
+            .contains("redrill found no change that helps.")
+    );
+    let [way_out] = &rehearsal.on_the_day[..] else {
+        panic!("{}", rehearsal.text())
+    };
     let commands = way_out.advice.commands.concat();
-    assert!(way_out.when.starts_with("zone a fails") && commands.contains("TAKEOVER") && !commands.contains("FORCE"));
+    assert!(
+        way_out.when.starts_with("zone a fails")
+            && commands.contains("TAKEOVER")
+            && !commands.contains("FORCE")
+    );
 }
 
 #[test]
 fn an_outage_that_only_our_restart_ends_has_no_time_and_migration_is_not_forbidden() {
     let replicas = ["m1", "m1", "m2", "m2", "m3", "m3"].map(|it| format!("replica-of = '{it}'"));
     let with = |migration: &str| {
-        let config = format!("{AOF}min-replicas-to-write = 1\ncluster-allow-replica-migration = '{migration}'\n");
-        Place::with(&cluster(&config, &[1, 2, 3, 4, 4, 5, 6, 7, 8], &replicas.each_ref().map(String::as_str)))
+        let config = format!(
+            "{AOF}min-replicas-to-write = 1\ncluster-allow-replica-migration = '{migration}'\n"
+        );
+        Place::with(&cluster(
+            &config,
+            &[1, 2, 3, 4, 4, 5, 6, 7, 8],
+            &replicas.each_ref().map(String::as_str),
+        ))
     };
-    let stop = |it: &Place| failure(&it.rehearse(" --no-plan").failures, "host 10.0.0.4 fails").result.effect.stop;
+    let stop = |it: &Place| {
+        failure(&it.rehearse(" --no-plan").failures, "host 10.0.0.4 fails")
+            .result
+            .effect
+            .stop
+    };
     let (migrating, fixed) = (with("yes"), with("no"));
-    assert!(matches!((stop(&migrating), stop(&fixed)), (Stop::Ends { .. }, Stop::UntilItReturns)));
-    assert!(migrating.says("check mine.toml").contains("host 10.0.0.4: r1, r2 ok in"));
-    assert!(fixed.says("check mine.toml").contains("host 10.0.0.4: r1, r2 NO"));
+    assert!(matches!(
+        (stop(&migrating), stop(&fixed)),
+        (Stop::Ends { .. }, Stop::UntilItReturns)
+    ));
+    assert!(
+        migrating
+            .says("check mine.toml")
+            .contains("host 10.0.0.4: r1, r2 ok in")
+    );
+    assert!(
+        fixed
+            .says("check mine.toml")
+            .contains("host 10.0.0.4: r1, r2 NO")
+    );
 }
 
 #[test]
 fn limits_decide_the_exit_code_and_two_nights_can_be_compared() {
     let place = Place::with(&cluster("save = ''\n", &APART, &ONE_EACH));
-    let night = |options: &str| place.run(&format!("rehearse mine.toml --seeds 1 --no-plan {options}"));
+    let night =
+        |options: &str| place.run(&format!("rehearse mine.toml --seeds 1 --no-plan {options}"));
     let missed = night("--out old --require outage<10s,loss<5s --format prometheus");
     assert_eq!(missed.code, 100, "{}", missed.err);
-    assert!(missed.out.contains("limit_met{limit=\"outage<10s\"} 1\nredrill_rehearsal_limit_met{limit=\"loss<5s\"} 0"));
+    assert!(missed.out.contains(
+        "limit_met{limit=\"outage<10s\"} 1\nredrill_rehearsal_limit_met{limit=\"loss<5s\"} 0"
+    ));
     let what_if = night("--out new --require outage<10s,loss<5s --set config.appendonly=yes");
-    assert!(what_if.code == 0 && what_if.out.contains("What if: config.appendonly=yes"), "{}", what_if.out);
-    assert!(place.says("compare old new").contains("Better If m1 crashes and restarts at once, lost: none seen instead of a whole shard."));
+    assert!(
+        what_if.code == 0 && what_if.out.contains("What if: config.appendonly=yes"),
+        "{}",
+        what_if.out
+    );
+    assert!(place.says("compare old new").contains(
+        "Better If m1 crashes and restarts at once, lost: none seen instead of a whole shard."
+    ));
     assert_eq!(night("--set workload.writes=0").code, 2);
 }
 
 #[test]
 fn a_rehearsal_of_version_1_can_be_compared() {
-    let old = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/d7513af2/rehearsal.json");
+    let old = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/released/d7513af2/rehearsal.json"
+    );
     let place = Place::with(&cluster(AOF, &APART, &ONE_EACH));
     place.rehearse(" --no-plan --out new");
     let done = redrill(place.0.path(), &["compare", old, "new"]);
-    assert!(done.code == 0 && done.out.contains("If master m1 is killed, writes stop") && done.out.contains("redrill 0.4"), "{}{}", done.out, done.err);
+    assert!(
+        done.code == 0
+            && done.out.contains("If master m1 is killed, writes stop")
+            && done.out.contains("redrill 0.4"),
+        "{}{}",
+        done.out,
+        done.err
+    );
 }
 
 #[test]
 fn an_empty_file_is_no_cluster_and_a_name_may_have_a_port() {
     let empty = Place::with("# nothing\n");
-    assert_eq!([empty.run("rehearse mine.toml").code, empty.run("run kill-master --cluster mine.toml").code], [2, 3]);
+    assert_eq!(
+        [
+            empty.run("rehearse mine.toml").code,
+            empty.run("run kill-master --cluster mine.toml").code
+        ],
+        [2, 3]
+    );
     let named = Place::with(&cluster(AOF, &APART, &ONE_EACH).replace("'m1'", "'db:6379'"));
-    assert_eq!(named.rehearse(" --no-plan").failures[0].name, "master db:6379 is killed");
+    assert_eq!(
+        named.rehearse(" --no-plan").failures[0].name,
+        "master db:6379 is killed"
+    );
 }
 
 #[test]
 fn the_plan_of_an_earlier_rehearsal_does_not_stay() {
     let place = Place::with(&cluster("save = ''\n", &APART, &ONE_EACH));
-    let has_script = || place.0.path().join("redrill-out/rehearsal/plan.sh").exists();
+    let has_script = || {
+        place
+            .0
+            .path()
+            .join("redrill-out/rehearsal/plan.sh")
+            .exists()
+    };
     place.rehearse("");
     assert!(has_script());
     place.rehearse(" --no-plan");
@@ -182,26 +360,57 @@ fn the_plan_of_an_earlier_rehearsal_does_not_stay() {
 fn ctrl_c_keeps_the_finished_runs() {
     let place = Place::with(&cluster(AOF, &APART, &ONE_EACH));
     let mut command = std::process::Command::new("timeout");
-    command.args(["--foreground", "--preserve-status", "-s", "INT", "3", env!("CARGO_BIN_EXE_redrill")]);
-    let done = command.args("rehearse mine.toml --seeds 50000 --jobs 1".split(' ')).current_dir(place.0.path()).output().unwrap();
-    let json = std::fs::read_to_string(place.0.path().join("redrill-out/rehearsal/rehearsal.json")).unwrap();
+    command.args([
+        "--foreground",
+        "--preserve-status",
+        "-s",
+        "INT",
+        "3",
+        env!("CARGO_BIN_EXE_redrill"),
+    ]);
+    let done = command
+        .args("rehearse mine.toml --seeds 50000 --jobs 1".split(' '))
+        .current_dir(place.0.path())
+        .output()
+        .unwrap();
+    let json = std::fs::read_to_string(place.0.path().join("redrill-out/rehearsal/rehearsal.json"))
+        .unwrap();
     let rehearsal = Rehearsal::read(&json).unwrap();
-    assert_eq!((done.status.code(), rehearsal.is_interrupted, rehearsal.plan), (Some(103), true, None));
+    assert_eq!(
+        (done.status.code(), rehearsal.is_interrupted, rehearsal.plan),
+        (Some(103), true, None)
+    );
 }
 
 fn with_step(config: &str, step: &str) -> Place {
-    Place::with(&format!("duration = '12s'\n{}[[step]]\nat = '1s'\n{}", cluster(config, &APART, &ONE_EACH), step.replace("; ", "\n")))
+    Place::with(&format!(
+        "duration = '12s'\n{}[[step]]\nat = '1s'\n{}",
+        cluster(config, &APART, &ONE_EACH),
+        step.replace("; ", "\n")
+    ))
 }
 
 #[test]
 fn a_run_prints_the_repair_that_worked_and_none_without_a_dead_end() {
     let said = |step| with_step(AOF, step).says("run mine.toml");
     let no_majority = said("crash = 'm1,m2'; returns = 'never'");
-    assert!(no_majority.contains("Repair Promote r1 and r2") && no_majority.contains("TAKEOVER") && !no_majority.contains("FORCE"), "{no_majority}");
+    assert!(
+        no_majority.contains("Repair Promote r1 and r2")
+            && no_majority.contains("TAKEOVER")
+            && !no_majority.contains("FORCE"),
+        "{no_majority}"
+    );
     let no_copy = said("crash = 'm1,r1'; returns = 'never'");
-    assert!(no_copy.contains("This gives up all keys of m1") && no_copy.contains("CLUSTER ADDSLOTSRANGE 0 5460"), "{no_copy}");
+    assert!(
+        no_copy.contains("This gives up all keys of m1")
+            && no_copy.contains("CLUSTER ADDSLOTSRANGE 0 5460"),
+        "{no_copy}"
+    );
     let moved = said("crash = 'all'; address = 'new'; restart-after = '1s'");
-    assert!(moved.contains("CLUSTER MEET \"${IP_OF_m2:?}\"") && !moved.contains("FAILOVER"), "{moved}");
+    assert!(
+        moved.contains("CLUSTER MEET \"${IP_OF_m2:?}\"") && !moved.contains("FAILOVER"),
+        "{moved}"
+    );
     assert!(!said("crash = 'm1'").contains("Repair"));
 }
 
@@ -213,8 +422,14 @@ fn a_runbook_warns_before_the_step_that_destroys_data_and_not_otherwise() {
     };
     let without_files = runbook("save = ''\n");
     let warning = without_files.find("Warning: Step 2 deletes all keys of a shard (m1)");
-    assert!(warning.is_some() && warning < without_files.find("step 1:"), "{without_files}");
-    assert!(runbook("save = '900 1'\n").contains("Step 2 deletes all that a shard has not saved yet, which is up to 15 min"));
+    assert!(
+        warning.is_some() && warning < without_files.find("step 1:"),
+        "{without_files}"
+    );
+    assert!(
+        runbook("save = '900 1'\n")
+            .contains("Step 2 deletes all that a shard has not saved yet, which is up to 15 min")
+    );
     assert!(!runbook(AOF).contains("Warning"));
 }
 
@@ -222,9 +437,19 @@ fn a_runbook_warns_before_the_step_that_destroys_data_and_not_otherwise() {
 fn the_way_out_of_a_runbook_is_force_only_with_a_majority_and_never_a_start_that_deletes_a_shard() {
     let runbook = |config, step| with_step(config, step).says("runbook mine.toml --seeds 1");
     let one = runbook("save = ''\n", "crash = 'm1'");
-    assert!(one.contains("FAILOVER FORCE") && !one.contains("TAKEOVER"), "{one}");
-    let slow = with_step("save = ''\n", "crash = 'm1'").says("runbook mine.toml --seeds 1 --set config.cluster-node-timeout=3000");
-    assert!(slow.contains("Do not start the nodes of step 1 at once"), "{slow}");
+    assert!(
+        one.contains("FAILOVER FORCE") && !one.contains("TAKEOVER"),
+        "{one}"
+    );
+    let slow = with_step("save = ''\n", "crash = 'm1'")
+        .says("runbook mine.toml --seeds 1 --set config.cluster-node-timeout=3000");
+    assert!(
+        slow.contains("Do not start the nodes of step 1 at once"),
+        "{slow}"
+    );
     let two = runbook(AOF, "crash = 'm1,m2'");
-    assert!(two.contains("TAKEOVER") && !two.contains("FORCE") && !two.contains("Do not start"), "{two}");
+    assert!(
+        two.contains("TAKEOVER") && !two.contains("FORCE") && !two.contains("Do not start"),
+        "{two}"
+    );
 }

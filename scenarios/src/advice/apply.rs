@@ -83,7 +83,10 @@ impl Application {
         let scenario = layout.scenario_of("plan", &drill)?;
         Ok(Self {
             change: change.clone(),
-            has_unknown_past: before.troubles.iter().any(|it| it.condition == Some(Condition::Replaced)),
+            has_unknown_past: before
+                .troubles
+                .iter()
+                .any(|it| it.condition == Some(Condition::Replaced)),
             layout,
             drill,
             scenario,
@@ -316,11 +319,26 @@ impl Cost {
             Loss::Nothing => Some("loses no key".to_owned()),
             Loss::Unknown => None,
             Loss::Shard => Some("leaves a shard without its keys".to_owned()),
-            Loss::Writes { .. } | Loss::Unsaved { .. } => Some(format!("loses {}", self.loss.words())),
+            Loss::Writes { .. } | Loss::Unsaved { .. } => {
+                Some(format!("loses {}", self.loss.words()))
+            }
         };
-        let unknown = if loss.is_none() { " What is lost is unknown." } else { "" };
-        let exposed = (self.without_replica_ms >= 1000.0).then(|| format!(" A master has no replica in sync for {}.", rough_time(self.without_replica_ms)));
+        let unknown = if loss.is_none() {
+            " What is lost is unknown."
+        } else {
+            ""
+        };
+        let exposed = (self.without_replica_ms >= 1000.0).then(|| {
+            format!(
+                " A master has no replica in sync for {}.",
+                rough_time(self.without_replica_ms)
+            )
+        });
         let parts = Vec::from_iter([took].into_iter().chain(stop).chain(loss));
-        format!("In the simulation, under load, it {}.{unknown}{}", list(&parts), exposed.unwrap_or_default())
+        format!(
+            "In the simulation, under load, it {}.{unknown}{}",
+            list(&parts),
+            exposed.unwrap_or_default()
+        )
     }
 }

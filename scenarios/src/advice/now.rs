@@ -164,7 +164,10 @@ impl AsItIs {
 
 impl Remedy {
     pub(crate) fn advice(&self) -> Advice {
-        self.application.layout.shell().advice(&self.change, [self.applied.cost.sentences()])
+        self.application
+            .layout
+            .shell()
+            .advice(&self.change, [self.applied.cost.sentences()])
     }
 }
 

@@ -86,7 +86,9 @@ pub(crate) fn of_existing(layout: &Layout) -> Option<Change> {
         search.improve();
         search
     });
-    each.into_iter().min_by_key(|it| it.cost(false))?.change(layout, &[])
+    each.into_iter()
+        .min_by_key(|it| it.cost(false))?
+        .change(layout, &[])
 }
 
 /// The same with further nodes, each on a new host in one of the zones.
@@ -275,7 +277,7 @@ impl Search {
             let is_allowed = |(node, seat): &(usize, Seat)| {
                 let node = &self.nodes[*node];
                 node.is_usable
-&& (!self.keeps_shards || seat.shard == node.first.shard)
+                    && (!self.keeps_shards || seat.shard == node.first.shard)
                     && (node.may_stand || !seat.is_master || *seat == node.first)
                     && (seat.shard.is_some() || node.first.shard.is_none())
             };

@@ -138,7 +138,11 @@ impl Patient<'_> {
             .then(|| trial.aftermath()?.problems.first())
             .flatten()
             .map(|it| format!("This remains: {}.", it.problem));
-        let lost = trial.summary.measures.as_ref().and_then(|it| it.lost_shards_text());
+        let lost = trial
+            .summary
+            .measures
+            .as_ref()
+            .and_then(|it| it.lost_shards_text());
         let worked = "In the simulation, all slots took writes after these commands.".to_owned();
         shell.advice(change, [worked].into_iter().chain(lost).chain(left))
     }

@@ -106,9 +106,15 @@ impl Trial {
         match self.seen.as_ref()?.loss {
             Loss::Shard => {
                 let shards = &self.summary.measures.as_ref()?.lost_shards;
-                Some(format!("all keys of a shard ({}), on its replicas too", list(shards)))
+                Some(format!(
+                    "all keys of a shard ({}), on its replicas too",
+                    list(shards)
+                ))
             }
-            loss @ Loss::Unsaved { .. } => Some(format!("all that a shard has not saved yet, which is {}", loss.words())),
+            loss @ Loss::Unsaved { .. } => Some(format!(
+                "all that a shard has not saved yet, which is {}",
+                loss.words()
+            )),
             Loss::Nothing | Loss::Writes { .. } | Loss::Unknown => None,
         }
     }

@@ -277,15 +277,32 @@ fn add_plan(
         let helping = search.accepted.iter().find(|it| it.helps_with(tested));
         row.fix = helping.map(|it| it.advice.title.clone());
     }
-    let is_new = |new: &&Tested| before.1.iter().all(|old| old.among(std::slice::from_ref(new)).is_none());
-    let new_failures = results.iter().filter(is_new).map(|it| it.failure.name().to_owned()).collect();
+    let is_new = |new: &&Tested| {
+        before
+            .1
+            .iter()
+            .all(|old| old.among(std::slice::from_ref(new)).is_none())
+    };
+    let new_failures = results
+        .iter()
+        .filter(is_new)
+        .map(|it| it.failure.name().to_owned())
+        .collect();
     rehearsal.on_the_day = search.otherwise;
     rehearsal.plan = Some(Plan {
-        changes: search.accepted.into_iter().map(|it| it.explained(&before.1)).collect(),
+        changes: search
+            .accepted
+            .into_iter()
+            .map(|it| it.explained(&before.1))
+            .collect(),
         cost: applied.cost.sentences(),
         command: invocation.repeat_all(&Vec::from_iter(0..applications)),
         nodes: after.placed(),
-        failures: results.iter().zip(runs).map(|(tested, runs)| row(tested, runs)).collect(),
+        failures: results
+            .iter()
+            .zip(runs)
+            .map(|(tested, runs)| row(tested, runs))
+            .collect(),
         new_failures,
         rejected: search.rejected,
     });

@@ -60,7 +60,9 @@ impl<'a> Search<'a> {
         }
         let placed = |layout: &Layout, _: &[Effect]| placement::of_existing(layout);
         let grown = |layout: &Layout, _: &[Effect]| placement::with_new_nodes(layout);
-        let rules = [placed as settings::Rule].into_iter().chain(settings::RULES);
+        let rules = [placed as settings::Rule]
+            .into_iter()
+            .chain(settings::RULES);
         for rule in rules.chain([grown as settings::Rule]) {
             let effects = Vec::from_iter(search.results()?.iter().map(|it| it.effect));
             if effects.iter().any(|it| it.is_serious()) {
@@ -250,13 +252,20 @@ impl Accepted {
 
     /// `results` are those of the cluster as it is, whose names the reader has seen.
     pub(super) fn explained(mut self, results: &[Tested]) -> Advice {
-        let helped = results.iter().filter(|it| it.effect.is_serious() && self.helps_with(it));
+        let helped = results
+            .iter()
+            .filter(|it| it.effect.is_serious() && self.helps_with(it));
         let names = Vec::from_iter(helped.map(|it| it.failure.name()));
         let sentence = match names.len().checked_sub(MOST_NAMED) {
-            Some(more @ 2..) => format!("It helps if {}, and in {more} more failures.", names[..MOST_NAMED].join(", ")),
+            Some(more @ 2..) => format!(
+                "It helps if {}, and in {more} more failures.",
+                names[..MOST_NAMED].join(", ")
+            ),
             _ => format!("It helps if {}.", names.join(", or ")),
         };
-        self.advice.notes.splice(..0, (!names.is_empty()).then_some(sentence));
+        self.advice
+            .notes
+            .splice(..0, (!names.is_empty()).then_some(sentence));
         self.advice
     }
 }

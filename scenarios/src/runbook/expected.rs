@@ -46,7 +46,8 @@ pub(super) fn after(step: u16, runs: &[&Measures]) -> String {
             .filter(|it| it.step == Some(step));
         let stops = match outages.clone().any(|it| it.is_open) {
             true => Some(" A shard takes no writes until the step ends.".to_owned()),
-            false => Spread::of_ms(outages.map(|it| it.lasted_ms)).map(|it| format!(" A shard takes no writes for {}.", it.range())),
+            false => Spread::of_ms(outages.map(|it| it.lasted_ms))
+                .map(|it| format!(" A shard takes no writes for {}.", it.range())),
         };
         return format!("Expect no failover.{}\n", stops.unwrap_or_default());
     }

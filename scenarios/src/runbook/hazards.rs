@@ -133,11 +133,7 @@ impl Course<'_> {
             let advice = patient
                 .repair(&sick)
                 .map(|it| patient.advice(&it.change, &it.trial));
-            Some((
-                step,
-                sick.destroyed(),
-                advice,
-            ))
+            Some((step, sick.destroyed(), advice))
         });
         each.collect()
     }

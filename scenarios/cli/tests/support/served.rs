@@ -74,7 +74,9 @@ impl Served {
 
     fn request_command(&self, request: &str, body: &str) -> String {
         let (device, length) = (self.control.replace(':', "/"), body.len());
-        let head = format!(r"{request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}");
+        let head = format!(
+            r"{request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}"
+        );
         format!(r"(exec 3<>/dev/tcp/{device}; printf '{head}\r\n\r\n{body}' >&3; cat <&3)")
     }
 
