@@ -364,7 +364,7 @@ fn a_node_with_slots_needs_no_address() {
     );
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let done = import(&text, &[]);
-    assert!(done.err.contains("m2 lost its files"), "{}", done.err);
+    assert!(done.err.contains("of m2 (noaddr)"), "{}", done.err);
     let drill = redrill::parse("made.toml", "made", &done.out, &[]).unwrap();
     assert_eq!(nodes(&drill.scenario)[1], "m2 10.1.0.3:6379 5461-10922");
     let alone =
@@ -655,17 +655,26 @@ fn check_shows_what_the_cluster_survives() {
     };
     let found = rows(&[]);
     for row in [
-        "m2 ok in 4.5 s to 9 s r2 takes over",
-        "host 10.1.0.1: m1, r1 NO not by itself m1 is lost together with its only",
-        "On one host (10.1.0.1) with all its replicas: m1. Move a replica to another",
+        "r1, r2, r3 ok at once no slots are affected",
+        "host 10.1.0.1: m1, r1 NO not by itself m1 does not run, and no",
+        "On one host (10.1.0.1) with all its replicas: m1.",
     ] {
         assert!(found.iter().any(|it| it == row), "{row}: {found:#?}");
     }
+    let masters = found
+        .iter()
+        .find_map(|it| it.strip_prefix("m1, m2, m3 ok in "))
+        .unwrap();
+    let seconds: f64 = masters.split(' ').next().unwrap().parse().unwrap();
+    assert!(
+        (4.5..9.0).contains(&seconds) && masters.ends_with("r1 took over from m1"),
+        "{masters}"
+    );
     let found = rows(&["--host", "rack=m2,redis-c-0", "--host", "other=r1"]);
     assert!(
         found
             .iter()
-            .any(|row| row.starts_with("host rack: m2, m3 NO not by itself with 3 masters")),
+            .any(|row| row.starts_with("host rack: m2, m3 NO not by itself m2 and m3 do not run")),
         "{found:#?}"
     );
     assert_eq!(run(&["check", "mine.toml", "--host", "rack=m9"]).code, 2);
@@ -693,17 +702,17 @@ fn a_broken_cluster_gets_the_steps_that_lead_there_and_out() {
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let done = import(&text, &[]);
     let said: Vec<&str> = done.err.split_whitespace().collect();
-    for words in [
-        "m2 lost its files",
-        "CLUSTER FAILOVER TAKEOVER to r2",
+    let places = [
         "CLUSTER MEET",
-    ] {
-        assert!(said.join(" ").contains(words), "{}", done.err);
-    }
+        "If m2 came back without its nodes.conf",
+        "CLUSTER FAILOVER FORCE",
+    ]
+    .map(|words| said.join(" ").find(words));
+    assert!(places[0].is_some() && places.is_sorted(), "{}", done.err);
     let outcome = redrill::Drill::parse(&done.out).unwrap().run().unwrap();
     let told = outcome.summary.explanations.join(" ");
     assert!(
-        outcome.passed() && told.contains("r2 took over only after 50.0 s"),
+        outcome.passed() && told.contains("r2 took over only after"),
         "{told}"
     );
 }

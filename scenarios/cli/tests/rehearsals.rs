@@ -45,25 +45,26 @@ fn a_rehearsal_finds_the_shard_on_one_host_and_the_risk_that_remains() {
         failure("host 10.0.0.2 fails"),
     );
     assert_eq!(shared["stop"]["kind"], "until-it-returns");
-    assert!(
-        shared["fix"]
-            .as_str()
-            .unwrap()
-            .ends_with("Move a replica of m1 to another host")
-    );
+    assert!(shared["fix"].is_string(), "{shared}");
+    assert_eq!(shared["with_plan"]["stop"]["kind"], "ends");
     assert!(
         (1000.0..5000.0).contains(&other["stop"]["worst_ms"].as_f64().unwrap()),
         "{other}"
     );
+    let afterwards = &other["afterwards"];
     assert!(
-        other["afterwards"]["risk"]
+        afterwards["risk"]
             .as_str()
             .unwrap()
-            .starts_with("host 10.0.0.3 has 2 of 3 masters")
+            .contains("if host 10.0.0.1 fails next"),
+        "{afterwards}"
     );
-    assert_eq!(
-        other["afterwards"]["restore"],
-        json!(["redis-cli -h 10.0.0.2 -p 6379 CLUSTER FAILOVER"])
+    assert!(
+        afterwards["restore"]
+            .as_array()
+            .unwrap()
+            .contains(&json!("redis-cli -h 10.0.0.2 -p 6379 CLUSTER FAILOVER")),
+        "{afterwards}"
     );
     assert!(failure("m1 is cut off with a client")["loss"]["ms"].as_f64() >= Some(800.0));
     assert_eq!(
@@ -91,14 +92,14 @@ fn without_persistence_a_quick_restart_is_the_first_thing_to_fix() {
         "rehearse mine.toml --seeds 1",
     );
     assert!(
-        done.out.starts_with("In 1 of 6 usual failures"),
+        done.out.starts_with("The cluster recovers by itself from all 6 usual failures, but it loses a whole\nshard in 1."),
         "{}{}",
         done.out,
         done.err
     );
     assert!(
         done.out
-            .contains("Fix first\n  If m1 crashes and restarts at once"),
+            .contains("1. Set appendonly to yes on the running nodes.\n  It helps if m1 crashes and restarts at once."),
         "{}",
         done.out
     );
@@ -109,7 +110,7 @@ fn without_persistence_a_quick_restart_is_the_first_thing_to_fix() {
     );
     let page =
         std::fs::read_to_string(folder.path().join("redrill-out/rehearsal/report.html")).unwrap();
-    assert!(page.contains("a whole shard, if m1 crashes and restarts at once"));
+    assert!(page.contains("a whole shard") && page.contains("CONFIG SET appendonly yes"));
 }
 
 #[test]

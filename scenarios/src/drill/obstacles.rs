@@ -154,13 +154,12 @@ fn victims(scenario: &Scenario, step: &Step) -> Vec<BTreeSet<usize>> {
         );
         BTreeSet::from_iter(found.nodes.into_iter().map(usize::from))
     };
-    match &selector {
-        Selector::One(among) if !is_random(among) => {
-            nodes(among).into_iter().map(|it| [it].into()).collect()
-        }
-        other if is_random(other) => Vec::new(),
-        other => vec![nodes(other)],
+    if let Selector::One(among) = &selector
+        && !is_random(among)
+    {
+        return nodes(among).into_iter().map(|it| [it].into()).collect();
     }
+    Vec::from_iter((!is_random(&selector)).then(|| nodes(&selector)))
 }
 
 fn is_random(selector: &Selector) -> bool {

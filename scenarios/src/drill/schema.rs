@@ -348,6 +348,7 @@ pub(super) fn keys() -> impl Iterator<Item = &'static str> {
     let tables = [
         Drill::keys(),
         Cluster::keys(),
+        ClusterNode::keys(),
         Network::keys(),
         Disk::keys(),
         Data::keys(),

@@ -289,12 +289,18 @@ fn add_plan(
         .map(|it| it.failure.name().to_owned())
         .collect();
     rehearsal.on_the_day = search.otherwise;
-    rehearsal.plan = Some(Plan {
-        changes: search
+    let mut changes = Vec::from_iter(
+        search
             .accepted
             .into_iter()
-            .map(|it| it.explained(&before.1))
-            .collect(),
+            .map(|it| it.explained(&before.1)),
+    );
+    if let [only] = &mut changes[..] {
+        // Its cost is that of the plan.
+        only.notes.pop();
+    }
+    rehearsal.plan = Some(Plan {
+        changes,
         cost: applied.cost.sentences(),
         command: invocation.repeat_all(&Vec::from_iter(0..applications)),
         nodes: after.placed(),

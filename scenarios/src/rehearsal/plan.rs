@@ -131,7 +131,10 @@ impl<'a> Search<'a> {
         let application = Application::new(&self.layout, &change)?;
         let applied = match apply(self.bench, &application, 2).and_then(harmless) {
             Ok(applied) => applied,
-            Err(why) => return Ok(self.reject(&change, &why)),
+            Err(why) => {
+                self.reject(&change, &why);
+                return Ok(());
+            }
         };
         let after = self.screen(&applied.after)?;
         let (gain, helps) = gain(self.results()?, &after);
@@ -141,7 +144,8 @@ impl<'a> Search<'a> {
             } else {
                 "it did more harm than good"
             };
-            return Ok(self.reject(&change, why));
+            self.reject(&change, why);
+            return Ok(());
         }
         let remedy = Remedy {
             when: None,

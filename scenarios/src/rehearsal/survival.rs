@@ -132,7 +132,12 @@ fn result(trials: &[Trial]) -> (&'static str, String, String) {
     let (Some(stops), Some(measures)) = (stops, &trials[0].summary.measures) else {
         return ("?", "unknown".to_owned(), "a run did not finish".to_owned());
     };
-    let promoted = Vec::from_iter(measures.failovers.iter().map(|it| &it.promoted));
+    let promoted = Vec::from_iter(
+        measures
+            .failovers
+            .iter()
+            .map(|it| format!("{} took over from {}", it.promoted, it.node)),
+    );
     let why = match (stops.worst.value > 0.0, promoted.is_empty()) {
         (false, _) => {
             return (
@@ -142,7 +147,7 @@ fn result(trials: &[Trial]) -> (&'static str, String, String) {
             );
         }
         (true, true) => "no failover was needed".to_owned(),
-        (true, false) => format!("{} took over", list(&promoted)),
+        (true, false) => list(&promoted),
     };
     ("ok", format!("in {}", stops.range()), why)
 }
