@@ -2,10 +2,12 @@
 
 use redrill::Drill;
 
-/// Runs a drill with seed 0 and returns its first lines as one text, and whether it passed.
+/// Runs a drill with seed 0 and returns its first lines and its repair as one text, and whether it passed.
 fn first_lines(drill: &str) -> (String, bool) {
     let outcome = Drill::parse(drill).unwrap().seed(0).run().unwrap();
-    (outcome.summary.explanations.join("\n"), outcome.passed())
+    let repair = outcome.summary.repair().map(|it| it.markdown());
+    let lines = [outcome.summary.explanations.clone(), Vec::from_iter(repair)];
+    (lines.concat().join("\n"), outcome.passed())
 }
 
 /// The parts must appear in this order.
@@ -39,9 +41,9 @@ fn nodes_that_all_moved_never_find_each_other() {
     let parts = [
         "The cluster does not recover by itself",
         "old addresses of m1, m2 and m3",
-        "CLUSTER MEET",
         "The whole cluster was down",
         "did not recover",
+        "CLUSTER MEET",
     ];
     assert_says(&drill(&steps), false, &parts);
 }
@@ -53,7 +55,8 @@ fn two_of_three_masters_without_their_files_are_a_dead_end() {
     ];
     let parts = [
         "m1 and m2 lost their files, and a replica needs the votes of 2 of the 3 masters",
-        "CLUSTER FAILOVER TAKEOVER to r1 and r2",
+        "Promote r1 and r2",
+        "CLUSTER FAILOVER TAKEOVER",
     ];
     assert_says(&drill(&steps), false, &parts);
 }
@@ -65,7 +68,8 @@ fn an_outage_until_the_end_says_what_would_end_it() {
         "Shards m1 and m2 were down for 55.0 s, until the drill undid all faults",
         "2 of the 3 masters with slots must agree, and only 1 was left",
         "When the drill ended: m1 and m2 do not run",
-        "Start m1 and m2 again",
+        "If the nodes that were down do not return",
+        "CLUSTER FAILOVER TAKEOVER",
     ];
     assert_says(&drill(&steps), true, &parts);
 }
@@ -75,9 +79,9 @@ fn slots_without_an_owner_stop_the_whole_cluster() {
     let steps = [r#"at = "5s"; run = "CLUSTER DELSLOTSRANGE 0 100"; on = "all""#];
     let parts = [
         "No node owns slots 0-100",
-        "CLUSTER ADDSLOTSRANGE",
         "The whole cluster was down",
         "Each of them was healthy, but cluster-require-full-coverage",
+        "CLUSTER ADDSLOTSRANGE 0 100",
     ];
     assert_says(&drill(&steps), false, &parts);
 }
@@ -193,7 +197,7 @@ fn a_copy_that_never_ends_leaves_a_master_alone() {
     let parts = [
         "m1 has no replica in sync",
         "r1 began to copy its data",
-        "client-output-buffer-limit",
+        "CONFIG SET client-output-buffer-limit",
     ];
     assert_says(text, true, &parts);
 }
@@ -220,6 +224,7 @@ fn short_interruptions_are_not_one_outage() {
 #[track_caller]
 fn assert_diagnosis(nodes: &str, parts: &[&str]) {
     let problems = redrill::import::problems(nodes, false).unwrap().join("\n");
+    let problems = Vec::from_iter(problems.split_whitespace()).join(" ");
     for part in parts {
         assert!(problems.contains(part), "no `{part}` in: {problems}");
     }
@@ -255,8 +260,9 @@ fn a_list_of_nodes_shows_what_is_broken() {
     assert_diagnosis(
         &moved,
         &[
-            "m3 lost its files, and r3 does not take over",
-            "CLUSTER FAILOVER TAKEOVER to r3",
+            "If m3 runs at another address",
+            "CLUSTER MEET",
+            "Promote r3",
         ],
     );
     let dead = listed("10.0.0.3:6379@16379 master,fail - 1 1 3 disconnected").replace(
@@ -427,8 +433,8 @@ fn a_master_without_memory_is_down_until_an_operator_helps() {
     let steps = [r#"at = "5s"; run = "CONFIG SET maxmemory 1"; on = "m1""#];
     let parts = [
         "does not recover by itself",
-        "Raise maxmemory",
         "Shard m1 was down for 55.0 s",
+        "CONFIG SET maxmemory 0",
     ];
     assert_says(&drill(&steps), false, &parts);
 }
@@ -439,7 +445,7 @@ fn a_promoted_replica_refuses_writes_if_it_needs_a_replica_itself() {
         .replace("[config]", "[config]\nmin-replicas-to-write = 1");
     let parts = [
         "r1 refused writes because it had fewer replicas",
-        "lower min-replicas-to-write",
+        "CONFIG SET min-replicas-to-write 0",
     ];
     assert_says(&drill, false, &parts);
 }

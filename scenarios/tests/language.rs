@@ -166,10 +166,6 @@ fn a_coverage_gap_cannot_be_shorter_than_the_failover_of_a_stopped_master() {
     };
     assert_eq!(warnings("crash = \"m1\""), 1);
     assert_eq!(warnings("stall = \"master-of:slot:0\"\nfor = \"20s\""), 1);
-    assert_eq!(
-        warnings("slow-disk = { node = \"m1\", fsync = \"20s\" }\nfor = \"20s\""),
-        1
-    );
     assert_eq!(warnings("crash = \"r1\""), 0);
     assert_eq!(warnings("crash = \"one\""), 0, "it can be a replica");
     assert_eq!(

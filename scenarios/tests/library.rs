@@ -148,10 +148,13 @@ fn in_redis_7_an_importing_target_sees_no_owner_if_the_source_fails() {
     let lines = outcome.summary.explanations.join("\n");
     assert!(!outcome.passed());
     assert!(
-        lines.contains(
-            "m2 still imports slot 100 from a master that was replaced. Run redis-cli --cluster fix"
-        ),
+        lines.contains("m2 still imports slot 100 from a master that was replaced"),
         "{lines}"
+    );
+    let repair = outcome.summary.repair().expect(&lines).commands.join("\n");
+    assert!(
+        repair.contains("SETSLOT 100 NODE") && repair.contains("--cluster fix"),
+        "{repair}"
     );
 }
 

@@ -3,6 +3,7 @@
 //! One repair can uncover the next problem. After a takeover, for example, the new master lacks replicas. So we go on
 //! from the state that the last run has left, and keep the first proposal that makes it better.
 
+use redrill_node::{SlotRange, SlotSet};
 use redrill_reports::advice::Advice;
 use redrill_reports::summary::RunSummary;
 use redrill_sim::dead_ends::{unserved, unwritable};
@@ -17,6 +18,8 @@ use super::trial::{Seen, Trial};
 use crate::NewDrill;
 
 const MOST_ROUNDS: usize = 4;
+
+pub(crate) const NONE_FOUND: &str = "redrill found no commands that repair this";
 
 /// Each try is a whole run, which takes minutes above this size.
 pub(crate) const MOST_NODES: usize = 200;
@@ -37,8 +40,15 @@ pub(crate) struct Repair {
     pub(crate) trial: Trial,
 }
 
-/// Slots without a master, slots without writes, and other problems. Less is better, and the first counts most.
-type Harm = (usize, usize, usize);
+/// Less is better, and the first field counts most.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Harm {
+    unserved: usize,
+    unwritable: usize,
+    /// Slots that no running node has. With full coverage, only this shows that the first of two repairs has helped.
+    ownerless: usize,
+    problems: usize,
+}
 
 impl Patient<'_> {
     fn state<'t>(&self, seen: &'t Seen) -> &'t ClusterState {
@@ -51,18 +61,22 @@ impl Patient<'_> {
 
     fn harm(&self, trial: &Trial) -> Option<Harm> {
         let (seen, aftermath) = (trial.seen.as_ref()?, trial.aftermath()?);
-        let count = |ranges: Vec<redrill_node::SlotRange>| ranges.iter().map(|it| it.count()).sum();
+        let count = |ranges: Vec<SlotRange>| ranges.iter().map(|it| it.count()).sum();
         let problems = if self.after_healing {
             &aftermath.problems
         } else {
             &aftermath.at_end
         };
         let state = self.state(seen);
-        Some((
-            count(unserved(state, &seen.nodes)),
-            count(unwritable(state, &seen.nodes)),
-            problems.len(),
-        ))
+        let owned = state.running().flat_map(|it| &it.1.slots).collect();
+        let mut ownerless: SlotSet = seen.nodes.iter().flat_map(|it| &it.slots).collect();
+        ownerless.remove_all(&owned);
+        Some(Harm {
+            unserved: count(unserved(state, &seen.nodes)),
+            unwritable: count(unwritable(state, &seen.nodes)),
+            ownerless: count(ownerless.ranges()),
+            problems: problems.len(),
+        })
     }
 
     /// The run with a change at its end; `None` if a command of it was refused, or a wait did not end.
@@ -115,7 +129,7 @@ impl Patient<'_> {
             let Some(better) = better else { break };
             best = better;
         }
-        (!best.change.tasks.is_empty() && self.harm(&best.trial)?.1 == 0).then_some(best)
+        (!best.change.tasks.is_empty() && self.harm(&best.trial)?.unwritable == 0).then_some(best)
     }
 
     /// The commands for people.
@@ -133,7 +147,7 @@ impl Patient<'_> {
             );
             shell.lack_address.extend(seen.moved.iter().cloned());
         }
-        let left = self.harm(trial).is_some_and(|it| it.2 > 0);
+        let left = self.harm(trial).is_some_and(|it| it.problems > 0);
         let left = left
             .then(|| trial.aftermath()?.problems.first())
             .flatten()
@@ -190,10 +204,7 @@ pub(crate) fn add_to(
             advice.title
         );
     }
-    let remedy = aftermath
-        .repair
-        .as_ref()
-        .map_or("redrill found no commands that repair this", |it| &it.title);
+    let remedy = aftermath.repair.as_ref().map_or(NONE_FOUND, |it| &it.title);
     let problems = if after_healing {
         &mut aftermath.problems
     } else {

@@ -8,7 +8,7 @@ use redrill_sim::succession::quorum;
 use redrill_sim::trace::NodeInfo;
 use redrill_sim::words::list;
 
-use super::change::{Act, Change, meet};
+use super::change::{Act, Change, id_of, meet};
 use super::layout::Layout;
 use super::moves::{self, Mover, Seat};
 use super::settings::set;
@@ -33,7 +33,12 @@ impl Situation<'_> {
             self.spread_replicas(restores_replicas),
             self.let_copies_end(),
         ];
-        let settings = [self.end_script(), self.more_memory(), self.fewer_replicas()];
+        let settings = [
+            self.end_script(),
+            self.more_memory(),
+            self.unlimited_memory(),
+            self.fewer_replicas(),
+        ];
         urgent
             .into_iter()
             .chain(replicas)
@@ -156,6 +161,18 @@ impl Situation<'_> {
                     .filter(|it| open.contains(*it));
                 let slots = SlotSet::from_iter(owned).ranges();
                 if !slots.is_empty() {
+                    // A target that knows no owner of a slot is down, and would refuse the keys.
+                    let each = slots
+                        .iter()
+                        .flat_map(|it| it.first..=it.last)
+                        .filter(|_| !node.state_ok);
+                    let owner = id_of(self.name(source));
+                    let tell = Vec::from_iter(
+                        each.map(|it| Act::Run(format!("CLUSTER SETSLOT {it} NODE {owner}"))),
+                    );
+                    if !tell.is_empty() {
+                        change.on(self.name(target), tell);
+                    }
                     change.on(
                         self.name(target),
                         [Act::Import {
@@ -377,6 +394,20 @@ impl Situation<'_> {
             &[],
         );
         change.cautions.push("That is four times as much: check the free memory. It only helps until it is full again.".to_owned());
+        Some(change)
+    }
+
+    fn unlimited_memory(&self) -> Option<Change> {
+        let names = Vec::from_iter(
+            self.lacking(|it| it == Shortage::Memory)?
+                .iter()
+                .map(|it| self.name(it.0)),
+        );
+        let mut change = Change::new(format!("Lift maxmemory on {}", list(&names)));
+        change
+            .cautions
+            .push("Watch the free memory, and set a limit again when there is room.".to_owned());
+        change.on_each(names, [Act::run("CONFIG SET maxmemory 0")]);
         Some(change)
     }
 

@@ -358,7 +358,7 @@ pub fn problems(
     is_state_file: bool,
 ) -> Result<Vec<String>, ImportError> {
     let cluster = RealCluster::new(text, is_state_file, "")?;
-    Ok(cluster.drill("", &[])?.problems)
+    Ok(cluster.drill("cluster", &[])?.problems)
 }
 
 /// A real cluster with the names, zones and addresses that its nodes have in the drill.

@@ -1,13 +1,14 @@
 //! What is left to say when the failures have run: the ways out of those that stop the cluster, and the risk that
 //! remains after the others, because a cluster does not move its masters back.
 
+use redrill_reports::advice::Advice;
 use redrill_reports::rehearsal::{Afterwards, Emergency, Stop};
 
 use super::bench::{Bench, Tested};
 use super::failures::{Failure, Fault, Subject};
 use crate::advice::apply::take_roles;
 use crate::advice::layout::Layout;
-use crate::advice::repair::Patient;
+use crate::advice::repair::{NONE_FOUND, Patient};
 use crate::advice::trial::Trial;
 use crate::advice::{now, placement};
 
@@ -32,7 +33,7 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
     let found = redrill_sim::in_parallel(down.len(), bench.jobs, |index| {
         let emergency = (!bench.is_stopped()).then(|| emergency(layout, down[index]));
         (bench.progress)("trying repairs");
-        emergency.flatten()
+        emergency
     });
     let mut all: Vec<Emergency> = Vec::new();
     for emergency in found.into_iter().flatten().flatten() {
@@ -47,7 +48,7 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
     all
 }
 
-fn emergency(layout: &Layout, tested: &Tested) -> Option<Emergency> {
+fn emergency(layout: &Layout, tested: &Tested) -> Emergency {
     let sick: &Trial = tested.worst();
     let after_healing = sick.summary.is_down();
     let patient = Patient {
@@ -56,16 +57,22 @@ fn emergency(layout: &Layout, tested: &Tested) -> Option<Emergency> {
         seed: sick.summary.seed,
         after_healing,
     };
-    let repair = patient.repair(sick)?;
+    let advice = match patient.repair(sick) {
+        Some(repair) => patient.advice(&repair.change, &repair.trial),
+        None => Advice {
+            title: NONE_FOUND.to_owned(),
+            ..Advice::default()
+        },
+    };
     let and = if after_healing {
         "and is back"
     } else {
         "and you cannot wait for it"
     };
-    Some(Emergency {
+    Emergency {
         when: format!("{} {and}", tested.failure.name()),
-        advice: patient.advice(&repair.change, &repair.trial),
-    })
+        advice,
+    }
 }
 
 /// For each result, a place whose loss the cluster survived before that failure, and no longer does.

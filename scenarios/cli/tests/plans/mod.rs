@@ -90,7 +90,11 @@ fn a_plan_runs_from_its_files_and_loses_no_key() {
             &plan.failures
         };
         assert!(
-            !left.iter().any(is_down) || !rehearsal.on_the_day.is_empty(),
+            (!left.iter().any(is_down) || !rehearsal.on_the_day.is_empty())
+                && rehearsal
+                    .on_the_day
+                    .iter()
+                    .all(|it| !it.advice.commands.is_empty()),
             "no way out:\n{out}"
         );
         if !plan.changes.is_empty() {
