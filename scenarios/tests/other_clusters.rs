@@ -76,7 +76,7 @@ fn every_drill_of_the_library_fits_clusters_with_and_without_zones() {
 fn zones_and_replicas_are_found_by_their_position() {
     assert!(steps(&library_on(OTHER, "az-loss"))[0].contains("zone south"));
     assert!(steps(&library_on(OTHER, "manual-failover"))[0].contains("r1a"));
-    let without_zones = library_on("", "az-loss");
+    let without_zones = library_on("cluster.masters = 3", "az-loss");
     assert!(
         steps(&without_zones)[0].contains("m2, r1"),
         "{:?}",

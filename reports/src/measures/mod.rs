@@ -41,10 +41,11 @@ pub(crate) use definitions::Definition;
 pub use failovers::{Failover, FailoverHow};
 pub use lower_bounds::Value;
 pub use mistakes::Mistakes;
+#[doc(hidden)]
+pub use old_data::lost_unsaved;
 pub use outages::{OutageReason, ShardOutage};
 pub use side_effects::SideEffect;
 pub use unanswered::Unanswered;
-#[doc(hidden)]
 pub use unprotected::longest_without_replica_ms;
 
 use aftermath::States;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redrill_sim::scenario::old_keys::old_keys;
+use redrill_sim::scenario::old_keys::{OldKey, old_keys};
 use redrill_sim::trace::{Event, Phase, Trace};
 
 impl super::Measures {
@@ -19,6 +19,19 @@ impl super::Measures {
 
 /// The names of their masters at the start.
 pub(super) fn lost_shards(trace: &Trace) -> Vec<String> {
+    let masters = masters_without(trace, OldKey::digest).into_iter();
+    masters
+        .map(|it| trace.header.nodes[it].name.clone())
+        .collect()
+}
+
+/// The masters at the start of the shards that have lost what they had not saved before the run.
+#[must_use]
+pub fn lost_unsaved(trace: &Trace) -> Vec<usize> {
+    masters_without(trace, |it| it.unsaved().digest())
+}
+
+fn masters_without(trace: &Trace, digest: fn(&OldKey) -> u64) -> Vec<usize> {
     let audit = trace.records.iter().rev().map(|it| &it.event);
     let missing = audit
         .take_while(|it| !it.begins(Phase::Audit))
@@ -38,7 +51,6 @@ pub(super) fn lost_shards(trace: &Trace) -> Vec<String> {
         return Vec::new();
     }
     let keys = old_keys(nodes.iter().map(|it| &it.slots[..])).into_iter();
-    let lost = keys.filter(|it| missing.contains(&it.digest()));
-    lost.map(|it| nodes[usize::from(it.master)].name.clone())
-        .collect()
+    let lost = keys.filter(|it| missing.contains(&digest(it)));
+    lost.map(|it| it.master.into()).collect()
 }

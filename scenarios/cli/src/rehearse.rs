@@ -13,6 +13,7 @@ use redrill::reports::rehearsal::Rehearsal;
 use redrill::reports::rehearsal::limits::Limit;
 use redrill::reports::summary::command_line;
 use redrill::sim::scenario::passwords::shown_override;
+use redrill::sim::words::list;
 
 use super::import::{self, SourceArguments};
 use super::servers::ServerArguments;
@@ -84,7 +85,6 @@ pub(crate) fn rehearse(arguments: &RehearseArguments) -> Exit {
         Ok(finished) => finished,
         Err(exit) => return exit,
     };
-    rehearsal.what_if = arguments.set.iter().map(|it| shown_override(it)).collect();
     let limits = arguments.require.iter().flat_map(|it| it.0.iter().cloned());
     rehearsal.limits = limits.map(|it| it.judge(&rehearsal)).collect();
     let now_s = SystemTime::UNIX_EPOCH
@@ -139,7 +139,35 @@ fn run(arguments: &RehearseArguments) -> Result<Finished, Exit> {
     };
     let finished = redrill::rehearsal::rehearse(&cluster, &options);
     bar.finish_and_clear();
-    finished.map_err(|error| failed(&error))
+    let mut finished = finished.map_err(|error| failed(&error))?;
+    finished.rehearsal.what_if = arguments
+        .set
+        .iter()
+        .map(|it| what_if(&cluster, it))
+        .collect();
+    Ok(finished)
+}
+
+/// An override of `[config]` does not reach the nodes that have a value of their own.
+fn what_if(cluster: &Drill, change: &str) -> String {
+    let scenario = cluster.scenario();
+    let name = change
+        .split('=')
+        .next()
+        .and_then(|it| it.trim().strip_prefix("config."));
+    let nodes = scenario.cluster.nodes.iter().filter(|node| {
+        let own = node.config.as_ref().zip(name);
+        own.is_some_and(|(config, name)| config.get(name) != scenario.config.get(name))
+    });
+    let names = Vec::from_iter(nodes.map(|it| &it.name));
+    match names.first() {
+        Some(first) => format!(
+            "{} (except on {}: see [config.{first}])",
+            shown_override(change),
+            list(&names)
+        ),
+        None => shown_override(change),
+    }
 }
 
 fn write(

@@ -203,7 +203,7 @@ fn a_dead_replica_comes_first_and_is_started_unless_it_is_gone() {
 }
 
 #[test]
-fn a_master_without_files_is_not_started_before_its_replica_has_taken_over() {
+fn a_master_without_all_its_data_is_not_started_before_its_replica_has_taken_over() {
     let down = |config: &str| {
         let text = cluster(
             config,
@@ -220,7 +220,15 @@ fn a_master_without_files_is_not_started_before_its_replica_has_taken_over() {
     let without_files = down("save = ''\n");
     assert!(without_files.wrong_now[0].starts_with("The cluster is down now"));
     assert_eq!(titles(&without_files)[..2], ["Promote r1", "Start m1"]);
-    assert_eq!(titles(&down(AOF)), ["Start m1"]);
+    let with_snapshots = down("save = '3600 1'\n");
+    assert_eq!(titles(&with_snapshots)[..2], ["Promote r1", "Start m1"]);
+    assert!(with_snapshots.changes()[0].notes[0].contains("Do not start m1 before this"));
+    // No client can write to this cluster, and it still has writes to lose.
+    let restart = failure(&with_snapshots.failures, "m2 crashes and restarts at once");
+    assert!(restart.result.effect.loss.is_grave());
+    let with_log = down(AOF);
+    assert_eq!(titles(&with_log), ["Start m1"]);
+    assert!(!with_log.text().contains("Do not start"));
 }
 
 #[test]
@@ -451,5 +459,56 @@ fn the_way_out_of_a_runbook_is_force_only_with_a_majority_and_never_a_start_that
     assert!(
         two.contains("TAKEOVER") && !two.contains("FORCE") && !two.contains("Do not start"),
         "{two}"
+    );
+}
+
+#[test]
+fn a_runbook_does_not_prefer_giving_up_a_shard_to_starting_it() {
+    let both = with_step("save = '900 1'\n", "crash = 'm1,r1'").says("runbook mine.toml --seeds 1");
+    assert!(
+        both.contains("no way out that keeps all data") && !both.contains("Do not start"),
+        "{both}"
+    );
+}
+
+#[test]
+fn a_runbook_expects_only_what_runs_with_its_own_nodes_have_shown() {
+    let steps =
+        "crash = 'one:masters'; restart-after = '300ms'; [config.m1]; appendonly = 'no'; save = ''";
+    let place = with_step(AOF, steps);
+    let kills_m1 = [0, 1, 2, 3].map(|first| {
+        let runbook = place.says(&format!("runbook mine.toml --seeds {first}..6"));
+        let kills_m1 = runbook.contains("step 1: m1");
+        assert_eq!(runbook.contains("Warning"), kills_m1, "{runbook}");
+        kills_m1
+    });
+    assert!(kills_m1.contains(&true) && kills_m1.contains(&false));
+}
+
+#[test]
+fn what_if_names_the_nodes_that_keep_their_own_value() {
+    let place = Place::with(&(cluster(AOF, &APART, &ONE_EACH) + "[config.r3]\nappendfsync = 'no'"));
+    let sets = " --no-plan --set config.appendfsync=always --set config.hz=20";
+    assert_eq!(
+        place.rehearse(sets).what_if,
+        [
+            "config.appendfsync=always (except on r3: see [config.r3])",
+            "config.hz=20"
+        ]
+    );
+}
+
+#[test]
+fn a_zone_with_a_whole_shard_and_the_majority_has_a_way_out_of_two_steps() {
+    let text = cluster(AOF, &[1, 1, 2], &[]);
+    let text = text + "[[cluster.node]]\nname = 'r1'\naddress = '10.0.0.2:7003'\nreplica-of = 'm1'";
+    let rehearsal = Place::with(&text).rehearse(" --no-plan");
+    let way_out = rehearsal
+        .on_the_day
+        .iter()
+        .find(|it| it.when.starts_with("host 10.0.0.1 fails"));
+    assert_eq!(
+        way_out.unwrap().advice.title,
+        "Promote r1. Give the slots of m2 to r1, without their keys"
     );
 }

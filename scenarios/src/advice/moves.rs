@@ -77,7 +77,7 @@ fn title(nodes: &[Mover]) -> Option<String> {
         .filter(|it| it.wanted.is_master && it.now != it.wanted);
     let promoted = promoted.map(|it| {
         format!(
-            "{} the master in place of {}",
+            "{} the master of the slots of {}",
             it.name,
             master(it.wanted.shard)
         )

@@ -111,8 +111,8 @@ impl AsItIs {
         )
     }
 
-    /// The ways to bring back the nodes that are down. First the one that touches nothing else, unless it loses more
-    /// data than one that does without these nodes.
+    /// The ways to bring back the nodes that are down. First the one that touches nothing else. If that destroys data
+    /// which the other one keeps, it is only a warning.
     pub(crate) fn remedies(&self) -> Vec<Remedy> {
         let layout = &self.idle.layout;
         let patient = |after_healing| Patient {
@@ -134,18 +134,18 @@ impl AsItIs {
             repair.change.cautions.insert(0, caution.to_owned());
         }
         let is_master = |node: usize| !layout.nodes()[node].slots.is_empty();
-        let lost = list(&layout.names(&layout.all(|it| {
+        let nodes = list(&layout.names(&layout.all(|it| {
             !layout.runs(it)
                 && (is_master(it) || !layout.masters().iter().any(|it| !layout.runs(*it)))
         })));
         let [with, otherwise] = match has_stranger {
             true => [
-                format!("{lost} runs at another address, with its files"),
-                format!("{lost} came back without its nodes.conf"),
+                format!("{nodes} runs at another address, with its files"),
+                format!("{nodes} came back without its nodes.conf"),
             ],
             false => [
-                format!("{lost} can be started"),
-                format!("{lost} cannot be started"),
+                format!("{nodes} can be started"),
+                format!("{nodes} cannot be started"),
             ],
         };
         let changes = [
@@ -157,7 +157,18 @@ impl AsItIs {
                 .into_iter()
                 .filter_map(|(when, change)| tried(layout, change?, Some(when)).ok()),
         );
-        remedies.sort_by_key(|it| it.applied.cost.loss == Loss::Shard);
+        if let [start, other] = &mut remedies[..]
+            && let (lost, kept) = (start.applied.cost.loss, other.applied.cost.loss)
+            && (lost.is_grave(), lost == Loss::Shard) > (kept.is_grave(), kept == Loss::Shard)
+        {
+            let warning = format!(
+                "Do not start {nodes} before this: in the simulation, that lost {}.",
+                lost.words()
+            );
+            other.change.cautions.insert(0, warning);
+            other.when = None;
+            remedies.remove(0);
+        }
         remedies
     }
 }

@@ -147,11 +147,13 @@ impl Patient<'_> {
             );
             shell.lack_address.extend(seen.moved.iter().cloned());
         }
-        let left = self.harm(trial).is_some_and(|it| it.problems > 0);
-        let left = left
-            .then(|| trial.aftermath()?.problems.first())
-            .flatten()
-            .map(|it| format!("This remains: {}.", it.problem));
+        let has_problems = self.harm(trial).is_some_and(|it| it.problems > 0);
+        let left = trial
+            .aftermath()
+            .into_iter()
+            .filter(|_| has_problems)
+            .flat_map(|it| &it.problems);
+        let left = left.map(|it| format!("This remains: {}.", it.problem));
         let lost = trial
             .summary
             .measures

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-use redrill_reports::measures::{Aftermath, Measures, longest_without_replica_ms};
+use redrill_reports::measures::{Aftermath, Measures, longest_without_replica_ms, lost_unsaved};
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::summary::RunSummary;
-use redrill_sim::checkers::{Findings, LossCause, LostWrite, SlotCoverage};
+use redrill_sim::checkers::{Findings, LossCause, SlotCoverage};
 use redrill_sim::scenario::{Scenario, Trigger};
 use redrill_sim::state::ClusterState;
 use redrill_sim::trace::{Event, NodeInfo, Phase, Trace};
@@ -166,7 +166,7 @@ impl Seen {
             }
             .coverage_gap_us() as f64
                 / 1000.0,
-            loss: loss(scenario, findings, measures),
+            loss: loss(scenario, trace, findings, measures),
             obstacle: obstacle(scenario, trace),
             took_ms: worked_us.map_or(0.0, |(from_us, to_us)| (to_us - from_us) as f64 / 1000.0),
             without_replica_ms: longest_without_replica_ms(trace),
@@ -213,27 +213,32 @@ fn obstacle(scenario: &Scenario, trace: &Trace) -> Option<String> {
 }
 
 /// Each client of [`loaded`] writes to one shard at a fixed rate, so its lost writes are a time.
-fn loss(scenario: &Scenario, findings: &Findings, measures: &Measures) -> Loss {
+fn loss(scenario: &Scenario, trace: &Trace, findings: &Findings, measures: &Measures) -> Loss {
     let (ledger, mut by_client) = (&findings.ledger, BTreeMap::<usize, f64>::new());
     for write in &ledger.lost {
         let client = usize::from(write.client);
         *by_client.entry(client).or_default() +=
             1000.0 / scenario.workload.clients[client].rate_per_s;
     }
-    let by_restart = ledger.lost.iter().filter_map(|it| unsaved(scenario, it));
+    let not_persisted = ledger
+        .lost
+        .iter()
+        .filter(|it| it.cause == LossCause::NotPersisted);
+    let by_restart = not_persisted.filter_map(|it| unsaved(scenario, it.node?.into()));
+    let from_before = lost_unsaved(trace)
+        .into_iter()
+        .map(|it| unsaved(scenario, it).unwrap_or(Loss::Unsaved { up_to_ms: None }));
     let all = (by_client.into_values().map(|ms| Loss::Writes { ms }))
         .chain(by_restart)
+        .chain(from_before)
         .chain((ledger.unchecked > 0).then_some(Loss::Unknown))
         .chain((!measures.lost_shards.is_empty()).then_some(Loss::Shard));
     all.fold(Loss::Nothing, Loss::max)
 }
 
 /// A run is too short to lose all that a restart can lose. The settings say how old the files can be.
-fn unsaved(scenario: &Scenario, write: &LostWrite) -> Option<Loss> {
-    let node = write
-        .node
-        .filter(|_| write.cause == LossCause::NotPersisted)?;
-    let config = scenario.config_of(node.into());
+fn unsaved(scenario: &Scenario, node: usize) -> Option<Loss> {
+    let config = scenario.config_of(node);
     let up_to_ms = match (config.appendonly, config.get("appendfsync").as_deref()) {
         (true, Some("no")) => WRITEBACK_MS,
         (true, _) => return None,

@@ -56,6 +56,17 @@ pub(super) fn with_old_data(drill: &Scenario) -> Scenario {
     scenario
 }
 
+/// For an abort after a step that ends processes.
+pub(super) struct WayOut {
+    pub(super) step: u16,
+    /// By starting them at once.
+    pub(super) destroyed: Option<String>,
+    /// The commands that do without them.
+    pub(super) advice: Option<Advice>,
+    /// Whether these commands have destroyed nothing.
+    pub(super) keeps_data: bool,
+}
+
 /// A drill with one seed, and the moments of that run.
 pub(super) struct Course<'a> {
     pub(super) layout: &'a Layout,
@@ -119,9 +130,7 @@ impl Course<'_> {
             })
     }
 
-    /// For each step that ends processes: what starting them at once destroys, and the commands that
-    /// do without them.
-    pub(super) fn ways_out(&self) -> Vec<(u16, Option<String>, Option<Advice>)> {
+    pub(super) fn ways_out(&self) -> Vec<WayOut> {
         let each = self.aborted().filter_map(|(step, scenario)| {
             let sick = self.run(&scenario)?;
             let patient = Patient {
@@ -130,10 +139,15 @@ impl Course<'_> {
                 seed: sick.summary.seed,
                 after_healing: false,
             };
-            let advice = patient
-                .repair(&sick)
-                .map(|it| patient.advice(&it.change, &it.trial));
-            Some((step, sick.destroyed(), advice))
+            let repair = patient.repair(&sick);
+            Some(WayOut {
+                step,
+                destroyed: sick.destroyed(),
+                keeps_data: repair
+                    .as_ref()
+                    .is_some_and(|it| it.trial.destroyed().is_none()),
+                advice: repair.map(|it| patient.advice(&it.change, &it.trial)),
+            })
         });
         each.collect()
     }

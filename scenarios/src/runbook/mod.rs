@@ -1,12 +1,13 @@
 //! `redrill runbook`: a drill for people, with the commands for the real cluster and what to expect when.
 //!
 //! The steps are those of the first seed, because a person needs one node and one time. What to expect comes
-//! from all seeds. The runs have data from before the drill, as a real cluster has.
+//! from the seeds that have hit the same nodes. The runs have data from before the drill, as a real cluster has.
 
 mod commands;
 mod expected;
 mod hazards;
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::sync::OnceLock;
 
@@ -24,7 +25,7 @@ use crate::advice::shell::Shell;
 use crate::advice::trial::Trial;
 use crate::{Drill, RunDrillError};
 use commands::{Action, code};
-use hazards::{Course, with_old_data};
+use hazards::{Course, WayOut, with_old_data};
 
 /// A step that began or ended in a run.
 struct Moment {
@@ -46,19 +47,21 @@ impl Drill {
         scenario.workload.clients.retain(|it| !it.is_program);
         scenario.has_exam = false;
         let layout = &Layout::of(self, &[]).map_err(RunError::Threads)?;
-        let trials = in_parallel(seeds.len(), jobs, |index| {
-            Trial::run(&scenario, seeds[index])
+        let all = in_parallel(seeds.len(), jobs, |index| {
+            with_moments(&scenario, seeds[index])
         })?;
-        let trials = trials.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let mut all = all.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let first = victims(&all[0].1);
+        all.retain(|it| victims(&it.1) == first);
+        let (trials, moments): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         let runs = Vec::from_iter(trials.iter().filter_map(|it| it.summary.measures.as_ref()));
-        let moments = moments_in(&scenario, &trials[0])?;
         let course = Course {
             layout,
             scenario: &scenario,
             trial: &trials[0],
-            moments: &moments,
+            moments: &moments[0],
         };
-        let (warning, destructive) = destruction(layout, &scenario, &trials)?.unzip();
+        let (warning, destructive) = destruction(&course, &trials, &moments).unzip();
         let mut shell = layout.shell();
         shell.take_commands_of(&scenario);
         let parts = [
@@ -80,24 +83,26 @@ impl Drill {
 
 /// The warning if the drill destroys data in some run, and the step that does it.
 fn destruction(
-    layout: &Layout,
-    scenario: &Scenario,
+    first: &Course<'_>,
     trials: &[Trial],
-) -> Result<Option<(String, Option<u16>)>, RunError> {
-    let losing = Vec::from_iter(trials.iter().filter(|it| it.destroyed().is_some()));
-    let Some(trial) = losing.first() else {
-        return Ok(None);
-    };
+    moments: &[Vec<Moment>],
+) -> Option<(String, Option<u16>)> {
+    let losing = Vec::from_iter(
+        trials
+            .iter()
+            .zip(moments)
+            .filter(|it| it.0.destroyed().is_some()),
+    );
+    let &(trial, moments) = losing.first()?;
     let step = Course {
-        layout,
-        scenario,
         trial,
-        moments: &moments_in(scenario, trial)?,
+        moments,
+        ..*first
     }
     .destructive_step();
     let what = step.map_or_else(|| "This drill".to_owned(), |it| format!("Step {}", it + 1));
     let data = markdown(&trial.destroyed().unwrap_or_default());
-    let assumed = if scenario.assumed().persistence {
+    let assumed = if first.scenario.assumed().persistence {
         " The drill does not say what the nodes save, so they saved nothing."
     } else {
         ""
@@ -107,15 +112,26 @@ fn destruction(
         losing.len(),
         trials.len()
     );
-    Ok(Some((warning, step)))
+    Some((warning, step))
 }
 
-fn moments_in(scenario: &Scenario, trial: &Trial) -> Result<Vec<Moment>, RunError> {
+fn with_moments(scenario: &Scenario, seed: u64) -> Result<(Trial, Vec<Moment>), RunError> {
     let moments = OnceLock::new();
-    Trial::watched(scenario, trial.summary.seed, "", &|run| {
-        drop(run.trace.map(|it| moments.set(moments_of(scenario, it))))
+    let trial = Trial::watched(scenario, seed, "", &|run| {
+        moments.get_or_init(|| {
+            run.trace
+                .map_or_else(Vec::new, |it| moments_of(scenario, it))
+        });
     })?;
-    Ok(moments.into_inner().unwrap_or_default())
+    Ok((trial, moments.into_inner().unwrap_or_default()))
+}
+
+/// The nodes of each step.
+fn victims(moments: &[Moment]) -> BTreeSet<(u16, Vec<u16>)> {
+    moments
+        .iter()
+        .map(|it| (it.step, it.targets.nodes.to_vec()))
+        .collect()
 }
 
 /// Without the steps that make the cluster what the real one is already.
@@ -314,11 +330,17 @@ fn abort(course: &Course<'_>, runs: &[&Measures]) -> String {
         "## When to abort\n\n{limit}- `CLUSTER NODES` shows `fail` for a node that no step has touched.\n\n\
          Then begin no further step, and end the steps that have begun.\n"
     );
-    for (step, loss, advice) in course.ways_out() {
+    for WayOut {
+        step,
+        destroyed,
+        advice,
+        keeps_data,
+    } in course.ways_out()
+    {
         let step = step + 1;
-        text.extend(loss.map(|loss| {
-            let way = if advice.is_some() { "Wait until a replica has taken over, or use the commands below." } else { "redrill found no way out that keeps them." };
-            format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {}. {way}\n", markdown(&loss))
+        text.extend(destroyed.map(|it| markdown(&it)).map(|data| match keeps_data {
+            true => format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {data}. The commands below kept that.\n"),
+            false => format!("\n**After step {step}, redrill found no way out that keeps all data.** Starting its nodes deleted {data}.\n"),
         }));
         text.extend(advice.map(|it| {
             format!(

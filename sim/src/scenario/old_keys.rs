@@ -20,6 +20,15 @@ impl OldKey {
     pub fn digest(&self) -> u64 {
         key_digest(self.name.as_bytes())
     }
+
+    /// The key of the same slot that stands for the writes since the last snapshot.
+    #[must_use]
+    pub fn unsaved(&self) -> Self {
+        Self {
+            name: format!("{{{}}}new", self.name),
+            ..*self
+        }
+    }
 }
 
 /// `slots` are those of each node. The keys are in the order of their masters.

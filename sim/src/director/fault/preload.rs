@@ -1,7 +1,8 @@
 //! `preload`: gives shards data from before the run, so that a result can tell some lost writes from a lost shard.
 //!
 //! One key stands for all old data of a shard. It is on the replicas, and in the files that the settings would have
-//! written long ago. The audit reads it, see [`crate::scenario::old_keys`].
+//! written long ago. A second one stands for the writes since the last snapshot: a cluster that is down takes no
+//! writes in the run, and can still lose those. The audit reads both, see [`crate::scenario::old_keys`].
 
 use redrill_node::Word;
 
@@ -42,9 +43,7 @@ impl Fault for Preload {
         let specs = &stage.director.scenario.cluster.nodes;
         let mut keys = old_keys(specs.iter().map(|it| &it.slots[..]));
         keys.retain(|it| targets.contains(&it.master));
-        for key in &keys {
-            stage.send(key.master, Command::new(format!("SET {} old", key.name)));
-        }
+        keys.iter().for_each(|it| write(it, stage));
         Ending::watch(Preloading { keys, ticks: 0 })
     }
 
@@ -64,6 +63,10 @@ impl Watcher for Preloading {
         match self.ticks {
             1 => {}
             2 => (0..stage.node_count()).for_each(|node| save(node, stage)),
+            3 => {
+                self.keys = self.keys.iter().map(OldKey::unsaved).collect();
+                self.keys.iter().for_each(|it| write(it, stage));
+            }
             _ => return true,
         }
         stage.tick_after(PAUSE_US);
@@ -82,6 +85,10 @@ impl Watcher for Preloading {
             key: Word::copy_from_slice(it.name.as_bytes()),
         }));
     }
+}
+
+fn write(key: &OldKey, stage: &mut Stage<'_, '_>) {
+    stage.send(key.master, Command::new(format!("SET {} old", key.name)));
 }
 
 /// With `appendfsync no`, only a rewrite is synced.
