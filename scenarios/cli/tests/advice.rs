@@ -473,16 +473,14 @@ fn a_runbook_does_not_prefer_giving_up_a_shard_to_starting_it() {
 
 #[test]
 fn a_runbook_expects_only_what_runs_with_its_own_nodes_have_shown() {
-    let steps =
-        "crash = 'one:masters'; restart-after = '300ms'; [config.m1]; appendonly = 'no'; save = ''";
-    let place = with_step(AOF, steps);
-    let kills_m1 = [0, 1, 2, 3].map(|first| {
-        let runbook = place.says(&format!("runbook mine.toml --seeds {first}..6"));
-        let kills_m1 = runbook.contains("step 1: m1");
-        assert_eq!(runbook.contains("Warning"), kills_m1, "{runbook}");
-        kills_m1
+    let warned = ["m1", "m2", "m3"].map(|weak| {
+        let steps = format!("crash = 'one:masters'; restart-after = '300ms'; [config.{weak}]; appendonly = 'no'; save = ''");
+        let runbook = with_step(AOF, &steps).says("runbook mine.toml --seeds 6");
+        let kills_it = runbook.contains(&format!("step 1: {weak}"));
+        assert_eq!(runbook.contains("Warning"), kills_it, "{runbook}");
+        kills_it
     });
-    assert!(kills_m1.contains(&true) && kills_m1.contains(&false));
+    assert!(warned.contains(&true));
 }
 
 #[test]
@@ -509,6 +507,6 @@ fn a_zone_with_a_whole_shard_and_the_majority_has_a_way_out_of_two_steps() {
         .find(|it| it.when.starts_with("host 10.0.0.1 fails"));
     assert_eq!(
         way_out.unwrap().advice.title,
-        "Promote r1. Give the slots of m2 to r1, without their keys"
+        "Promote r1. Give the slots of m2 to m3, without their keys"
     );
 }

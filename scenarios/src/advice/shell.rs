@@ -187,7 +187,14 @@ impl<'a> Shell<'a> {
                 .passwords()
                 .iter()
                 .position(|it| *it == passwords::unquoted(password));
-            mark(required(&format!("PASSWORD_{}", number.unwrap_or(0) + 1)))
+            // In a rule of an ACL, the first character says what to do with the password.
+            let is_rule = line.to_ascii_uppercase().contains("SETUSER");
+            let sign = passwords::unquoted(password)
+                .chars()
+                .next()
+                .filter(|it| is_rule && "><#!".contains(*it));
+            String::from_iter(sign)
+                + &mark(required(&format!("PASSWORD_{}", number.unwrap_or(0) + 1)))
         });
         let fill_in = |what, name: &str| {
             let node = self.index(name);

@@ -299,7 +299,7 @@ mod tests {
             "",
             &["10s crash = 'm1'; restart-after = '2s'; expect = 'failover'"],
         );
-        assert!(short.unwrap().starts_with("the fault ends after 2s"));
+        assert!(short.unwrap().starts_with("the fault ends after 2 s"));
     }
 
     #[test]

@@ -256,7 +256,8 @@ fn suspected_masters_are_lost_if_no_majority_is_left() {
     for flags in [",fail?", ",fail"] {
         let made = made(&cluster(&list(&[(2, ",fail?"), (3, flags)])));
         says(&made.problems, "m2 and m3 do not run");
-        says(&made.problems, "CLUSTER FAILOVER TAKEOVER to r2 and r3");
+        says(&made.problems, "Promote r2 and r3");
+        says(&made.problems, "CLUSTER FAILOVER TAKEOVER");
         says(&made.words, "Do not use CLUSTER FORGET");
     }
     let one = made(&cluster(&list(&[(2, ",fail?")])));

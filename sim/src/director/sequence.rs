@@ -27,9 +27,14 @@ impl Director<'_> {
         };
         self.due.insert((now_us, Due::Fire(first)));
         (self.prelude, self.phase_until_us) = (Prelude::Running, u64::MAX);
+        let saves_us = 2 * self
+            .scenario
+            .config
+            .data_speed
+            .copy_time_us(self.scenario.cold_bytes);
         self.stop_us = self
             .stop_us
-            .saturating_add(Settling::longest_us(self.scenario));
+            .saturating_add(saves_us + Settling::longest_us(self.scenario));
         true
     }
 

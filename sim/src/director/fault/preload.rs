@@ -4,7 +4,7 @@
 //! written long ago. A second one stands for the writes since the last snapshot: a cluster that is down takes no
 //! writes in the run, and can still lose those. The audit reads both, see [`crate::scenario::old_keys`].
 
-use redrill_node::Word;
+use redrill_node::{Config, Word};
 
 use super::prelude::*;
 use crate::client::WrittenKey;
@@ -15,6 +15,12 @@ use crate::scenario::old_keys::{OldKey, old_keys};
 
 /// For the key to reach the replicas, and for a file to be written and synced.
 const PAUSE_US: u64 = 1_200_000;
+
+const BUSY: [&str; 3] = [
+    "rdb_bgsave_in_progress:1",
+    "aof_rewrite_in_progress:1",
+    "aof_rewrite_scheduled:1",
+];
 
 pub(super) struct Preload {
     pub(super) target: Selector,
@@ -44,7 +50,11 @@ impl Fault for Preload {
         let mut keys = old_keys(specs.iter().map(|it| &it.slots[..]));
         keys.retain(|it| targets.contains(&it.master));
         keys.iter().for_each(|it| write(it, stage));
-        Ending::watch(Preloading { keys, ticks: 0 })
+        Ending::watch(Preloading {
+            keys,
+            ticks: 0,
+            saving: Vec::new(),
+        })
     }
 
     fn words(&self, wording: &Wording<'_>) -> String {
@@ -55,14 +65,28 @@ impl Fault for Preload {
 struct Preloading {
     keys: Vec<OldKey>,
     ticks: u8,
+    /// The nodes that may have a child process. A large shard takes minutes to save.
+    saving: Vec<NodeNumber>,
 }
 
 impl Watcher for Preloading {
     fn tick(&mut self, stage: &mut Stage<'_, '_>) -> bool {
+        if let Some(node) = self.saving.last() {
+            stage.send(*node, Command::new("INFO persistence".to_owned()));
+            return false;
+        }
+        let scenario = stage.director.scenario;
+        let saves = (0..stage.node_count())
+            .filter_map(|it| Some((it, save(scenario.config_of(it.into()))?)));
         self.ticks += 1;
         match self.ticks {
-            1 => {}
-            2 => (0..stage.node_count()).for_each(|node| save(node, stage)),
+            1 => self.saving.extend(saves.map(|it| it.0)),
+            2 => {
+                for (node, command) in saves {
+                    stage.send(node, Command::new(command.to_owned()));
+                    self.saving.push(node);
+                }
+            }
             3 => {
                 self.keys = self.keys.iter().map(OldKey::unsaved).collect();
                 self.keys.iter().for_each(|it| write(it, stage));
@@ -74,6 +98,11 @@ impl Watcher for Preloading {
     }
 
     fn answered(&mut self, stage: &mut Stage<'_, '_>, reply: &Reply) {
+        if reply.command.starts_with("INFO") {
+            let is_busy = BUSY.iter().any(|it| reply.answer.text.contains(it));
+            self.saving.pop_if(|_| !is_busy);
+            stage.tick_after(if is_busy { PAUSE_US } else { 0 });
+        }
         let is_stored = reply.command.starts_with("SET") && !reply.answer.failed;
         let key = self
             .keys
@@ -92,12 +121,10 @@ fn write(key: &OldKey, stage: &mut Stage<'_, '_>) {
 }
 
 /// With `appendfsync no`, only a rewrite is synced.
-fn save(node: NodeNumber, stage: &mut Stage<'_, '_>) {
-    let config = stage.director.scenario.config_of(node.into());
-    let command = match (config.appendonly, config.get("appendfsync").as_deref()) {
-        (true, Some("no")) => "BGREWRITEAOF",
-        (false, _) if !config.save.is_empty() => "SAVE",
-        _ => return,
-    };
-    stage.send(node, Command::new(command.to_owned()));
+fn save(config: &Config) -> Option<&'static str> {
+    match (config.appendonly, config.get("appendfsync").as_deref()) {
+        (true, Some("no")) => Some("BGREWRITEAOF"),
+        (false, _) if !config.save.is_empty() => Some("BGSAVE"),
+        _ => None,
+    }
 }
