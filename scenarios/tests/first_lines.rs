@@ -497,3 +497,12 @@ fn a_master_without_a_replica_for_most_of_the_drill_has_a_line() {
     );
     assert_eq!(first_lines(&early.replace("5s", "45s")).0, "");
 }
+
+#[test]
+fn nodes_that_do_not_run_have_not_lost_their_files() {
+    let (text, _) = first_lines(&drill(&[r#"at = "55s"; crash = "all""#]));
+    assert!(
+        text.contains("No node runs") && !text.contains("lost their files"),
+        "{text}"
+    );
+}

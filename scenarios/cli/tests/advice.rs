@@ -510,3 +510,15 @@ fn a_zone_with_a_whole_shard_and_the_majority_has_a_way_out_of_two_steps() {
         "Promote r1. Give the slots of m2 to m3, without their keys"
     );
 }
+
+#[test]
+fn no_placement_is_planned_while_it_is_open_which_replica_takes_over() {
+    let replicas = [ONE_EACH[0], ONE_EACH[0], ONE_EACH[1], ONE_EACH[2]];
+    let text = cluster(AOF, &[1, 2, 3, 4, 5, 2, 3], &replicas);
+    let rehearsal = Place::with(&text.replace("'0-5460'", "'0-5460'\nstate = 'down'")).rehearse("");
+    assert_eq!(titles(&rehearsal), ["Start m1"]);
+    assert!(
+        rehearsal.changes()[0].notes[0].starts_with("Check first that a replica has taken over")
+    );
+    assert!(rehearsal.plan.unwrap().rejected[0].contains("which replica takes over for m1"));
+}

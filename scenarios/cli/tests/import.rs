@@ -710,9 +710,9 @@ fn a_broken_cluster_gets_the_steps_that_lead_there_and_out() {
     .map(|words| said.join(" ").find(words));
     assert!(places[0].is_some() && places.is_sorted(), "{}", done.err);
     let outcome = redrill::Drill::parse(&done.out).unwrap().run().unwrap();
-    let told = outcome.summary.explanations.join(" ");
+    let failovers = &outcome.summary.measures()[0].failovers;
     assert!(
-        outcome.passed() && told.contains("r2 took over only after"),
-        "{told}"
+        outcome.passed() && failovers[0].promoted == "r2",
+        "{failovers:?}"
     );
 }

@@ -101,6 +101,22 @@ impl AsItIs {
             .then(|| format!("The cluster is down now{}.", why.unwrap_or_default()))
     }
 
+    /// A master that is down, and has several replicas that can replace it by themselves.
+    pub(crate) fn open_election(&self) -> Option<&str> {
+        let layout = &self.idle.layout;
+        let candidates = |master| {
+            layout
+                .replicas_of(master)
+                .into_iter()
+                .filter(|it| layout.may_stand(*it))
+        };
+        let mut down = layout.masters().into_iter().filter(|it| !layout.runs(*it));
+        let master = down
+            .find(|it| candidates(*it).count() > 1)
+            .filter(|_| !self.is_down());
+        master.map(|it| layout.name(it))
+    }
+
     /// The cluster when it has done what it does by itself, such as a failover that was under way.
     pub(crate) fn settled(&self) -> Option<Layout> {
         Some(
@@ -148,10 +164,13 @@ impl AsItIs {
                 format!("{nodes} cannot be started"),
             ],
         };
-        let changes = [
-            (with, bring_back(layout)),
-            (otherwise, without.map(|it| it.change)),
-        ];
+        let mut start = bring_back(layout);
+        let has_failed_over =
+            !self.is_down() && layout.masters().iter().any(|it| !layout.runs(*it));
+        if let Some(start) = start.as_mut().filter(|_| has_failed_over) {
+            start.cautions.push(format!("Check first that a replica has taken over for {nodes} (CLUSTER NODES), as it had in the simulation."));
+        }
+        let changes = [(with, start), (otherwise, without.map(|it| it.change))];
         let mut remedies = Vec::from_iter(
             changes
                 .into_iter()

@@ -58,12 +58,14 @@ impl<'a> Search<'a> {
         if as_it_is.is_some_and(|it| !search.repair(it)) {
             return Ok(search);
         }
-        let placed = |layout: &Layout, _: &[Effect]| placement::of_existing(layout);
-        let grown = |layout: &Layout, _: &[Effect]| placement::with_new_nodes(layout);
-        let rules = [placed as settings::Rule]
-            .into_iter()
-            .chain(settings::RULES);
-        for rule in rules.chain([grown as settings::Rule]) {
+        let placed: settings::Rule = |layout, _| placement::of_existing(layout);
+        let grown: settings::Rule = |layout, _| placement::with_new_nodes(layout);
+        let election = as_it_is.and_then(AsItIs::open_election);
+        let [placed, grown] = [placed, grown].map(|it| election.is_none().then_some(it));
+        search.rejected.extend(election.map(|it| {
+            format!("Another placement: its commands depend on which replica takes over for {it}. Rehearse again after that.")
+        }));
+        for rule in placed.into_iter().chain(settings::RULES).chain(grown) {
             let effects = Vec::from_iter(search.results()?.iter().map(|it| it.effect));
             if effects.iter().any(|it| it.is_serious()) {
                 search.consider(rule(&search.layout, &effects))?;

@@ -128,6 +128,9 @@ fn unavoidable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
             names(&moved)
         ))];
     }
+    if state.running().next().is_none() {
+        return vec![DeadEnd::new("No node runs".to_owned())];
+    }
     if all_are_alone(state, nodes) {
         return vec![DeadEnd {
             problem: "No node knows another one: all lost their files".into(),
