@@ -5,7 +5,7 @@
 //! of the rehearsal, and only that counts for what we promise.
 
 use redrill_reports::advice::Advice;
-use redrill_reports::rehearsal::{Effect, Emergency, Loss};
+use redrill_reports::rehearsal::{Emergency, Loss};
 
 use super::bench::{Bench, Tested, weight};
 use super::failures::Subject;
