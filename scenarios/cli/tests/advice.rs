@@ -121,12 +121,16 @@ fn shards_on_one_host_each_are_spread_with_the_nodes_that_exist() {
             .count(),
         3
     );
+    let cost = &rehearsal.plan.as_ref().unwrap().cost;
     assert!(
-        change
-            .notes
-            .concat()
-            .contains("A master has no replica in sync for"),
-        "{change:?}"
+        cost.contains("A master has no replica in sync for"),
+        "{cost}"
+    );
+    // With the plan, the replica of m1 is on another host.
+    let risk = &failure(&rehearsal.failures, "master m1 is killed").afterwards;
+    assert!(
+        risk.iter().all(|it| !it.risk.contains("host 10.0.0.1")),
+        "{risk:?}"
     );
     let host = failure(&rehearsal.failures, "host 10.0.0.2 fails");
     assert_eq!(

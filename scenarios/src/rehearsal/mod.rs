@@ -338,7 +338,8 @@ fn add_ways_out(rehearsal: &mut Rehearsal, bench: Bench<'_>, (layout, results): 
                 it.risk
             )
         });
-        let has = |row: &&mut Rehearsed| tested.failure.all.iter().any(|it| it.0 == row.name);
+        // A failure that is only like this one leaves other roles.
+        let has = |row: &&mut Rehearsed| tested.failure.name() == row.name;
         rehearsal
             .failures
             .iter_mut()
