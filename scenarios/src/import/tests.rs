@@ -258,7 +258,7 @@ fn suspected_masters_are_lost_if_no_majority_is_left() {
         says(&made.problems, "m2 and m3 do not run");
         says(&made.problems, "Promote r2 and r3");
         says(&made.problems, "CLUSTER FAILOVER TAKEOVER");
-        says(&made.words, "Do not use CLUSTER FORGET");
+        assert!(!made.problems.contains("FORGET"), "{}", made.problems);
     }
     let one = made(&cluster(&list(&[(2, ",fail?")])));
     assert!(one.problems.is_empty() && !one.words.contains("FORGET"));
