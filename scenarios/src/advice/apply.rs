@@ -246,7 +246,8 @@ fn with_spare(layout: &Layout, name: &str, zone: &str) -> Result<Layout, String>
             id: None,
             ip,
             port: if ip.is_some() {
-                first.port
+                // The order of the nodes changes with their roles.
+                nodes.iter().map(|it| it.0.port).min().unwrap_or(0)
             } else {
                 last_port + 1
             },
