@@ -31,23 +31,26 @@ struct Way {
     nodes: Vec<Mover>,
     /// The nodes that have changed their shard, and of which not all masters may know that yet.
     fresh: Vec<usize>,
-    /// Until every master has exchanged a ping with a node.
     gossip_s: u64,
     change: Change,
 }
 
-/// `None` if there is no way, or nothing to do.
-pub(crate) fn change(nodes: &[Mover], scenario: &Scenario) -> Option<Change> {
-    let gossip_s = scenario
+/// Until all nodes have exchanged a ping.
+pub(crate) fn gossip_s(scenario: &Scenario) -> u64 {
+    scenario
         .config
         .cluster_node_timeout_ms
         .max(1)
         .unsigned_abs()
-        .div_ceil(1000);
+        .div_ceil(1000)
+}
+
+/// `None` if there is no way, or nothing to do.
+pub(crate) fn change(nodes: &[Mover], scenario: &Scenario) -> Option<Change> {
     let mut way = Way {
         nodes: nodes.to_vec(),
         fresh: Vec::new(),
-        gossip_s,
+        gossip_s: gossip_s(scenario),
         change: Change::new(title(nodes)?),
     };
     for _ in 0..=4 * nodes.len() {
@@ -158,7 +161,23 @@ impl Way {
                 .shard
                 .map_or(usize::MAX, |it| self.replicas(Some(it)))
         };
-        if let Some(first) = movable.max_by_key(spared) {
+        let is_ready = |it: &Mover| {
+            it.wanted.is_master
+                && it.now
+                    == Seat {
+                        is_master: false,
+                        ..it.wanted
+                    }
+        };
+        // A shard without a replica attracts one from elsewhere. A failover may free its replacement first.
+        let can_wait = |node: &usize| {
+            let left = self.nodes[*node].now.shard;
+            let is_replaced = self
+                .find(|it| can_move(it) && it.wanted.shard == left)
+                .is_some();
+            spared(node) == 1 && !is_replaced && self.find(is_ready).is_some()
+        };
+        if let Some(first) = movable.filter(|it| !can_wait(it)).max_by_key(spared) {
             let (mut batch, mut next) = (Vec::new(), Some(first));
             while let Some(node) = next {
                 let left = self.nodes[node].now.shard;
@@ -171,14 +190,6 @@ impl Way {
                 .for_each(|(node, master)| self.wait_for_sync(node, master));
             return Some(());
         }
-        let is_ready = |it: &Mover| {
-            it.wanted.is_master
-                && it.now
-                    == Seat {
-                        is_master: false,
-                        ..it.wanted
-                    }
-        };
         // If two masters are to change places, a replica stands in for one of them.
         let leaving = |shard| {
             self.master(shard)

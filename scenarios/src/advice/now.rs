@@ -8,6 +8,7 @@ use redrill_sim::words::list;
 use super::apply::{Application, Applied};
 use super::change::{Act, Change, Work, meet};
 use super::layout::Layout;
+use super::moves::gossip_s;
 use super::repair::Patient;
 use super::trial::Trial;
 use crate::drill::{Condition, owner};
@@ -290,5 +291,11 @@ pub(crate) fn close_slots(layout: &Layout) -> Option<Change> {
             );
         }
     }
-    (!change.tasks.is_empty()).then_some(change)
+    // Until a replica has heard of the new owner, it claims the slot for its master, and gets no votes for a failover.
+    let (last, seconds) = (
+        change.tasks.last()?.nodes[0].clone(),
+        gossip_s(&layout.scenario),
+    );
+    change.on(&last, [Act::Sleep { seconds }]);
+    Some(change)
 }

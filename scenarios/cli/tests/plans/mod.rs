@@ -241,3 +241,22 @@ fn promises_hold(rehearsal: &Rehearsal, real: &Rehearsal, both: &str) {
         );
     }
 }
+
+#[test]
+fn no_shard_waits_for_a_replica_so_long_that_one_migrates() {
+    let (rehearsal, out, _) = planned(&clusters::random(675, 9));
+    let commands = &rehearsal.changes()[0].commands;
+    let last_failover = commands.iter().rposition(|it| it.ends_with("FAILOVER"));
+    let first_move = commands.iter().position(|it| it.contains("REPLICATE"));
+    assert!(last_failover.unwrap() < first_move.unwrap(), "{out}");
+}
+
+#[test]
+fn a_failover_waits_until_the_owner_of_a_closed_slot_is_known() {
+    let (rehearsal, out, _) = planned(&clusters::random(12, 12));
+    let commands = &rehearsal.changes()[0].commands;
+    assert!(
+        commands[0].contains("--cluster fix") && commands[1] == "sleep 2",
+        "{out}"
+    );
+}
