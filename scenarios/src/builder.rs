@@ -457,7 +457,7 @@ impl Drill {
         }
     }
 
-    /// For runs whose dead ends nobody reads about.
+    /// Skips the search for repairs, for callers that do not print them.
     pub(crate) const fn without_repairs(mut self) -> Self {
         self.tries_repairs = false;
         self

@@ -23,7 +23,7 @@ pub struct Aftermath {
     /// What would have ended an outage that lasted until the drill undid all faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub at_end: Vec<Problem>,
-    /// The commands that helped when the run was repeated with them. `None` if none did, or if nobody has tried.
+    /// The commands that helped when the run was repeated with them. `None` if none did, or if none were tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repair: Option<Advice>,
 }

@@ -27,7 +27,7 @@ pub struct Compared {
     pub better: Vec<String>,
 }
 
-/// The result of a failure, or of one that stands for it.
+/// The result of a failure, or of the like failure that ran in its place.
 fn find(rehearsal: &Rehearsal, name: &str) -> Option<Effect> {
     let with = |is_meant: &dyn Fn(&&Rehearsed) -> bool| rehearsal.failures.iter().find(is_meant);
     let found =

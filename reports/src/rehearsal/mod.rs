@@ -35,7 +35,7 @@ pub struct Rehearsal {
     /// What is wrong before any failure, as sentences, the worst first.
     #[serde(default)]
     pub wrong_now: Vec<String>,
-    /// `None` if nobody has looked for one.
+    /// `None` if the rehearsal did not search for a plan.
     #[serde(default)]
     pub plan: Option<Plan>,
     /// The ways out of the failures after which the cluster stays down, also with the plan.

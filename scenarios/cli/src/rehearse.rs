@@ -183,7 +183,7 @@ fn write(
         std::iter::once("redrill".to_owned()).chain(words),
     ));
     let write = |name: &str, text: &str| files::write_text(&arguments.out.join(name), text);
-    // Nobody must take the plan of an earlier rehearsal for this one's.
+    // Without a plan, remove the script that an earlier rehearsal left.
     match rehearsal.script() {
         Some(script) => write(SCRIPT, &script)?,
         None => drop(std::fs::remove_file(arguments.out.join(SCRIPT))),

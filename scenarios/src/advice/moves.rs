@@ -190,7 +190,7 @@ impl Way {
                 .for_each(|(node, master)| self.wait_for_sync(node, master));
             return Some(());
         }
-        // If two masters are to change places, a replica stands in for one of them.
+        // To swap two masters, first promote a replica of one of them.
         let leaving = |shard| {
             self.master(shard)
                 .is_some_and(|it| self.nodes[it].wanted.shard != shard)

@@ -241,7 +241,7 @@ impl Situation<'_> {
         self.state.running().any(|it| self.name(it.0) == name)
     }
 
-    /// Gives the shards that have too few replicas the nodes that know nobody, and those that others can spare.
+    /// Moves nodes outside the cluster, and spare replicas, to shards with too few replicas.
     fn spread_replicas(&self, as_at_start: bool) -> Option<Change> {
         let masters = Vec::from_iter(self.masters());
         let shard = |node: &NodeState| {

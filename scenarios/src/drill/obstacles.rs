@@ -22,7 +22,7 @@ pub(super) struct Obstacle {
     /// Index of the step.
     pub(super) step: usize,
     sentence: String,
-    /// The rule of the protocol that stands in the way.
+    /// The rule of the protocol that prevents the failover.
     rule: String,
 }
 

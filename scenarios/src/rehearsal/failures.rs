@@ -35,7 +35,7 @@ pub(super) enum Subject {
 /// A subject with its name, such as `zone a fails`.
 pub(super) type Named = (String, Subject);
 
-/// The first of `all` runs, and stands for the others.
+/// Failures that are alike. Only the first of `all` runs; the others share its result.
 #[derive(Clone, Debug)]
 pub(super) struct Failure {
     pub(super) all: Vec<Named>,
@@ -52,7 +52,7 @@ impl Failure {
 }
 
 impl Subject {
-    /// Whether a failure of another layout is the same one. A shard is known by its slots, whoever serves them.
+    /// Whether a failure of another layout is the same one. Shards are compared by their slots.
     pub(super) fn is(&self, other: &Self) -> bool {
         match (self, other) {
             (

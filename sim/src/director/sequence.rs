@@ -1,8 +1,8 @@
 //! Steps that have no time of their own: those that follow a step of unknown length, those that bring the cluster into
 //! the state in which a drill begins, and the repair after it.
 //!
-//! A person types the next command when the last one has returned. Fixed times cannot say that, because nobody knows
-//! before the run how long a replica copies its data.
+//! A person types the next command when the last one has returned. Fixed times cannot say that, because the
+//! length of a full sync is unknown before the run.
 
 use super::fault::Settling;
 use super::{Director, Due};

@@ -72,7 +72,7 @@ impl StepAction {
             )
     }
 
-    /// Whether it only waits, for a time that nobody knows before the run.
+    /// Whether it only waits, for a time that is unknown before the run.
     #[must_use]
     pub const fn is_waiting(&self) -> bool {
         matches!(

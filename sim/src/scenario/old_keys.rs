@@ -21,7 +21,7 @@ impl OldKey {
         key_digest(self.name.as_bytes())
     }
 
-    /// The key of the same slot that stands for the writes since the last snapshot.
+    /// The second key of the slot, which `preload` writes after the snapshot.
     #[must_use]
     pub fn unsaved(&self) -> Self {
         Self {

@@ -1,7 +1,7 @@
 //! `preload`: gives shards data from before the run, so that a result can tell some lost writes from a lost shard.
 //!
-//! One key stands for all old data of a shard. It is on the replicas, and in the files that the settings would have
-//! written long ago. A second one stands for the writes since the last snapshot: a cluster that is down takes no
+//! Each shard gets one key as its old data. It is on the replicas, and in the files that the settings would have
+//! written long ago. A second key is written after the snapshot: a cluster that is down takes no
 //! writes in the run, and can still lose those. The audit reads both, see [`crate::scenario::old_keys`].
 
 use redrill_node::{Config, Word};

@@ -267,7 +267,7 @@ pub fn said(line: &[u8], meanings: &[(&[&str], Said)]) -> Option<Said> {
     meanings.find_map(|(starts, said)| fits(line, starts).then_some(*said))
 }
 
-/// Whether a line begins with one of the patterns. A `*` in them stands for any text.
+/// Whether a line begins with one of the patterns. A `*` in them matches any text.
 pub(super) fn fits(line: &[u8], patterns: &[&str]) -> bool {
     let is_whole = |pattern: &&str| {
         let mut parts = pattern.split('*').map(str::as_bytes);
