@@ -1,41 +1,149 @@
 //! What redrill concludes from outside agrees with what the servers say themselves.
 
-use super::{Drill, KILL, command, other_server};
+use serde_json::Value;
 
-/// A fact of the event log, and the line that a server logs for it.
-const FACTS: [(&str, &str); 7] = [
-    (
-        "partial-resync-done",
-        "Successful partial resynchronization",
-    ),
-    ("full-resync-done", "sync: Finished with success"),
-    ("marked-failing", "as failing (quorum reached)"),
-    ("election-started", "Starting a failover election"),
-    ("vote-granted", "Failover auth granted"),
-    ("election-won", "Failover election won"),
-    ("fail-cleared", "Clear FAIL state"),
+use super::{Drill, KILL, other_server};
+
+/// Failovers of all kinds, both kinds of resync, a new node, a new address and a slot that moves.
+const STEPS: &str = r#"step=[
+    { at = "1s", crash = "m1", restart-after = "5s", address = "new" },
+    { at = "1s", on = "m2", run = "CLIENT KILL TYPE replica" },
+    { at = "8s", on = "r2", run = "CLUSTER FAILOVER" },
+    { at = "9s", cut = "r3", for = "3s" },
+    { at = "9s", on = "s1", run = "CLUSTER MEET {address:m3}" },
+    { at = "14s", on = "s1", run = "CLUSTER REPLICATE {id:m3}" },
+    { at = "15s", move-slots = { slots = "0", from = "r1", to = "m3" } },
+    { at = "16s", on = "r3", run = "CLUSTER FAILOVER TAKEOVER" },
+    { at = "17s", on = "r1", run = "CLUSTER BUMPEPOCH" },
+]"#;
+
+/// Which of the two may occur alone.
+#[derive(Clone, Copy, PartialEq)]
+enum Alone {
+    Neither,
+    /// Servers do not log each of them.
+    Fact,
+    /// Servers log the same for other events.
+    Line,
+}
+
+/// A fact with its reason, the field of the fact that the line has too, and the words of the line.
+#[rustfmt::skip]
+const LOGGED: &[(&str, &str, &[&str], Alone)] = &[
+    ("started", "id", &["Node configuration loaded"], Alone::Neither),
+    ("cluster-state", "", &["Cluster state changed"], Alone::Neither),
+    ("address-updated", "node", &["Address updated for node"], Alone::Neither),
+    ("possibly-failing", "node", &["possibly failing"], Alone::Fact),
+    ("failure-reported", "by", &["as not reachable"], Alone::Fact),
+    ("failure-report-withdrawn", "by", &["is back online"], Alone::Fact),
+    ("marked-failing", "node", &["(quorum reached)"], Alone::Neither),
+    ("fail-received", "from", &["FAIL message received"], Alone::Neither),
+    ("fail-cleared", "node", &["Clear FAIL state"], Alone::Neither),
+    ("election-scheduled", "delay_ms", &["Start of election delayed"], Alone::Neither),
+    ("election-started", "epoch", &["Starting a failover election"], Alone::Neither),
+    ("vote-granted", "to", &["Failover auth granted"], Alone::Neither),
+    ("vote-received", "", &["packet of type auth-ack"], Alone::Neither),
+    ("election-won", "", &["Failover election won", "Taking over the"], Alone::Neither),
+    ("failover-unable", "", &["Currently unable to failover"], Alone::Neither),
+    ("manual-failover-accepted", "", &["request accepted", "Taking over the"], Alone::Neither),
+    ("manual-failover-requested", "by", &["Manual failover requested by"], Alone::Neither),
+    ("manual-failover-ready", "", &["manual failover can start"], Alone::Neither),
+    ("role promoted", "", &["Setting secondary replication ID"], Alone::Neither),
+    ("role slots-taken", "replica_of", &["Configuration change detected"], Alone::Neither),
+    ("role sub-replica", "replica_of", &["I'm a sub-replica"], Alone::Neither),
+    ("config-epoch election", "epoch", &["after successful failover"], Alone::Neither),
+    ("config-epoch import", "", &["updated after importing slot"], Alone::Neither),
+    ("config-epoch collision", "epoch", &["configEpoch collision"], Alone::Neither),
+    ("config-epoch takeover", "epoch", &["New configEpoch set to"], Alone::Line),
+    ("config-epoch bump", "epoch", &["New configEpoch set to"], Alone::Line),
+    ("sync-started", "", &["Full resync from", "Successful partial resync"], Alone::Neither),
+    ("full-resync-done", "", &["sync: Finished with success"], Alone::Neither),
+    ("partial-resync-done", "", &["Successful partial resync"], Alone::Neither),
+    ("master-link-lost", "", &["with master lost", "with primary lost"], Alone::Line),
 ];
 
+/// Redis logs no line for these. They are copies of tables, packets and replies.
+const NOT_LOGGED: &str = "config-epoch restored, current-epoch, keyspace, known-nodes, no-longer-possibly-failing, \
+    node-added, packet-read, packet-sent, peer-config-epoch, peer-role, role operator, role start, service, \
+    slot-migration, slots-owned, wrote";
+
+/// The kind of a fact, with its reason where lines depend on that.
+fn kind(event: &Value) -> Option<String> {
+    Some(match event["fact"].as_str()? {
+        fact @ ("role" | "config-epoch") => format!("{fact} {}", event["why"].as_str()?),
+        fact => fact.to_owned(),
+    })
+}
+
+/// Whether the node of a fact logs a line at that time, and with the same value.
+fn is_same(fact: &Value, field: &str, line: &Value) -> bool {
+    let at_us = |event: &Value| event["at_us"].as_u64().unwrap();
+    let value = fact.get(field).map(|it| it.to_string().replace('"', ""));
+    // Between a line and its effect, a server may save its state file.
+    fact["on"] == line["node"]
+        && at_us(fact).abs_diff(at_us(line)) < 50_000
+        && value.is_none_or(|it| line["line"].as_str().unwrap().contains(&it))
+}
+
 #[track_caller]
-fn assert_facts_are_logged(server: &str, config: &str) {
-    let drill = Drill::new(&format!(
-        "{config}{KILL}{}",
-        command("m2", "CLIENT KILL TYPE replica")
-    ));
-    let done = drill.run(server, &[]);
+fn assert_facts_are_logged(server: &str) {
+    let drill = Drill::new("loglevel = 'debug'\n[cluster]\nspares = 1\n");
+    let done = drill.run(server, &["--set", "duration=19s", "--set", STEPS]);
     assert_eq!(done.code, 0, "{}{}", done.out, done.err);
-    let events = drill.read("o/events.ndjson");
-    for (fact, line) in FACTS {
-        let count = |text: &str| events.matches(text).count();
-        let logged = count(line);
-        assert!(logged > 0, "{server}: {line}");
-        assert_eq!(count(&format!("\"{fact}\"")), logged, "{server}: {fact}");
+    let log = drill.read("o/events.ndjson");
+    let events: Vec<Value> = Vec::from_iter(log.lines().map(|it| it.parse().unwrap()));
+    let mut seen = 0;
+    for (name, field, words, alone) in LOGGED {
+        let has_words = |line: &str| words.iter().any(|it| line.contains(it));
+        let lines = events
+            .iter()
+            .filter(|it| it["line"].as_str().is_some_and(has_words));
+        let mut lines = Vec::from_iter(lines);
+        let facts = Vec::from_iter(events.iter().filter(|it| kind(it).as_deref() == Some(name)));
+        seen += usize::from(!facts.is_empty());
+        for fact in facts {
+            match lines.iter().position(|line| is_same(fact, field, line)) {
+                Some(index) => drop(lines.remove(index)),
+                None => assert!(*alone == Alone::Fact, "{server} does not log {fact}"),
+            }
+        }
+        assert!(
+            lines.is_empty() || *alone == Alone::Line,
+            "{server}: no {name} for {lines:?}"
+        );
     }
+    assert!(
+        seen + 3 >= LOGGED.len(),
+        "{server}: only {seen} kinds of fact"
+    );
+    for kind in events.iter().filter_map(kind) {
+        let mut listed = LOGGED.iter().map(|it| it.0).chain(NOT_LOGGED.split(", "));
+        assert!(
+            listed.any(|it| it == kind),
+            "which line does {server} log for {kind}?"
+        );
+    }
+    let is_about_itself = |it: &&Value| {
+        let is_start = |start: &&Value| start["fact"] == "started" && start["on"] == it["on"];
+        it["fact"] == "failure-reported"
+            && events.iter().find(is_start).unwrap()["id"] == it["node"]
+    };
+    assert_eq!(events.iter().find(is_about_itself), None);
 }
 
 #[test]
-fn resyncs_marks_and_votes_are_those_in_the_logs_of_the_servers() {
-    assert_facts_are_logged("redis-server", "");
+fn the_facts_about_redis_7_are_those_in_its_log() {
+    assert_facts_are_logged("redis-server");
+}
+
+#[test]
+fn the_facts_about_redis_8_are_those_in_its_log() {
+    other_server("v=8.8").inspect(|it| assert_facts_are_logged(it));
+}
+
+#[test]
+fn the_facts_about_valkey_are_those_in_its_log() {
+    other_server("v=9.1").inspect(|it| assert_facts_are_logged(it));
 }
 
 #[test]

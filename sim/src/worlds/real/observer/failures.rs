@@ -21,7 +21,12 @@ pub(super) struct Failures {
 const FAILING: NodeFlags = NodeFlags::PFAIL.union(NodeFlags::FAIL);
 
 impl Failures {
-    pub(super) fn read(&mut self, message: &Message, at_us: u64, facts: &mut Vec<Fact>) {
+    pub(super) fn read(
+        &mut self,
+        message: &Message,
+        (myself, at_us): (NodeId, u64),
+        facts: &mut Vec<Fact>,
+    ) {
         let by = message.header.sender;
         if let Body::Fail(failed) = message.body {
             self.told.entry(failed).or_insert(by);
@@ -29,7 +34,7 @@ impl Failures {
         let (Body::Ping(ping) | Body::Pong(ping) | Body::Meet(ping)) = &message.body else {
             return;
         };
-        for gossip in ping.gossip.entries().iter() {
+        for gossip in ping.gossip.entries().iter().filter(|it| it.node != myself) {
             let (node, report) = (gossip.node, (gossip.node, by));
             if !gossip.flags.intersects(FAILING) {
                 self.withdrawn

@@ -228,7 +228,8 @@ impl Observer {
     fn read(&mut self, message: Message, at_us: u64, table: &Table) {
         self.must_ask |= !table.agrees_with(&message);
         self.must_ask |= self.packets.read(&message, table, &mut self.facts);
-        self.failures.read(&message, at_us, &mut self.facts);
+        self.failures
+            .read(&message, (table.myself().id, at_us), &mut self.facts);
         self.elections.read(&message, &mut self.facts);
         if let Body::Update { node, .. } = message.body {
             self.updates.push(node);
@@ -278,6 +279,11 @@ impl Observer {
 
     fn answered(&mut self, command: CommandLine, reply: Reply) {
         self.rewrites.answered(&command, &reply);
+        // Valkey executes it only when its replicas have it, which is some turns after it has read it.
+        if is(&command, &["CLUSTER", "SETSLOT"]) {
+            self.must_ask = true;
+            self.commands.push(command.clone());
+        }
         match (failover_of(&command), &reply) {
             (Some(_), Reply::Error(_)) => self.elections.ask_for(None),
             (Some(how), _) => self.facts.push(Fact::ManualFailoverAccepted { how }),

@@ -152,8 +152,9 @@ impl Tap for Traffic {
                 let is_whole = answer.contains(&b'\n');
                 let is_answer = *has_asked && is_whole && answer.starts_with(b"+");
                 let is_full = !answer.starts_with(b"+CONTINUE");
-                self.heard
-                    .extend(is_answer.then_some(Heard::Sync { is_full }));
+                // Redis 8 sends the copy on a second connection, which has its own `PSYNC`.
+                let begins = is_answer && !answer.starts_with(b"+RDBCHANNELSYNC");
+                self.heard.extend(begins.then_some(Heard::Sync { is_full }));
                 if is_whole || !*has_asked {
                     link.read.clear();
                 }
