@@ -12,10 +12,10 @@ use redrill_node::{Engine, SlotRange};
 use redrill_sim::scenario::Scenario;
 use toml::{Table, Value};
 
-use super::Style;
 use super::faults::{self, FaultStrategy};
 use super::incidents::Incident;
 use super::limits::Guards;
+use super::{Style, deployment};
 use crate::drill::even_slots;
 
 /// The slots of three keys that clients write often, one for each master of a small cluster. If other slots move, hardly
@@ -158,10 +158,15 @@ pub(super) fn drill(seed: u64, engines: &[Engine], style: Style) -> Table {
     let engine = select(engines.to_vec());
     let drill = engine.prop_flat_map(move |engine| {
         cluster(engine).prop_flat_map(move |(shape, head)| {
-            steps(&shape, style).prop_map(move |steps| with_steps(head.clone(), steps))
+            steps(&shape, style).prop_map(move |steps| (with_steps(head.clone(), steps), engine))
         })
     });
-    draw(seed, &drill)
+    let (mut drill, engine) = draw(seed, &drill);
+    // Drawn apart, so that a new trait leaves the faults of each seed as they are.
+    for one in draw(!seed, &deployment::traits()) {
+        one.add_to(&mut drill, engine);
+    }
+    drill
 }
 
 /// A drill with random faults in the cluster of another drill.

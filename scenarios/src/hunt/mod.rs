@@ -8,6 +8,7 @@
 mod alarm;
 mod case;
 mod coverage;
+mod deployment;
 mod difference;
 mod faults;
 mod generate;

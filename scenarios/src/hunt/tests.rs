@@ -136,3 +136,14 @@ fn a_race_is_blamed_on_its_bug_and_not_on_one_whose_fix_shifts_the_timing() {
     });
     assert_eq!(Vec::from_iter(blamed.take(3)), [Some("redis-15472"); 3]);
 }
+
+#[test]
+fn random_drills_have_what_deployed_clusters_have() {
+    let hunt = Hunt::new(&[Engine::Valkey91]);
+    let drills = Vec::from_iter((0..200).map(|seed| hunt.case(seed).text()));
+    let traits = "maxmemory ttl save requirepass announce-hostname client-ipv4 ADDSLOTSRANGE";
+    for word in traits.split(' ') {
+        let with = drills.iter().filter(|it| it.contains(&format!("{word} ")));
+        assert!((3..100).contains(&with.count()), "{word}");
+    }
+}
