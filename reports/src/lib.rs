@@ -1,6 +1,7 @@
 //! Reports about a redrill run or sweep. Each one is a pure function of the event log.
 
 pub mod advice;
+mod bad_results;
 #[doc(hidden)]
 pub mod calibration;
 #[doc(hidden)]

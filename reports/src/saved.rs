@@ -13,45 +13,27 @@
 use serde::de::{DeserializeOwned, Error};
 use serde_json::{Map, Value};
 
+pub use crate::bad_results::BadResults;
 use crate::measures::{OutageReason, ShardOutage, Unanswered};
 use crate::summary::{self, RunSummary, Summary};
+use crate::sweep::compare::Results;
 use crate::sweep::{self, SweepData};
 use crate::text::rough_time;
 
-/// A file does not contain results that can be read.
-#[derive(Debug, thiserror::Error)]
-pub enum BadResults {
-    #[error("{}", why_no_json(.0))]
-    NotJson(serde_json::Error),
-    /// It is another kind of JSON file.
-    #[error("it is neither a sweep.json nor what `run --format json` prints")]
-    NotResults,
-    /// A field is missing or has the wrong type.
-    #[error("redrill did not write this file: {0}")]
-    Malformed(serde_json::Error),
-    #[error(
-        "a newer version of redrill wrote it: its schema_version is {found}, and this redrill \
-         reads up to {known}. Install the newest redrill"
-    )]
-    Version {
-        /// The version of the file.
-        found: u64,
-        /// The highest version that this build reads.
-        known: u32,
-    },
-}
-
-fn why_no_json(error: &serde_json::Error) -> String {
-    match error.line() {
-        0 | 1 if error.is_eof() && error.column() == 0 => "it is empty".to_owned(),
-        line if error.is_eof() => format!(
-            "it ends in the middle of line {line}, so it was not saved or copied completely"
-        ),
-        _ if error.to_string().starts_with("trailing characters") => {
-            "it has more than one JSON value. Save the results with `--format json`, not ndjson"
-                .to_owned()
+impl Results {
+    /// Reads a `sweep.json`, or the output of `run --format json`.
+    ///
+    /// # Errors
+    /// [`BadResults`] if the text is neither of them.
+    pub fn read(text: &str) -> Result<Self, BadResults> {
+        let value = json(text)?;
+        if value.get("kind").is_some_and(|kind| kind == "sweep") {
+            return sweep(value).map(Self::from);
         }
-        _ => format!("it is not JSON: {error}"),
+        match value.get("quantiles") {
+            Some(_) => summary(value).map(Self::from),
+            None => Err(BadResults::NotResults),
+        }
     }
 }
 

@@ -8,6 +8,7 @@ mod invariants;
 mod invocation;
 #[cfg(test)]
 pub(crate) mod tests;
+pub(crate) mod weather_run;
 
 use std::collections::BTreeMap;
 
@@ -24,12 +25,12 @@ use crate::expectations::{
 };
 use crate::measures::{Measures, Value};
 pub use crate::statistics::Quantiles;
-use crate::sweep::WeatherRun;
 pub use explanations::explanations;
 use failures::unexpected_outages;
 pub use failures::{Failure, measured};
 pub use invariants::{PASSED, by_result};
 pub use invocation::{Invocation, ON_CLUSTER, SEED_VARIABLE, command_line};
+use weather_run::WeatherRun;
 
 /// Version of the format. A change of meaning requires a new version.
 pub const SCHEMA_VERSION: u32 = 2;

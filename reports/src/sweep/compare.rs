@@ -6,9 +6,8 @@ use redrill_sim::scenario::{Measure, Unit};
 use serde::Serialize;
 
 use super::SweepData;
+pub use crate::bad_results::BadResults;
 use crate::measures::Definition;
-use crate::saved;
-pub use crate::saved::BadResults;
 use crate::statistics::{Compared, Difference, Finding, compare_paired, compare_unpaired};
 use crate::summary::{RunSummary, Summary};
 use crate::table::{Side, Table};
@@ -125,23 +124,6 @@ fn compared() -> impl Iterator<Item = (Measure, &'static [Compared])> {
         true => (it, &[Compared::Quantile(0.5), Compared::Quantile(0.95)][..]),
         false => (it, &[Compared::Mean][..]),
     })
-}
-
-impl Results {
-    /// Reads a `sweep.json`, or the output of `run --format json`.
-    ///
-    /// # Errors
-    /// [`BadResults`] if the text is neither of them.
-    pub fn read(text: &str) -> Result<Self, BadResults> {
-        let value = saved::json(text)?;
-        if value.get("kind").is_some_and(|kind| kind == "sweep") {
-            return saved::sweep(value).map(Self::from);
-        }
-        match value.get("quantiles") {
-            Some(_) => saved::summary(value).map(Self::from),
-            None => Err(BadResults::NotResults),
-        }
-    }
 }
 
 impl From<SweepData> for Results {

@@ -3,9 +3,10 @@
 use redrill_sim::scenario::Measure;
 use serde::Serialize;
 
+use super::Harm;
 use super::failures::{failures, survived_gaps};
 use super::statistics::Statistics;
-use super::weather_runs::{DAYS_PER_YEAR, Harm, share_of_failures};
+use super::weather_runs::{DAYS_PER_YEAR, share_of_failures};
 use super::{PerDay, SweepData};
 use crate::expectations;
 use crate::measures::Measures;

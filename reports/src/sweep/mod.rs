@@ -32,6 +32,7 @@ use crate::statistics::{Compared, Difference, compare_paired};
 use crate::summary::{DrillOutcome, RunSummary, measures_of};
 use crate::text::counted;
 
+pub use crate::summary::weather_run::{Harm, WeatherRun, WeatherRunKind};
 pub use advice::{Advice, Pareto, ParetoPoint};
 pub use between::Between;
 pub use costs::{FAILURES_PER_YEAR, YearlyCosts};
@@ -44,7 +45,6 @@ pub use statistics::{MeasureStatistics, PerDay, QuantileEstimate, Share, Statist
 pub use tested::Faults;
 pub use total::Total;
 pub(crate) use weather_runs::DAYS_PER_YEAR;
-pub use weather_runs::{Harm, WeatherRun, WeatherRunKind};
 
 use statistics::independence_of;
 
