@@ -33,82 +33,65 @@
 //! To load a file, write `redrill::Drill::from_file("drills/mine.toml")?.seeds(0..50).run()?`. The drills of
 //! the [`LIBRARY`] need no file: [`Drill::from_library("kill-master")`](Drill::from_library). If a run fails, the
 //! panic of [`Outcome::assert_valid`] contains the reason and the command that reproduces it.
+//!
+//! # What a test needs
+//!
+//! | to | use |
+//! | --- | --- |
+//! | run a drill, and check its results | [`Drill`], [`Outcome`] |
+//! | write a drill in Rust | [`NewDrill`], [`NewStep`] |
+//! | read the numbers of a run | [`Measures`](reports::measures::Measures), in `outcome.summary.runs` |
+//! | look at each run, and its event log | [`Drill::run_with`], [`FinishedRun`], [`Trace`](sim::trace::Trace) |
+//! | run your own client in simulated time | [`Drill::client`], [`Cluster`] |
+//! | run real servers | [`Drill::server`], [`RealServers`] |
+//! | compare settings | [`sweep::Sweep`] |
+//! | keep what a hunt has found | [`hunt::assert_regressions_pass`] |
+//!
+//! Few tests need more. [`reports`] and [`sim`] have the types that those above contain. All that this documentation shows keeps
+//! working in later releases, but structs get fields and enums get variants.
 
 mod advice;
-mod bench_drill;
 mod builder;
-#[doc(hidden)]
-pub mod calibration;
-pub mod client;
-mod culprit;
 mod drill;
-#[doc(hidden)]
-pub mod findings;
-mod finished_run;
+mod experiments;
 pub mod hunt;
 pub mod import;
-#[doc(hidden)]
-pub mod incident;
-mod judge;
-mod library;
-mod live;
-mod memory;
 mod old_names;
-mod outcome;
-#[doc(hidden)]
-pub mod record;
-#[doc(hidden)]
-pub mod rehearsal;
-mod runbook;
-mod servers;
-mod shard;
-mod stand_ins;
-mod starter;
-pub mod sweep;
-mod text_file;
-mod unused;
-pub mod upgrade;
-#[doc(hidden)]
-pub mod verify;
-mod written;
+mod run;
 
-pub use builder::{Drill, RunDrillError};
-pub use client::Cluster;
+pub use builder::Drill;
+pub use drill::library::{LIBRARY, LibraryDrill};
+pub use drill::starter::STARTER_DRILL;
+pub use drill::written::{NewDrill, NewStep};
 pub use drill::{Diagnostic, InvalidDrill, TextStyle, on_cluster};
-pub use finished_run::FinishedRun;
-pub use judge::replay;
-pub use library::{LIBRARY, LibraryDrill};
-pub use outcome::Outcome;
+pub use experiments::{sweep, upgrade};
+#[doc(hidden)]
+pub use old_names::*;
 #[cfg(feature = "redis")]
 pub use redis;
 #[doc(inline)]
 pub use redrill_reports as reports;
 #[doc(inline)]
 pub use redrill_sim as sim;
-pub use servers::RealServers;
-pub use shard::{BadAssignment, BadShard, Shard};
-pub use starter::STARTER_DRILL;
-pub use written::{NewDrill, NewStep};
+#[doc(inline)]
+pub use run::client::Cluster;
+pub use run::finished::FinishedRun;
+pub use run::judge::replay;
+pub use run::outcome::Outcome;
+pub use run::servers::RealServers;
+pub use run::shard::{BadAssignment, BadShard, Shard};
+pub use run::{RunDrillError, client};
 
-// The documentation shows the interface for users. The rest is for the command line, or has an old name.
+/// For the command and its tools. Any release may change it.
 #[doc(hidden)]
-pub use bench_drill::BenchDrill;
-#[doc(hidden)]
-pub use drill::{ParsedDrill, duration, keys, load, parse, read_text};
-#[doc(hidden)]
-pub use live::{LiveDrill, LiveStep};
-#[doc(hidden)]
-pub use old_names::*;
-#[doc(hidden)]
-pub use stand_ins::replace_passwords;
-#[doc(hidden)]
-pub use text_file::{
-    NotText, check_size, decode_text, file_name, read_file, read_stream, read_text_file,
-};
-
-/// The number of processor cores, which is the default number of threads.
-#[doc(hidden)]
-#[must_use]
-pub fn cores() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
+pub mod internal {
+    pub use crate::advice::rehearsal;
+    pub use crate::builder::live::LiveStep;
+    pub use crate::drill::library::findings::{FINDINGS, Finding};
+    pub use crate::drill::stand_ins::replace_passwords;
+    pub use crate::drill::text_file::{
+        NotText, check_size, decode_text, file_name, read_file, read_stream, read_text_file,
+    };
+    pub use crate::drill::{even_slots, keys, record};
+    pub use crate::run::memory;
 }

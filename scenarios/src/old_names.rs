@@ -1,15 +1,17 @@
-//! Names of version 0.1. Programs that use them still compile.
+//! What 0.1 and 0.2 have documented, and later releases have renamed or hidden. Programs that use it still compile.
 
 #![allow(deprecated, reason = "this file keeps the old names")]
 
 use redrill_reports::summary::RunSummary;
 
-pub use crate::calibration::NotSimulated;
+pub use crate::builder::live::LiveDrill;
+pub use crate::drill::unused::Unused;
+pub use crate::drill::{ParsedDrill, duration, load, parse, read_text};
+pub use crate::experiments::bench::BenchDrill;
+pub use crate::experiments::calibration::{self, NotSimulated};
+pub use crate::run::cores;
 use crate::sweep::{Journal, JournalError};
-pub use crate::unused::Unused;
-use crate::{
-    BenchDrill, Diagnostic, FinishedRun, InvalidDrill, ParsedDrill, RunDrillError, TextStyle,
-};
+use crate::{Diagnostic, FinishedRun, InvalidDrill, RunDrillError, TextStyle};
 
 #[deprecated(since = "0.2.0", note = "is now called `InvalidDrill`")]
 pub type BadDrill = InvalidDrill;

@@ -1,6 +1,7 @@
 //! `redrill bench`: measures how fast drills run on this machine.
 
 use std::num::NonZeroU32;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::str::FromStr;
 use std::time::{Duration, Instant};
@@ -11,7 +12,54 @@ use redrill::sim::{Run, WorldKind, run};
 use redrill::{BenchDrill, Drill};
 use serde::{Deserialize, Serialize};
 
-use super::{BenchArguments, Exit, Format, memory, output};
+use super::{Exit, Format, memory, output};
+
+/// Measure how fast drills run on this machine.
+///
+/// Each row is one run in its own process. Half of the nodes are masters, and one master is killed.
+/// Runs that would take longer than --patience are shortened; the column "simulated" shows the
+/// actual length. The last line shows how many seeds of the drill kill-master are run, checked and
+/// measured per second on all cores.
+#[derive(Debug, clap::Args)]
+pub(crate) struct BenchArguments {
+    /// The rows: the number of nodes (even, at least 6), optionally with client operations per
+    /// second after an @.
+    #[arg(
+        long,
+        value_delimiter = ',',
+        default_value = "6,6@1000,50,100,1000",
+        value_name = "N[@RATE],..."
+    )]
+    nodes: Vec<Size>,
+    /// The worlds to measure. By default both for 6 nodes, and only event for larger clusters.
+    #[arg(long, value_delimiter = ',', value_parser = crate::one_of(WorldKind::ALL, WorldKind::name), value_name = "WORLD,...")]
+    world: Vec<WorldKind>,
+    /// Also measure this redis-server or valkey-server in the simulation, with up to 100 nodes.
+    #[arg(long, value_name = "PATH")]
+    server: Option<PathBuf>,
+    /// Client operations per second, of all clients together.
+    #[arg(long, default_value = "100", value_name = "PER-SECOND")]
+    rate: NonZeroU32,
+    /// The length of a run in simulated seconds.
+    #[arg(long, default_value = "60", value_name = "SECONDS")]
+    seconds: NonZeroU32,
+    /// The cluster-node-timeout in milliseconds. The default is 5000 for up to 100 nodes and 15000
+    /// for more.
+    #[arg(long, value_name = "MS")]
+    node_timeout: Option<NonZeroU32>,
+    /// The number of seeds of kill-master to run; 0 skips this measurement.
+    #[arg(long, default_value = "200", value_name = "N")]
+    seeds: u64,
+    /// The approximate wall-clock time limit of a run, in seconds.
+    #[arg(long, default_value = "10", value_name = "SECONDS")]
+    patience: NonZeroU32,
+    /// The format of the results on standard output.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+    /// Measure in this process and print JSON. `redrill bench` starts itself with this flag.
+    #[arg(long, hide = true)]
+    in_process: bool,
+}
 
 /// Length of the trial run, in simulated seconds. Its time predicts how long the full run takes.
 const TRIAL_S: u32 = 5;

@@ -1,12 +1,38 @@
 //! `redrill calibrate`: compares the simulation with measurements on real servers.
 
+use std::num::{NonZeroU64, NonZeroUsize};
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
 use redrill::calibration::compare_on;
 use redrill::reports::calibration::{Comparison, terminal};
 use redrill::reports::summary::DrillOutcome;
 
-use super::{CalibrateArguments, Exit, files, interrupt, output};
+use super::{Exit, files, interrupt, output};
+use crate::servers::ServerArguments;
+
+/// Compare the simulation with failovers measured on real servers.
+///
+/// Each measured experiment is repeated as a drill with many seeds. The output lists measured and
+/// simulated values of each phase of the failover. The exit code is 100 if a value is outside of
+/// the measured range.
+#[derive(Debug, clap::Args)]
+pub(crate) struct CalibrateArguments {
+    /// Measured trials, one JSON object per line.
+    #[arg(required = true, value_name = "MEASURED.jsonl")]
+    measured: Vec<PathBuf>,
+    #[command(flatten)]
+    servers: ServerArguments,
+    /// The number of simulated trials per experiment.
+    #[arg(long, default_value = "200", value_name = "N")]
+    seeds: NonZeroU64,
+    /// The folder for tables, charts and values. Without it no files are written.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Number of threads; one per core by default. The results do not depend on it.
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+}
 
 pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Exit {
     let cells = match files::measured(&arguments.measured) {

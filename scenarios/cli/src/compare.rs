@@ -1,11 +1,29 @@
 //! `redrill compare`: compares two results measure by measure.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use redrill::reports::rehearsal::{self, Rehearsal};
 use redrill::reports::sweep::compare::{Comparison, Results, render};
 
-use super::{CompareArguments, Exit, Format, output, saved};
+use super::{Exit, Format, output, saved};
+
+/// Compare two results: two sweeps, two rehearsals, or two outputs of run --format json.
+///
+/// Runs of the same drill are compared in pairs with the same configuration and seed, because they
+/// met the same faults. All others are compared without pairs. The output says which method was
+/// used, what differs, and how certain that is.
+#[derive(Debug, clap::Args)]
+pub(crate) struct CompareArguments {
+    /// The baseline.
+    #[arg(value_name = "A.json")]
+    first: PathBuf,
+    /// The result to compare with the baseline.
+    #[arg(value_name = "B.json")]
+    second: PathBuf,
+    /// The format of the results on standard output. ndjson prints one line per configuration.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+}
 
 pub(crate) fn compare(arguments: &CompareArguments) -> Exit {
     match [&arguments.first, &arguments.second].map(|it| rehearsal(it)) {

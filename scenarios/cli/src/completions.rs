@@ -8,6 +8,13 @@ use clap::{Arg, Command};
 use clap_complete::Shell;
 use redrill::LIBRARY;
 
+/// Print the completion script for a shell.
+#[derive(Debug, clap::Args)]
+pub(crate) struct CompletionsArguments {
+    /// The shell.
+    pub(crate) shell: Shell,
+}
+
 /// Accepts any path, and suggests the names of the library.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DrillPath;

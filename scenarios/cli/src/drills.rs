@@ -1,11 +1,27 @@
 //! `redrill drills`: lists the library.
 
+use std::path::PathBuf;
+
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::wrapped;
 use redrill::{Drill, LIBRARY, LibraryDrill};
 use serde::Serialize;
 
-use super::{DrillsArguments, Exit, Format, output};
+use super::{Exit, Format, output};
+use crate::completions::DrillPath;
+
+/// List the drills of the library, with the question that each one answers.
+///
+/// The library is part of this command, so that `redrill run kill-master` works in any folder.
+#[derive(Debug, clap::Args)]
+pub(crate) struct DrillsArguments {
+    /// Print the text of this drill instead. The comment at its start explains what happens and why.
+    #[arg(value_name = "NAME", value_parser = DrillPath, hide_possible_values = true)]
+    name: Option<PathBuf>,
+    /// The format of the list. ndjson prints one line per drill.
+    #[arg(long, value_enum, default_value_t = Format::Human, conflicts_with = "name")]
+    format: Format,
+}
 
 #[derive(Serialize)]
 struct Entry {

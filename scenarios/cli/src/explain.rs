@@ -8,7 +8,15 @@ use redrill::sim::scenario::{Measure, Per, Unit};
 use redrill::upgrade::Differences;
 use redrill_node::{Bug, Engine};
 
-use super::{Exit, ExplainArguments, files, output};
+use super::{Exit, files, output};
+
+/// Describe a measure, an invariant, a cause of lost writes, an engine, or a bug of servers.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ExplainArguments {
+    /// A measure (write-gap), an invariant (V1 to P), a cause of lost writes (A1 to A5), an engine or a bug. Without it,
+    /// all bugs and measures are listed.
+    name: Option<String>,
+}
 
 /// The page of the manual about the rules and the causes of lost writes.
 const INVARIANTS: &str = include_str!("invariants.md");

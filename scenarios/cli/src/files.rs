@@ -99,7 +99,7 @@ fn write_outputs(trace: &Trace, folder: &Path) -> Result<(), String> {
             .or_default()
             .extend([line, "\n"]);
     }
-    let file = |name: &str| folder.join(redrill::file_name(name) + ".log");
+    let file = |name: &str| folder.join(redrill::internal::file_name(name) + ".log");
     // Otherwise a program that printed nothing would seem to have printed what an earlier one did.
     for program in clients.iter().filter(|it| it.is_program) {
         if file(&program.name).exists() {
@@ -164,7 +164,7 @@ pub(crate) fn write_calibration(cells: &[Comparison], folder: &Path) -> Result<(
     write(&folder.join("calibration.md"), text.as_bytes())?;
     let mut names: Vec<String> = Vec::new();
     for cell in cells {
-        let name = redrill::file_name(&cell.cell);
+        let name = redrill::internal::file_name(&cell.cell);
         let same = names.iter().filter(|it| **it == name).count();
         names.push(name.clone());
         let name = match same {
@@ -190,7 +190,7 @@ pub(crate) fn write_calibration(cells: &[Comparison], folder: &Path) -> Result<(
 pub(crate) fn measured(paths: &[PathBuf]) -> Result<Vec<Cell>, String> {
     let mut cells = Vec::new();
     for path in paths {
-        let text = redrill::read_text_file(path, TEXT_MB)
+        let text = redrill::internal::read_text_file(path, TEXT_MB)
             .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
         let more = measured::read(&text).map_err(|error| format!("{}: {error}", path.display()))?;
         cells.extend(more);

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use indicatif::ProgressBar;
-use redrill::findings::{FINDINGS, Finding, Share};
 use redrill::reports::summary::DrillOutcome;
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::find_server;
 use redrill::sim::scenario::servers::{Build, Server};
+use redrill_tools::findings::{self, FINDINGS, Finding, Share};
 use serde::Serialize;
 
 use crate::sweep::Seeds;
@@ -46,7 +46,7 @@ pub(crate) struct FindingsArguments {
 }
 
 fn named(name: &str) -> Result<Finding, &'static str> {
-    Finding::named(name).ok_or("there is no such finding; `redrill findings` lists them")
+    findings::named(name).ok_or("there is no such finding; `redrill findings` lists them")
 }
 
 #[derive(Serialize)]
@@ -108,10 +108,9 @@ fn row(
 ) -> Row {
     let name = finding.drill.name;
     let share = |server: &Server| {
-        let drill = finding
-            .on(server, servers)?
-            .jobs(crate::threads(arguments.jobs));
-        let share = finding.share(drill, arguments.seeds.0.clone(), stop);
+        let drill =
+            findings::drill_on(finding, server, servers)?.jobs(crate::threads(arguments.jobs));
+        let share = findings::share(finding, drill, arguments.seeds.0.clone(), stop);
         Some(share.unwrap_or_else(|error| {
             output::error(&format!("{name} on {}: {error}", server.build.name));
             Share { shown: 0, runs: 0 }

@@ -4,15 +4,57 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use redrill::Drill;
-use redrill::incident::{
-    Evidence, Incident, IncidentError, Incidents, Knowledge, Outage, Prediction, nodes,
-};
 use redrill::reports::html::{IncidentDetails, IncidentReport, LogLine, Statement, incident_page};
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::text::{TERMINAL_WIDTH, rough_time, wrapped};
 use redrill::sim::words::list;
+use redrill_tools::incident::{
+    Evidence, Incident, IncidentError, Incidents, Knowledge, Outage, Prediction, nodes,
+};
 
-use super::{Exit, IncidentArguments, files, import, init, output};
+use super::{Exit, files, import, init, output};
+use crate::completions::DrillPath;
+use crate::runbook::PredictionArguments;
+
+/// Explain a real outage from the logs of the servers.
+///
+/// Prints what was down, since when, for how long, why it took so long, and what was probably lost, with the lines that
+/// show it. The same is in a page with a timeline, in redrill-out or in --out.
+#[derive(Debug, clap::Args)]
+pub(crate) struct IncidentArguments {
+    /// The logs of the nodes, or a folder; - reads standard input. One file for each node or one for all, also as kubectl
+    /// logs --prefix, docker compose logs and journalctl print them, as JSON or CSV of a log service, and compressed with gzip.
+    #[arg(required = true, value_name = "LOG")]
+    logs: Vec<PathBuf>,
+    /// If there were several outages, explain the one at this time, such as 05:00 or "24 Dec 2026 05:00:36". Otherwise it
+    /// is the worst one.
+    #[arg(long, value_name = "TIME")]
+    at: Option<String>,
+    /// The field or column that names the node in an export, if it is none of the usual ones (pod, logStreamName, host, ...).
+    #[arg(long, value_name = "NAME")]
+    node_field: Option<String>,
+    /// The output of CLUSTER NODES, from before or after the incident: for names, open slots, and the cluster of --drill.
+    #[arg(long, value_name = "FILE")]
+    nodes: Option<PathBuf>,
+    /// The settings of the nodes: a redis.conf, or the output of CONFIG GET. Can be given several times.
+    #[arg(long, value_name = "redis.conf")]
+    config: Vec<PathBuf>,
+    /// Write a drill that repeats the incident, to try what would have helped. Existing files are never overwritten.
+    #[arg(long, value_name = "DRILL.toml")]
+    drill: Option<PathBuf>,
+    /// Say first whether the logs show what this drill predicts, as after a rehearsal by `redrill runbook`. The exit code
+    /// is 100 if they do not.
+    #[arg(long, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true, conflicts_with = "hide_addresses")]
+    against: Option<PathBuf>,
+    #[command(flatten)]
+    prediction: PredictionArguments,
+    /// Leave out addresses, host names, clients and the names of nodes and files, so that you can show the page to others.
+    #[arg(long)]
+    hide_addresses: bool,
+    /// The folder for the output files.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+}
 
 /// If there were more outages, only the longest ones are listed.
 const MOST_LISTED: usize = 30;

@@ -7,7 +7,19 @@ use std::path::{Path, PathBuf};
 use redrill::STARTER_DRILL;
 use redrill::reports::summary::command_line;
 
-use super::{Exit, InitArguments, files, output};
+use super::{Exit, files, output};
+use crate::completions::DrillPath;
+
+/// Write a commented drill to start from.
+#[derive(Debug, clap::Args)]
+pub(crate) struct InitArguments {
+    /// The file to create; drill.toml by default, or NAME.toml with --from NAME.
+    #[arg(value_name = "DRILL.toml")]
+    path: Option<PathBuf>,
+    /// Copy this drill: a name from `redrill drills`, or a file.
+    #[arg(long, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    from: Option<PathBuf>,
+}
 
 pub(crate) fn init(arguments: &InitArguments) -> Exit {
     let Ok((path, text)) = drill(arguments) else {

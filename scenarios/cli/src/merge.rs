@@ -8,7 +8,24 @@ use redrill::reports::saved as results;
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::sweep::{Sweep, SweepData};
 
-use super::{Exit, MergeArguments, files, hunt, output, saved};
+use super::{Exit, files, hunt, output, saved};
+
+/// Combine the parts of a sweep or a hunt that several machines have run.
+///
+/// The order does not matter, and the results are the same as those of one machine. If a part is missing, the
+/// exit code is 103.
+#[derive(Debug, clap::Args)]
+pub(crate) struct MergeArguments {
+    /// The folders of the parts.
+    #[arg(required = true, value_name = "DIR")]
+    parts: Vec<PathBuf>,
+    /// Print all tables of a sweep, not only the advice.
+    #[arg(long)]
+    details: bool,
+    /// The folder for the combined results.
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+}
 
 /// The result of a part, in its folder.
 enum Part {

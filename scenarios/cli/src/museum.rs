@@ -1,6 +1,7 @@
 //! `redrill museum`: measures how fast random drills find bugs that servers once had.
 
-use std::path::Path;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -10,7 +11,34 @@ use redrill::reports::table::{Side, Table};
 use redrill::reports::text::TERMINAL_WIDTH;
 use redrill::sim::in_parallel;
 
-use super::{Exit, MuseumArguments, files, interrupt, output};
+use super::{Exit, files, interrupt, output};
+use crate::hunt::Time;
+
+/// Measure how fast random drills find bugs that servers once had.
+///
+/// Each bug is searched for with the same random drills as in hunt. It counts as found only if the same drill with the
+/// same seed passes without it.
+#[derive(Debug, clap::Args)]
+pub(crate) struct MuseumArguments {
+    /// The bugs to search for; all by default.
+    #[arg(value_name = "BUG")]
+    bugs: Vec<String>,
+    /// The time limit for each bug.
+    #[arg(long = "for", value_name = "TIME", default_value = "60s")]
+    time: Time,
+    /// The first seed.
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    from: u64,
+    /// Also search with uniformly random faults.
+    #[arg(long)]
+    baseline: bool,
+    /// The folder for the smallest drill that shows each bug. Without it no files are written.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Number of threads; one per core by default.
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+}
 
 /// What the search for one bug gave.
 struct Searched {

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Drill;
 use redrill::import::ZoneRule;
-use redrill::rehearsal::{Finished, Options, date_text, is_about_cluster, parse_limits};
+use redrill::internal::rehearsal::{Finished, Options, date_text, is_about_cluster, parse_limits};
 use redrill::reports::html::rehearsal_report;
 use redrill::reports::rehearsal::Rehearsal;
 use redrill::reports::rehearsal::limits::Limit;
@@ -137,7 +137,7 @@ fn run(arguments: &RehearseArguments) -> Result<Finished, Exit> {
             bar.inc(1);
         },
     };
-    let finished = redrill::rehearsal::rehearse(&cluster, &options);
+    let finished = cluster.rehearse(&options);
     bar.finish_and_clear();
     let mut finished = finished.map_err(|error| failed(&error))?;
     finished.rehearsal.what_if = arguments

@@ -1,12 +1,27 @@
 //! `redrill replay`: checks and draws a saved event log again.
 
+use std::path::PathBuf;
 use std::sync::Mutex;
 
 use redrill::reports::summary::command_line;
 use redrill::sim::trace::Trace;
 
 use super::output::Styled;
-use super::{Exit, ReplayArguments, files, human, output, saved};
+use super::{Exit, files, human, output, saved};
+
+/// Check and draw a saved event log again.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ReplayArguments {
+    /// The event log of a run.
+    #[arg(value_name = "EVENTS.ndjson")]
+    log: PathBuf,
+    /// The folder for the output files. Without it no files are written.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Print the timeline.
+    #[arg(long)]
+    timeline: bool,
+}
 
 pub(crate) fn replay(arguments: &ReplayArguments) -> Exit {
     match saved::log(&arguments.log) {

@@ -1,5 +1,6 @@
 //! `redrill run`: runs a drill with one seed or many.
 
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
@@ -8,11 +9,75 @@ use redrill::reports::html::seed_folder;
 use redrill::reports::perfetto;
 use redrill::reports::summary::{DrillOutcome, Summary};
 use redrill::reports::text::grouped;
+use redrill::sim::WorldKind;
 use redrill::{Drill, FinishedRun, Outcome, RunDrillError};
+use redrill_node::ServerVersion;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::output::Styled;
-use super::{Exit, Format, RunArguments, files, human, interrupt, output};
+use super::{Exit, Format, files, human, interrupt, output};
+use crate::completions::DrillPath;
+use crate::servers::ServerArguments;
+use crate::sweep::Seeds;
+
+/// Run a drill and print the results.
+///
+/// A run with one seed writes its event log, timelines and report.html to redrill-out/DRILL-SEED or
+/// to --out. Runs with several seeds write files only with --out: a report.html on all seeds, a
+/// summary.json, and a folder for one seed of each kind of failure.
+#[derive(Debug, clap::Args)]
+pub(crate) struct RunArguments {
+    /// The drill: a file, or a name from `redrill drills`.
+    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    drill: PathBuf,
+    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Times and limits follow its
+    /// node-timeout.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+    /// The seed. The same seed always gives the same run.
+    #[arg(long, default_value_t = 0, value_name = "N", conflicts_with = "seeds")]
+    seed: u64,
+    /// Run several seeds and summarise them: 50 for the seeds 0 to 49, or a range such as 50..100.
+    #[arg(long)]
+    seeds: Option<Seeds>,
+    /// The world that simulates the run: event (fast) or turmoil (the complete server code).
+    #[arg(long, value_name = "WORLD", value_parser = crate::one_of(WorldKind::ALL, WorldKind::name))]
+    world: Option<WorldKind>,
+    /// The server version whose failover rules the nodes follow. Overrides the drill.
+    #[arg(long, value_name = "ENGINE", value_parser = crate::engines::AnyVersion)]
+    engine: Option<ServerVersion>,
+    #[command(flatten)]
+    servers: ServerArguments,
+    /// Run this program as a client, in simulated time, for example 'python service.py'. It finds the cluster in
+    /// $REDRILL_URL, and gets SIGTERM when the drill is over.
+    #[arg(long, value_name = "COMMAND", requires = "server")]
+    client: Vec<String>,
+    /// Override a value of the drill, for example config.cluster-node-timeout=2000.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// The folder for the output files.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// The format of the results on standard output. ndjson prints one line per run and a last line
+    /// with the summary.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+    /// Print the timeline of each run.
+    #[arg(long)]
+    timeline: bool,
+    /// Write a JUnit file with one test case for each seed and each expectation.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Append a summary in Markdown to a file, such as $GITHUB_STEP_SUMMARY.
+    #[arg(long, value_name = "FILE")]
+    markdown: Option<PathBuf>,
+    /// Write the event log of a single run for https://ui.perfetto.dev.
+    #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+    perfetto: Option<PathBuf>,
+    /// Number of threads; one per core by default. The results do not depend on it.
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+}
 
 pub(crate) fn run(arguments: &RunArguments) -> Exit {
     let drill = match read_drill(arguments) {

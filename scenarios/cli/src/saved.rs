@@ -4,10 +4,10 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Cursor, Read};
 use std::path::{Path, PathBuf};
 
+use redrill::internal::{check_size, decode_text, read_text_file};
 use redrill::sim::limits::RESULT_MB;
 use redrill::sim::trace::Trace;
 use redrill::sim::trace_io::{self, TraceError};
-use redrill::{check_size, decode_text, read_text_file};
 
 /// The file that a path stands for: itself, or if it is a folder, the first of `names` in it.
 ///

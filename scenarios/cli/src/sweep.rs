@@ -1,6 +1,7 @@
 //! `redrill sweep`: runs a drill under many configurations and compares them.
 
 use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -13,10 +14,80 @@ use redrill::reports::charts::ReferencePoint;
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::sweep::{Between, NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, wrapped};
+use redrill::sim::WorldKind;
 use redrill::sweep::{Finished, Journal, Options, Sweep, SweepError};
 
 use super::output::Styled;
-use super::{Exit, Format, SweepArguments, files, interrupt, output};
+use super::{Exit, Format, files, interrupt, output};
+use crate::completions::DrillPath;
+use crate::servers::ServerArguments;
+
+/// Run a drill with many configurations and recommend one of them.
+///
+/// Every configuration runs the same seeds and meets the same faults. Finished runs are saved at
+/// once to runs.ndjson, so the same command continues an interrupted sweep. At the end the folder
+/// contains sweep.json (all results), runs.csv (one row per run), report.html (works offline) and
+/// the charts.
+#[derive(Debug, clap::Args)]
+pub(crate) struct SweepArguments {
+    /// The drill: a file, or a name from `redrill drills`. Its [sweep] table contains the defaults for the options
+    /// below.
+    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    drill: PathBuf,
+    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Times and limits follow its
+    /// node-timeout.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+    /// The value to vary, for example config.cluster-node-timeout=1000..15000:log8,
+    /// 1000..5000:step500, or a list separated by commas. Can be given twice. With a single value
+    /// it is an override, as in run.
+    #[arg(long, value_name = "PATH=VALUES")]
+    set: Vec<String>,
+    /// A folder with the files of `redrill record`. The nodes get the pauses, fsyncs and round trips of these hosts. If
+    /// nothing else is varied, node-timeouts from 1 to 15 s are compared.
+    #[arg(long, value_name = "DIR")]
+    records: Option<PathBuf>,
+    /// Server versions to compare, separated by commas.
+    #[arg(long, value_name = "ENGINE,...")]
+    engine: Option<String>,
+    /// The number of seeds per configuration, or a range of seeds: 500, 100..600. Without it, each configuration runs as
+    /// many as the objectives need.
+    #[arg(long, value_name = "N|A..B")]
+    seeds: Option<Seeds>,
+    /// The objectives, for example "write-gap p99 < 10s, false-failovers < 0.01/day".
+    #[arg(long, value_name = "LIMITS")]
+    slo: Vec<String>,
+    /// The number of masters that really fail per cluster and year, for the yearly costs; 12 by
+    /// default.
+    #[arg(long, value_name = "N")]
+    failures_per_year: Option<FailuresPerYear>,
+    /// The world that simulates the run: event (fast) or turmoil (the complete server code).
+    #[arg(long, value_name = "WORLD", value_parser = crate::one_of(WorldKind::ALL, WorldKind::name))]
+    world: Option<WorldKind>,
+    #[command(flatten)]
+    servers: ServerArguments,
+    /// Trials measured on real servers, one JSON object per line. Their medians are drawn on the
+    /// trade-off chart of a sweep over cluster-node-timeout.
+    #[arg(long, value_name = "MEASURED.jsonl")]
+    measured: Vec<PathBuf>,
+    /// Run only a part, for example 2/8 for the second of eight; `redrill merge` combines them. Slurm
+    /// array jobs, GitLab and indexed Kubernetes jobs need no option.
+    #[arg(long, value_name = "K/N")]
+    shard: Option<Shard>,
+    /// Print all tables of a sweep, not only the advice.
+    #[arg(long)]
+    details: bool,
+    /// The folder for the output files; redrill-out/DRILL-sweep-DIGEST by default.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// The format of the results on standard output. ndjson prints one line per run and a last line
+    /// with the summary.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+    /// Number of threads; one per core by default. The results do not depend on it.
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+}
 
 /// Seeds, written as `N` or `A..B`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -158,7 +229,10 @@ pub(super) fn shard(option: Option<Shard>) -> Result<Shard, Exit> {
 /// interrupted sweep, and different sweeps do not collide.
 fn default_folder(sweep: &Sweep) -> PathBuf {
     let folder = |digest: String| {
-        let name = format!("{}-sweep-{digest}", redrill::file_name(sweep.name()));
+        let name = format!(
+            "{}-sweep-{digest}",
+            redrill::internal::file_name(sweep.name())
+        );
         Path::new("redrill-out").join(name)
     };
     let mut old = sweep.old_digests().into_iter().map(folder);

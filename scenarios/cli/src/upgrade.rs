@@ -1,6 +1,8 @@
 //! `redrill upgrade`: what another server version changes, and whether a cluster gets there and back.
 
 use std::fmt::Write;
+use std::num::{NonZeroU64, NonZeroUsize};
+use std::path::PathBuf;
 
 use redrill::Drill;
 use redrill::reports::measures::Value;
@@ -9,10 +11,41 @@ use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, time, wrapped};
 use redrill::sim::scenario::{Measure, Statistic, Unit};
 use redrill::upgrade::{Differences, Order, Rollout, roll_out};
-use redrill_node::{Bug, Engine};
+use redrill_node::{Bug, Engine, ServerVersion};
 use serde::Serialize;
 
-use super::{Exit, Format, UpgradeArguments, files, output};
+use super::{Exit, Format, files, output};
+use crate::completions::DrillPath;
+
+/// Show what another server version changes, and whether the cluster gets there and back.
+///
+/// Runs the drill with both versions and compares the results. Then simulates the upgrade of its cluster, with the
+/// replicas first and with the masters first, and the way back to the old version. Also lists the known bugs that end
+/// and begin.
+#[derive(Debug, clap::Args)]
+pub(crate) struct UpgradeArguments {
+    /// The drill: a file, or a name from `redrill drills`.
+    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    drill: PathBuf,
+    /// The new server version.
+    #[arg(long, value_name = "ENGINE", value_parser = crate::engines::ByName)]
+    to: Engine,
+    /// The current server version; that of the drill by default.
+    #[arg(long, value_name = "ENGINE", value_parser = crate::engines::AnyVersion)]
+    from: Option<ServerVersion>,
+    /// Override a value of the drill, for example config.cluster-node-timeout=2000.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// The number of runs of each simulation.
+    #[arg(long, default_value = "20", value_name = "N")]
+    seeds: NonZeroU64,
+    /// The format of the results on standard output. ndjson prints the same object as json, on one line.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+    /// Number of threads; one per core by default. The results do not depend on it.
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+}
 
 /// What the two versions are compared by.
 const MEASURES: [(Measure, &str); 6] = [

@@ -14,7 +14,7 @@ use redrill_sim::words::list;
 use super::change::{Act, Change, Work};
 use super::layout::{Layout, Nodes};
 use super::trial::{Seen, Trial, copy_us, loaded, preload};
-use crate::NewDrill;
+use crate::drill::written::NewDrill;
 use crate::drill::{Condition, Trouble};
 
 /// A change as a drill.

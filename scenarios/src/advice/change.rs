@@ -2,7 +2,7 @@
 
 use redrill_node::{NodeId, SlotRange};
 
-use crate::NewStep;
+use crate::drill::written::NewStep;
 
 /// Nodes are named, because their numbers change with their roles.
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -11,8 +11,9 @@ use toml::{Table, Value};
 
 use super::shell::Shell;
 use crate::drill::node_patterns::{NodeNames, ZoneRule};
-use crate::drill::{Condition, DrillFile, Trouble, is_of_cluster, resolved};
-use crate::{Drill, NewDrill, RealServers};
+use crate::drill::written::NewDrill;
+use crate::drill::{Condition, DrillFile, Trouble, is_of_cluster};
+use crate::run::servers::RealServers;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Layout {
@@ -41,10 +42,13 @@ impl Layout {
     ///
     /// # Errors
     /// A rule that matches no node.
-    pub(crate) fn of(drill: &Drill, rules: &[ZoneRule]) -> Result<Self, String> {
-        let mut keys = resolved(drill.shown(), drill.text(), &drill.invocation().set);
+    pub(crate) fn of(
+        mut keys: Table,
+        servers: &RealServers,
+        rules: &[ZoneRule],
+    ) -> Result<Self, String> {
         keys.retain(|key, _| is_of_cluster(key));
-        let mut layout = Self::read(keys, drill.servers.without_clients(), BTreeMap::new())?;
+        let mut layout = Self::read(keys, servers.without_clients(), BTreeMap::new())?;
         layout.hosts = given_hosts(&layout.scenario, rules)?;
         Ok(layout)
     }
@@ -77,7 +81,7 @@ impl Layout {
     /// As a file for `on-cluster`, without the passwords.
     pub(crate) fn text(&self) -> String {
         let mut keys = self.keys.clone();
-        crate::replace_passwords(&mut keys);
+        crate::drill::stand_ins::replace_passwords(&mut keys);
         keys.to_string()
     }
 

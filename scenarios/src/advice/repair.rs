@@ -15,7 +15,7 @@ use super::change::Change;
 use super::layout::Layout;
 use super::repair_rules::Situation;
 use super::trial::{Seen, Trial};
-use crate::NewDrill;
+use crate::drill::written::NewDrill;
 
 const MOST_ROUNDS: usize = 4;
 

@@ -382,8 +382,11 @@ mod tests {
 
     /// The line for the command of a step, on the first node.
     fn line(command: &str) -> String {
-        let drill = crate::NewDrill::new()
-            .step(crate::NewStep::new("run", command).set("on", "m1").at("1s"));
+        let drill = crate::drill::written::NewDrill::new().step(
+            crate::drill::written::NewStep::new("run", command)
+                .set("on", "m1")
+                .at("1s"),
+        );
         let drill = drill.build().unwrap();
         Shell::new(drill.scenario())
             .run(0, command)

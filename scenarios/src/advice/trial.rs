@@ -15,8 +15,9 @@ use redrill_sim::{RunError, WorldKind};
 use toml::Value;
 
 use super::layout::Layout;
-use crate::judge::judge;
-use crate::{FinishedRun, NewDrill, NewStep};
+use crate::drill::written::{NewDrill, NewStep};
+use crate::run::finished::FinishedRun;
+use crate::run::judge::judge;
 
 /// Writes per second to each shard.
 const RATE: f64 = 20.0;

@@ -7,7 +7,7 @@ use redrill_sim::limits::NAME_BYTES;
 use super::diagnostic::{Diagnostic, InvalidDrill};
 use super::suggest::similar_names;
 use super::{Nodes, ParsedDrill, parse_for, read_text};
-use crate::library::{LibraryDrill, with_numbered_steps};
+use crate::drill::library::{LibraryDrill, with_numbered_steps};
 
 /// The text of a drill, and what it is called.
 #[derive(Clone, Debug)]

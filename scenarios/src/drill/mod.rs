@@ -10,22 +10,29 @@ pub(crate) mod expectations;
 pub(crate) mod feasibility;
 mod file;
 pub(crate) mod grid;
+pub(crate) mod library;
 mod log_lines;
 pub(crate) mod node_patterns;
 mod objectives;
 pub(crate) mod obstacles;
 mod read;
+pub mod record;
 mod resolved;
 mod schema;
 mod selector;
 mod server_directives;
 mod source;
+pub(crate) mod stand_ins;
+pub(crate) mod starter;
 mod suggest;
 mod sweep;
+pub(crate) mod text_file;
 mod tree;
 pub(crate) mod units;
+pub(crate) mod unused;
 mod validate;
 mod weather_traces;
+pub(crate) mod written;
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -48,8 +55,9 @@ use source::Spanned;
 pub(crate) use sweep::{Arguments, Axis, SweepTable};
 use tree::Value;
 pub(crate) use tree::non_empty_range;
+pub(crate) use validate::ENDLESS_RECORDING_US;
 pub(crate) use validate::conditions::{Condition, Trouble, owner};
-pub(crate) use validate::{ENDLESS_RECORDING_US, even_slots};
+pub use validate::even_slots;
 
 /// A valid drill.
 #[derive(Clone, Debug)]
@@ -105,7 +113,7 @@ pub fn read_text(path: &Path) -> Result<String, InvalidDrill> {
             help,
         ))
     };
-    let bytes = crate::read_file(path, TEXT_MB).map_err(|error| {
+    let bytes = crate::drill::text_file::read_file(path, TEXT_MB).map_err(|error| {
         let help = if error.kind() == ErrorKind::NotFound {
             "check the path"
         } else {
@@ -113,7 +121,7 @@ pub fn read_text(path: &Path) -> Result<String, InvalidDrill> {
         };
         unreadable(error.to_string(), help)
     })?;
-    crate::decode_text(bytes)
+    crate::drill::text_file::decode_text(bytes)
         .map_err(|error| unreadable(error.to_string(), "save the file as UTF-8 text"))
 }
 

@@ -8,8 +8,8 @@ use redrill_sim::{RunError, WorldKind, panics};
 use toml::{Table, Value};
 
 use super::alarm::{Alarm, AlarmKind};
-use crate::RealServers;
 use crate::drill::{DrillFile, InvalidDrill, ParsedDrill};
+use crate::run::servers::RealServers;
 
 /// A drill as a table, so that it can be changed, and the seed with which it runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -79,7 +79,7 @@ impl Case {
         Some(self.parse_for(&RealServers::default()).ok()?.scenario)
     }
 
-    pub(crate) fn parse_for(&self, servers: &RealServers) -> Result<ParsedDrill, InvalidDrill> {
+    pub fn parse_for(&self, servers: &RealServers) -> Result<ParsedDrill, InvalidDrill> {
         servers.parse(&DrillFile::new("drill.toml", "drill", self.text()), &[])
     }
 

@@ -174,7 +174,7 @@ pub(super) fn more_faults(seed: u64, drill: &Table, shape: &Shape, style: Style)
     let drills = steps(shape, style).prop_map(|steps| with_steps(drill.clone(), steps));
     let mut drill = draw(seed, &drills);
     // The drills of a hunt are written to files.
-    crate::replace_passwords(&mut drill);
+    crate::drill::stand_ins::replace_passwords(&mut drill);
     drill
 }
 

@@ -9,7 +9,7 @@ use toml::Value;
 
 use super::alarm::{Alarm, AlarmKind};
 use super::case::Case;
-use crate::culprit::Suspects;
+use crate::run::culprit::Suspects;
 
 /// A known cause.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -50,9 +50,8 @@ pub use real::{Baseline, BaselineReport, Counts, Origin, Real};
 #[doc(hidden)]
 pub use regressions::{Regression, RegressionsError, append, read};
 pub use regressions::{assert_regressions_pass, assert_regressions_pass_on};
-pub(crate) use shrink::smallest;
 #[doc(hidden)]
-pub use shrink::{Shrunk, shrink};
+pub use shrink::{Shrunk, shrink, smallest};
 
 use crate::drill::{DrillFile, InvalidDrill};
 use generate::Shape;

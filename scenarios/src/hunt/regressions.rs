@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::case::{Case, CaseResult};
 use super::shrink::Shrunk;
 use super::{Hunt, Known, Real};
-use crate::RealServers;
+use crate::run::servers::RealServers;
 
 /// Another build of a real server takes another path with the same seed, so its drill runs with this many.
 const REAL_SEEDS: u64 = 8;
@@ -97,7 +97,7 @@ pub fn read(file: &Path) -> Result<Vec<Regression>, RegressionsError> {
         file: file.to_owned(),
         why,
     };
-    let text = match crate::read_text_file(file, TEXT_MB) {
+    let text = match crate::drill::text_file::read_text_file(file, TEXT_MB) {
         Ok(text) => text,
         Err(missing) if missing.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(unreadable) => return Err(error(unreadable.to_string())),
@@ -147,7 +147,8 @@ pub fn append(file: &Path, finding: &Shrunk, server: Option<&str>) -> Result<(),
     // We append UTF-8, so a file in another encoding is converted first.
     let converted = match std::fs::read_to_string(file) {
         Err(other) if other.kind() == std::io::ErrorKind::InvalidData => {
-            crate::read_text_file(file, TEXT_MB).and_then(|text| std::fs::write(file, text))
+            crate::drill::text_file::read_text_file(file, TEXT_MB)
+                .and_then(|text| std::fs::write(file, text))
         }
         Ok(_) | Err(_) => Ok(()),
     };

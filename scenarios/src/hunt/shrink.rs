@@ -44,7 +44,7 @@ pub(super) fn shrink_while(
 }
 
 /// The smallest drill for which `shows` is true, and how many were tried: at most `most`.
-pub(crate) fn smallest(case: Case, most: usize, shows: impl FnMut(&Case) -> bool) -> (Case, usize) {
+pub fn smallest(case: Case, most: usize, shows: impl FnMut(&Case) -> bool) -> (Case, usize) {
     let mut shrinker = Shrinker {
         best: case,
         tried: 0,

@@ -98,7 +98,7 @@ fn suspects(case: &Case) -> Vec<Bug> {
         unreachable!("no invariant is broken");
     };
     let (scenario, seed) = (&case.scenario().unwrap(), case.seed);
-    crate::culprit::Suspects { scenario, seed }.that_can_cause(code)
+    crate::run::culprit::Suspects { scenario, seed }.that_can_cause(code)
 }
 
 #[test]

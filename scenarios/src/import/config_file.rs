@@ -12,7 +12,8 @@ const FAILOVER_PREFIXES: [&str; 4] = ["cluster-", "repl-", "replica-", "shutdown
 
 impl NodeSettings {
     /// Adds the settings of a file. As in a server, later values win.
-    pub(crate) fn read(&mut self, text: &str) -> Result<(), ImportError> {
+    #[doc(hidden)]
+    pub fn read(&mut self, text: &str) -> Result<(), ImportError> {
         let plain = pasted::plain(text);
         let has_settings = match reply(&plain) {
             Some(pairs) => self.read_reply(&pairs),

@@ -24,10 +24,10 @@ mod zones;
 
 use std::collections::BTreeMap;
 
+use crate::drill::unused::Unused;
 use crate::drill::{
     Condition, Diagnostic, Diagnostics, Draft, InvalidDrill, Sources, non_empty_range,
 };
-use crate::unused::Unused;
 use names::{address, assign_addresses, names, order};
 use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion, SlotSet};
@@ -213,7 +213,8 @@ impl RealCluster {
         Self::new(text, false, source)
     }
 
-    pub(crate) fn nodes(&self) -> &[SavedNode] {
+    #[doc(hidden)]
+    pub fn nodes(&self) -> &[SavedNode] {
         &self.nodes
     }
 

@@ -5,11 +5,11 @@ use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::Imported;
 use super::diagnosis::without_owner;
-use crate::advice::layout::Layout;
 use crate::advice::now::{self, AsItIs, Remedy};
 use crate::advice::repair::MOST_NODES;
 use crate::advice::repair_rules::assign;
-use crate::{Drill, NewDrill};
+use crate::builder::Drill;
+use crate::drill::written::NewDrill;
 
 /// The texts for people, and the steps of a repair for the drill, which has this text so far.
 pub(super) fn tried(imported: &Imported<'_>, drill: &str) -> (Vec<String>, String) {
@@ -72,7 +72,10 @@ fn remedies(imported: &Imported<'_>, drill: &str) -> Option<Vec<Remedy>> {
     let overrides = Vec::from_iter(
         (!unowned.is_empty()).then(|| "config.cluster-require-full-coverage=no".to_owned()),
     );
-    let layout = Layout::of(&Drill::parse_with(drill, &overrides).ok()?, &[]).ok()?;
+    let layout = Drill::parse_with(drill, &overrides)
+        .ok()?
+        .layout(&[])
+        .ok()?;
     let mut remedies = match imported.has_lost_master() {
         true => AsItIs::run(&layout).ok()?.remedies(),
         false => Vec::new(),

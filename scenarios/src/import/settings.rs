@@ -126,7 +126,8 @@ impl NodeSettings {
         checked
     }
 
-    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+    #[doc(hidden)]
+    pub fn get(&self, name: &str) -> Option<&str> {
         let has_default = self.is_complete && MAIN.contains(&name);
         let default = || Config::directive(name).filter(|_| has_default);
         (self.values.get(name).map(String::as_str)).or_else(|| Some(default()?.default))
@@ -137,7 +138,8 @@ impl NodeSettings {
     }
 
     /// The settings that a drill with this engine can have.
-    pub(crate) fn of_engine(&self, engine: Engine) -> impl Iterator<Item = (&'static str, &str)> {
+    #[doc(hidden)]
+    pub fn of_engine(&self, engine: Engine) -> impl Iterator<Item = (&'static str, &str)> {
         let values = settings().filter_map(|name| Some((name, self.get(name)?)));
         values.filter(move |(name, value)| has(engine, name, value))
     }

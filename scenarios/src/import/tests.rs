@@ -3,7 +3,7 @@
 use redrill_sim::scenario::Scenario;
 
 use super::*;
-use crate::TextStyle;
+use crate::drill::TextStyle;
 
 fn id(node: u8) -> String {
     format!("a{node}").repeat(20)
@@ -269,7 +269,7 @@ fn suspected_masters_are_lost_if_no_majority_is_left() {
 fn the_drill_of_a_cluster_without_a_majority_repairs_it() {
     let cluster = cluster(&list(&[(2, ",fail?"), (3, ",fail?")]));
     let text = cluster.drill("made", &[]).unwrap().text;
-    let drill = crate::Drill::parse(&text).unwrap();
+    let drill = crate::builder::Drill::parse(&text).unwrap();
     drill.seeds(0..3).run().unwrap().assert_valid();
 }
 

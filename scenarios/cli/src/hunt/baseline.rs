@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use redrill::hunt::{HuntReport, Hunted};
 use redrill::reports::text::counted;
 
-use crate::HuntArguments;
+use super::HuntArguments;
 use crate::sweep::Seeds;
 
 /// Removes the alarms that another build raises too. Returns a sentence about them.

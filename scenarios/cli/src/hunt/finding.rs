@@ -8,8 +8,9 @@ use redrill::hunt::{self, AlarmKind, Group, Hunt, Real, Shrunk};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 use redrill::sim::WorldKind;
 
+use super::HuntArguments;
 use super::{file_name, repeat};
-use crate::{HuntArguments, files};
+use crate::files;
 
 /// Most drills that are tried to make one smaller.
 const SHRINK_TRIES: usize = 400;

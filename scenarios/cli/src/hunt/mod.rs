@@ -3,11 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use redrill::Shard;
 use redrill::hunt::{
     self, AlarmKind, Group, Hunt, HuntReport, Hunted, Known, Reason, Regression, Servers,
 };
@@ -19,7 +21,54 @@ use self::finding::Finding;
 use self::real::RealSearch;
 use self::search::Search;
 use super::servers::ServerArguments;
-use super::{Exit, HuntArguments, files, interrupt, output};
+use super::{Exit, files, interrupt, output};
+use crate::completions::DrillPath;
+use crate::sweep::Seeds;
+
+/// Search for broken invariants with random drills.
+///
+/// Each seed is one random drill and one run of it. With a drill file, the random faults happen in the cluster of
+/// that drill. For each kind of problem found, the smallest drill that shows it is written to the folder and added
+/// to the file of regressions, whose drills run first in the next hunt.
+#[derive(Debug, clap::Args)]
+pub(crate) struct HuntArguments {
+    /// A drill whose cluster, configuration and load to use. Otherwise these are random too.
+    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    drill: Option<PathBuf>,
+    /// The seeds: 500 for the seeds 0 to 499, or a range such as 500..1000.
+    #[arg(long, value_name = "N|A..B", conflicts_with = "time")]
+    seeds: Option<Seeds>,
+    /// Search for this long, for example 60s or 2h, from the first seed on.
+    #[arg(long = "for", value_name = "TIME", default_value = "60s")]
+    time: Time,
+    /// The first seed of a search with --for.
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    from: u64,
+    /// Server versions for the random clusters, separated by commas; all by default.
+    #[arg(long, value_delimiter = ',', value_name = "ENGINE,...", value_parser = crate::engines::ByName, conflicts_with_all = ["drill", "server"])]
+    engine: Vec<Engine>,
+    #[command(flatten)]
+    servers: ServerArguments,
+    /// Report only what --server does more often than this one: the same server without your patch.
+    #[arg(long, value_name = "PATH", requires = "server")]
+    baseline_server: Option<PathBuf>,
+    /// Run only a part, for example 2/8 for the second of eight; `redrill merge` combines them. Slurm
+    /// array jobs, GitLab and indexed Kubernetes jobs need no option.
+    #[arg(long, value_name = "K/N")]
+    shard: Option<Shard>,
+    /// Report only what another build does not do with the same seeds: an earlier `redrill`, or its hunt.json.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["shard", "server"])]
+    baseline: Option<PathBuf>,
+    /// The folder for the drills that show a problem.
+    #[arg(long, default_value = "redrill-hunt", value_name = "DIR")]
+    out: PathBuf,
+    /// The file of regressions.
+    #[arg(long, default_value = "redrill-regressions.toml", value_name = "FILE")]
+    regressions: PathBuf,
+    /// Number of threads; one per core by default. The results do not depend on it.
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+}
 
 mod baseline;
 mod finding;

@@ -10,8 +10,8 @@ use redrill::hunt::{Hunt, HuntReport, Hunted, Regression};
 use redrill::reports::text::counted;
 use redrill::sim::RunError;
 
+use super::HuntArguments;
 use super::baseline;
-use crate::HuntArguments;
 use crate::sweep::Seeds;
 
 /// The search for known bugs takes this part of the time of the search for new ones.

@@ -9,15 +9,32 @@ mod tls;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
+use redrill::InvalidDrill;
 use redrill::import::{RealCluster, ZoneRule};
+use redrill::internal::{decode_text, read_file, read_stream};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::limits::TEXT_MB;
-use redrill::{InvalidDrill, decode_text, read_file, read_stream};
 use redrill_node::ServerVersion;
 
-use super::{Exit, ImportArguments, engines, init, output};
+use super::{Exit, engines, init, output};
 use access::AccessArguments;
 use target::Target;
+
+/// Create a drill from a real cluster.
+///
+/// HOST:PORT is any node of a running cluster. The command asks it for the other nodes, and each of them for its version,
+/// settings and load, with CLUSTER NODES, INFO and CONFIG GET. It changes nothing.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ImportArguments {
+    #[command(flatten)]
+    source: SourceArguments,
+    /// The name of the drill.
+    #[arg(long)]
+    name: Option<String>,
+    /// The file to create. By default the drill is printed. Existing files are never overwritten.
+    #[arg(long, short, value_name = "DRILL.toml")]
+    out: Option<PathBuf>,
+}
 
 /// Where a real cluster is, and what is known about it besides.
 #[derive(Debug, clap::Args)]

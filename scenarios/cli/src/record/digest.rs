@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::mem::take;
 
-use redrill::record::{Entry, Event, PROBE_EVERY_US};
+use redrill::internal::record::{Entry, Event, PROBE_EVERY_US};
 use redrill::reports::text::{grouped, time};
 
 use super::probes::{Measured, Probe, Sample};

@@ -4,7 +4,7 @@ use std::fs::{File, TryLockError};
 use std::io::{self, Seek, Write};
 use std::path::Path;
 
-use redrill::record::{Entry, HEADER};
+use redrill::internal::record::{Entry, HEADER};
 use redrill::sim::limits::RECORDING_MB;
 
 pub(super) struct RecordFile<'a> {
@@ -37,7 +37,7 @@ fn open(path: &Path) -> io::Result<File> {
     if let Err(TryLockError::WouldBlock) = file.try_lock() {
         return Err(io::Error::other("another `redrill record` is writing it"));
     }
-    let old = redrill::read_stream(&file, RECORDING_MB)?;
+    let old = redrill::internal::read_stream(&file, RECORDING_MB)?;
     let text = old.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&old);
     if !text.is_empty() && !text.starts_with(HEADER.as_bytes()) {
         return Err(io::Error::other(

@@ -8,18 +8,45 @@ mod file;
 mod probes;
 
 use std::net::{SocketAddr, ToSocketAddrs};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use redrill::record::{Entry, Event};
+use redrill::internal::record::{Entry, Event};
 use redrill::reports::text::rough_time;
 use tokio::time::timeout;
 
 use self::digest::Digest;
 use self::file::RecordFile;
 use self::probes::Probes;
-use crate::{Exit, RecordArguments, output};
+use crate::hunt::Time;
+use crate::{Exit, output};
+
+/// Record the pauses, fsyncs and round trips of this host, to choose a node-timeout.
+///
+/// Run it on all hosts of a cluster at the same time, for hours or days. It needs hardly any processor time, and sends no
+/// commands to Redis. Ctrl-C ends it, and another start continues the same file. Then copy the files into one folder, and
+/// run `redrill sweep mine.toml --records FOLDER`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct RecordArguments {
+    /// The other hosts, separated by commas. Each gets one TCP connection per second, without data. The port may be
+    /// closed, but not filtered.
+    #[arg(long, value_delimiter = ',', value_name = "HOST:PORT,...")]
+    peer: Vec<String>,
+    /// A folder on the disk that Redis writes to; that of --out by default.
+    #[arg(long, value_name = "DIR")]
+    disk: Option<PathBuf>,
+    /// End after this time, for example 30m or 168h.
+    #[arg(long = "for", value_name = "TIME")]
+    time: Option<Time>,
+    /// The name of the record: a node of the drill, or its address; the host name by default.
+    #[arg(long, value_parser = host_name)]
+    name: Option<String>,
+    /// The folder for the record, NAME.csv.
+    #[arg(long, default_value = "redrill-records", value_name = "DIR")]
+    out: PathBuf,
+}
 
 /// Each peer needs a thread, and about 40 KB per week.
 const MAX_PEERS: usize = 100;
@@ -36,7 +63,9 @@ pub(crate) fn record(arguments: &RecordArguments) -> Exit {
 async fn run(arguments: &RecordArguments) -> Result<String, String> {
     let name = arguments.name.clone().map_or_else(this_host, Ok)?;
     let peers = resolve(&arguments.peer)?;
-    let path = arguments.out.join(redrill::file_name(&name) + ".csv");
+    let path = arguments
+        .out
+        .join(redrill::internal::file_name(&name) + ".csv");
     crate::files::create_folder(&arguments.out)?;
     let disk = arguments.disk.as_ref().unwrap_or(&arguments.out);
     let mut interrupted = tokio::spawn(crate::interrupt::requested());

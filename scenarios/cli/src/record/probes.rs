@@ -9,7 +9,7 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant, SystemTime};
 
-use redrill::record::PROBE_EVERY_US;
+use redrill::internal::record::PROBE_EVERY_US;
 
 use crate::output;
 

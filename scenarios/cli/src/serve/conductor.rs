@@ -2,7 +2,7 @@
 
 use std::sync::mpsc;
 
-use redrill::LiveStep;
+use redrill::internal::LiveStep;
 use redrill::sim::live::{Moment, Order};
 use redrill::sim::trace::Phase;
 use tokio::sync::{oneshot, watch};

@@ -122,7 +122,7 @@ impl History {
             "step".to_owned(),
             Value::Array(steps.map(|step| step.keys.clone().into()).collect()),
         );
-        redrill::replace_passwords(&mut drill);
+        redrill::internal::replace_passwords(&mut drill);
         format!(
             "# What happened in `redrill serve`. Run or serve this drill with --seed {}.\n\n{drill}",
             self.seed

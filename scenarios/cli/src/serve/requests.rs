@@ -8,9 +8,10 @@ use std::sync::mpsc;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::{Request, Response, StatusCode};
+use redrill::internal::LiveStep;
 use redrill::sim::limits::{STEPS, TEXT_MB};
 use redrill::sim::scenario::Trigger;
-use redrill::{LiveDrill, LiveStep, TextStyle};
+use redrill::{LiveDrill, TextStyle};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::{Mutex, oneshot, watch};
@@ -92,7 +93,7 @@ impl Control {
     }
 
     pub(super) async fn answer(&self, method: &str, path: &str, body: Vec<u8>) -> Answer {
-        let body = redrill::decode_text(body).map_err(invalid)?;
+        let body = redrill::internal::decode_text(body).map_err(invalid)?;
         match (method, path) {
             ("GET", "/") => Ok(self.describe()),
             ("GET", "/nodes") => Ok(json!(self.status.borrow().nodes).to_string()),

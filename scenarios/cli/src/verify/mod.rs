@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill::reports::summary::DrillOutcome;
-use redrill::verify::Comparison;
 use redrill::{Drill, RealServers};
+use redrill_tools::verify::Comparison;
 
 use crate::completions::DrillPath;
 use crate::servers::ServerArguments;

@@ -11,7 +11,7 @@ use redrill::hunt::Hunt;
 use redrill::reports::summary::command_line;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 use redrill::sim::{RunError, in_parallel};
-use redrill::verify::{Comparison, Differing, Verifier};
+use redrill_tools::verify::{Comparison, Differing, Verifier};
 use serde::Serialize;
 
 use super::{VerifyArguments, text};

@@ -3,7 +3,7 @@
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, in_unit, wrapped};
 use redrill::sim::scenario::Unit;
-use redrill::verify::{Comparison, Estimate, FEWEST_RUNS, Row};
+use redrill_tools::verify::{Comparison, Estimate, FEWEST_RUNS, Row};
 
 /// Whether they agree, in one sentence.
 pub(super) fn verdict(comparison: &Comparison) -> String {

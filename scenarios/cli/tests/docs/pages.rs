@@ -53,7 +53,7 @@ fn is_in_code(page: &str, wanted: &str) -> bool {
 #[test]
 fn the_reference_describes_every_key_of_the_language() {
     let page = std::fs::read_to_string(root().join("docs/drills.md")).unwrap();
-    let missing: Vec<&str> = redrill::keys()
+    let missing: Vec<&str> = redrill::internal::keys()
         .filter(|key| !is_in_code(&page, key))
         .collect();
     assert!(missing.is_empty(), "docs/drills.md lacks {missing:?}");
@@ -83,7 +83,7 @@ fn first_cells(page: &str, heading: &str) -> Vec<String> {
 
 #[test]
 fn every_key_in_a_table_is_a_key_of_the_language() {
-    let keys: Vec<&str> = redrill::keys().collect();
+    let keys: Vec<&str> = redrill::internal::keys().collect();
     let mut unknown = Vec::new();
     for (page, heading) in [
         ("docs/drills.md", "key"),
@@ -228,7 +228,7 @@ fn the_commands_of_the_guides_for_rehearsals_and_tuning_run() {
 #[test]
 fn the_explanation_of_an_incident_is_up_to_date() {
     let folder = tempfile::tempdir().unwrap();
-    let logs = root().join("scenarios/tests/incidents/kill-redis-7.4");
+    let logs = root().join("scenarios/tools/tests/incidents/kill-redis-7.4");
     let printed = printed(folder.path(), &["incident", logs.to_str().unwrap()], 0);
     assert_printed(&shown("docs/incidents.md"), &printed);
 }

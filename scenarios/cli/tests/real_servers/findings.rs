@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use redrill::findings::{FINDINGS, Finding};
 use redrill::sim::find_server;
 use redrill::sim::scenario::servers::Server;
+use redrill_tools::findings::{FINDINGS, Finding};
 
 use super::other_server;
 use crate::support::redrill;
@@ -50,12 +50,19 @@ fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
     for &finding in FINDINGS {
         let name = finding.drill.name;
         let mut have_it = servers.iter().filter(|it| listed(finding, it) > 0.3);
-        let Some(drill) = have_it.find_map(|server| finding.on(server, &servers)) else {
+        let Some(drill) = have_it
+            .find_map(|server| redrill_tools::findings::drill_on(*finding, server, &servers))
+        else {
             eprintln!("skipped: no server that is installed has {name}");
             continue;
         };
         let shows = |seed: u64| {
-            let share = finding.share(drill.clone(), seed..seed + 1, &AtomicBool::new(false));
+            let share = redrill_tools::findings::share(
+                *finding,
+                drill.clone(),
+                seed..seed + 1,
+                &AtomicBool::new(false),
+            );
             share.unwrap().shown == 1
         };
         assert!((0..SEEDS).any(shows), "{}", drill.command());

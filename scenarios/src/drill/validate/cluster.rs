@@ -81,7 +81,8 @@ pub(super) fn set_engines(
 }
 
 /// Distributes the slots over the masters as `redis-cli --cluster create` does.
-pub(crate) fn even_slots(masters: usize) -> Vec<SlotRange> {
+#[must_use]
+pub fn even_slots(masters: usize) -> Vec<SlotRange> {
     let per_master = SLOT_COUNT as f64 / masters.max(1) as f64;
     let mut first = 0;
     (1..=masters)

@@ -19,7 +19,7 @@ use redrill_sim::scenario::servers::ConfigLine;
 use redrill_sim::scenario::{Cluster, Scenario, Step, Trigger};
 use redrill_sim::weather::Weather;
 
-pub(crate) use self::cluster::even_slots;
+pub use self::cluster::even_slots;
 pub(crate) use self::recording::ENDLESS_RECORDING_US;
 pub(super) use self::sizes::has_long_lists;
 use self::steps::SpannedStep;

@@ -13,8 +13,8 @@ use redrill_sim::weather::{LinkEnd, PauseCause, RecordedLink, RecordedPause, Rep
 use super::hosts::{self, Fit, Host};
 use super::records::{Record, parts_within};
 use crate::drill::diagnostic::{Diagnostics, Draft};
+use crate::drill::record::{Entry, Event, PROBE_EVERY_US};
 use crate::drill::source::Span;
-use crate::record::{Entry, Event, PROBE_EVERY_US};
 
 /// Each configuration of a sweep keeps all pauses and all changes of links in memory, with about 30 bytes each.
 const MAX_EVENTS: usize = 5_000_000;

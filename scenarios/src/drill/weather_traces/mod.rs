@@ -66,7 +66,7 @@ pub(super) fn read(
     let mut file = |path: Option<&Spanned<String>>| {
         let path = path?;
         let shown = self::path("trace", &path.value, path.span, folder);
-        match crate::read_text_file(shown.as_ref(), RECORDING_MB) {
+        match crate::drill::text_file::read_text_file(shown.as_ref(), RECORDING_MB) {
             Ok(text) => Some(sources.add(shown.display().to_string(), &text)),
             Err(error) => {
                 diagnostics.add(

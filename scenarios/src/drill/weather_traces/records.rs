@@ -8,9 +8,9 @@ use redrill_sim::limits::{NODES, RECORDING_MB};
 
 use super::table::{Columns, Line, LineError, lines};
 use crate::drill::diagnostic::{Diagnostics, Draft};
+use crate::drill::record::{Entry, Event};
 use crate::drill::source::{Sources, Span};
 use crate::drill::suggest::did_you_mean;
-use crate::record::{Entry, Event};
 
 const COLUMNS: Columns = Columns {
     needed: &["unix_s", "event", "ms"],
@@ -53,12 +53,13 @@ pub(super) fn read(
     });
     let mut records: Vec<Record> = Vec::new();
     for path in paths {
-        let record = crate::read_text_file(&path, RECORDING_MB).and_then(|text| {
-            let whole = sources.add(path.display().to_string(), complete_lines(&text));
-            let entries = lines(Some(whole), &COLUMNS, sources, diagnostics, entry);
-            Record::of(entries)
-                .ok_or_else(|| io::Error::other("it does not begin with the event `start`"))
-        });
+        let record =
+            crate::drill::text_file::read_text_file(&path, RECORDING_MB).and_then(|text| {
+                let whole = sources.add(path.display().to_string(), complete_lines(&text));
+                let entries = lines(Some(whole), &COLUMNS, sources, diagnostics, entry);
+                Record::of(entries)
+                    .ok_or_else(|| io::Error::other("it does not begin with the event `start`"))
+            });
         match record {
             Ok(record) if records.iter().any(|it| it.name == record.name) => {
                 diagnostics.add(unusable(
@@ -88,7 +89,7 @@ fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
             paths.push(file.path());
         }
     }
-    crate::check_size(bytes, RECORDING_MB)?;
+    crate::drill::text_file::check_size(bytes, RECORDING_MB)?;
     NODES.check(paths.len() as u64).map_err(io::Error::other)?;
     paths.sort();
     match paths.is_empty() {

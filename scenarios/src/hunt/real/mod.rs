@@ -21,7 +21,7 @@ use super::known::Known;
 use super::shrink::{Shrunk, smallest};
 use super::{Hunt, Hunted, Servers};
 use crate::drill::{DrillFile, InvalidDrill};
-use crate::servers::RealServers;
+use crate::run::servers::RealServers;
 
 /// With how many seeds the built-in nodes may try to raise the alarm of a real server.
 const BUILT_IN_SEEDS: u64 = 40;

@@ -1,0 +1,208 @@
+//! Runs failures, and sums up their seeds.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use redrill_reports::lead::Spread;
+use redrill_reports::rehearsal::{Effect, Loss, Stop};
+use redrill_sim::in_parallel;
+use redrill_sim::scenario::Scenario;
+
+use super::drills::drill;
+use super::failures::{Failure, Subject, usual};
+use crate::advice::layout::Layout;
+use crate::advice::trial::Trial;
+use crate::drill::written::NewDrill;
+
+#[derive(Clone, Copy)]
+pub(super) struct Bench<'a> {
+    pub(super) jobs: usize,
+    pub(super) stop: &'a AtomicBool,
+    /// Called after each run, with what it was for.
+    pub(super) progress: &'a (dyn Fn(&str) + Sync),
+    /// Whether to leave the real servers out. The search for a plan would take many minutes with them.
+    pub(super) is_built_in: bool,
+}
+
+/// A failure with its runs.
+#[derive(Clone, Debug)]
+pub(super) struct Tested {
+    pub(super) failure: Failure,
+    pub(super) drill: NewDrill,
+    pub(super) scenario: Scenario,
+    pub(super) trials: Vec<Trial>,
+    pub(super) effect: Effect,
+}
+
+impl Bench<'_> {
+    pub(super) fn is_stopped(&self) -> bool {
+        self.stop.load(Ordering::Relaxed)
+    }
+
+    /// Runs the first seeds of each scenario. All get their seed 0 first, so Ctrl-C leaves a result for each.
+    pub(super) fn trials(
+        &self,
+        title: &str,
+        work: &[(&Scenario, u64)],
+    ) -> Result<Vec<Vec<Trial>>, String> {
+        let scenarios = Vec::from_iter(work.iter().map(|(scenario, _)| Scenario {
+            servers: scenario.servers.clone().filter(|_| !self.is_built_in),
+            ..(*scenario).clone()
+        }));
+        let seeds = 0..work.iter().map(|it| it.1).max().unwrap_or(0);
+        let runs = Vec::from_iter(seeds.flat_map(|seed| {
+            (0..work.len())
+                .filter(move |it| seed < work[*it].1)
+                .map(move |it| (it, seed))
+        }));
+        let jobs = scenarios
+            .iter()
+            .try_fold(self.jobs, |jobs, it| crate::run::memory::threads(it, jobs))
+            .map_err(|it| it.to_string())?;
+        let done = in_parallel(runs.len(), jobs, |index| {
+            let (scenario, seed) = runs[index];
+            let trial = (!self.is_stopped()).then(|| Trial::run(&scenarios[scenario], seed));
+            trial.inspect(|_| (self.progress)(title))
+        });
+        let mut all = vec![Vec::new(); work.len()];
+        for ((scenario, _), trial) in runs.into_iter().zip(done.map_err(|it| it.to_string())?) {
+            all[scenario].extend(trial.transpose().map_err(|it| it.to_string())?);
+        }
+        Ok(all)
+    }
+
+    /// The usual failures of a cluster, without those that Ctrl-C has left no run of.
+    pub(super) fn rehearse(
+        &self,
+        title: &str,
+        layout: &Layout,
+        seeds: &dyn Fn(&Subject) -> u64,
+    ) -> Result<Vec<Tested>, String> {
+        self.test(title, layout, usual(layout), seeds)
+    }
+
+    pub(super) fn test(
+        &self,
+        title: &str,
+        layout: &Layout,
+        failures: Vec<Failure>,
+        seeds: &dyn Fn(&Subject) -> u64,
+    ) -> Result<Vec<Tested>, String> {
+        let drills = Vec::from_iter(failures.iter().map(|it| drill(layout, &it.all[0])));
+        let named = (1..)
+            .zip(&failures)
+            .map(|(number, it)| file_stem(number, it));
+        let scenarios = named
+            .zip(&drills)
+            .map(|(name, drill)| layout.scenario_of(&name, drill))
+            .collect::<Result<Vec<_>, _>>()?;
+        let work = Vec::from_iter(
+            scenarios
+                .iter()
+                .zip(failures.iter().map(|it| seeds(it.subject()))),
+        );
+        let trials = self.trials(title, &work)?;
+        let all = failures
+            .into_iter()
+            .zip(drills)
+            .zip(scenarios)
+            .zip(trials)
+            .filter(|it| !it.1.is_empty());
+        Ok(all
+            .map(|(((failure, drill), scenario), trials)| Tested {
+                effect: effect(&trials),
+                failure,
+                drill,
+                scenario,
+                trials,
+            })
+            .collect())
+    }
+}
+
+/// It is also the name of the drill, which has a limit.
+fn file_stem(number: usize, failure: &Failure) -> String {
+    format!(
+        "{number}-{}",
+        String::from_iter(
+            crate::drill::text_file::file_name(failure.name())
+                .chars()
+                .take(45)
+        )
+    )
+}
+
+pub(super) fn effect(trials: &[Trial]) -> Effect {
+    let seen = || trials.iter().filter_map(|it| it.seen.as_ref());
+    let is_measured = seen().filter(|it| it.obstacle.is_none()).count() == trials.len();
+    let stop = match Spread::of_ms(seen().map(|it| it.stop_ms)) {
+        _ if trials.iter().any(|it| it.summary.is_down()) => Stop::UntilRepaired,
+        _ if seen().any(|it| it.is_open) => Stop::UntilItReturns,
+        Some(stops) if is_measured => Stop::Ends {
+            worst_ms: stops.worst.value,
+            typical_ms: stops.typical_ms,
+        },
+        Some(_) | None => Stop::Unknown,
+    };
+    let least = if is_measured {
+        Loss::Nothing
+    } else {
+        Loss::Unknown
+    };
+    Effect {
+        stop,
+        loss: seen().map(|it| it.loss).fold(least, Loss::max),
+    }
+}
+
+impl Tested {
+    /// The run that shows the result best.
+    pub(super) fn worst(&self) -> &Trial {
+        let badness = |trial: &Trial| {
+            let Effect { stop, loss } = effect(std::slice::from_ref(trial));
+            (
+                !trial.summary.violations.is_empty(),
+                stop.stays_down(),
+                loss.is_grave(),
+                stop,
+            )
+        };
+        let worst = self.trials.iter().reduce(|one, other| {
+            if badness(other) > badness(one) {
+                other
+            } else {
+                one
+            }
+        });
+        worst.unwrap_or(&self.trials[0])
+    }
+
+    pub(super) fn stands_for(&self, subject: &Subject) -> bool {
+        self.failure.all.iter().any(|it| subject.is(&it.1))
+    }
+
+    /// Of the results of another layout, the worst one for the same failures.
+    pub(super) fn among<'t>(&self, others: &'t [Self]) -> Option<(usize, &'t Self)> {
+        let same = others
+            .iter()
+            .enumerate()
+            .filter(|(_, other)| self.failure.all.iter().any(|it| other.stands_for(&it.1)));
+        same.max_by_key(|it| weight(it.1.effect))
+    }
+}
+
+/// How bad a result is. Lost data cannot be brought back, so a lost shard counts more than an outage.
+pub(super) fn weight(effect: Effect) -> i64 {
+    let stop = match effect.stop {
+        Stop::Ends { .. } => 0,
+        Stop::Unknown => 2,
+        Stop::UntilItReturns => 6,
+        Stop::UntilRepaired => 7,
+    };
+    stop + match effect.loss {
+        Loss::Nothing => 0,
+        Loss::Writes { ms } => i64::from(ms > 2000.0),
+        Loss::Unknown => 2,
+        Loss::Unsaved { .. } => 4,
+        Loss::Shard => 8,
+    }
+}

@@ -1,0 +1,149 @@
+//! The drill of each failure.
+//!
+//! A fault lasts until the cluster has settled, and only then does the drill undo it. So an outage either ends by
+//! itself or is still open, and never has a length that we have chosen.
+
+use redrill_sim::fault::Settling;
+use toml::Value;
+
+use super::failures::{Fault, Named, Subject, kind_of_shard};
+use crate::advice::apply::limit_us;
+use crate::advice::change::{Act, Change, Work};
+use crate::advice::layout::Layout;
+use crate::advice::trial::{client_name, loaded, preload, seconds};
+use crate::drill::written::{NewDrill, NewStep};
+
+/// Clients write for this long before the fault, µs.
+const START_US: u64 = 2_000_000;
+
+/// A rolling restart takes the first shards, and one of each further kind.
+const RESTARTED_SHARDS: usize = 3;
+
+pub(super) fn drill(layout: &Layout, (name, subject): &Named) -> NewDrill {
+    let drill = match subject {
+        Subject::Node { fault, node, .. } => of_node(layout, *fault, layout.name(*node)),
+        Subject::Place(place) => {
+            let nodes =
+                layout.names(&layout.all(|it| place.nodes.contains(&it) && layout.runs(it)));
+            until_settled(
+                layout,
+                NewStep::new("crash", nodes).set("how", "power-off"),
+                &[],
+            )
+        }
+        Subject::RollingRestart => rolling_restart(layout),
+    };
+    drill
+        .set("question", format!("What happens if {name}?"))
+        .step(preload())
+}
+
+fn of_node(layout: &Layout, fault: Fault, node: &str) -> NewDrill {
+    let crash = NewStep::new("crash", node);
+    match fault {
+        Fault::Kill | Fault::KillReplica => until_settled(layout, crash, &[]),
+        Fault::Stall => {
+            let longest =
+                seconds(Settling::longest_us(&layout.scenario) + timeout_us(layout) / 2 + START_US);
+            until_settled(
+                layout,
+                NewStep::new("stall", node)
+                    .set("how", "sigstop")
+                    .set("for", longest),
+                &[],
+            )
+        }
+        Fault::Partition => {
+            let name = client_name(layout, "nearby");
+            let groups: Vec<Value> = vec![vec![node, &name].into(), "rest".into()];
+            let client = [
+                ("name", name.into()),
+                ("count", 1.into()),
+                ("sticky", true.into()),
+                ("slots-of", node.into()),
+            ];
+            until_settled(layout, NewStep::new("partition", groups), &client)
+        }
+        Fault::RestartInPlace => {
+            let after = seconds((timeout_us(layout) / 2).clamp(1000, 1_000_000));
+            until_settled(layout, crash.set("restart-after", after), &[])
+        }
+    }
+}
+
+fn timeout_us(layout: &Layout) -> u64 {
+    layout
+        .scenario
+        .config
+        .cluster_node_timeout_ms
+        .max(1)
+        .unsigned_abs()
+        * 1000
+}
+
+/// The jitter covers all phases of the pings.
+fn until_settled(layout: &Layout, fault: NewStep, client: &[(&str, Value)]) -> NewDrill {
+    let jitter_us = timeout_us(layout) / 2;
+    let most_us = 3 * START_US + 2 * jitter_us + Settling::longest_us(&layout.scenario);
+    loaded(layout, most_us, client)
+        .step(
+            fault
+                .at(&seconds(START_US))
+                .set("jitter", seconds(jitter_us)),
+        )
+        .step(NewStep::new("wait", "settled").at(&seconds(START_US + jitter_us)))
+}
+
+/// As a careful operator does it: the replicas first, and each master after a replica has taken over.
+fn rolling_restart(layout: &Layout) -> NewDrill {
+    let (mut kinds, mut change) = (std::collections::BTreeSet::new(), Change::default());
+    let masters = layout
+        .masters()
+        .into_iter()
+        .filter(|it| layout.runs(*it))
+        .enumerate();
+    let masters = Vec::from_iter(
+        masters
+            .filter(|(number, it)| {
+                kinds.insert(kind_of_shard(layout, *it)) || *number < RESTARTED_SHARDS
+            })
+            .map(|it| it.1),
+    );
+    let restart = |until| [Act::ByHand(Work::Start), Act::Sleep { seconds: 1 }, until];
+    for master in &masters {
+        change.on_each(
+            layout.names(&layout.replicas_of(*master)),
+            restart(Act::until_in_sync()),
+        );
+    }
+    for master in masters {
+        let heir = layout.replicas_of(master).first().copied();
+        change.on_each(
+            heir.map(|it| layout.name(it)),
+            [
+                Act::until_in_sync(),
+                Act::run("CLUSTER FAILOVER"),
+                Act::until_master(),
+            ],
+        );
+        let until = heir.map_or_else(Act::until_serving, |_| Act::until_in_sync());
+        change.on(
+            layout.name(master),
+            [until.clone()].into_iter().chain(restart(until)),
+        );
+    }
+    let (first, steps) = change.steps(
+        layout.name(
+            layout
+                .all(|it| layout.runs(it))
+                .first()
+                .copied()
+                .unwrap_or(0),
+        ),
+    );
+    let drill = loaded(layout, limit_us(&layout.scenario, &change), &[]);
+    steps.into_iter().fold(
+        drill.step(first.at(&seconds(START_US)).set("jitter", "1s")),
+        NewDrill::step,
+    )
+}

@@ -1,0 +1,348 @@
+//! `redrill rehearse`: the usual failures of a cluster as it is, a plan that helps, and the failures again.
+
+mod afterwards;
+mod bench;
+mod drills;
+mod failures;
+mod folder;
+mod limits;
+mod plan;
+mod survival;
+
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+
+use redrill_reports::rehearsal::{Plan, Rehearsal, Rehearsed, Runs, SCHEMA_VERSION};
+use redrill_reports::text::counted;
+use redrill_sim::limits::RUNS;
+
+use crate::advice::layout::Layout;
+use crate::advice::now::{self, AsItIs};
+use crate::drill::node_patterns::ZoneRule;
+use crate::drill::units::duration_text;
+use bench::{Bench, Tested};
+use failures::Subject;
+use folder::Folder;
+pub use limits::parse_limits;
+use plan::Search;
+pub(crate) use survival::survival;
+
+/// The whole plan is applied with at most so many seeds.
+const MOST_APPLICATIONS: u64 = 4;
+
+pub struct Options<'a> {
+    /// The hosts that the addresses do not tell.
+    pub hosts: &'a [ZoneRule],
+    /// For each failure; by default as many as take about the same time for any size.
+    pub seeds: Option<u64>,
+    pub jobs: usize,
+    pub makes_plan: bool,
+    /// Where the files will be, for the commands that repeat runs.
+    pub folder: &'a Path,
+    /// The file with the cluster in that folder, if there is one already.
+    pub cluster_file: Option<&'a str>,
+    /// No further run starts once it is true.
+    pub stop: &'a AtomicBool,
+    /// Called after each run, with what it was for.
+    pub progress: &'a (dyn Fn(&str) + Sync),
+}
+
+#[derive(Clone, Debug)]
+pub struct Finished {
+    pub rehearsal: Rehearsal,
+    /// Paths in the folder, and their texts.
+    pub files: Vec<(String, String)>,
+}
+
+/// Rehearses the cluster of a drill.
+///
+/// # Errors
+/// Why it cannot be rehearsed.
+pub(crate) fn rehearse(layout: &Layout, options: &Options<'_>) -> Result<Finished, String> {
+    check(layout, options)?;
+    let bench = Bench {
+        jobs: options.jobs,
+        stop: options.stop,
+        progress: options.progress,
+        is_built_in: false,
+    };
+    let facts = now::facts(layout);
+    let as_it_is = (!facts.is_empty())
+        .then(|| AsItIs::run(layout))
+        .transpose()?;
+    // More seeds would only repeat that the cluster is down.
+    let is_down = as_it_is.as_ref().is_some_and(AsItIs::is_down);
+    let results = bench.rehearse("the failures", layout, &|it| {
+        if is_down {
+            1
+        } else {
+            seeds(layout, options, it)
+        }
+    })?;
+    let mut folder = Folder {
+        path: options.folder,
+        files: Vec::new(),
+    };
+    let cluster_file = options.cluster_file.unwrap_or("rehearsed.toml");
+    folder.files.extend(
+        options
+            .cluster_file
+            .is_none()
+            .then(|| (cluster_file.to_owned(), layout.text())),
+    );
+    let runs = folder.add_results(bench, layout, ("", cluster_file), &results);
+    let mut rehearsal = Rehearsal {
+        schema_version: SCHEMA_VERSION,
+        cluster: in_words(layout),
+        assumed: assumed(layout, &results),
+        failures: results
+            .iter()
+            .zip(runs)
+            .map(|(tested, runs)| row(tested, runs))
+            .collect(),
+        nodes: layout.placed(),
+        wrong_now: as_it_is
+            .as_ref()
+            .and_then(AsItIs::outage)
+            .into_iter()
+            .chain(facts)
+            .collect(),
+        ..Rehearsal::default()
+    };
+    let mut last = (layout.clone(), results);
+    if options.makes_plan && !bench.is_stopped() {
+        let search = Search::run(bench, layout, as_it_is.as_ref(), &last.1)?;
+        last = add_plan(&mut rehearsal, &mut folder, search, (bench, options), last)?;
+    }
+    if !is_down || !rehearsal.changes().is_empty() {
+        add_ways_out(&mut rehearsal, bench, &last);
+    }
+    rehearsal.is_interrupted = bench.is_stopped();
+    Ok(Finished {
+        rehearsal,
+        files: folder.files,
+    })
+}
+
+/// Whether an override such as `config.save=...` changes the cluster. The rest of a drill is not rehearsed.
+#[must_use]
+pub fn is_about_cluster(change: &str) -> bool {
+    change
+        .split(['.', '='])
+        .next()
+        .is_some_and(|it| crate::drill::is_of_cluster(it.trim()))
+}
+
+/// Such as `2026-12-26, 18:30 UTC`.
+#[must_use]
+pub fn date_text(unix_s: u64) -> String {
+    let at = time::OffsetDateTime::from_unix_timestamp(unix_s.cast_signed())
+        .unwrap_or(time::OffsetDateTime::UNIX_EPOCH);
+    format!(
+        "{}-{:02}-{:02}, {:02}:{:02} UTC",
+        at.year(),
+        u8::from(at.month()),
+        at.day(),
+        at.hour(),
+        at.minute()
+    )
+}
+
+/// A selector or a placeholder would take such a name for something else.
+fn unusable_name(layout: &Layout) -> Option<&str> {
+    const WORDS: [&str; 10] = [
+        "masters", "master", "replicas", "replica", "all", "clients", "client", "one", "minority",
+        "rest",
+    ];
+    let names = layout.nodes().iter().map(|it| it.name.as_str());
+    names.into_iter().find(|it| {
+        WORDS.contains(it) || it.trim() != *it || it.is_empty() || it.contains(['{', '}'])
+    })
+}
+
+fn check(layout: &Layout, options: &Options<'_>) -> Result<(), String> {
+    if layout.is_default() {
+        return Err("the file describes no cluster: it is empty, or has only steps. `redrill import` writes one".to_owned());
+    }
+    if let Some(name) = unusable_name(layout) {
+        return Err(format!(
+            "a step cannot select the node `{name}` by this name: give it another one"
+        ));
+    }
+    if layout.all(|it| layout.runs(it)).is_empty() {
+        return Err("no node of the cluster runs".to_owned());
+    }
+    let runs = options
+        .seeds
+        .unwrap_or(1)
+        .saturating_mul(failures::usual(layout).len() as u64);
+    RUNS.check(runs).map_err(|error| error.to_string())
+}
+
+fn seeds(layout: &Layout, options: &Options<'_>, subject: &Subject) -> u64 {
+    let budget = if layout.servers().is_empty() { 180 } else { 18 };
+    let seeds = (budget / layout.nodes().len() as u64).min(20);
+    // Each run of it has several failovers.
+    let share = if *subject == Subject::RollingRestart {
+        4
+    } else {
+        1
+    };
+    options.seeds.unwrap_or(seeds / share).max(1)
+}
+
+/// Such as `6 nodes in 3 zones, redis-7.0, node-timeout 15 s`.
+fn in_words(layout: &Layout) -> String {
+    let scenario = &layout.scenario;
+    format!(
+        "{} in {}, {}, node-timeout {}",
+        counted(layout.nodes().len() as u64, "node"),
+        counted(scenario.cluster.zones.len() as u64, "zone"),
+        scenario.nodes_in_words(),
+        duration_text(scenario.config.cluster_node_timeout_ms as f64 * 1000.0),
+    )
+}
+
+fn assumed(layout: &Layout, results: &[Tested]) -> Vec<String> {
+    let nodes = (!layout.has_own_nodes()).then(|| "The file has no [cluster], so this is the default one: three masters with one replica each.".to_owned());
+    let of_runs = results
+        .iter()
+        .flat_map(|it| &it.trials)
+        .flat_map(|it| it.summary.assumed.iter().cloned());
+    let servers = layout
+        .scenario
+        .unknown_servers
+        .iter()
+        .map(ToString::to_string);
+    indexmap::IndexSet::<String>::from_iter(nodes.into_iter().chain(of_runs).chain(servers))
+        .into_iter()
+        .collect()
+}
+
+fn row(tested: &Tested, result: Runs) -> Rehearsed {
+    Rehearsed {
+        name: tested.failure.name().to_owned(),
+        alike: tested.failure.all[1..]
+            .iter()
+            .map(|it| it.0.clone())
+            .collect(),
+        result,
+        fix: None,
+        afterwards: None,
+        with_plan: None,
+    }
+}
+
+/// A cluster, and what the failures do to it.
+type Rehearsals = (Layout, Vec<Tested>);
+
+/// Returns the cluster with the plan applied. After Ctrl-C there is no plan: we have not run it to its end.
+fn add_plan(
+    rehearsal: &mut Rehearsal,
+    folder: &mut Folder<'_>,
+    mut search: Search<'_>,
+    (bench, options): (Bench<'_>, &Options<'_>),
+    before: Rehearsals,
+) -> Result<Rehearsals, String> {
+    let applications =
+        seeds(&before.0, options, &Subject::RollingRestart).clamp(1, MOST_APPLICATIONS);
+    let Some((application, applied)) = search.confirm(bench, &before.0, applications) else {
+        rehearsal.plan = (!bench.is_stopped()).then(|| Plan {
+            rejected: search.rejected,
+            ..Plan::default()
+        });
+        return Ok(before);
+    };
+    let after = applied.after;
+    let results = bench.rehearse("the failures with the plan", &after, &|it| {
+        seeds(&after, options, it)
+    })?;
+    if bench.is_stopped() {
+        return Ok(before);
+    }
+    folder.files.extend([
+        ("plan/cluster.toml".to_owned(), application.layout.text()),
+        ("after/cluster.toml".to_owned(), after.text()),
+    ]);
+    let invocation = folder.add_drill(
+        &after,
+        ("plan/apply.toml", "cluster.toml"),
+        &application.drill,
+    );
+    let runs = folder.add_results(bench, &after, ("after/", "cluster.toml"), &results);
+    for (row, tested) in rehearsal.failures.iter_mut().zip(&before.1) {
+        row.with_plan = tested.among(&results).map(|it| runs[it.0].clone());
+        let helping = search.accepted.iter().find(|it| it.helps_with(tested));
+        row.fix = helping.map(|it| it.advice.title.clone());
+    }
+    let is_new = |new: &&Tested| {
+        before
+            .1
+            .iter()
+            .all(|old| old.among(std::slice::from_ref(new)).is_none())
+    };
+    let new_failures = results
+        .iter()
+        .filter(is_new)
+        .map(|it| it.failure.name().to_owned())
+        .collect();
+    rehearsal.on_the_day = search.otherwise;
+    let mut changes = Vec::from_iter(
+        search
+            .accepted
+            .into_iter()
+            .map(|it| it.explained(&before.1)),
+    );
+    if let [only] = &mut changes[..] {
+        // Its cost is that of the plan.
+        only.notes.pop();
+    }
+    rehearsal.plan = Some(Plan {
+        changes,
+        cost: applied.cost.sentences(),
+        command: invocation.repeat_all(&Vec::from_iter(0..applications)),
+        nodes: after.placed(),
+        failures: results
+            .iter()
+            .zip(runs)
+            .map(|(tested, runs)| row(tested, runs))
+            .collect(),
+        new_failures,
+        rejected: search.rejected,
+    });
+    Ok((after, results))
+}
+
+/// They are for the cluster with the plan applied, if there is one.
+fn add_ways_out(rehearsal: &mut Rehearsal, bench: Bench<'_>, (layout, results): &Rehearsals) {
+    let with_plan = if rehearsal.changes().is_empty() {
+        ""
+    } else {
+        ", with the plan applied"
+    };
+    let emergencies = afterwards::emergencies(bench, layout, results).into_iter();
+    rehearsal.on_the_day.extend(emergencies.map(|mut it| {
+        it.when += with_plan;
+        it
+    }));
+    let risks = afterwards::risks(bench, layout, results);
+    for (tested, mut risk) in results.iter().zip(risks) {
+        risk.iter_mut().for_each(|it| {
+            it.risk = format!(
+                "{}{}",
+                with_plan
+                    .strip_prefix(", ")
+                    .map_or(String::new(), |it| format!("{it}, ")),
+                it.risk
+            )
+        });
+        // A failure that is only like this one leaves other roles.
+        let has = |row: &&mut Rehearsed| tested.failure.name() == row.name;
+        rehearsal
+            .failures
+            .iter_mut()
+            .find(has)
+            .into_iter()
+            .for_each(|it| it.afterwards = risk.take());
+    }
+}

@@ -1,0 +1,382 @@
+//! `redrill runbook`: a drill for people, with the commands for the real cluster and what to expect when.
+//!
+//! The steps are those of the first seed, because a person needs one node and one time. What to expect comes
+//! from the seeds that have hit the same nodes. The runs have data from before the drill, as a real cluster has.
+
+mod commands;
+mod expected;
+mod hazards;
+
+use std::collections::BTreeSet;
+use std::fmt::Write;
+use std::sync::OnceLock;
+
+use redrill_reports::escape::markdown;
+use redrill_reports::lead::{Lead, Spread};
+use redrill_reports::measures::Measures;
+use redrill_reports::summary::{Invocation, command_line};
+use redrill_reports::text::rough_time;
+use redrill_sim::scenario::{Scenario, Selector, StepAction, Trigger};
+use redrill_sim::trace::{Event, FaultTargets, Phase, Trace};
+use redrill_sim::{RunError, in_parallel};
+
+use crate::advice::layout::Layout;
+use crate::advice::shell::Shell;
+use crate::advice::trial::Trial;
+use commands::{Action, code};
+use hazards::{Course, WayOut, with_old_data};
+
+/// A step that began or ended in a run.
+struct Moment {
+    /// Since the drill began.
+    at_us: u64,
+    step: u16,
+    is_end: bool,
+    targets: FaultTargets,
+}
+
+/// The runbook of a drill on its cluster, in Markdown.
+pub(crate) fn write(
+    (drill, invocation): (&Scenario, &Invocation),
+    layout: &Layout,
+    seeds: &[u64],
+    jobs: usize,
+) -> Result<String, RunError> {
+    let mut scenario = with_old_data(drill);
+    scenario.workload.clients.retain(|it| !it.is_program);
+    scenario.has_exam = false;
+    let all = in_parallel(seeds.len(), jobs, |index| {
+        with_moments(&scenario, seeds[index])
+    })?;
+    let mut all = all.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let first = victims(&all[0].1);
+    all.retain(|it| victims(&it.1) == first);
+    let (trials, moments): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+    let runs = Vec::from_iter(trials.iter().filter_map(|it| it.summary.measures.as_ref()));
+    let course = Course {
+        layout,
+        scenario: &scenario,
+        trial: &trials[0],
+        moments: &moments[0],
+    };
+    let (warning, destructive) = destruction(&course, &trials, &moments).unzip();
+    let mut shell = layout.shell();
+    shell.take_commands_of(&scenario);
+    let parts = [
+        head(&scenario, &trials, &runs, warning.as_deref()),
+        before(layout, &shell),
+        steps(
+            &course,
+            &shell,
+            &runs,
+            warning.as_deref().zip(destructive.flatten()),
+        ),
+        abort(&course, &runs),
+        fail_back(&course),
+        afterwards(invocation),
+    ];
+    Ok(parts.join("\n"))
+}
+
+/// The warning if the drill destroys data in some run, and the step that does it.
+fn destruction(
+    first: &Course<'_>,
+    trials: &[Trial],
+    moments: &[Vec<Moment>],
+) -> Option<(String, Option<u16>)> {
+    let losing = Vec::from_iter(
+        trials
+            .iter()
+            .zip(moments)
+            .filter(|it| it.0.destroyed().is_some()),
+    );
+    let &(trial, moments) = losing.first()?;
+    let step = Course {
+        trial,
+        moments,
+        ..*first
+    }
+    .destructive_step();
+    let what = step.map_or_else(|| "This drill".to_owned(), |it| format!("Step {}", it + 1));
+    let data = markdown(&trial.destroyed().unwrap_or_default());
+    let assumed = if first.scenario.assumed().persistence {
+        " The drill does not say what the nodes save, so they saved nothing."
+    } else {
+        ""
+    };
+    let warning = format!(
+        "> **Warning: {what} deletes {data}.** That happened in {} of {} runs.{assumed} Do not do this to data that you need.\n\n",
+        losing.len(),
+        trials.len()
+    );
+    Some((warning, step))
+}
+
+fn with_moments(scenario: &Scenario, seed: u64) -> Result<(Trial, Vec<Moment>), RunError> {
+    let moments = OnceLock::new();
+    let trial = Trial::watched(scenario, seed, "", &|run| {
+        moments.get_or_init(|| {
+            run.trace
+                .map_or_else(Vec::new, |it| moments_of(scenario, it))
+        });
+    })?;
+    Ok((trial, moments.into_inner().unwrap_or_default()))
+}
+
+/// The nodes of each step.
+fn victims(moments: &[Moment]) -> BTreeSet<(u16, Vec<u16>)> {
+    moments
+        .iter()
+        .map(|it| (it.step, it.targets.nodes.to_vec()))
+        .collect()
+}
+
+/// Without the steps that make the cluster what the real one is already.
+fn moments_of(scenario: &Scenario, trace: &Trace) -> Vec<Moment> {
+    let began_us = trace
+        .records
+        .iter()
+        .find(|it| it.event.begins(Phase::Disturb))
+        .map_or(0, |it| it.at_us);
+    let mut moments: Vec<Moment> = Vec::new();
+    for record in &trace.records {
+        let (step, is_end, targets) = if let Event::FaultBegan { step, targets, .. } = &record.event
+        {
+            (*step, false, Some((**targets).clone()))
+        } else if let Event::FaultEnded { step, .. } = &record.event {
+            let began = moments.iter().rfind(|it| it.step == *step);
+            (*step, true, began.map(|it| it.targets.clone()))
+        } else {
+            continue;
+        };
+        let at_us = record.at_us.saturating_sub(began_us);
+        let targets =
+            targets.filter(|_| scenario.steps[usize::from(step)].trigger != Trigger::Before);
+        moments.extend(targets.map(|targets| Moment {
+            at_us,
+            step,
+            is_end,
+            targets,
+        }));
+    }
+    moments
+}
+
+fn head(
+    scenario: &Scenario,
+    trials: &[Trial],
+    runs: &[&Measures],
+    warning: Option<&str>,
+) -> String {
+    let broken = trials.iter().find_map(|it| it.summary.violations.first());
+    let lead = Lead::of_runs(
+        runs,
+        broken.map(|it| it.words.as_str()),
+        false,
+        &scenario.nodes_in_words(),
+    );
+    let question = scenario.question.iter().map(|it| markdown(it) + "\n\n");
+    format!(
+        "# Runbook: {}\n\n{}{}In the simulation: **{}** Lost by the simulated clients: {}. {} Its times are the least and the greatest of these runs, so \
+         now and then a real one is a little outside.\n\nYou type every command. Try it on a staging cluster first.\n",
+        markdown(&scenario.name),
+        question.collect::<String>(),
+        warning.unwrap_or_default(),
+        markdown(&lead.headline),
+        lead.data_lost,
+        markdown(&lead.basis),
+    )
+}
+
+fn before(layout: &Layout, shell: &Shell<'_>) -> String {
+    let scenario = &layout.scenario;
+    let (nodes, zones) = (&scenario.cluster.nodes, &scenario.cluster.zones);
+    let mut text = String::from("## Before\n\n");
+    if nodes.iter().all(|it| it.ip.is_none()) {
+        text += "The drill has no addresses, so these are those of a cluster on one machine. Add `--cluster` with a file from `redrill import`.\n\n";
+    }
+    text.extend(
+        crate::advice::now::facts(layout)
+            .iter()
+            .map(|it| format!("**{}**\n\n", markdown(it))),
+    );
+    text += "| node | role | zone | reach it with |\n| --- | --- | --- | --- |\n";
+    let mut checks = Vec::new();
+    for (index, node) in nodes.iter().enumerate().filter(|it| !it.1.is_spare) {
+        let (role, line) = match node.replica_of {
+            Some(master) => (
+                format!("replica of {}", nodes[master].name),
+                "master_link_status:up",
+            ),
+            None => ("master".to_owned(), "role:master"),
+        };
+        let cells =
+            [&node.name, &role, &zones[node.zone], &shell.cli(index)].map(|it| markdown(it));
+        let _ = writeln!(text, "| {} |", cells.join(" | "));
+        checks.extend(
+            layout
+                .is_well(index)
+                .then(|| format!("{} INFO replication | grep {line}", shell.cli(index))),
+        );
+    }
+    let running = layout
+        .all(|it| layout.runs(it))
+        .first()
+        .copied()
+        .unwrap_or(0);
+    let (first, timeout_ms) = (
+        shell.cli(running),
+        scenario.config_of(running).cluster_node_timeout_ms,
+    );
+    checks.push(format!("{first} CLUSTER INFO | grep cluster_state:ok"));
+    checks.push(format!(
+        "{first} CONFIG GET cluster-node-timeout | grep -x {timeout_ms}"
+    ));
+    let _ = write!(
+        text,
+        "\nEach of these must print a line. If one does not, the cluster is not the one that was simulated: do not begin. With a \
+         password, set `REDISCLI_AUTH`; with TLS, add your options.\n\n{}\nTell the people on call, have a recent backup, and keep \
+         the supervisor from restarting nodes by itself. The servers need `loglevel notice`.\n",
+        code(&checks)
+    );
+    text
+}
+
+/// `warning` is repeated before its step.
+fn steps(
+    course: &Course<'_>,
+    shell: &Shell<'_>,
+    runs: &[&Measures],
+    warning: Option<(&str, u16)>,
+) -> String {
+    let (mut text, scenario) = (String::from("## Steps\n"), course.scenario);
+    let Some(start_us) = course.moments.first().map(|it| it.at_us) else {
+        return text + "\nThe drill has no step that takes place.\n";
+    };
+    for moment in course.moments {
+        let action = &scenario.steps[usize::from(moment.step)].action;
+        let Action { begin, end } = commands::action(scenario, shell, action, &moment.targets);
+        let (seconds, number) = (
+            (moment.at_us - start_us + 500_000) / 1_000_000,
+            moment.step + 1,
+        );
+        let _ = match (moment.is_end, end) {
+            (false, _) => {
+                let (words, expected) = (
+                    markdown(&moment.targets.words),
+                    expected::after(moment.step, runs),
+                );
+                let warning = warning
+                    .filter(|it| it.1 == moment.step)
+                    .map_or("", |it| it.0);
+                let waits = waits_after(scenario, shell, moment.step);
+                write!(
+                    text,
+                    "\n### At {seconds} s, step {number}: {words}\n\n{warning}{begin}\n{expected}{waits}"
+                )
+            }
+            (true, Some(end)) => write!(text, "\n### At {seconds} s: end step {number}\n\n{end}"),
+            (true, None) => Ok(()),
+        };
+    }
+    text
+}
+
+/// The steps that only wait have no moment. They follow the step before them.
+fn waits_after(scenario: &Scenario, shell: &Shell<'_>, step: u16) -> String {
+    let later = scenario.steps.iter().skip(usize::from(step) + 1);
+    let waits = later
+        .take_while(|it| it.action.is_waiting() && it.trigger != Trigger::Before)
+        .map(|step| {
+            let StepAction::Poll {
+                on: Selector::Name(name),
+                ..
+            } = &step.action
+            else {
+                return format!(
+                    "\nThen {}.\n",
+                    markdown(&step.action.words(&scenario.cluster.zones))
+                );
+            };
+            let nodes = scenario
+                .cluster
+                .nodes
+                .iter()
+                .position(|it| it.name == *name);
+            let targets = FaultTargets {
+                nodes: nodes.map(|it| it as u16).into_iter().collect(),
+                ..FaultTargets::default()
+            };
+            format!(
+                "\n{}",
+                commands::action(scenario, shell, &step.action, &targets).begin
+            )
+        });
+    waits.collect()
+}
+
+fn abort(course: &Course<'_>, runs: &[&Measures]) -> String {
+    let limit = match Spread::of_stops(runs) {
+        Some(stops) if !stops.worst.at_least => {
+            let limit = rough_time((stops.worst.value * 1.5).max(stops.worst.value + 2000.0));
+            format!("- Writes stop for longer than {limit}.\n")
+        }
+        Some(_) | None => "- Writes stop for longer than you can afford: in the simulation, they did not always return.\n".to_owned(),
+    };
+    let mut text = format!(
+        "## When to abort\n\n{limit}- `CLUSTER NODES` shows `fail` for a node that no step has touched.\n\n\
+         Then begin no further step, and end the steps that have begun.\n"
+    );
+    for WayOut {
+        step,
+        destroyed,
+        advice,
+        keeps_data,
+    } in course.ways_out()
+    {
+        let step = step + 1;
+        text.extend(destroyed.map(|it| markdown(&it)).map(|data| match keeps_data {
+            true => format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {data}. The commands below kept that.\n"),
+            false => format!("\n**After step {step}, redrill found no way out that keeps all data.** Starting its nodes deleted {data}.\n"),
+        }));
+        text.extend(advice.map(|it| {
+            format!(
+                "\nIf the nodes of step {step} cannot return, or must not: {}",
+                it.markdown()
+            )
+        }));
+    }
+    text
+}
+
+fn fail_back(course: &Course<'_>) -> String {
+    let way = match course.way_back() {
+        None => "All nodes should have their old roles.\n".to_owned(),
+        Some(Ok(advice)) => format!(
+            "The cluster does not undo this drill by itself. When all steps have ended: {}",
+            advice.markdown()
+        ),
+        Some(Err(problem)) => format!(
+            "**{}.** redrill found no commands that undo this.\n",
+            markdown(&problem)
+        ),
+    };
+    format!("## Fail back\n\n{way}\nThen repeat the checks under \"Before\".\n")
+}
+
+fn afterwards(invocation: &Invocation) -> String {
+    let mut words = [
+        "redrill",
+        "incident",
+        "logs",
+        "--against",
+        &invocation.drill,
+    ]
+    .map(str::to_owned)
+    .to_vec();
+    words.extend(invocation.overrides());
+    format!(
+        "## Afterwards\n\nCopy the logs of all nodes, from the first step on, into a folder `logs`. This says whether it went as predicted:\n\n{}",
+        code(&[command_line(&words)])
+    )
+}

@@ -1,0 +1,648 @@
+//! Running drills from Rust, for example in `cargo test`.
+
+pub(crate) mod live;
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use redrill_reports::summary::{Invocation, RunSummary, SEED_VARIABLE};
+use redrill_sim::limits::RUNS;
+use redrill_sim::program::Program;
+use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
+use redrill_sim::weather::Weather;
+use redrill_sim::{RunError, WorldKind, in_parallel};
+
+use crate::advice::layout::Layout;
+use crate::advice::{rehearsal, repair, runbook};
+use crate::drill::node_patterns::ZoneRule;
+use crate::drill::written::NewDrill;
+use crate::drill::{self, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
+use crate::run::RunDrillError;
+use crate::run::client::{self, ClientResult, Cluster};
+use crate::run::culprit::name_known_bugs;
+use crate::run::finished::FinishedRun;
+use crate::run::judge::judge;
+use crate::run::memory;
+use crate::run::outcome::Outcome;
+use crate::run::servers::RealServers;
+
+/// A valid drill with the seeds, the world and the threads to run it with.
+#[derive(Clone, Debug)]
+pub struct Drill {
+    /// [`Drill::set`] parses its text again with one more override.
+    file: DrillFile,
+    overrides: Vec<String>,
+    pub(crate) servers: RealServers,
+    loaded: ParsedDrill,
+    seeds: Range<u64>,
+    world: WorldKind,
+    world_is_given: bool,
+    jobs: usize,
+    tries_repairs: bool,
+    /// The clients that the test adds.
+    clients: Vec<TestClient>,
+}
+
+/// A client with the user's own code.
+#[derive(Clone, Debug)]
+struct TestClient {
+    name: String,
+    zone: usize,
+    program: Program,
+}
+
+impl Drill {
+    /// Reads a drill file. If there is no such file, takes the drill of the library with this name, as the command does.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] with all errors in the file, or if the file cannot be read.
+    pub fn from_file(path: impl AsRef<Path>) -> Result<Self, InvalidDrill> {
+        Self::from_file_with(path, &[])
+    }
+
+    /// Reads a drill as [`Drill::from_file`] does, and applies overrides, each written as `path=value`.
+    ///
+    /// # Errors
+    /// As [`Drill::from_file`].
+    pub fn from_file_with(
+        path: impl AsRef<Path>,
+        overrides: &[String],
+    ) -> Result<Self, InvalidDrill> {
+        Self::from_file_on(path, overrides, RealServers::default())
+    }
+
+    /// As [`Drill::from_file_with`], for real servers. The drill may have directives that only their engine knows.
+    ///
+    /// # Errors
+    /// As [`Drill::from_file`] and [`Drill::servers`].
+    pub fn from_file_on(
+        path: impl AsRef<Path>,
+        overrides: &[String],
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        Self::read_for(DrillFile::find(path.as_ref())?, overrides, servers)
+    }
+
+    /// A drill of the [`LIBRARY`](crate::LIBRARY), for example `kill-master`.
+    ///
+    /// ```
+    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let drill = redrill::Drill::from_library("kill-master")?;
+    /// drill.set("config.cluster-node-timeout=2000")?.run()?.assert_valid();
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] with similar names if the library has no such drill.
+    pub fn from_library(name: &str) -> Result<Self, InvalidDrill> {
+        Self::read(DrillFile::in_library(name)?, &[])
+    }
+
+    /// Reads the text of a drill.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] with all errors in the text.
+    pub fn parse(text: &str) -> Result<Self, InvalidDrill> {
+        Self::parse_with(text, &[])
+    }
+
+    pub(crate) fn parse_with(text: &str, overrides: &[String]) -> Result<Self, InvalidDrill> {
+        let file = DrillFile::new("drill.toml", "drill", text.to_owned());
+        Self::read(file, overrides)
+    }
+
+    fn read(file: DrillFile, overrides: &[String]) -> Result<Self, InvalidDrill> {
+        Self::read_for(file, overrides, RealServers::default())
+    }
+
+    fn read_for(
+        file: DrillFile,
+        overrides: &[String],
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        let loaded = servers.parse(&file, overrides)?;
+        Ok(Self {
+            file,
+            servers,
+            overrides: overrides.to_vec(),
+            loaded,
+            seeds: 0..1,
+            world: WorldKind::Event,
+            world_is_given: false,
+            jobs: crate::run::cores(),
+            tries_repairs: true,
+            clients: Vec::new(),
+        })
+    }
+
+    /// Overrides a value of the drill, like `--set path=value` on the command line:
+    /// `config.cluster-node-timeout=2000`.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the drill is not valid with this value.
+    pub fn set(mut self, change: &str) -> Result<Self, InvalidDrill> {
+        self.overrides.push(change.to_owned());
+        self.parse_again()
+    }
+
+    /// Takes the nodes, zones and settings from another drill, like `--cluster` on the command line.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the file cannot be read, or if the steps do not fit its cluster.
+    pub fn on_cluster(self, file: impl AsRef<Path>) -> Result<Self, InvalidDrill> {
+        self.set(&drill::on_cluster(file.as_ref()))
+    }
+
+    /// Runs a real server in place of the built-in nodes, like `--server` on the command line: its path, or a name in
+    /// `PATH`. The engine of the drill becomes that of the server. This needs Linux on x86-64.
+    ///
+    /// ```no_run
+    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let drill = redrill::Drill::from_library("kill-master")?;
+    /// drill.server("redis-server")?.seeds(0..5).run()?.assert_valid();
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the file is no server, or if real servers cannot run this drill.
+    pub fn server(self, server: impl AsRef<Path>) -> Result<Self, InvalidDrill> {
+        let servers = self.servers.clone().server(server)?;
+        self.servers(servers)
+    }
+
+    /// As [`Drill::server`], with a server for each engine of the drill, or with modules.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if an engine has no server, or if real servers cannot run this drill.
+    pub fn servers(mut self, servers: RealServers) -> Result<Self, InvalidDrill> {
+        self.servers = servers;
+        self.parse_again()
+    }
+
+    fn parse_again(mut self) -> Result<Self, InvalidDrill> {
+        self.loaded = self.servers.parse(&self.file, &self.overrides)?;
+        for client in &self.clients {
+            client::add(&mut self.loaded.scenario, &client.name, client.zone);
+        }
+        Ok(self)
+    }
+
+    /// Adds a client with your own code. It starts when the load of the drill starts, in the first zone, and runs in
+    /// simulated time, in the turmoil world or beside real servers. `code` is called once per seed.
+    ///
+    /// The run fails if the code returns an error, panics, or has not returned at the end of the drill.
+    #[must_use]
+    pub fn client<F, R>(
+        self,
+        name: &str,
+        code: impl Fn(Cluster) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = R> + 'static,
+        R: ClientResult + 'static,
+    {
+        self.add_client(name, 0, client::program(code))
+    }
+
+    /// Adds a client as [`Drill::client`] does, in a zone of the drill.
+    ///
+    /// # Panics
+    /// If the drill has no such zone.
+    #[must_use]
+    #[track_caller]
+    #[allow(clippy::panic, reason = "as an assertion, in a test")]
+    pub fn client_in<F, R>(
+        self,
+        zone: &str,
+        name: &str,
+        code: impl Fn(Cluster) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = R> + 'static,
+        R: ClientResult + 'static,
+    {
+        let zones = &self.scenario().cluster.zones;
+        let Some(index) = zones.iter().position(|known| known == zone) else {
+            panic!(
+                "the drill has no zone {zone:?}; it has {}",
+                zones.join(", ")
+            );
+        };
+        self.add_client(name, index, client::program(code))
+    }
+
+    fn add_client(mut self, name: &str, zone: usize, program: Program) -> Self {
+        client::add(&mut self.loaded.scenario, name, zone);
+        self.world = WorldKind::Turmoil;
+        let name = name.to_owned();
+        self.clients.push(TestClient {
+            name,
+            zone,
+            program,
+        });
+        self
+    }
+
+    /// Sets the seeds to run. The default is one run with seed 0.
+    #[must_use]
+    pub fn seeds(mut self, seeds: Range<u64>) -> Self {
+        self.seeds = seeds;
+        self
+    }
+
+    /// Sets a single seed to run.
+    #[must_use]
+    pub fn seed(self, seed: u64) -> Self {
+        self.seeds(seed..seed.saturating_add(1))
+    }
+
+    /// Sets the world that simulates the runs. The default is [`WorldKind::Event`].
+    #[must_use]
+    pub fn world(mut self, world: WorldKind) -> Self {
+        self.world = world;
+        self.world_is_given = true;
+        self
+    }
+
+    /// Sets the number of threads. The default is one per core. The results do not depend on it.
+    #[must_use]
+    pub fn jobs(mut self, jobs: usize) -> Self {
+        self.jobs = jobs;
+        self
+    }
+
+    /// Warnings about settings that are valid but probably not intended.
+    #[must_use]
+    pub fn warnings(&self) -> &[Diagnostic] {
+        &self.loaded.warnings
+    }
+
+    /// The text of the drill file, without overrides.
+    #[must_use]
+    pub fn text(&self) -> &str {
+        &self.file.text
+    }
+
+    #[must_use]
+    pub fn scenario(&self) -> &Scenario {
+        &self.loaded.scenario
+    }
+
+    /// A plain-text description of the drill, as printed by `redrill check`.
+    #[must_use]
+    pub fn describe(&self) -> String {
+        drill::describe::describe(&self.loaded.scenario)
+    }
+
+    /// The name of the drill as a part of file names: other characters than letters, digits, `-`, `_` and `.` become `-`.
+    #[must_use]
+    pub fn file_name(&self) -> String {
+        crate::drill::text_file::file_name(&self.scenario().name)
+    }
+
+    /// What the cluster survives: a table with each node, host and zone that could fail, as printed by `redrill check`.
+    /// It comes from short runs of the built-in nodes. Nodes with the same address share a host; `hosts` are further ones.
+    ///
+    /// # Errors
+    /// A host without a node.
+    pub fn survival(&self, hosts: &[ZoneRule]) -> Result<String, String> {
+        rehearsal::survival(&self.layout(hosts)?, self.jobs)
+    }
+
+    /// The drill as instructions for people, in Markdown. It runs all seeds, and sends nothing to any real server.
+    ///
+    /// # Errors
+    /// As [`Drill::run`].
+    pub fn runbook(&self) -> Result<String, RunDrillError> {
+        let (seeds, jobs) = self.seeds_and_jobs()?;
+        let layout = self.layout(&[]).map_err(RunError::Threads)?;
+        let drill = (self.scenario(), &self.invocation());
+        Ok(runbook::write(drill, &layout, &seeds, jobs)?)
+    }
+
+    /// Runs the usual failures of its cluster, as `redrill rehearse` does.
+    #[doc(hidden)]
+    pub fn rehearse(
+        &self,
+        options: &rehearsal::Options<'_>,
+    ) -> Result<rehearsal::Finished, String> {
+        rehearsal::rehearse(&self.layout(options.hosts)?, options)
+    }
+
+    pub(crate) fn layout(&self, hosts: &[ZoneRule]) -> Result<Layout, String> {
+        Layout::of(self.keys(), &self.servers, hosts)
+    }
+
+    /// The drill as it was written, with its overrides.
+    fn keys(&self) -> toml::Table {
+        drill::resolved(&self.file.shown, &self.file.text, &self.overrides)
+    }
+
+    /// Runs all seeds. If a run fails, its report is written to `redrill/DRILL-SEED/report.html` in cargo's target
+    /// folder.
+    ///
+    /// In a test, the environment variable `REDRILL_SEED` selects a single seed.
+    ///
+    /// # Errors
+    /// [`RunDrillError`] if there is no seed or the scenario cannot be run. Failures within a run
+    /// are part of the [`Outcome`].
+    pub fn run(&self) -> Result<Outcome, RunDrillError> {
+        let mut outcome = match seed_from_environment()? {
+            Some(seed) => self.clone().seed(seed).run_with(|_| ())?,
+            None => self.run_with(|_| ())?,
+        };
+        if !outcome.passed()
+            && let Some(seed) = outcome.summary.worst_seed()
+        {
+            outcome.report = self.write_report(seed);
+        }
+        Ok(outcome)
+    }
+
+    /// Runs all seeds and calls `each` for every finished run, on the thread that did the run and
+    /// in any order.
+    ///
+    /// # Errors
+    /// As [`Drill::run`].
+    pub fn run_with(
+        &self,
+        each: impl Fn(&FinishedRun<'_>) + Sync,
+    ) -> Result<Outcome, RunDrillError> {
+        self.run_until(&AtomicBool::new(false), each)
+    }
+
+    /// Does the same as [`Drill::run_with`], but starts no more runs once `stop` is true. The outcome is that of the seeds that
+    /// have finished.
+    ///
+    /// # Errors
+    /// As [`Drill::run`].
+    pub fn run_until(
+        &self,
+        stop: &AtomicBool,
+        each: impl Fn(&FinishedRun<'_>) + Sync,
+    ) -> Result<Outcome, RunDrillError> {
+        let seeds = self.seeds_and_jobs()?.0;
+        let count = seeds.len();
+        let mut runs = self.run_seeds(&seeds, count == 1, stop, &each)?;
+        // A repair takes several runs, so only the worst of many seeds gets one.
+        let problems = |run: &RunSummary| {
+            let aftermath = run.measures.as_ref()?.aftermath.as_ref()?;
+            Some((
+                aftermath.is_down,
+                !aftermath.problems.is_empty(),
+                !aftermath.at_end.is_empty(),
+            ))
+        };
+        let worst = runs.iter_mut().rev().max_by_key(|it| problems(it));
+        worst
+            .filter(|_| count > 1 && !stop.load(Ordering::Relaxed))
+            .into_iter()
+            .for_each(|it| self.add_repair(it));
+        let (world, invocation) = (self.used_world().name(), self.invocation());
+        Ok(Outcome::new(self.scenario(), world, &invocation, runs))
+    }
+
+    /// Runs some seeds, which need not be a range, and calls `each` as [`Drill::run_with`] does. Runs
+    /// are deterministic. So a program can run many seeds without keeping their event logs, and then
+    /// run the interesting ones again to write their reports.
+    ///
+    /// # Errors
+    /// [`RunDrillError`] if the scenario cannot be run.
+    pub fn run_again(
+        &self,
+        seeds: &[u64],
+        each: impl Fn(&FinishedRun<'_>) + Sync,
+    ) -> Result<Vec<RunSummary>, RunDrillError> {
+        self.run_seeds(seeds, true, &AtomicBool::new(false), &each)
+    }
+
+    /// Not generic, so that the simulation is compiled here and not in the user's crate, which may have no
+    /// optimization.
+    fn run_seeds(
+        &self,
+        seeds: &[u64],
+        repairs: bool,
+        stop: &AtomicBool,
+        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
+    ) -> Result<Vec<RunSummary>, RunDrillError> {
+        let invocation = self.invocation();
+        let scenario = self.scenario();
+        let programs: Vec<Program> = self.clients.iter().map(|it| it.program.clone()).collect();
+        let judged = in_parallel(seeds.len(), self.threads()?, |index| {
+            let seed = seeds[index];
+            if stop.load(Ordering::Relaxed) {
+                return None;
+            }
+            let run = || {
+                let run = redrill_sim::run_programs(scenario, seed, self.used_world(), &programs);
+                // Only the event world repeats a run in almost no time.
+                let in_detail = seeds.len() == 1 && self.used_world() == WorldKind::Event;
+                let explain = |summary: &mut RunSummary| {
+                    if in_detail {
+                        name_known_bugs(scenario, summary);
+                    }
+                    if repairs {
+                        self.add_repair(summary);
+                    }
+                };
+                judge(
+                    scenario,
+                    seed,
+                    &explain,
+                    run,
+                    &invocation.repeat(seed),
+                    &each,
+                )
+            };
+            Some(match programs.is_empty() {
+                true => run(),
+                false => with_seeded_thread(seed, run),
+            })
+        })?;
+        let finished = judged.into_iter().flatten();
+        Ok(finished.collect::<Result<_, RunError>>()?)
+    }
+
+    fn add_repair(&self, summary: &mut RunSummary) {
+        if self.tries_repairs {
+            repair::add_to(summary, &|| self.layout(&[]).ok(), self.scenario());
+        }
+    }
+
+    /// Skips the search for repairs, for callers that do not print them.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn without_repairs(mut self) -> Self {
+        self.tries_repairs = false;
+        self
+    }
+
+    const fn used_world(&self) -> WorldKind {
+        self.servers.world_instead_of(self.world)
+    }
+
+    /// The number of threads that get enough memory.
+    fn threads(&self) -> Result<usize, RunError> {
+        let threads = memory::threads(self.scenario(), self.jobs);
+        threads.map_err(|error| RunError::Threads(error.to_string()))
+    }
+
+    /// Runs a seed again and writes its report. Returns the path; `None` if that is impossible.
+    fn write_report(&self, seed: u64) -> Option<PathBuf> {
+        let folder = target_folder()?.join("redrill");
+        let path = folder
+            .join(format!("{}-{seed}", self.file_name()))
+            .join("report.html");
+        let is_written = AtomicBool::new(false);
+        self.run_again(&[seed], |run| {
+            if let Some(report) = run.report() {
+                let folder = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+                let written = folder.and_then(|()| std::fs::write(&path, report));
+                is_written.store(written.is_ok(), Ordering::Relaxed);
+            }
+        })
+        .ok()?;
+        is_written.into_inner().then_some(path)
+    }
+
+    /// The command that runs all seeds.
+    #[must_use]
+    pub fn command(&self) -> String {
+        let seeds: Vec<u64> = self.seeds.clone().collect();
+        self.invocation().repeat_all(&seeds)
+    }
+
+    /// Starts the cluster without clients and faults, to find out whether its nodes can form one, and
+    /// whether a run gets enough memory.
+    ///
+    /// # Errors
+    /// [`RunDrillError`] with what the cluster still waited for.
+    pub fn check_formation(&self) -> Result<(), RunDrillError> {
+        self.threads()?;
+        let mut scenario = self.scenario().clone();
+        scenario.workload.clients.clear();
+        scenario.weather = Weather::default();
+        scenario.steps.clear();
+        scenario.duration_us = 1;
+        scenario.converge_within_us = 1;
+        keep_few_nodes(&mut scenario.cluster);
+        redrill_sim::run(&scenario, self.seeds.start, self.used_world())?;
+        Ok(())
+    }
+
+    pub(crate) fn seeds_and_jobs(&self) -> Result<(Vec<u64>, usize), RunDrillError> {
+        let count = self.seeds.end.saturating_sub(self.seeds.start);
+        if count == 0 || RUNS.check(count).is_err() {
+            return Err(RunDrillError::NoSeeds(self.seeds.clone()));
+        }
+        Ok((self.seeds.clone().collect(), self.threads()?))
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn invocation(&self) -> Invocation {
+        Invocation {
+            drill: self.file.shown.clone(),
+            world: (self.world_is_given && self.servers.is_empty())
+                .then(|| self.world.name().to_owned()),
+            set: self.overrides.clone(),
+            further: self.servers.arguments().to_vec(),
+            test: (!self.clients.is_empty()).then(test_name),
+        }
+    }
+}
+
+impl NewDrill {
+    /// Checks the drill.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] with all errors. They refer to lines of [`Self::text`].
+    pub fn build(&self) -> Result<Drill, InvalidDrill> {
+        Drill::parse(&self.text())
+    }
+}
+
+/// The seed that the user wants to repeat, from the environment.
+fn seed_from_environment() -> Result<Option<u64>, RunDrillError> {
+    let Ok(text) = std::env::var(SEED_VARIABLE) else {
+        return Ok(None);
+    };
+    let seed = text.trim().parse();
+    seed.map(Some).map_err(|_| RunDrillError::BadSeed(text))
+}
+
+/// The name of the current test. The test harness runs each on a thread with its name.
+fn test_name() -> String {
+    let thread = std::thread::current();
+    let name = thread.name().filter(|name| *name != "main");
+    name.unwrap_or_default().to_owned()
+}
+
+/// Cargo's target folder, if this program is a test in it.
+fn target_folder() -> Option<PathBuf> {
+    let program = std::env::current_exe().ok()?;
+    let deps = program
+        .ancestors()
+        .find(|folder| folder.ends_with("deps"))?;
+    Some(deps.parent()?.parent()?.to_owned())
+}
+
+/// Runs `work` on a new thread whose random numbers depend only on the seed.
+fn with_seeded_thread<T: Send>(seed: u64, work: impl FnOnce() -> T + Send) -> T {
+    let name = std::thread::current().name().map(str::to_owned);
+    std::thread::scope(|scope| {
+        let mut thread = std::thread::Builder::new();
+        if let Some(name) = name {
+            thread = thread.name(name);
+        }
+        let work = || {
+            redrill_entropy::seed_thread(seed);
+            work()
+        };
+        let joined = thread
+            .spawn_scoped(scope, work)
+            .map(std::thread::ScopedJoinHandle::join);
+        match joined {
+            Ok(Ok(done)) => done,
+            Ok(Err(panic)) => std::panic::resume_unwind(panic),
+            Err(error) => {
+                std::panic::resume_unwind(Box::new(format!("cannot start a thread: {error}")))
+            }
+        }
+    })
+}
+
+/// Reduces a large cluster to its first masters with a few replicas. They own all slots. A large
+/// cluster takes minutes to form in a simulation, and a wrong configuration also shows in a small one.
+fn keep_few_nodes(cluster: &mut ClusterSpec) {
+    const MASTERS: usize = 10;
+    const REPLICAS: usize = 2;
+    const LARGE: usize = (1 + REPLICAS) * MASTERS;
+    if cluster.nodes.len() <= LARGE {
+        return;
+    }
+    // Masters come first, so the indexes of those that stay do not change.
+    let mut slots = Vec::new();
+    let mut replicas = [0; MASTERS];
+    let mut index = 0;
+    cluster.nodes.retain_mut(|node| {
+        let stays = match node.replica_of {
+            Some(master) if master < MASTERS => {
+                replicas[master] += 1;
+                replicas[master] <= REPLICAS
+            }
+            master => master.is_none() && index < MASTERS,
+        };
+        if !stays {
+            slots.append(&mut node.slots);
+        }
+        index += 1;
+        stays
+    });
+    if let Some(first) = cluster.nodes.first_mut() {
+        first.slots.append(&mut slots);
+    }
+}

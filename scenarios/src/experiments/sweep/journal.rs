@@ -1,0 +1,177 @@
+//! Saves every finished run of a sweep, so that an interrupt loses none of them.
+//!
+//! The first line of `runs.ndjson` identifies the sweep. Each further line is a run and is written
+//! as soon as the run has finished. An interrupt can leave an incomplete last line, which is
+//! removed when the file is opened again.
+
+use std::collections::BTreeMap;
+use std::fs::{File, OpenOptions};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use redrill_reports::saved::{self, BadResults};
+use redrill_reports::summary::RunSummary;
+use redrill_sim::limits::RESULT_MB;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::identity;
+use super::plan::Sweep;
+use crate::drill::text_file::{decode_text, read_file};
+
+/// Finished runs by configuration index and seed.
+pub type Finished = BTreeMap<(usize, u64), RunSummary>;
+
+/// The open file `runs.ndjson`.
+#[derive(Debug)]
+pub struct Journal {
+    path: PathBuf,
+    file: Mutex<File>,
+}
+
+/// An error in reading or writing the journal.
+#[derive(Debug, thiserror::Error)]
+pub enum JournalError {
+    #[error("cannot use {}: {error}", path.display())]
+    File {
+        path: PathBuf,
+        error: std::io::Error,
+    },
+    #[error(
+        "{} contains the runs of another sweep: {what} differs. Choose another --out, or remove \
+         the file to start again",
+        path.display()
+    )]
+    OtherSweep { path: PathBuf, what: &'static str },
+    #[error(
+        "a newer version of redrill wrote {}. Install the newest redrill, or choose another --out",
+        path.display()
+    )]
+    Newer { path: PathBuf },
+    /// A line of the file is damaged.
+    #[error(
+        "{} is damaged in line {line}: {error}. {}",
+        path.display(),
+        match line {
+            1 => "Choose another --out, or remove the file to start again",
+            _ => "Remove this line to make its run again, or choose another --out",
+        }
+    )]
+    Damaged {
+        path: PathBuf,
+        /// Line number, from 1.
+        line: usize,
+        error: serde_json::Error,
+    },
+}
+
+#[derive(Serialize)]
+struct Line<'a> {
+    configuration: usize,
+    #[serde(flatten)]
+    run: &'a RunSummary,
+}
+
+/// The part of a line that does not belong to the run.
+#[derive(Deserialize)]
+struct Place {
+    configuration: usize,
+}
+
+impl Journal {
+    /// Opens or creates `runs.ndjson` in a folder and reads the finished runs.
+    ///
+    /// # Errors
+    /// [`JournalError`] if the file cannot be read or written, is damaged, or belongs to another
+    /// sweep.
+    pub fn open(folder: &Path, sweep: &Sweep) -> Result<(Self, Finished), JournalError> {
+        let path = folder.join("runs.ndjson");
+        let failed = |error| JournalError::File {
+            path: path.clone(),
+            error,
+        };
+        std::fs::create_dir_all(folder).map_err(failed)?;
+        let bytes = match read_file(&path, RESULT_MB) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            read => read.map_err(failed)?,
+        };
+        let size = bytes.len();
+        let text = decode_text(bytes).map_err(|error| failed(io::Error::other(error)))?;
+        let mut text = whole_lines(text);
+        let finished = read(&path, &text, sweep)?;
+        if finished.is_empty() {
+            // There is nothing to continue, so the file can get today's header.
+            text = identity::header(sweep);
+        }
+        if finished.is_empty() || text.len() != size {
+            let new = path.with_extension("new");
+            let written = std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, &path));
+            written.map_err(failed)?;
+        }
+        let file = OpenOptions::new().append(true).open(&path);
+        let file = Mutex::new(file.map_err(failed)?);
+        Ok((Self { path, file }, finished))
+    }
+
+    /// Appends a finished run.
+    ///
+    /// # Errors
+    /// [`JournalError::File`] if it cannot be written.
+    pub fn append(&self, configuration: usize, run: &RunSummary) -> Result<(), JournalError> {
+        let failed = |error| JournalError::File {
+            path: self.path.clone(),
+            error,
+        };
+        let text = serde_json::to_string(&Line { configuration, run });
+        let text = text.map_err(|error| failed(error.into()))? + "\n";
+        let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        file.write_all(text.as_bytes())
+            .and_then(|()| file.flush())
+            .map_err(failed)
+    }
+}
+
+/// Removes the last line if an interrupt cut it off. Some editors remove only its line break.
+fn whole_lines(mut text: String) -> String {
+    let end = text.rfind('\n').map_or(0, |at| at + 1);
+    match serde_json::from_str::<IgnoredAny>(&text[end..]) {
+        Ok(_) => text.push('\n'),
+        Err(_) => text.truncate(end),
+    }
+    text
+}
+
+fn read(path: &Path, text: &str, sweep: &Sweep) -> Result<Finished, JournalError> {
+    let mut finished = Finished::new();
+    for (index, line) in text.lines().enumerate() {
+        let damaged = |error| JournalError::Damaged {
+            path: path.to_path_buf(),
+            line: index + 1,
+            error,
+        };
+        if line.trim().is_empty() {
+            continue;
+        }
+        let value: Value = serde_json::from_str(line).map_err(damaged)?;
+        if index == 0 {
+            match identity::difference(value, sweep) {
+                Ok(None) => continue,
+                Ok(Some(what)) => {
+                    let path = path.to_path_buf();
+                    return Err(JournalError::OtherSweep { path, what });
+                }
+                Err(BadResults::Malformed(error)) => return Err(damaged(error)),
+                Err(_) => {
+                    let path = path.to_path_buf();
+                    return Err(JournalError::Newer { path });
+                }
+            }
+        }
+        let Place { configuration } = Place::deserialize(&value).map_err(damaged)?;
+        let run = saved::run(value).map_err(damaged)?;
+        finished.insert((configuration, run.seed), run);
+    }
+    Ok(finished)
+}

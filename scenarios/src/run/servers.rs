@@ -1,0 +1,181 @@
+//! `--server`, `--load-module` and `--client`: real servers in place of the built-in nodes, and programs beside them.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use redrill_node::Engine;
+use redrill_sim::scenario::servers::{Launch, Module, Server, Servers};
+use redrill_sim::{WorldKind, find_client, find_module, find_server, ignored_settings};
+
+use crate::drill::{Diagnostic, DrillFile, InvalidDrill, Nodes, ParsedDrill};
+
+/// The real servers that run a drill or a sweep. Without any, the built-in nodes run.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct RealServers {
+    /// It replaces the engine of the drill.
+    main: Option<Server>,
+    named: Vec<(Engine, Server)>,
+    modules: Vec<Module>,
+    clients: Vec<Launch>,
+    /// As on the command line.
+    arguments: Vec<String>,
+}
+
+impl RealServers {
+    /// Adds a server: its path, or a name in `PATH`. With `ENGINE=PATH`, it runs where the drill names this engine.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the file is no server that can be simulated, or if it would replace an earlier one.
+    pub fn server(mut self, server: impl AsRef<Path>) -> Result<Self, InvalidDrill> {
+        let (server, text) = (server.as_ref(), server.as_ref().to_string_lossy());
+        let named = text.split_once('=').filter(|_| !server.exists());
+        let found = |path: &Path| find_server(path).map_err(|error| refused(&error.to_string()));
+        let is_second = match named {
+            None => self.main.replace(found(server)?).is_some(),
+            Some((name, path)) => {
+                let unknown = || {
+                    refused(&format!(
+                        "there is no engine `{name}`. `redrill engines` lists them"
+                    ))
+                };
+                let engine = Engine::from_name(name).ok_or_else(unknown)?;
+                self.named.push((engine, found(path.as_ref())?));
+                self.named.iter().filter(|it| it.0 == engine).count() > 1
+            }
+        };
+        if is_second {
+            return Err(refused(
+                "two servers are given for the same engine. Name the engine of each one, as in --server redis-7.2=PATH",
+            ));
+        }
+        self.arguments
+            .extend(["--server".to_owned(), text.into_owned()]);
+        Ok(self)
+    }
+
+    /// Lets every server load a module.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the file cannot be read.
+    pub fn load_module(mut self, module: impl AsRef<Path>) -> Result<Self, InvalidDrill> {
+        let module = module.as_ref();
+        self.modules
+            .push(find_module(module).map_err(|error| refused(&error.to_string()))?);
+        self.arguments
+            .extend(["--load-module".to_owned(), module.display().to_string()]);
+        Ok(self)
+    }
+
+    /// Adds an unmodified program as a client, in simulated time. It finds the cluster in `REDRILL_URL`, and gets `SIGTERM`
+    /// when the drill is over. The command is split into words as by a shell, but no shell runs it.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if there is no such program, or if it cannot be simulated.
+    pub fn client(mut self, command: &str) -> Result<Self, InvalidDrill> {
+        let mut words = shlex::split(command).unwrap_or_default();
+        if words
+            .iter()
+            .any(|it| ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>&1"].contains(&it.as_str()))
+        {
+            return Err(refused(
+                "no shell runs the command of a client. Give one program with its arguments",
+            ));
+        }
+        if words
+            .first()
+            .is_some_and(|it| it.contains('=') && !it.contains('/'))
+        {
+            words.insert(0, "env".to_owned());
+        }
+        let Some((name, arguments)) = words.split_first() else {
+            return Err(refused(
+                "the command of a client is empty, or its quotes do not match. Write it as in --client 'python service.py'",
+            ));
+        };
+        self.clients
+            .push(find_client(name, arguments).map_err(|error| refused(&error.to_string()))?);
+        self.arguments
+            .extend(["--client".to_owned(), command.to_owned()]);
+        Ok(self)
+    }
+
+    pub(crate) fn without_clients(&self) -> Self {
+        let kept = self.arguments.chunks(2).filter(|it| it[0] != "--client");
+        let (clients, arguments) = (Vec::new(), kept.flatten().cloned().collect());
+        Self {
+            clients,
+            arguments,
+            ..self.clone()
+        }
+    }
+
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.arguments.is_empty()
+    }
+
+    /// The arguments of the command that choose these servers.
+    #[must_use]
+    pub fn arguments(&self) -> &[String] {
+        &self.arguments
+    }
+
+    /// Real servers have a world of their own.
+    pub(crate) const fn world_instead_of(&self, chosen: WorldKind) -> WorldKind {
+        if self.is_empty() {
+            chosen
+        } else {
+            WorldKind::Real
+        }
+    }
+
+    /// Parses a drill for these servers.
+    pub(crate) fn parse(
+        &self,
+        file: &DrillFile,
+        overrides: &[String],
+    ) -> Result<ParsedDrill, InvalidDrill> {
+        if self.is_empty() {
+            return file.parse(overrides);
+        }
+        let main = self.main.iter().map(|it| (it.build.engine, it.clone()));
+        let engine = main
+            .clone()
+            .map(|(engine, _)| format!("engine={}", engine.name()));
+        let overrides = Vec::from_iter(engine.chain(overrides.iter().cloned()));
+        let mut parsed = file.parse_for(Nodes::Real, &overrides)?;
+        let by_engine = main.chain(self.named.iter().cloned()).collect();
+        let servers = Servers {
+            by_engine,
+            modules: self.modules.clone(),
+            lines: std::mem::take(&mut parsed.server_lines),
+            clients: self.clients.clone(),
+            secret: None,
+        };
+        servers
+            .check(&parsed.scenario)
+            .map_err(|why| refused(&why))?;
+        parsed.scenario.servers = Some(Arc::new(servers));
+        for number in 1..=self.clients.len() {
+            let name = match self.clients.len() {
+                1 => "program".to_owned(),
+                _ => format!("program-{number}"),
+            };
+            crate::run::client::add(&mut parsed.scenario, &name, 0);
+        }
+        let ignored = ignored_settings(&parsed.scenario).into_iter();
+        parsed.warnings.extend(ignored.map(|(name, why)| {
+            Diagnostic::warning_without_position(
+                format!("`{name}` is not passed to the server"),
+                why,
+            )
+        }));
+        Ok(parsed)
+    }
+}
+
+/// The first sentence of `why` is the problem, and the rest is the way out.
+fn refused(why: &str) -> InvalidDrill {
+    let (problem, way_out) = why.rsplit_once(". ").unwrap_or((why, "check the path"));
+    InvalidDrill::one(Diagnostic::without_position(problem.to_owned(), way_out))
+}

@@ -1,0 +1,12 @@
+//! Tests of the reader of logs.
+
+#![allow(
+    clippy::expect_used,
+    clippy::panic,
+    clippy::print_stdout,
+    clippy::unwrap_used,
+    clippy::wildcard_enum_match_arm
+)]
+
+mod incidents;
+mod messages;
