@@ -28,8 +28,9 @@ fn measures(drill: &str) -> Measures {
 fn evicted_keys_are_not_lost() {
     let failover = "[[step]]\nat = '3s'\nrun = 'CLUSTER FAILOVER'\non = 'r1'\n";
     let moves = "[[step]]\nat = '3s'\nmove-slots = { slots = '0-499', from = 'm1', to = 'm2' }\n";
+    let reset = "[[step]]\nat = '8s'\nrun = 'CLUSTER RESET'\non = 'r1'\n[[step]]\nat = '9s'\nrun = 'CLUSTER MEET {address:m1}'\non = 'r1'\n";
     for keys in ["unique", "uniform(500)"] {
-        for step in [failover, moves] {
+        for step in [failover, moves, reset] {
             let cache = measures(&(CACHE.replace("unique", keys) + step));
             assert_eq!(cache.lost_acked_writes, 0, "{keys} {step}");
             assert!(cache.evicted_keys > Some(100), "{keys} {step}");
@@ -49,12 +50,29 @@ fn a_cache_still_loses_what_its_cut_off_master_took() {
     );
 }
 
+/// s1 has met nobody, and gets all slots.
+const SECOND_CLUSTER: &str = "duration = '10s'\ncluster.spares = 2\nconfig.cluster-node-timeout = 1000\n\
+    [[step]]\nat = '1s'\nrun = 'CLUSTER SET-CONFIG-EPOCH 1'\non = 's1'\n\
+    [[step]]\nat = '2s'\nrun = 'CLUSTER ADDSLOTSRANGE 0 16383'\non = 's1'\n";
+
 #[test]
-fn masters_of_separate_clusters_may_have_the_same_epoch() {
-    let step =
-        |at, command| format!("[[step]]\nat = '{at}s'\nrun = 'CLUSTER {command}'\non = 's1'\n");
-    let steps = step(1, "SET-CONFIG-EPOCH 1") + &step(2, "ADDSLOTSRANGE 0 16383");
-    measures(&format!(
-        "duration = '10s'\ncluster.spares = 1\nconfig.cluster-node-timeout = 1000\n{steps}"
-    ));
+fn a_second_cluster_need_not_agree_with_the_first_one() {
+    let meet = "[[step]]\nat = '3s'\nrun = 'CLUSTER MEET {address:s1}'\non = 's2'\n";
+    for more in ["", meet] {
+        measures(&format!("{SECOND_CLUSTER}{more}"));
+        measures(&format!("exam = true\n{SECOND_CLUSTER}{more}"));
+    }
+}
+
+#[test]
+fn writes_that_went_to_a_second_cluster_are_no_bug_of_the_servers() {
+    let cut = "[[step]]\nat = '5s'\npartition = [['m1', 'r1'], 'rest']\n";
+    let drill = Drill::parse(&format!("{SECOND_CLUSTER}{cut}")).unwrap();
+    let runs = drill.seeds(0..6).run_with(|_| ()).unwrap().summary.runs;
+    assert!(runs.iter().all(|it| it.violations.is_empty()), "{runs:?}");
+    let mut losses = runs
+        .iter()
+        .flat_map(|it| &it.measures)
+        .flat_map(|it| &it.losses);
+    assert!(losses.any(|it| it.why.starts_with("s1 was outside")));
 }

@@ -661,9 +661,14 @@ impl Director<'_> {
     fn members(&self, world: &dyn World) -> Vec<NodeNumber> {
         // In an exam, a node that was reset or lost its files does not count until somebody joins it.
         let is_exam = self.is_examined && self.phase == Phase::Converge;
-        health::members(world, self.hosts.nodes, &self.assigned, |node| {
-            is_exam || self.spares.contains(&node) || self.gone.contains(&node)
-        })
+        let may_be_outside =
+            |node| is_exam || self.spares.contains(&node) || self.gone.contains(&node);
+        health::members(
+            world,
+            self.hosts.nodes,
+            &self.assigned,
+            (&self.spares, may_be_outside),
+        )
     }
 
     fn is_healthy_long_enough(&mut self, now_us: u64, healthy: bool) -> bool {

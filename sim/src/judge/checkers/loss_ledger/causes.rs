@@ -62,22 +62,33 @@ impl Causes<'_, '_> {
             return open("the log does not say which data the nodes had");
         };
         let explanation = self.compare(slot, executions, last, written, found);
-        let edited_us = self.cluster.operator_commands.data_us;
-        if explanation.cause == LossCause::Unexplained && edited_us >= Some(last.at_us) {
+        if explanation.cause != LossCause::Unexplained {
+            return explanation;
+        }
+        let (commands, header) = (&self.cluster.operator_commands, self.cluster.header());
+        let holder = self.keyspaces.get(found.keyspace).map(|it| it.node);
+        let mut nodes = holder.into_iter().chain([last.node]);
+        let outsider = nodes.find(|it| self.cluster.membership.has_left(*it));
+        if commands.data_us >= Some(last.at_us) {
             // The servers need not be the reason. The log does not say which keys were edited.
-            return open("a command of an operator may have changed or deleted keys");
-        }
-        if explanation.cause == LossCause::Unexplained
-            && OldVersions::are_needed(self.cluster.header())
+            Explanation {
+                has_vanished: explanation.has_vanished,
+                ..open("a command of an operator may have changed or deleted keys")
+            }
+        } else if let Some(node) =
+            outsider.filter(|_| commands.claims_us.is_some() && !explanation.has_vanished)
         {
-            return open("event logs of 0.1 and 0.2 do not say which data the nodes had");
+            let name = self.cluster.name(node);
+            open(&format!(
+                "{name} was outside of the cluster, and an operator has assigned slots"
+            ))
+        } else if OldVersions::are_needed(header) {
+            open("event logs of 0.1 and 0.2 do not say which data the nodes had")
+        } else if !header.has(Evidence::DataVersions) {
+            open("the log does not say which data the nodes had")
+        } else {
+            explanation
         }
-        if explanation.cause == LossCause::Unexplained
-            && !self.cluster.header().has(Evidence::DataVersions)
-        {
-            return open("the log does not say which data the nodes had");
-        }
-        explanation
     }
 
     pub(super) fn compare(
