@@ -69,7 +69,7 @@ impl Application {
     /// Why the drill is invalid.
     pub(crate) fn new(before: &Layout, change: &Change) -> Result<Self, String> {
         let layout = prepared(before, change)?;
-        let running = layout.all(|it| layout.runs(it));
+        let running = layout.running();
         let (first, steps) = change.steps(layout.name(*running.first().ok_or("no node runs")?));
         let drill = loaded(&layout, limit_us(&layout.scenario, change), &[])
             .set("question", "What does it cost to apply the plan?");

@@ -127,6 +127,20 @@ impl Layout {
         self.troubles[node].condition.is_none_or(Condition::runs)
     }
 
+    pub(crate) fn running(&self) -> Vec<usize> {
+        self.all(|it| self.runs(it))
+    }
+
+    /// By node, the index of its shard in [`Self::masters`].
+    pub(crate) fn shards(&self) -> Vec<Option<usize>> {
+        let masters = self.masters();
+        let master = |(node, spec): (usize, &NodeSpec)| spec.replica_of.unwrap_or(node);
+        let of_nodes = self.nodes().iter().enumerate().map(master);
+        of_nodes
+            .map(|master| masters.iter().position(|it| *it == master))
+            .collect()
+    }
+
     pub(crate) fn is_well(&self, node: usize) -> bool {
         self.troubles[node].condition.is_none()
     }
@@ -200,7 +214,7 @@ impl Layout {
     }
 
     pub(crate) fn placed(&self) -> Vec<PlacedNode> {
-        let masters = self.masters();
+        let shards = self.shards();
         let placed = self.nodes().iter().enumerate().map(|(node, spec)| {
             let hostname = self.scenario.config_of(node).announce_hostname.as_deref();
             let address = match (hostname, spec.ip) {
@@ -214,10 +228,7 @@ impl Layout {
                 zone: self.scenario.cluster.zones[spec.zone].clone(),
                 host: self.host(node),
                 address,
-                shard: masters
-                    .iter()
-                    .position(|it| *it == spec.replica_of.unwrap_or(node))
-                    .map(|it| it + 1),
+                shard: shards[node].map(|it| it + 1),
                 is_master: spec.replica_of.is_none(),
                 state: self.troubles[node].condition.map(|it| it.word().to_owned()),
             }

@@ -237,10 +237,7 @@ pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
     for name in layout.names(&moved) {
         change.cautions.push(format!("Check first that {name} has its old id (CLUSTER MYID) and its keys (DBSIZE): its replicas copy what it has."));
         change.on(name, [Act::ByHand(Work::Find)]);
-        change.on(
-            layout.name(*layout.all(|it| layout.runs(it)).first()?),
-            [meet(name)],
-        );
+        change.on(layout.name(*layout.running().first()?), [meet(name)]);
     }
     for node in down.into_iter().chain(moved) {
         let is_replica = layout.nodes()[node].replica_of.is_some();

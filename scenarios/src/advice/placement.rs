@@ -49,16 +49,13 @@ struct Flaws {
 }
 
 fn seats(layout: &Layout) -> Vec<Seat> {
-    let masters = layout.masters();
+    let shards = layout.shards();
     let seat = |node: usize| {
-        let master = layout.nodes()[node].replica_of.unwrap_or(node);
-        let shard = masters
-            .iter()
-            .position(|it| *it == master)
-            .filter(|_| layout.is_well(node) || master == node);
+        let is_master = layout.nodes()[node].replica_of.is_none();
+        let shard = shards[node].filter(|_| layout.is_well(node) || is_master);
         Seat {
             shard,
-            is_master: shard.is_some() && master == node,
+            is_master: shard.is_some() && is_master,
         }
     };
     (0..layout.nodes().len()).map(seat).collect()

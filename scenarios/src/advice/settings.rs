@@ -18,7 +18,7 @@ pub(crate) const RULES: [Rule; 4] = [
 
 /// The nodes that run, replicas first: they can pause for a fork without harm.
 fn running(layout: &Layout) -> Vec<usize> {
-    let mut nodes = layout.all(|it| layout.runs(it));
+    let mut nodes = layout.running();
     nodes.sort_by_key(|it| layout.nodes()[*it].replica_of.is_none());
     nodes
 }

@@ -10,7 +10,7 @@ use toml::{Table, Value};
 
 use super::generate::{BUSY_SLOTS, Shape, Time, ms, table};
 use super::incidents::{self, Incident};
-use super::limits::{self, Guards};
+use super::limits::{self, DrawSteps, Guards};
 
 /// Writes random steps of one kind.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +26,7 @@ pub(super) struct FaultStrategy {
 enum Steps {
     Declared(&'static Syntax, &'static Random),
     One(fn(&Shape) -> BoxedStrategy<Table>),
-    Several(fn(&Shape) -> BoxedStrategy<Incident>),
+    Several(DrawSteps),
 }
 
 impl FaultStrategy {
@@ -49,12 +49,12 @@ const fn harmful(step: fn(&Shape) -> BoxedStrategy<Table>) -> FaultStrategy {
 }
 
 /// Steps that belong together find more than single ones.
-const fn several(steps: fn(&Shape) -> BoxedStrategy<Incident>) -> FaultStrategy {
+const fn several(steps: DrawSteps) -> FaultStrategy {
     weighted(steps, 5)
 }
 
 /// Less for one that takes long, and more for one that shows its bugs only in some clusters.
-const fn weighted(steps: fn(&Shape) -> BoxedStrategy<Incident>, weight: usize) -> FaultStrategy {
+const fn weighted(steps: DrawSteps, weight: usize) -> FaultStrategy {
     FaultStrategy {
         survivable: false,
         weight,

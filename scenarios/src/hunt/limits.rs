@@ -34,16 +34,16 @@ impl Guards {
         }
     }
 
-    pub(super) fn tests(self) -> impl Iterator<Item = Steps> {
-        let lag = self.max_lag_ms.map(|_| silent_replicas as Steps);
+    pub(super) fn tests(self) -> impl Iterator<Item = DrawSteps> {
+        let lag = self.max_lag_ms.map(|_| silent_replicas as DrawSteps);
         let barrier = self
             .has_high_migration_barrier
-            .then_some(orphaned_master as Steps);
+            .then_some(orphaned_master as DrawSteps);
         lag.into_iter().chain(barrier)
     }
 }
 
-type Steps = fn(&Shape) -> BoxedStrategy<Incident>;
+pub(super) type DrawSteps = fn(&Shape) -> BoxedStrategy<Incident>;
 
 fn kill(nodes: impl Into<Value>, away: Value) -> Table {
     table([("crash", nodes.into()), ("restart-after", away)])
@@ -59,7 +59,7 @@ fn replicas_of(master: &str, shape: &Shape) -> Vec<String> {
 }
 
 /// An incident in a shard that has replicas, or another one if there is no such shard.
-fn with_replicas(shape: &Shape, steps: Steps) -> BoxedStrategy<Incident> {
+fn with_replicas(shape: &Shape, steps: DrawSteps) -> BoxedStrategy<Incident> {
     let mut shape = shape.clone();
     if shape.replicas().is_empty() {
         return incidents::interrupted_change(&shape);

@@ -50,9 +50,7 @@ pub(super) fn tried(imported: &Imported<'_>, drill: &str) -> (Vec<String>, Strin
         .find(|it| imported.has_lost_master() && !it.change.has_guess());
     let steps = fitting.and_then(|remedy| {
         let layout = &remedy.application.layout;
-        let (first, steps) = remedy
-            .change
-            .steps(layout.name(*layout.all(|it| layout.runs(it)).first()?));
+        let (first, steps) = remedy.change.steps(layout.name(*layout.running().first()?));
         Some(
             steps
                 .into_iter()

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use redrill_node::Reply;
-use redrill_node::formats::resp::{decode_reply, encode_command};
+use redrill_node::formats::resp::{ReplyDecoder, encode_command};
 
 use super::access::Access;
 
@@ -40,7 +40,7 @@ impl<T: Read + Write + Send> Stream for T {}
 
 pub(super) struct Connection {
     stream: Box<dyn Stream>,
-    received: Vec<u8>,
+    received: BytesMut,
 }
 
 impl Connection {
@@ -56,7 +56,7 @@ impl Connection {
         };
         let mut connection = Self {
             stream,
-            received: Vec::new(),
+            received: BytesMut::new(),
         };
         if let Some(password) = &access.password {
             let words = ["AUTH".to_owned()].into_iter();
@@ -87,12 +87,12 @@ impl Connection {
     }
 
     fn receive(&mut self) -> Result<Reply, String> {
-        let mut part = vec![0; 65_536];
+        let (mut part, mut decoder) = (vec![0; 65_536], ReplyDecoder::default());
         loop {
-            let decoded = decode_reply(&self.received)
+            let decoded = decoder
+                .next(&mut self.received)
                 .map_err(|_| "this is not a Redis server".to_owned())?;
-            if let Some((reply, length)) = decoded {
-                self.received.drain(..length);
+            if let Some(reply) = decoded {
                 return Ok(reply);
             }
             if self.received.len() > LONGEST_REPLY {

@@ -132,15 +132,7 @@ fn rolling_restart(layout: &Layout) -> NewDrill {
             [until.clone()].into_iter().chain(restart(until)),
         );
     }
-    let (first, steps) = change.steps(
-        layout.name(
-            layout
-                .all(|it| layout.runs(it))
-                .first()
-                .copied()
-                .unwrap_or(0),
-        ),
-    );
+    let (first, steps) = change.steps(layout.name(layout.running().first().copied().unwrap_or(0)));
     let drill = loaded(layout, limit_us(&layout.scenario, &change), &[]);
     steps.into_iter().fold(
         drill.step(first.at(&seconds(START_US)).set("jitter", "1s")),

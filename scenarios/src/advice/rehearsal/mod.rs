@@ -169,7 +169,7 @@ fn check(layout: &Layout, options: &Options<'_>) -> Result<(), String> {
             "a step cannot select the node `{name}` by this name: give it another one"
         ));
     }
-    if layout.all(|it| layout.runs(it)).is_empty() {
+    if layout.running().is_empty() {
         return Err("no node of the cluster runs".to_owned());
     }
     let runs = options

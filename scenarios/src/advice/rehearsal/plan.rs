@@ -78,7 +78,7 @@ impl<'a> Search<'a> {
     fn repair(&mut self, as_it_is: &AsItIs) -> bool {
         let mut remedies = as_it_is.remedies().into_iter();
         match (remedies.next(), as_it_is.settled()) {
-            (Some(first), _) => self.accept_repair(first),
+            (Some(first), _) => self.accept(first, Vec::new(), None),
             (None, Some(settled)) => self.layout = settled,
             (None, None) => return false,
         }
@@ -91,20 +91,21 @@ impl<'a> Search<'a> {
                 continue;
             };
             match now::tried(&self.layout, change.clone(), None) {
-                Ok(remedy) => self.accept_repair(remedy),
+                Ok(remedy) => self.accept(remedy, Vec::new(), None),
                 Err(why) => self.reject(&change, &why),
             }
         }
         true
     }
 
-    fn accept_repair(&mut self, remedy: Remedy) {
+    /// `results` are those of the cluster after it, if they are known.
+    fn accept(&mut self, remedy: Remedy, helps: Vec<Subject>, results: Option<Vec<Tested>>) {
         let advice = remedy.advice();
-        (self.layout, self.results) = (remedy.applied.after, None);
+        (self.layout, self.results) = (remedy.applied.after, results);
         self.accepted.push(Accepted {
             change: remedy.change,
             advice,
-            helps: Vec::new(),
+            helps,
         });
     }
 
@@ -155,13 +156,7 @@ impl<'a> Search<'a> {
             application,
             applied,
         };
-        let advice = remedy.advice();
-        (self.layout, self.results) = (remedy.applied.after, Some(after));
-        self.accepted.push(Accepted {
-            change: remedy.change,
-            advice,
-            helps,
-        });
+        self.accept(remedy, helps, Some(after));
         Ok(())
     }
 

@@ -219,11 +219,7 @@ fn before(layout: &Layout, shell: &Shell<'_>) -> String {
                 .then(|| format!("{} INFO replication | grep {line}", shell.cli(index))),
         );
     }
-    let running = layout
-        .all(|it| layout.runs(it))
-        .first()
-        .copied()
-        .unwrap_or(0);
+    let running = layout.running().first().copied().unwrap_or(0);
     let (first, timeout_ms) = (
         shell.cli(running),
         scenario.config_of(running).cluster_node_timeout_ms,
