@@ -19,7 +19,8 @@ use serde::{Deserialize, Serialize};
 pub use quantity::{Kind, Quantity};
 
 use self::measured::Experiment;
-use crate::statistics::{self, Interval, Quantiles};
+pub use crate::statistics::Count;
+use crate::statistics::{Interval, Quantiles, Sample};
 
 /// The result of one experiment. Times are in ms after the fault.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -122,13 +123,6 @@ pub struct ShareRow {
     pub is_outside: bool,
 }
 
-/// A number of events out of a number of opportunities.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-pub struct Count {
-    pub hits: usize,
-    pub of: usize,
-}
-
 /// An event that happens in some trials only.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -227,16 +221,12 @@ impl Comparison {
 impl Row {
     /// Returns `None` if one side has no values.
     fn of(quantity: Quantity, measured: &[Trial], simulated: &[Trial]) -> Option<Self> {
-        let by_trial = |trials: &[Trial]| -> Vec<Vec<f64>> {
-            let values = trials.iter().map(|trial| quantity.values(trial));
-            values.filter(|values| !values.is_empty()).collect()
-        };
-        let (measured, simulated) = (by_trial(measured), by_trial(simulated));
-        let median_interval = statistics::median_interval(&measured)?;
-        let error_ms = quantity.error_ms();
-        let p_value = statistics::kolmogorov_smirnov_within(&measured, &simulated, error_ms)?;
-        let (trials, measured) = (measured.len(), Side::of(measured)?);
-        let simulated = Side::of(simulated)?;
+        let sample = |trials: &[Trial]| Sample::of(trials.iter().map(|it| quantity.values(it)));
+        let (measured, simulated) = (sample(measured), sample(simulated));
+        let median_interval = measured.median_interval()?;
+        let p_value = measured.p_value(&simulated, quantity.error_ms())?;
+        let (trials, measured, simulated) =
+            (measured.runs(), Side::of(&measured)?, Side::of(&simulated)?);
         let mut outside = Vec::new();
         let is_judged = trials >= FEWEST_JUDGED && quantity.kind() == Kind::Judged;
         if is_judged {
@@ -261,9 +251,8 @@ impl Row {
 }
 
 impl Side {
-    fn of(by_trial: Vec<Vec<f64>>) -> Option<Self> {
-        let mut values: Vec<f64> = by_trial.into_iter().flatten().collect();
-        values.sort_unstable_by(f64::total_cmp);
+    fn of(sample: &Sample) -> Option<Self> {
+        let values = sample.sorted();
         let quantiles = Quantiles::of(&values)?;
         Some(Self { quantiles, values })
     }
@@ -276,7 +265,7 @@ impl ShareRow {
         if measured.of == 0 {
             return None;
         }
-        let interval = statistics::wilson(measured.hits as f64, measured.of as f64);
+        let interval = measured.interval();
         let near = Interval {
             low: interval.low.min(measured.share() - SHARES_WITHIN),
             high: interval.high.max(measured.share() + SHARES_WITHIN),
@@ -286,10 +275,7 @@ impl ShareRow {
             measured,
             interval,
             simulated,
-            is_outside: !near.overlaps(statistics::wilson(
-                simulated.hits as f64,
-                simulated.of as f64,
-            )),
+            is_outside: !near.overlaps(simulated.interval()),
         })
     }
 }
@@ -329,16 +315,5 @@ impl Share {
             hits: victims.clone().filter(|victim| happened(victim)).count(),
             of: victims.count(),
         }
-    }
-}
-
-impl Count {
-    /// The share of hits; 0 without opportunities.
-    #[must_use]
-    pub fn share(self) -> f64 {
-        if self.of == 0 {
-            return 0.0;
-        }
-        self.hits as f64 / self.of as f64
     }
 }

@@ -24,5 +24,7 @@ pub use {
     quantile::{lower_bound, runs_for_upper_bound, upper_bound},
     rank_sum::stratified_rank_sum,
     rate::poisson_rate,
-    two_samples::{distance, fisher_exact, kolmogorov_smirnov, kolmogorov_smirnov_within},
+    two_samples::{
+        Count, Sample, distance, fisher_exact, kolmogorov_smirnov, kolmogorov_smirnov_within,
+    },
 };

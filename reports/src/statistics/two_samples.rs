@@ -1,34 +1,104 @@
-//! Tests whether two samples have the same distribution.
+//! Whether two sets of runs differ: in the values of a measure ([`Sample`]), or in how often an event happens ([`Count`]).
+//!
+//! These tests are for runs that cannot be paired, because they have different random numbers: real servers against built-in
+//! nodes, against measurements, or against another build. `paired.rs` compares runs with the same seeds.
 
+use serde::Serialize;
 use statrs::stats_tests::Alternative;
 use statrs::stats_tests::fisher::fishers_exact;
 
-/// The p-value of the two-sample Kolmogorov-Smirnov test, from the asymptotic distribution with
-/// Stephens' correction for small samples. Each element of a sample contains the values of one
-/// trial. Values of one trial are not independent, so the number of trials counts as the sample
-/// size. This makes rejection less likely. `None` without values.
+use super::{Interval, median_interval, quantile, wilson};
+
+/// The values of a measure, by run.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Sample(Vec<Vec<f64>>);
+
+impl Sample {
+    /// Runs without a value are left out.
+    pub fn of(runs: impl IntoIterator<Item = Vec<f64>>) -> Self {
+        Self(runs.into_iter().filter(|it| !it.is_empty()).collect())
+    }
+
+    #[must_use]
+    pub const fn runs(&self) -> usize {
+        self.0.len()
+    }
+
+    #[must_use]
+    pub fn sorted(&self) -> Vec<f64> {
+        let mut values = self.0.concat();
+        values.sort_unstable_by(f64::total_cmp);
+        values
+    }
+
+    #[must_use]
+    pub fn median(&self) -> Option<f64> {
+        quantile(&self.sorted(), 0.5)
+    }
+
+    /// With 95 % confidence.
+    #[must_use]
+    pub fn median_interval(&self) -> Option<Interval> {
+        median_interval(&self.0)
+    }
+
+    /// The two-sample Kolmogorov-Smirnov test, from the asymptotic distribution with Stephens' correction for small samples.
+    /// Our values may be wrong by `error` in both directions. Values of one run are not independent, so the number of runs counts
+    /// as the sample size. This makes rejection less likely. `None` without values.
+    #[must_use]
+    pub fn p_value(&self, other: &Self, error: f64) -> Option<f64> {
+        let (n, m) = (self.runs() as f64, other.runs() as f64);
+        let root = Some((n * m / (n + m)).sqrt()).filter(|it| *it > 0.0)?;
+        let (one, other) = (self.sorted(), other.sorted());
+        let shifted = |by: f64| -> Vec<f64> { one.iter().map(|value| value + by).collect() };
+        // Only a distance that remains in spite of the full error is a real difference.
+        let (_, behind) = distances(&shifted(-error), &other);
+        let (ahead, _) = distances(&shifted(error), &other);
+        Some(kolmogorov_tail(
+            (root + 0.12 + 0.11 / root) * ahead.max(behind),
+        ))
+    }
+}
+
+/// A number of events out of a number of opportunities.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+pub struct Count {
+    pub hits: usize,
+    pub of: usize,
+}
+
+impl Count {
+    /// The share of hits; 0 without opportunities.
+    #[must_use]
+    pub fn share(self) -> f64 {
+        self.hits as f64 / self.of.max(1) as f64
+    }
+
+    /// Wilson's 95 % interval of the share.
+    #[must_use]
+    pub fn interval(self) -> Interval {
+        wilson(self.hits as f64, self.of as f64)
+    }
+
+    /// Fisher's exact test, two-sided. 1 if one of them has no opportunities.
+    #[must_use]
+    pub fn p_value(self, other: Self) -> f64 {
+        let misses = |it: Self| it.of.saturating_sub(it.hits);
+        let table = [self.hits, other.hits, misses(self), misses(other)].map(|it| it as u64);
+        fishers_exact(&table, Alternative::TwoSided).map_or(1.0, |p_value| p_value.min(1.0))
+    }
+}
+
+/// [`Sample::p_value`] without an error.
 #[must_use]
 pub fn kolmogorov_smirnov(one: &[Vec<f64>], other: &[Vec<f64>]) -> Option<f64> {
     kolmogorov_smirnov_within(one, other, 0.0)
 }
 
-/// Like [`kolmogorov_smirnov`], but each value of the first sample may have a measurement error of
-/// up to `grain` in both directions.
+/// [`Sample::p_value`]
 #[must_use]
 pub fn kolmogorov_smirnov_within(one: &[Vec<f64>], other: &[Vec<f64>], grain: f64) -> Option<f64> {
-    if one.is_empty() || other.is_empty() {
-        return None;
-    }
-    let (n, m) = (one.len() as f64, other.len() as f64);
-    let root = (n * m / (n + m)).sqrt();
-    let (one, other) = (sorted(one), sorted(other));
-    let shifted = |by: f64| -> Vec<f64> { one.iter().map(|value| value + by).collect() };
-    // Shift the sample by the full error in both directions. Only a distance that remains in spite
-    // of the shift is a real difference.
-    let (_, behind) = distances(&shifted(-grain), &other);
-    let (ahead, _) = distances(&shifted(grain), &other);
-    let distance = ahead.max(behind);
-    Some(kolmogorov_tail((root + 0.12 + 0.11 / root) * distance))
+    Sample(one.to_vec()).p_value(&Sample(other.to_vec()), grain)
 }
 
 /// The greatest distance between the empirical distribution functions. Both samples must be
@@ -54,18 +124,11 @@ fn distances(one: &[f64], other: &[f64]) -> (f64, f64) {
     (above, below)
 }
 
-/// The two-sided p-value of Fisher's exact test for two shares, each given as hits and total. 1 if
-/// one total is 0.
+/// [`Count::p_value`] for hits and totals.
 #[must_use]
 pub fn fisher_exact(one: (usize, usize), other: (usize, usize)) -> f64 {
-    let cell = |count: usize| count as u64;
-    let table = [
-        cell(one.0),
-        cell(other.0),
-        cell(one.1.saturating_sub(one.0)),
-        cell(other.1.saturating_sub(other.0)),
-    ];
-    fishers_exact(&table, Alternative::TwoSided).map_or(1.0, |p_value| p_value.min(1.0))
+    let [one, other] = [one, other].map(|(hits, of)| Count { hits, of });
+    one.p_value(other)
 }
 
 /// The probability that a value from Kolmogorov's distribution exceeds `value`.
@@ -81,12 +144,6 @@ fn kolmogorov_tail(value: f64) -> f64 {
         })
         .sum();
     (2.0 * sum).clamp(0.0, 1.0)
-}
-
-fn sorted(by_trial: &[Vec<f64>]) -> Vec<f64> {
-    let mut values: Vec<f64> = by_trial.iter().flatten().copied().collect();
-    values.sort_unstable_by(f64::total_cmp);
-    values
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use redrill::Drill;
 use redrill::reports::measures::Value;
 use redrill::reports::summary::Summary;
+use redrill::reports::sweep::compare::{BetterOrWorse, Comparison, Results};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, time, wrapped};
 use redrill::sim::scenario::{Measure, Statistic, Unit};
@@ -200,7 +201,12 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
         let shown =
             |value: Option<Value>| value.map_or("-".to_owned(), |it| it.cell(measure.unit()));
         table.row(vec![name.to_owned(), shown(before), shown(after)]);
-        changes.extend(change(measure, name, [before, after]));
+        let doubt = if is_clear(summaries, measure) {
+            ""
+        } else {
+            " (this may be chance)"
+        };
+        changes.extend(change(measure, name, [before, after]).map(|it| it + doubt));
     }
     let summary = match &changes[..] {
         [] => format!(
@@ -223,6 +229,23 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
             _ => format!("Medians of {seeds} runs each."),
         }
     )
+}
+
+/// Whether `redrill compare` would find a difference in a measure, or would not compare it.
+fn is_clear(summaries: &[Summary; 2], measure: Measure) -> bool {
+    let [before, after] = summaries.clone().map(Results::from);
+    let compared = Comparison::of(&before, &after)
+        .into_iter()
+        .flat_map(|it| it.configurations);
+    let verdicts = Vec::from_iter(
+        compared
+            .flat_map(|it| it.measures)
+            .filter(|it| it.measure == measure),
+    );
+    verdicts.is_empty()
+        || verdicts
+            .iter()
+            .any(|it| it.verdict != BetterOrWorse::Inconclusive)
 }
 
 /// A part of a sentence, if two medians differ.

@@ -6,7 +6,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use redrill_reports::statistics::fisher_exact;
+use redrill_reports::statistics::Count;
 use redrill_sim::scenario::servers::Builds;
 use redrill_sim::{RunError, in_parallel};
 use serde::{Deserialize, Serialize};
@@ -82,8 +82,11 @@ impl Counts {
     }
 
     fn is_significant(self) -> bool {
-        let share = |hits: u64| (hits as usize, self.runs as usize);
-        self.new > self.old && fisher_exact(share(self.new), share(self.old)) < SIGNIFICANT
+        let [new, old] = [self.new, self.old].map(|hits| Count {
+            hits: hits as usize,
+            of: self.runs as usize,
+        });
+        self.new > self.old && new.p_value(old) < SIGNIFICANT
     }
 
     const fn needs_more(self) -> bool {

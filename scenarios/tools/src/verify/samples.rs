@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use redrill_reports::statistics::{
-    Interval, fisher_exact, kolmogorov_smirnov_within, median_interval, quantile, wilson,
-};
+use redrill_reports::statistics::{Count, Interval, Sample};
 use redrill_sim::scenario::{Measure, Scenario};
 use redrill_sim::trace::Evidence;
 use redrill_sim::{RunError, WorldKind, in_parallel};
@@ -88,14 +86,12 @@ impl<'a> Samples<'a> {
     /// How likely such a difference is by chance; `None` if one kind of node has no value.
     pub(super) fn p_value(&self, quantity: &Quantity) -> Option<f64> {
         match quantity {
-            Quantity::Event(event) => Some(fisher_exact(
-                share(&self.real, event),
-                share(&self.built_in, event),
-            )),
+            Quantity::Event(event) => {
+                Some(count(&self.real, event).p_value(count(&self.built_in, event)))
+            }
             Quantity::Measure(measure) => {
-                let [real, built_in] = [&self.real, &self.built_in].map(|it| values(it, *measure));
-                let tolerance = tolerance(*measure, median(&built_in)?);
-                kolmogorov_smirnov_within(&real, &built_in, tolerance)
+                let [real, built_in] = [&self.real, &self.built_in].map(|it| sample(it, *measure));
+                real.p_value(&built_in, tolerance(*measure, built_in.median()?))
             }
         }
     }
@@ -128,33 +124,31 @@ impl<'a> Samples<'a> {
     }
 }
 
-fn share(runs: &[Observation], event: &str) -> (usize, usize) {
-    let with = runs.iter().filter(|run| run.events.contains(event));
-    (with.count(), runs.len())
+fn count(runs: &[Observation], event: &str) -> Count {
+    let hits = runs.iter().filter(|run| run.events.contains(event)).count();
+    Count {
+        hits,
+        of: runs.len(),
+    }
 }
 
-/// The values of each run that has any.
-fn values(runs: &[Observation], measure: Measure) -> Vec<Vec<f64>> {
-    let values = runs.iter().filter_map(|run| run.values.get(&measure));
-    values.filter(|it| !it.is_empty()).cloned().collect()
-}
-
-fn median(by_run: &[Vec<f64>]) -> Option<f64> {
-    let mut all = by_run.concat();
-    all.sort_unstable_by(f64::total_cmp);
-    quantile(&all, 0.5)
+fn sample(runs: &[Observation], measure: Measure) -> Sample {
+    Sample::of(
+        runs.iter()
+            .filter_map(|run| run.values.get(&measure).cloned()),
+    )
 }
 
 fn estimate(runs: &[Observation], quantity: &Quantity) -> Option<Estimate> {
     let (value, Interval { low, high }) = match quantity {
         Quantity::Event(_) if runs.is_empty() => return None,
         Quantity::Event(event) => {
-            let (with, all) = share(runs, event);
-            (with as f64 / all as f64, wilson(with as f64, all as f64))
+            let count = count(runs, event);
+            (count.share(), count.interval())
         }
         Quantity::Measure(measure) => {
-            let values = values(runs, *measure);
-            (median(&values)?, median_interval(&values)?)
+            let sample = sample(runs, *measure);
+            (sample.median()?, sample.median_interval()?)
         }
     };
     Some(Estimate { value, low, high })
