@@ -1,5 +1,6 @@
 //! The answer with which every page begins: one sentence, how long writes stopped, what was lost, and what to do.
 
+use redrill_sim::checkers::LossCause;
 use redrill_sim::scenario::{Measure, Unit};
 
 use crate::measures::{Measures, Value};
@@ -133,6 +134,7 @@ impl Lead {
             _ if lost.value > 0.0 => {
                 let causes = runs.iter().flat_map(|it| it.lost_by_cause.keys());
                 let cause = causes.filter(|it| it.starts_with('A')).min();
+                let cause = cause.map(|it| LossCause::label_of(it));
                 cause.map_or_else(
                     || "Look at the lost writes.".to_owned(),
                     |it| format!("redrill explain {it} says what helps against this loss."),

@@ -143,6 +143,15 @@ pub fn grouped(number: u64) -> String {
     text
 }
 
+/// The name of a world as people read it. The world of real servers is a simulation too.
+#[must_use]
+pub fn world(name: &str) -> String {
+    match name {
+        "real" => "real servers in the simulation".to_owned(),
+        _ => format!("{name} world"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

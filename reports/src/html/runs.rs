@@ -107,7 +107,7 @@ fn page_head(summary: &Summary, command: &str) -> Markup {
                 @if let Some(question) = &summary.question {
                     p.question { (question) }
                 }
-                p.facts { (summary.engine) " · world " (summary.world) " · " (seeds) }
+                p.facts { (summary.engine) " · " (crate::text::world(&summary.world)) " · " (seeds) }
             }
             div.theme { button #theme type="button" { "Theme" } }
             div.command {

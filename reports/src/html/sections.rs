@@ -1,5 +1,7 @@
 //! The texts and tables of a run's report.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, PreEscaped, html};
 use redrill_node::SlotRange;
 use redrill_sim::checkers::{Invariant, LossCause, LostWrite, RuleResult, Verdict};
@@ -9,7 +11,7 @@ use redrill_sim::weather::WeatherKind;
 
 use super::RunReport;
 use crate::expectations::ExpectationOutcome;
-use crate::measures::{FailoverHow, Value};
+use crate::measures::{FailoverHow, Measures, Value};
 use crate::model::{EventKind, Failover, Importance, Model, Problem, WeatherGroup};
 use crate::summary::{DrillOutcome, by_result, measured};
 use crate::text::{grouped, length, length_ms};
@@ -85,7 +87,31 @@ pub(super) fn verdicts(model: &Model, run: &RunReport<'_>) -> Markup {
                 &format!("of {}", grouped(model.clients.ok + model.clients.failed)),
             ))
         }
+        @if has_several_lengths(run.measures) {
+            p.facts { (SEVERAL_LENGTHS) }
+        }
     }
+}
+
+const SEVERAL_LENGTHS: &str = "One outage has several lengths here, because they measure different things. A failover lasts from \
+    the fault to the promotion. A shard is down, and its slots have a coverage gap, while no master would execute their writes. \
+    The write gap is what clients saw: from their last successful write to the next one.";
+
+fn has_several_lengths(measures: &Measures) -> bool {
+    let kinds = [
+        Measure::FailoverTime,
+        Measure::CoverageGap,
+        Measure::WriteGap,
+    ];
+    let longest = |kind| {
+        measures
+            .values(kind)
+            .iter()
+            .map(|it| it.value)
+            .reduce(f64::max)
+    };
+    let lengths = kinds.into_iter().filter_map(longest).filter(|ms| *ms > 0.0);
+    BTreeSet::from_iter(lengths.map(length_ms)).len() > 1
 }
 
 /// The title of a column.
@@ -154,7 +180,7 @@ fn verdict_reason(run: &RunReport<'_>) -> String {
                 .findings
                 .broken()
                 .iter()
-                .map(|code| code.name())
+                .map(|code| code.label())
                 .collect();
             format!("broken: {}", broken.join(", "))
         }
@@ -211,7 +237,7 @@ pub(super) fn rules(model: &Model, run: &RunReport<'_>) -> Markup {
     html! {
         section aria-labelledby="invariants" {
             h2 #invariants { "Invariants" }
-            (table(&[Words("Code"), Words("Rule"), Words("Verdict"), Words("Findings")], &html! {
+            (table(&[Words("Name"), Words("Rule"), Words("Verdict"), Words("Findings")], &html! {
                 @for &code in Invariant::ALL {
                     (rule(model, run, code))
                 }
@@ -256,7 +282,7 @@ fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Markup {
     let found: Vec<(u64, &str)> = broken.into_iter().chain(open).collect();
     html! {
         tr {
-            th scope="row" { (code.name()) }
+            th scope="row" { (code.label()) }
             td { (code.rule()) }
             td class=(format!("state {class}")) { (sign) " " (result.words()) }
             td {
@@ -445,7 +471,7 @@ pub(super) fn losses(model: &Model, run: &RunReport<'_>) -> Markup {
                 (table(&[Words("Cause"), Words("Description"), Number("Writes")], &html! {
                     @for group in ledger.groups() {
                         tr {
-                            th scope="row" { (group.cause) }
+                            th scope="row" { (LossCause::label_of(&group.cause)) }
                             td { (group.why) }
                             td.number { (grouped(group.writes)) }
                         }
@@ -478,7 +504,7 @@ fn lost_writes(model: &Model, lost: &[LostWrite]) -> Markup {
                     td { (client(write.client)) }
                     td.number { (write.slot) }
                     td.state class=(if write.cause == LossCause::Unexplained { "state invalid" } else { "state" }) {
-                        (write.cause.code())
+                        (write.cause.label())
                     }
                     td { (write.why) }
                 }

@@ -258,3 +258,15 @@ fn a_report_on_many_seeds_shows_the_distribution_of_each_expected_measure() {
         "the timeline of the worst seed"
     );
 }
+
+#[test]
+fn a_page_says_why_an_outage_has_several_lengths_only_if_it_has() {
+    let (mut trace, words) = (kill_master(), "several lengths");
+    assert!(made(&trace).contains(words));
+    let fault = trace
+        .records
+        .iter()
+        .position(|it| it.event.fault().is_some());
+    trace.records.truncate(fault.unwrap());
+    assert!(!made(&trace).contains(words));
+}

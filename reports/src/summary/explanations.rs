@@ -28,7 +28,7 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
                 2.0 * DOWN,
                 format!(
                     "Invariant {} broke: {}.",
-                    it.code,
+                    it.code.label(),
                     it.words.trim_end_matches('.')
                 ),
             )

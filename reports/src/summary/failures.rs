@@ -81,7 +81,7 @@ fn of_run(run: &RunSummary, invocation: &Invocation) -> Vec<(Severity, Failure)>
         failures.push((severity, failure));
     };
     for broken in &run.violations {
-        let words = format!("{}: {}", broken.code, broken.words);
+        let words = format!("{}: {}", broken.code.label(), broken.words);
         add(DrillOutcome::InvariantBroken, words);
     }
     for step in &run.steps_expected {

@@ -9,12 +9,12 @@ use super::Summary;
 /// What a pass means. It does not say that all invariants held, because few drills test all of them.
 pub const PASSED: &str = "no invariant was broken, all expectations were met";
 
-/// One line for each result, the most important first: `held: V4, C`.
+/// One line for each result, the most important first: `held: epoch-order, recovery`.
 #[must_use]
 pub fn by_result(results: impl IntoIterator<Item = (Invariant, RuleResult)>) -> Vec<String> {
     let mut codes: BTreeMap<RuleResult, Vec<&str>> = BTreeMap::new();
     for (code, result) in results {
-        codes.entry(result).or_default().push(code.name());
+        codes.entry(result).or_default().push(code.label());
     }
     let lines = codes.iter().rev();
     lines

@@ -248,7 +248,10 @@ fn the_worst_result_wins() {
             DrillOutcome::Inconclusive
         ]
     );
-    assert_eq!(summary.failures[0].words, "V1: m2 voted 2 times in epoch 4");
+    assert_eq!(
+        summary.failures[0].words,
+        "one-vote: m2 voted 2 times in epoch 4"
+    );
     assert!(summary.failures[0].repeat.contains("--seed 2"));
 }
 

@@ -52,7 +52,7 @@ impl WeatherRun {
             harm.false_failover_ms = 0.0;
         }
         let broken = findings.violations.iter();
-        let broken = broken.map(|it| format!("{}: {}", it.code, it.words));
+        let broken = broken.map(|it| format!("{}: {}", it.code.label(), it.words));
         let unknown = findings.unknowns.iter().map(|it| it.words.clone());
         Self {
             verdict: findings.verdict(),

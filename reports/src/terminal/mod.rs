@@ -149,10 +149,10 @@ fn head(page: &mut Page, model: &Model) {
     let header = &model.header;
     page.paragraph(
         &format!(
-            "{}: {}, world {}, seed {}, cluster-node-timeout {} ms",
+            "{}: {}, {}, seed {}, cluster-node-timeout {} ms",
             header.drill,
             header.nodes_in_words(),
-            header.world,
+            crate::text::world(&header.world),
             header.seed,
             header.node_timeout_ms
         ),

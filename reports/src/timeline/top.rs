@@ -56,7 +56,7 @@ pub(crate) fn facts(model: &Model) -> String {
                 unknown.join(", ")
             ),
         },
-        format!("world {}", header.world),
+        crate::text::world(&header.world),
         format!("seed {}", header.seed),
         format!("cluster-node-timeout {} ms", header.node_timeout_ms),
         format!(

@@ -4,6 +4,7 @@ use redrill::hunt::Exhibit;
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::WorldKind;
+use redrill::sim::checkers::{Invariant, LossCause};
 use redrill::sim::scenario::{Measure, Per, Unit};
 use redrill::upgrade::Differences;
 use redrill_node::{Bug, Engine};
@@ -13,8 +14,8 @@ use super::{Exit, files, output};
 /// Describe a measure, an invariant, a cause of lost writes, an engine, or a bug of servers.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ExplainArguments {
-    /// A measure (write-gap), an invariant (V1 to P), a cause of lost writes (A1 to A5), an engine or a bug. Without it,
-    /// all bugs and measures are listed.
+    /// A measure (write-gap), an invariant (one-vote), a cause of lost writes (split-brain), an engine or a bug. Without it,
+    /// all names are listed.
     name: Option<String>,
 }
 
@@ -58,13 +59,21 @@ pub(crate) fn explain(arguments: &ExplainArguments) -> Exit {
     Exit::Pass
 }
 
-/// What the page says about a rule such as V1, or a cause such as A4.
+/// What the page says about an invariant or a cause of lost writes, by its label or its letters.
 fn section(name: &str) -> Option<&'static str> {
+    let label = Invariant::from_name(name).map_or(LossCause::label_of(name), |it| it.label());
     let mut sections = INVARIANTS.split("\n## ").skip(1);
-    sections.find(|section| {
-        let heading = section.lines().next().unwrap_or_default();
-        heading.eq_ignore_ascii_case(name)
+    sections.find(|it| {
+        it.lines()
+            .next()
+            .is_some_and(|it| it.eq_ignore_ascii_case(label))
     })
+}
+
+/// The invariants that a bug breaks.
+fn breaks(bug: Bug) -> String {
+    let broken = bug.breaks().split(", ").filter_map(Invariant::from_name);
+    Vec::from_iter(broken.map(Invariant::label)).join(", ")
 }
 
 fn measure(name: &str) -> Option<String> {
@@ -108,19 +117,26 @@ fn list() -> String {
         ("engines that have it", Side::Left),
     ]);
     for bug in Bug::ALL {
-        table.row(vec![
-            bug.name().to_owned(),
-            bug.breaks().to_owned(),
-            engines(*bug),
-        ]);
+        table.row(vec![bug.name().to_owned(), breaks(*bug), engines(*bug)]);
     }
+    let causes = LossCause::ALL.iter().map(|it| it.label());
+    let lists = [
+        (
+            "Invariants",
+            Vec::from_iter(Invariant::ALL.iter().map(|it| it.label())),
+        ),
+        (
+            "Causes of lost writes",
+            causes.filter(|it| section(it).is_some()).collect(),
+        ),
+        ("Measures", Measure::ALL.map(Measure::name).to_vec()),
+    ];
+    let lists = lists
+        .map(|(title, names)| wrapped(&format!("{title}: {}.", names.join(", ")), TERMINAL_WIDTH));
     format!(
-        "{}\nThe letters are rules: `redrill explain V1`. A1 to A5 are causes of lost writes.\n\n{}\n",
-        table.render(""),
-        wrapped(
-            &format!("Measures: {}.", Measure::ALL.map(Measure::name).join(", ")),
-            TERMINAL_WIDTH
-        )
+        "{}\n{}\n",
+        table.render_within(TERMINAL_WIDTH, "", 1),
+        lists.join("\n\n")
     )
 }
 
@@ -148,6 +164,6 @@ fn description(bug: Bug) -> String {
         none if none.is_empty() => "No current server has it.".to_owned(),
         engines => format!("These engines have it: {engines}."),
     };
-    let text = format!("{} It breaks {}. {engines}", bug.words(), bug.breaks());
+    let text = format!("{} It breaks {}. {engines}", bug.words(), breaks(bug));
     format!("{}\n\n{}\n", bug.name(), wrapped(&text, TERMINAL_WIDTH))
 }

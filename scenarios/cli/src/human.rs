@@ -11,7 +11,7 @@ use redrill::reports::summary::{
     DrillOutcome, PASSED, RunSummary, Summary, by_result, measure_key, measured,
 };
 use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, rough_time, time, wrapped};
+use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, rough_time, time, world, wrapped};
 use redrill::sim::checkers::{LossCause, Verdict};
 use redrill::sim::scenario::Statistic::{Max, Median, Min, Percentile};
 use redrill::sim::scenario::{Measure, Unit};
@@ -73,7 +73,7 @@ impl Page {
             [first, .., last] => format!("seeds {first} to {last}"),
             [] => "no seeds".to_owned(),
         };
-        let facts = format!("{}, {} world, {seeds}", summary.engine, summary.world);
+        let facts = format!("{}, {}, {seeds}", summary.engine, world(&summary.world));
         self.line(&(wrapped(&facts, TERMINAL_WIDTH) + "\n"));
         let (name, color, words) = match summary.outcome {
             DrillOutcome::Pass => ("PASS", GREEN, PASSED),
@@ -152,7 +152,11 @@ impl Page {
         }
         for group in &measures.losses {
             let count = grouped(group.writes);
-            let line = format!("    {count} {}: {}", group.cause, group.why);
+            let line = format!(
+                "    {count} {}: {}",
+                LossCause::label_of(&group.cause),
+                group.why
+            );
             self.line(&wrapped(&line, TERMINAL_WIDTH));
         }
     }
@@ -178,7 +182,7 @@ impl Page {
                 .filter_map(|run| run.measures.as_ref()?.lost_by_cause.get(cause.code()))
                 .sum();
             if count > 0 {
-                let (count, code) = (grouped(count), cause.code());
+                let (count, code) = (grouped(count), cause.label());
                 self.line(&format!("    {count} {code}: {}", cause.words()));
             }
         }
@@ -236,7 +240,7 @@ impl Page {
         }
         self.title("Invariants");
         for line in lines {
-            self.line(&format!("  {line}"));
+            self.line(&wrapped(&format!("  {line}"), TERMINAL_WIDTH));
         }
         let not_checked = summary.runs.iter().flat_map(|run| &run.not_checked);
         let lacks: BTreeSet<Evidence> = not_checked.flat_map(|it| it.lacks.clone()).collect();

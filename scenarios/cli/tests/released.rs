@@ -265,7 +265,11 @@ fn an_event_log_gives_the_same_measures_but_no_verdict_on_unknown_expectations()
 #[test]
 fn an_event_log_of_0_2_still_gives_the_causes_of_its_lost_writes() {
     let done = run(&saved_by("7bddc28"), "replay lost-writes --out again");
-    assert!(done.out.contains("14 A4: m1 came back"), "{}", done.out);
+    assert!(
+        done.out.contains("14 not-persisted: m1 came back"),
+        "{}",
+        done.out
+    );
 }
 
 #[test]
@@ -282,7 +286,8 @@ fn a_hunt_repeats_the_regressions_of_an_earlier_release() {
     let folder = saved_by("7bddc28");
     let done = run(&folder, "hunt --seeds 1 --regressions regressions.toml");
     assert!(
-        done.out.contains("still broken: V1: m2 voted 2 times"),
+        done.out
+            .contains("still broken: one-vote: m2 voted 2 times"),
         "{}",
         done.out
     );

@@ -29,13 +29,24 @@ pub enum AlarmKind {
     Endless,
 }
 
+impl AlarmKind {
+    /// For the names of files: `V1`, `panic`.
+    #[must_use]
+    pub const fn code(self) -> &'static str {
+        match self {
+            Self::Broken(invariant) => invariant.name(),
+            Self::Panic => "panic",
+            Self::Endless => "endless",
+        }
+    }
+}
+
 impl fmt::Display for AlarmKind {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Broken(invariant) => formatter.write_str(invariant.name()),
-            Self::Panic => formatter.write_str("panic"),
-            Self::Endless => formatter.write_str("endless"),
-        }
+        formatter.write_str(match self {
+            Self::Broken(invariant) => invariant.label(),
+            Self::Panic | Self::Endless => self.code(),
+        })
     }
 }
 

@@ -46,7 +46,9 @@ impl Regression {
         self.case.with_next_seeds(0..REAL_SEEDS).find_map(|case| {
             let mut result = real.run(&case);
             result.alarms.retain(|alarm| {
-                self.found.starts_with(&format!("{}:", alarm.kind))
+                // Up to 0.4, the file had the letter of an invariant.
+                let kind = self.found.split(':').next();
+                (kind == Some(alarm.kind.code()) || kind == Some(&alarm.kind.to_string()))
                     && Known::behind_real(&case, alarm).is_none()
             });
             self.problem_in(result)

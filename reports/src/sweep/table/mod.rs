@@ -212,9 +212,9 @@ impl<'a> Page<'a> {
             }
         }
         let line = format!(
-            "{}, {} world, {} x {}, {hours:.1} simulated hours",
+            "{}, {}, {} x {}, {hours:.1} simulated hours",
             engines.join(", "),
-            data.world,
+            crate::text::world(&data.world),
             counted(count as u64, "configuration"),
             data.seeds_in_words()
         );
@@ -478,7 +478,7 @@ impl<'a> Page<'a> {
         for cause in LossCause::ALL {
             if let Some(lost) = causes.get(cause.code()).filter(|lost| **lost > 0) {
                 let (lost, code, words) =
-                    (counted(*lost, "lost write"), cause.code(), cause.words());
+                    (counted(*lost, "lost write"), cause.label(), cause.words());
                 self.line(&format!("  {lost} in all runs: cause {code}, {words}"));
             }
         }
@@ -592,7 +592,7 @@ impl<'a> Page<'a> {
             let broken = self.reasons(|run| {
                 let broken = run.violations.iter();
                 broken
-                    .map(|it| format!("{}: {}", it.code, it.words))
+                    .map(|it| format!("{}: {}", it.code.label(), it.words))
                     .chain(problems(run, Verdict::Invalid))
                     .collect()
             });

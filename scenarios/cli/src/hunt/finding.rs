@@ -106,7 +106,7 @@ impl Finding {
         let Shrunk { case, alarm, .. } = &self.shrunk;
         let file = self.file(&arguments.out);
         let head = wrapped(&alarm.to_string(), 98).replace('\n', "\n# ");
-        let name = format!("{}_{}", alarm.kind.to_string().to_lowercase(), case.seed);
+        let name = format!("{}_{}", alarm.kind.code().to_lowercase(), case.seed);
         let servers = self
             .server_arguments()
             .chunks_exact(2)

@@ -379,7 +379,7 @@ pub(super) fn merged_page(report: &HuntReport, parts: &[PathBuf]) -> String {
 }
 
 fn file_name(kind: AlarmKind, seed: u64) -> String {
-    format!("{}-{seed}.toml", kind.to_string().to_lowercase())
+    format!("{}-{seed}.toml", kind.code().to_lowercase())
 }
 
 /// The command that runs a saved drill.

@@ -1,4 +1,4 @@
-//! Checks the page about invariants: it has every letter, its examples print what it shows, and its
+//! Checks the page about invariants: it has every invariant, its examples print what it shows, and its
 //! advice helps.
 
 use crate::docs::root;
@@ -51,12 +51,14 @@ fn lost_writes(printed: &str) -> u64 {
 fn the_page_has_every_rule_and_every_cause_that_redrill_allows() {
     for invariant in Invariant::ALL {
         let section = flat(&explained(invariant.name()));
+        assert_eq!(section, flat(&explained(invariant.label())));
         let rule = format!("Rule: {}.", invariant.rule());
         assert!(section.contains(&rule), "{invariant}: {section}");
     }
     let causes = LossCause::ALL.iter().map(|cause| cause.code());
     for code in causes.filter(|code| code.starts_with('A')) {
-        assert!(explained(code).starts_with(code));
+        assert!(explained(code).starts_with(LossCause::label_of(code)));
+        assert_eq!(explained(code), explained(LossCause::label_of(code)));
     }
     let letters = Invariant::ALL.len();
     assert_eq!(page().matches("\nRule: ").count(), letters);
@@ -66,7 +68,7 @@ fn the_page_has_every_rule_and_every_cause_that_redrill_allows() {
 fn each_check_judges_a_promise() {
     let page = std::fs::read_to_string(root().join("docs/promises.md")).unwrap();
     for check in Check::ALL {
-        let (name, code) = (serde_json::json!(check), check.invariant().name());
+        let (name, code) = (serde_json::json!(check), check.invariant().label());
         let mut rows = page
             .lines()
             .map(|row| Vec::from_iter(row.split('|').skip(2)));
@@ -96,7 +98,13 @@ fn the_page_shows_what_redrill_prints() {
 fn its_advice_saves_writes() {
     let page = page();
     let mut tried = 0;
-    for section in page.split("\n## A").skip(1) {
+    for section in page
+        .split_once("\n## Lost writes")
+        .unwrap()
+        .1
+        .split("\n## ")
+        .skip(1)
+    {
         let drill = blocks(section, "toml")[0];
         let lost = lost_writes(&run(drill, &[]));
         for advice in section.split("`--set ").skip(1) {

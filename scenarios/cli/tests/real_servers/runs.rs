@@ -10,9 +10,9 @@ fn a_killed_master_is_replaced_and_the_result_names_the_server_and_has_its_log()
     let printed = drill.ends_with(0, &[]);
     for wanted in [
         "(build ",
-        "real world",
+        "real servers in the simulation",
         "r1 took over",
-        "held: V1, V2, V3, V4",
+        "held: one-vote, fair-election, valid-vote, epoch-order",
     ] {
         assert!(printed.contains(wanted), "{wanted}: {printed}");
     }
@@ -85,7 +85,7 @@ fn keys_that_moved_at_once_are_lost_with_the_data_of_their_new_master() {
         ));
         let done = drill.run(&server, &[]);
         assert!(
-            done.out.contains(" A4: ") && !done.out.contains("BROKEN"),
+            done.out.contains(" not-persisted: ") && !done.out.contains("BROKEN"),
             "{}{}",
             done.out,
             done.err

@@ -81,7 +81,11 @@ fn renamed_commands_work_and_disabled_ones_fail() {
 fn servers_use_tls_among_each_other_and_their_votes_are_still_judged() {
     let tls = "tls-cluster = \"yes\"\ntls-replication = \"yes\"\n";
     let drill = Drill::new(&format!("{tls}{KILL}"));
-    assert!(drill.ends_with(0, &[]).contains("held: V1, V2, V3, V4"));
+    assert!(
+        drill
+            .ends_with(0, &[])
+            .contains("held: one-vote, fair-election, valid-vote, epoch-order")
+    );
     assert!(drill.read("o/events.ndjson").contains("vote-granted"));
     // Replicas that do not encrypt cannot talk to the port of their master.
     let printed = drill.run("redis-server", &["--set", "config.tls-replication=no"]);

@@ -49,7 +49,9 @@ impl Observation {
             (measure, values.map(|it| it.value).collect())
         };
         let broken = findings.broken().into_iter();
-        let mut events: BTreeSet<String> = broken.map(|it| format!("{it} was broken")).collect();
+        let mut events: BTreeSet<String> = broken
+            .map(|it| format!("{} was broken", it.label()))
+            .collect();
         for failover in &measures.failovers {
             let event = format!("{} replaced {}", failover.promoted, failover.node);
             if !events.insert(event.clone()) {

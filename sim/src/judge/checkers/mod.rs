@@ -1,6 +1,6 @@
 //! Checks invariants of Redis Cluster on an event log.
 //!
-//! Each invariant has a letter, a rule ([`Invariant`]) and a file with its [`Checker`]. [`check`]
+//! Each invariant has a label, a rule ([`Invariant`]) and a file with its [`Checker`]. [`check`]
 //! reads the log once. Every checker sees every record, together with a [`ClusterModel`]: the state
 //! of the cluster as the log described it before that record.
 //!
@@ -43,6 +43,7 @@ mod followers;
 mod forgotten_nodes;
 mod good_replicas;
 mod idle_replicas;
+mod invariant;
 mod invitations;
 mod keyspaces;
 mod list;
@@ -76,7 +77,6 @@ mod wait_answers;
 mod write_pauses;
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -84,6 +84,7 @@ pub use checks::{Check, NotChecked};
 #[doc(hidden)]
 pub use cluster_model::ClusterModel;
 pub use dual_masters::DualMaster;
+pub use invariant::Invariant;
 pub use loss_ledger::{LossCause, LossGroup, LossLedger, LostWrite};
 pub use occasions::RuleResult;
 #[allow(deprecated)]
@@ -95,99 +96,6 @@ pub(crate) use slot_map::describe_slots;
 use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, NodeNumber, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
-
-/// An invariant of Redis Cluster. [`Invariant::rule`] says what it requires.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum Invariant {
-    V1,
-    V2,
-    V3,
-    V4,
-    F,
-    W,
-    S,
-    C,
-    L,
-    D,
-    P,
-}
-
-impl Invariant {
-    /// In the order in which reports list them.
-    pub const ALL: &'static [Self] = &[
-        Self::V1,
-        Self::V2,
-        Self::V3,
-        Self::V4,
-        Self::F,
-        Self::W,
-        Self::S,
-        Self::C,
-        Self::L,
-        Self::D,
-        Self::P,
-    ];
-
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::V1 => "V1",
-            Self::V2 => "V2",
-            Self::V3 => "V3",
-            Self::V4 => "V4",
-            Self::F => "F",
-            Self::W => "W",
-            Self::S => "S",
-            Self::C => "C",
-            Self::L => "L",
-            Self::D => "D",
-            Self::P => "P",
-        }
-    }
-
-    #[must_use]
-    pub const fn rule(self) -> &'static str {
-        match self {
-            Self::V1 => "a master votes at most once per epoch, even if it restarts",
-            Self::V2 => {
-                "a replica asks for votes only if it may and in its turn, a failover needs a quorum of votes in its epoch, and an epoch has at most one winner"
-            }
-            Self::V3 => {
-                "a master votes only to replace a failed master or in a manual failover, and not for a replica whose slots it knows under a newer config epoch"
-            }
-            Self::V4 => {
-                "epochs spread and never decrease on a node, and after convergence no two masters share a config epoch"
-            }
-            Self::F => {
-                "a node is marked FAIL only after recent reports from a quorum of masters, and then all nodes learn it"
-            }
-            Self::W => {
-                "no write is acknowledged while the cluster state is fail, in a minority beyond the time limit, during a restart or rejoin delay, or with too few replicas; and no read is answered in state fail"
-            }
-            Self::S => {
-                "slots move only to a higher config epoch, and every node follows the higher claims that it reads"
-            }
-            Self::C => {
-                "after the last fault the cluster becomes healthy, unless only an operator can help; no server crashes, and no node joins or changes its shard without a reason"
-            }
-            Self::L => {
-                "in calm conditions, the cluster replaces a failed master, takes it back and fails over by hand within its time limits; and no node waits longer than its own timers say"
-            }
-            Self::D => {
-                "every lost acknowledged write has a cause that Redis Cluster allows, WAIT counts only replicas that have the write, and a replica has the same data as its master up to its offset"
-            }
-            Self::P => {
-                "the state file is never lost or damaged, and a node starts again as what it was"
-            }
-        }
-    }
-}
-
-impl fmt::Display for Invariant {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.name())
-    }
-}
 
 /// Checks one invariant while the log is read.
 #[doc(hidden)]

@@ -115,7 +115,7 @@ impl LossCause {
         Self::Unexplained,
     ];
 
-    /// The short code in reports.
+    /// As in JSON and CSV: `A2`.
     #[must_use]
     pub const fn code(self) -> &'static str {
         match self {
@@ -128,6 +128,29 @@ impl LossCause {
             Self::Open => "open",
             Self::Unexplained => "D",
         }
+    }
+
+    /// As in text for people: `split-brain`.
+    #[must_use]
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::NotReplicated => "not-replicated",
+            Self::Superseded => "split-brain",
+            Self::Forced => "forced-failover",
+            Self::NotPersisted => "not-persisted",
+            Self::WaitedElsewhere => "partial-wait",
+            Self::Deleted => "deleted",
+            Self::Open => "open",
+            Self::Unexplained => "unexplained",
+        }
+    }
+
+    /// The label for a code, which saved results have as text. One that is unknown stays as it is.
+    #[must_use]
+    pub fn label_of(code: &str) -> &str {
+        let mut all = Self::ALL.iter();
+        let known = all.find(|it| it.code().eq_ignore_ascii_case(code));
+        known.map_or(code, |it| it.label())
     }
 
     #[must_use]
