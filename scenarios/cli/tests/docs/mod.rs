@@ -2,6 +2,7 @@
 
 mod clients;
 mod invariants;
+mod layers;
 mod limits;
 mod names;
 mod pages;

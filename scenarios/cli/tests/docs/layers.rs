@@ -1,15 +1,25 @@
-//! Each folder of this crate uses only those before it.
+//! In `sim`, `reports` and `scenarios`, each folder uses only those before it.
 //!
 //! A path must name its folder: `crate::log::trace`. The short paths of `lib.rs`, such as `crate::trace`, are for
 //! users' programs, and would hide which folder is used. Tests may use all folders, because many run a whole drill.
 
-#![cfg(test)]
-
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const LAYERS: [&str; 7] = [
-    "scenario", "log", "machine", "client", "judge", "director", "worlds",
+use super::root;
+
+const SIM: &str = "scenario log machine client judge director worlds";
+
+const REPORTS: &str = "escape text table statistics junit bad_results parts advice measures expectations lead model theme \
+    drawing summary sweep saved calibration rehearsal charts timeline terminal perfetto html";
+
+const SCENARIOS: &str = "drill run advice builder experiments hunt import";
+
+/// The source of a crate, its layers, and the files beside them.
+const CRATES: [(&str, &str, &str); 3] = [
+    ("sim/src", SIM, "lib"),
+    ("reports/src", REPORTS, "damaged_logs lib sample"),
+    ("scenarios/src", SCENARIOS, "lib old_names"),
 ];
 
 /// The code of a file before its tests, without comments.
@@ -22,15 +32,13 @@ fn code(text: &str) -> String {
 
 /// The statements that use a later folder, or a path that does not name its folder. `depth` is 1 for the `mod.rs` of a
 /// layer, and 2 for the files beside it.
-fn forbidden(code: &str, layer: usize, depth: usize) -> Vec<&str> {
+fn forbidden<'a>(code: &'a str, allowed: &[&str], depth: usize) -> Vec<&'a str> {
     let is_forbidden = |statement: &&str| {
         let text = statement.replace("(crate)", "").replace("(super)", "");
         let mut paths = text.split("crate::").skip(1);
         let is_earlier = |path: &str| {
             let mut words = path.split(|it: char| !it.is_alphanumeric() && it != '_');
-            words
-                .next()
-                .is_some_and(|first| LAYERS[..=layer].contains(&first))
+            words.next().is_some_and(|first| allowed.contains(&first))
         };
         let reaches_root = text
             .replace(['{', ' ', '\n'], "")
@@ -63,36 +71,40 @@ fn modules(folder: &Path, name: &str, depth: usize) -> Vec<(PathBuf, usize, Stri
     found
 }
 
-fn source() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
-}
-
 #[test]
 fn each_folder_uses_only_those_before_it() {
     let mut found = Vec::new();
-    for (layer, name) in LAYERS.iter().enumerate() {
-        for (file, depth, code) in modules(&source(), name, 1) {
-            let statements = forbidden(&code, layer, depth);
-            found.extend(
-                statements
-                    .iter()
-                    .map(|it| format!("{}: {it}", file.display())),
-            );
+    for (source, layers, _) in CRATES {
+        let layers = Vec::from_iter(layers.split(' '));
+        for (layer, name) in layers.iter().enumerate() {
+            for (file, depth, code) in modules(&root().join(source), name, 1) {
+                let statements = forbidden(&code, &layers[..=layer], depth);
+                found.extend(
+                    statements
+                        .iter()
+                        .map(|it| format!("{}: {it}", file.display())),
+                );
+            }
         }
     }
     let found = found.join("\n");
     assert!(
         found.is_empty(),
-        "write crate::FOLDER::..., with an earlier folder of {LAYERS:?}:\n{found}"
+        "write crate::FOLDER::..., with an earlier folder:\n{found}"
     );
 }
 
 #[test]
 fn all_code_is_in_a_layer() {
-    let entries = fs::read_dir(source()).unwrap();
-    let names = entries.map(|it| it.unwrap().file_name().into_string().unwrap());
-    let others = names.filter(|name| !LAYERS.contains(&name.as_str()) && !name.starts_with('.'));
-    assert_eq!(Vec::from_iter(others), ["lib.rs"]);
+    for (source, layers, others) in CRATES {
+        let mut listed = Vec::from_iter(layers.split(' ').chain(others.split(' ')));
+        listed.extend(["snapshots", ".DS_Store"]);
+        for entry in fs::read_dir(root().join(source)).unwrap() {
+            let path = entry.unwrap().path();
+            let name = path.file_stem().unwrap().to_str().unwrap();
+            assert!(listed.contains(&name), "{}", path.display());
+        }
+    }
 }
 
 #[test]
@@ -107,8 +119,8 @@ fn no_other_way_to_write_a_path_hides_a_later_folder() {
         "use super::{super::director}",
         "let run = crate::log::f(crate::run())",
     ] {
-        assert_eq!(forbidden(evasion, 1, 2), [evasion]);
+        assert_eq!(forbidden(evasion, &["scenario", "log"], 2), [evasion]);
     }
     let allowed = "pub(crate) use crate::scenario::Step; use super::trace";
-    assert!(forbidden(allowed, 1, 2).is_empty());
+    assert!(forbidden(allowed, &["scenario", "log"], 2).is_empty());
 }
