@@ -45,6 +45,11 @@ impl SlotRange {
         self.first <= slot && slot <= self.last
     }
 
+    #[must_use]
+    pub const fn overlaps(self, other: Self) -> bool {
+        self.first <= other.last && other.first <= self.last
+    }
+
     /// Number of slots, at least 1.
     #[must_use]
     pub const fn count(self) -> usize {

@@ -361,12 +361,10 @@ impl OpenOutage {
 
 impl Evidence<'_> {
     fn is_permanent(&self, outage: &OpenOutage) -> bool {
-        let meets =
-            |one: &SlotRange, other: &SlotRange| one.first <= other.last && other.first <= one.last;
         match self.unserved {
             Some(unserved) => unserved
                 .iter()
-                .any(|it| outage.slots.iter().any(|slots| meets(it, slots))),
+                .any(|it| outage.slots.iter().any(|slots| it.overlaps(*slots))),
             None => outage.next.is_none(),
         }
     }

@@ -29,11 +29,7 @@ impl Sweep {
     /// The time per year in which a shard is down for a failover, by which the advice compares configurations.
     #[must_use]
     pub fn total(&self, configuration: usize) -> Option<Total> {
-        let runs = &self.data.configurations.get(configuration)?.runs;
-        let (costs, statistics) = (
-            self.advice.costs.get(configuration)?,
-            self.statistics.get(configuration)?,
-        );
+        let (runs, costs, statistics) = self.results_of(configuration)?;
         Total::of(runs, costs, statistics, &self.data)
     }
 
@@ -41,12 +37,20 @@ impl Sweep {
     /// that could cause one.
     #[must_use]
     pub fn pauses(&self, configuration: usize) -> Option<Total> {
+        let (runs, costs, statistics) = self.results_of(configuration)?;
+        Total::of_pauses(runs, costs, statistics, &self.data)
+    }
+
+    fn results_of(
+        &self,
+        configuration: usize,
+    ) -> Option<(&[RunSummary], &YearlyCosts, &Statistics)> {
         let runs = &self.data.configurations.get(configuration)?.runs;
-        let (costs, statistics) = (
+        Some((
+            runs,
             self.advice.costs.get(configuration)?,
             self.statistics.get(configuration)?,
-        );
-        Total::of_pauses(runs, costs, statistics, &self.data)
+        ))
     }
 
     /// Failovers and pauses together.

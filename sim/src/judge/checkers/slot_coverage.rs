@@ -43,12 +43,7 @@ pub struct UnservedSlots {
 
 impl UnservedSlots {
     fn shares_slots_with(&self, other: &Self) -> bool {
-        let overlap = |one: &SlotRange| {
-            other
-                .slots
-                .iter()
-                .any(|it| it.first <= one.last && one.first <= it.last)
-        };
+        let overlap = |one: &SlotRange| other.slots.iter().any(|it| it.overlaps(*one));
         self.slots.iter().any(overlap)
     }
 }
