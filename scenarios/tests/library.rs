@@ -90,7 +90,8 @@ fn drills_with_an_open_alarm_still_raise_it() {
     assert!(!gone.is_empty());
     gone.retain(|open| {
         let alarms = open.case.run(WorldKind::Event).alarms;
-        !(alarms.iter()).any(|it| without_counts(&it.to_string()) == without_counts(&open.found))
+        let text = |it: &hunt::Alarm| format!("{}: {}", it.kind.code(), it.words);
+        !(alarms.iter()).any(|it| without_counts(&text(it)) == without_counts(&open.found))
     });
     let gone: Vec<String> = gone.into_iter().map(|open| open.found).collect();
     assert!(

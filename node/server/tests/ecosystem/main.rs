@@ -1,6 +1,6 @@
 //! Compatibility tests with the tools of the Redis ecosystem: `redis-cli`, `redis-benchmark`, the
 //! Python client and real `redis-server` nodes. If a tool is not installed, the tests that need it
-//! are skipped with a message.
+//! are ignored with a message, or fail if `CI` is set.
 //!
 //! The tests use the ports 7000 to 7009 and the folder `/opt/redis-cluster`, as public guides do. The
 //! [`Sandbox`] replaces them with ten free ports and a temporary folder.
@@ -68,8 +68,11 @@ fn main() -> ExitCode {
 
 fn trial(test: &'static Test, load: Load, tools: &Tools) -> Trial {
     let missing: Vec<Tool> = tools.missing(test.needs).collect();
-    for tool in &missing {
-        eprintln!("skipped {}: {}", test.name, tool.advice());
+    if let Some(tool) = missing.first() {
+        let advice = tool.advice();
+        eprintln!("NOT RUN: {}: {advice}", test.name);
+        let is_ignored = std::env::var_os("CI").is_none();
+        return Trial::test(test.name, move || Err(advice.into())).with_ignored_flag(is_ignored);
     }
     let tools = tools.clone();
     let run = move || {
@@ -83,5 +86,5 @@ fn trial(test: &'static Test, load: Load, tools: &Tools) -> Trial {
             std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| (test.run)(&mut sandbox)));
         ran.map_err(|panic| Failed::from(sandbox.report(panic.as_ref())))
     };
-    Trial::test(test.name, run).with_ignored_flag(!missing.is_empty())
+    Trial::test(test.name, run)
 }

@@ -13,6 +13,8 @@ mod served;
 mod settings;
 mod verify;
 
+use std::fs::File;
+use std::io::Write;
 use std::process::Command;
 
 use crate::support::{Done, redrill};
@@ -90,7 +92,26 @@ fn other_server(version: &str) -> Option<String> {
         output.is_ok_and(|it| String::from_utf8_lossy(&it.stdout).contains(version))
     });
     if found.is_none() {
-        eprintln!("skipped: REAL_SERVERS and OLD_SERVER have no server with {version}");
+        assert!(
+            std::env::var_os("CI").is_none(),
+            "REAL_SERVERS has no server with {version}"
+        );
+        not_run(&format!("REAL_SERVERS has no server with {version}"));
     }
     found.map(str::to_owned)
+}
+
+/// Says that a test, or a part of it, did not run. The harness would hide `eprintln!`. `.ci/test` prints the file in its summary.
+fn not_run(why: &str) {
+    let test = std::thread::current().name().unwrap_or_default().to_owned();
+    let line = format!("NOT RUN: {test}: {why}\n");
+    std::io::stderr().write_all(line.as_bytes()).unwrap();
+    if let Some(path) = std::env::var_os("TESTS_NOT_RUN") {
+        let mut file = File::options()
+            .append(true)
+            .create(true)
+            .open(path)
+            .unwrap();
+        file.write_all(line.as_bytes()).unwrap();
+    }
 }

@@ -146,7 +146,7 @@ fn with_landlock_even_a_module_writes_only_in_the_folder_of_its_node() {
     ));
     let printed = drill.ends_with(4, &["--load-module", &module]);
     match printed.contains("landlock: 0") {
-        true => eprintln!("skipped: this kernel has no Landlock"),
+        true => super::not_run("this kernel has no Landlock"),
         false => assert!(
             printed.contains("inside: 1 outside: 0") && !outside.exists(),
             "{printed}"
