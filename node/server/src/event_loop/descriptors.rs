@@ -48,7 +48,7 @@ pub(super) enum Kind<N: Network> {
     Link(LinkId, Connection<N::Stream>, bus::Decoder),
     Client(ClientId, Connection<N::Stream>, ClientState),
     Master(Connection<N::Stream>, MasterStream),
-    Target(TargetId, Connection<N::Stream>),
+    Target(TargetId, Connection<N::Stream>, resp::ReplyDecoder),
     Task(BackgroundTask),
 }
 
@@ -169,7 +169,7 @@ impl<N: Network> Descriptors<N> {
             Kind::Connecting(_, _, output) => Some(output),
             Kind::Link(_, connection, _)
             | Kind::Master(connection, _)
-            | Kind::Target(_, connection) => connection.output(),
+            | Kind::Target(_, connection, _) => connection.output(),
             Kind::Client(_, connection, client) => match &mut client.snapshot {
                 Some(snapshot) if !connection.has_failed() => Some(&mut snapshot.held_output),
                 Some(_) | None => connection.output(),
@@ -200,7 +200,7 @@ impl<N: Network> Kind<N> {
             Self::Link(link, ..) => Role::Connected(ConnectionId::Link(*link)),
             Self::Client(client, ..) => Role::Connected(ConnectionId::Client(*client)),
             Self::Master(..) => Role::Connected(ConnectionId::Master),
-            Self::Target(target, _) => Role::Connected(ConnectionId::Target(*target)),
+            Self::Target(target, ..) => Role::Connected(ConnectionId::Target(*target)),
             Self::Task(_) => Role::Task,
         }
     }
@@ -222,7 +222,7 @@ impl<N: Network> Kind<N> {
             Self::Link(_, connection, _)
             | Self::Client(_, connection, _)
             | Self::Master(connection, _)
-            | Self::Target(_, connection) => Some(connection),
+            | Self::Target(_, connection, _) => Some(connection),
         }
     }
 }

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::task::Poll;
 
-use bytes::{Buf, BytesMut};
+use bytes::BytesMut;
 use redrill_node::exchange::{Exchange, ExchangeFailure, Exchanged, KEPT_FOR_S, MAX_KEPT};
 use redrill_node::formats::resp;
 use redrill_node::{Mono, Reply};
@@ -193,10 +193,9 @@ async fn read(
     timeout_ms: u64,
     input: &mut BytesMut,
 ) -> io::Result<Reply> {
+    let mut replies = resp::ReplyDecoder::default();
     loop {
-        let reply = resp::decode_reply(input).map_err(io::Error::other)?;
-        if let Some((reply, len)) = reply {
-            input.advance(len);
+        if let Some(reply) = replies.next(input).map_err(io::Error::other)? {
             return Ok(reply);
         }
         if with_timeout(clock, timeout_ms, stream.read_buf(input)).await? == 0 {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use bytes::{Buf, BytesMut};
+use bytes::BytesMut;
 use redrill_node::{
     ClientCut, ClientId, FromMaster, FromTarget, Input, LinkFailure, LinkId, Mono, TargetId,
 };
@@ -240,7 +240,7 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
                 Input::Master(FromMaster::Up),
             ),
             ConnectionId::Target(target) => (
-                Kind::Target(target, connection),
+                Kind::Target(target, connection, resp::ReplyDecoder::default()),
                 Input::Target {
                     target,
                     event: FromTarget::Up,
@@ -416,7 +416,7 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
     /// a reply too.
     async fn read_target(&mut self, token: Token, target: TargetId) -> Result<(), Exit> {
         let id = ConnectionId::Target(target);
-        let Some(Kind::Target(_, connection)) = self.descriptors.kind_mut(token) else {
+        let Some(Kind::Target(_, connection, _)) = self.descriptors.kind_mut(token) else {
             return Ok(());
         };
         match connection.read(&mut self.scratch[..CLIENT_READ_LEN]) {
@@ -424,10 +424,9 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
             Read::WouldBlock => return Ok(()),
             Read::Closed(why) => return self.connection_closed(token, id, why).await,
         }
-        while let Some(Kind::Target(_, connection)) = self.descriptors.kind_mut(token) {
-            match resp::decode_reply(&connection.input) {
-                Ok(Some((reply, len))) => {
-                    connection.input.advance(len);
+        while let Some(Kind::Target(_, connection, replies)) = self.descriptors.kind_mut(token) {
+            match replies.next(&mut connection.input) {
+                Ok(Some(reply)) => {
                     let event = FromTarget::Reply(Box::new(reply));
                     self.handle_input(Input::Target { target, event }).await?;
                 }
