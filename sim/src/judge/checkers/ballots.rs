@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Fact, MessageKind, NodeId, Quirk};
+use redrill_node::{Fact, NodeId, Quirk};
 
 use super::duties::{Duties, TURN_US};
 use super::{Check, Checker, ClusterModel, Findings};
@@ -13,21 +13,10 @@ use crate::log::trace::{Event, NodeNumber, Record};
 
 #[derive(Default)]
 pub(super) struct Ballots {
-    /// By voter, candidate and epoch.
-    requests: BTreeMap<(NodeNumber, NodeNumber, u64), Request>,
     /// By voter and replaced master: when it read the last request that it granted.
     granted_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
     /// We see the vote of a real server before its table. So its reason may be recorded after it.
     doubts: Duties<(NodeNumber, Doubt), TURN_US>,
-}
-
-/// What was true when a voter read a request. The vote of a real server can leave much later.
-#[derive(Clone, Copy)]
-struct Request {
-    read_us: u64,
-    /// It is forced, or the voter had marked the candidate's master FAIL.
-    has_reason: bool,
-    had_slots: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -60,20 +49,7 @@ impl Checker for Ballots {
             return;
         };
         self.settle_doubts(cluster, *node, fact);
-        if let Fact::PacketRead { packet } = fact
-            && packet.kind == MessageKind::FailoverAuthRequest
-            && let Some(candidate) = cluster.number(packet.sender)
-            && let Some(view) = cluster.node(*node).map(|it| &it.view)
-        {
-            let master = view.peer(candidate).replica_of;
-            let request = Request {
-                read_us: record.at_us,
-                has_reason: packet.is_forced || master.is_some_and(|it| view.peer(it).failed),
-                had_slots: view.votes(*node),
-            };
-            let key = (*node, candidate, packet.current_epoch);
-            self.requests.insert(key, request);
-        } else if let Fact::VoteGranted { to, master, epoch } = fact
+        if let Fact::VoteGranted { to, master, epoch } = fact
             && let [Some(candidate), Some(master)] =
                 [*to, **master].map(|it| cluster.member(*node, it))
             && let Some(why) = self.vote(cluster, [*node, candidate, master], *epoch, now)
@@ -95,7 +71,7 @@ impl Ballots {
         now: (usize, u64),
     ) -> Option<String> {
         let model = cluster.node(voter)?;
-        let Some(&request) = self.requests.get(&(voter, candidate, epoch)) else {
+        let Some(request) = cluster.vote_request((voter, candidate, epoch)) else {
             return Some(format!("it had no request of that node in epoch {epoch}"));
         };
         // A voter that has missed a change of roles takes another node for the candidate's master.
@@ -138,7 +114,7 @@ impl Ballots {
 
 #[cfg(test)]
 mod tests {
-    use redrill_node::{Packet, SlotChange};
+    use redrill_node::{MessageKind, Packet, SlotChange};
 
     use super::super::test_log::{Log, THIRDS, id};
     use super::super::test_packets::packet;

@@ -5,40 +5,21 @@
 //! knows one of these slots under a higher epoch must refuse. Otherwise a replica that missed a
 //! failover could take the slots back.
 //!
-//! A voter that learned the owner by `CLUSTER SETSLOT` may still get an older ping in which that node does not claim
-//! the slot. Then the slot has no owner for it.
-//!
 //! Reads `ElectionStarted` and `VoteGranted`. Each vote is checked, whether the candidate wins or
 //! not.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use redrill_node::{Fact, MessageKind, SlotChange, SlotRange};
+use redrill_node::Fact;
 
 use super::slot_map::describe_slots;
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
 
-/// In this time and a node-timeout, a master pings every peer and repeats its claim, µs.
-const PING_US: u64 = 1_000_000;
-
 #[derive(Default)]
 pub(super) struct SlotEpochs {
-    requests: BTreeMap<(NodeNumber, u64), Request>,
-    /// When a node last learned by `CLUSTER SETSLOT` that another one owns a slot.
-    told_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
-    /// The votes that were allowed when the voter read the request. We see the vote of a real server only when it leaves, and
-    /// it may wait for a connection until the election is over.
-    allowed: BTreeSet<Vote>,
-}
-
-/// Voter, candidate and epoch.
-type Vote = (NodeNumber, NodeNumber, u64);
-
-struct Request {
-    slots: Vec<SlotRange>,
-    config_epoch: u64,
-    index: usize,
+    /// The index of each `ElectionStarted`, by candidate and epoch.
+    elections: BTreeMap<(NodeNumber, u64), usize>,
 }
 
 impl Checker for SlotEpochs {
@@ -52,119 +33,34 @@ impl Checker for SlotEpochs {
         let Event::Node { node, fact } = &record.event else {
             return;
         };
-        if let Fact::ElectionStarted { epoch, master, .. } = fact {
-            let Some(candidate) = cluster.node(*node) else {
-                return;
-            };
-            let Some(master) = cluster.number(*master) else {
-                return;
-            };
-            let slots = candidate.view.slots.ranges_of(master).collect();
-            let config_epoch = candidate.view.peer(master).config_epoch;
-            self.requests.insert(
-                (*node, *epoch),
-                Request {
-                    slots,
-                    config_epoch,
-                    index,
-                },
-            );
-        } else if let Fact::SlotsOwned {
-            owner: Some(owner),
-            why: SlotChange::SetSlot,
-            ..
-        } = fact
-        {
-            if let Some(owner) = cluster.number(*owner) {
-                self.told_us.insert((*node, owner), record.at_us);
-            }
-        } else if let Fact::PacketRead { packet } = fact
-            && packet.kind == MessageKind::FailoverAuthRequest
-            && let Some(candidate) = cluster.number(packet.sender)
-        {
-            let vote = (*node, candidate, packet.current_epoch);
-            if self.objection(cluster, vote, record.at_us).is_none() {
-                self.allowed.insert(vote);
-            }
+        if let Fact::ElectionStarted { epoch, .. } = fact {
+            self.elections.insert((*node, *epoch), index);
         } else if let Fact::VoteGranted { to, epoch, .. } = fact
             && let Some(candidate) = cluster.number(*to)
             && let vote = (*node, candidate, *epoch)
-            && !self.allowed.contains(&vote)
-            && let Some((words, request)) = self.objection(cluster, vote, record.at_us)
+            && (cluster.vote_request(vote)).is_none_or(|it| it.knew_newer_owner)
+            && let Some((slots, owner, claimed)) = cluster.newer_owner(vote, record.at_us)
+            && let Some(known) = cluster
+                .node(*node)
+                .map(|it| it.view.peer(owner).config_epoch)
+            && let Some(&election) = self.elections.get(&(candidate, *epoch))
         {
-            let (nodes, evidence) = ([*node, candidate], [request, index]);
+            let words = format!(
+                "{} voted for {} in epoch {epoch}. The candidate knows {} under config epoch {claimed}, but the voter knows that {} owns them under config epoch {known}",
+                cluster.name(*node),
+                cluster.name(candidate),
+                describe_slots(&[slots]),
+                cluster.name(owner),
+            );
+            let (nodes, evidence) = ([*node, candidate], [election, index]);
             findings.violation(Check::SlotEpoch, record.at_us, &nodes, &evidence, words);
         }
     }
 }
 
-impl SlotEpochs {
-    /// What is wrong with a vote at this time, and the index of its request.
-    fn objection(
-        &self,
-        cluster: &ClusterModel<'_>,
-        (voter, candidate, epoch): Vote,
-        at_us: u64,
-    ) -> Option<(String, usize)> {
-        let request = self.requests.get(&(candidate, epoch))?;
-        let view = &cluster.node(voter)?.view;
-        for claimed in &request.slots {
-            for (slots, owner) in view.slots.pieces(*claimed) {
-                let Some(owner) = owner else { continue };
-                let known = view.peer(owner).config_epoch;
-                if known <= request.config_epoch
-                    || !self.has_heard_claim(cluster, voter, owner, at_us)
-                    || !still_claims(cluster, owner, slots)
-                {
-                    continue;
-                }
-                let words = format!(
-                    "{} voted for {} in epoch {epoch}. The candidate knows {} under config epoch {}, but the voter knows that {} owns them under config epoch {known}",
-                    cluster.name(voter),
-                    cluster.name(candidate),
-                    describe_slots(&[slots]),
-                    request.config_epoch,
-                    cluster.name(owner),
-                );
-                return Some((words, request.index));
-            }
-        }
-        None
-    }
-
-    /// Whether a ping of `owner` must have reached `voter` since an operator told it about the slots.
-    fn has_heard_claim(
-        &self,
-        cluster: &ClusterModel<'_>,
-        voter: NodeNumber,
-        owner: NodeNumber,
-        at_us: u64,
-    ) -> bool {
-        let Some(told_us) = self.told_us.get(&(voter, owner)) else {
-            return true;
-        };
-        let connectivity = &cluster.connectivity;
-        let resumed = [voter, owner].map(|node| connectivity.resumes_by_us(node));
-        let since_us = resumed.into_iter().fold(*told_us, u64::max);
-        connectivity.are_connected(voter, owner)
-            && since_us + cluster.node_timeout_us() + PING_US < at_us
-    }
-}
-
-/// Whether `owner` itself still claims all of `slots`. For a voter, a slot that its owner no longer
-/// claims has no owner (`owner_not_claiming_slot`, from 7.0.13).
-fn still_claims(cluster: &ClusterModel<'_>, owner: NodeNumber, slots: SlotRange) -> bool {
-    cluster.node(owner).is_none_or(|node| {
-        node.view
-            .slots
-            .pieces(slots)
-            .all(|(_, claimant)| claimant == Some(owner))
-    })
-}
-
 #[cfg(test)]
 mod tests {
-    use redrill_node::StateReason;
+    use redrill_node::{MessageKind, SlotChange, StateReason};
 
     use super::super::Invariant;
     use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id};

@@ -8,6 +8,7 @@
 
 mod certainty;
 mod view;
+mod vote_requests;
 
 use std::collections::BTreeMap;
 
@@ -20,6 +21,7 @@ use rustc_hash::FxBuildHasher;
 
 use self::view::UNKNOWN_PEER;
 pub use self::view::{ClusterView, PeerView};
+use self::vote_requests::VoteRequests;
 use super::connectivity::Connectivity;
 use super::followers::Followers;
 use super::membership::Membership;
@@ -49,6 +51,7 @@ pub struct ClusterModel<'t> {
     pub operator_commands: OperatorCommands,
     pub(super) membership: Membership,
     pub(super) followers: Followers,
+    vote_requests: VoteRequests,
 }
 
 /// The current state of one node of [`Header::nodes`].
@@ -123,6 +126,7 @@ impl<'t> ClusterModel<'t> {
             operator_commands: OperatorCommands::default(),
             membership: Membership::new(&header.nodes),
             followers: Followers::default(),
+            vote_requests: VoteRequests::default(),
         };
         for (node, info) in (0..).zip(&header.nodes) {
             model.nodes.push(NodeModel {
@@ -283,6 +287,9 @@ impl<'t> ClusterModel<'t> {
         if record.event.data().is_some() {
             // Nearly all records are about data, and these do not change the cluster.
             return;
+        }
+        if let Event::Node { node, fact } = &record.event {
+            self.note_vote_requests(*node, fact, record.at_us);
         }
         self.followers.apply(record);
         if let Some(change) = self.contact.change(record) {
