@@ -63,7 +63,7 @@ const RECORDED: (u32, [(&str, WorldKind, &str); 5]) = (
         (
             "valkey-9.1",
             WorldKind::Turmoil,
-            "e806b40f114ef516824b4f83613d02d2",
+            "6cd9fa561ba6bc7cf6f8f0e178738aa8",
         ),
     ],
 );

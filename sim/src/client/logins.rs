@@ -56,6 +56,11 @@ impl Logins {
             start.chain([password.clone()]).collect()
         })
     }
+
+    /// What to send on a new connection for a single command.
+    pub(crate) fn before(&self, command: CommandLine) -> Vec<CommandLine> {
+        self.commands().chain([command]).collect()
+    }
 }
 
 /// The password of a `CONFIG SET requirepass`.

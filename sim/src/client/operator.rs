@@ -67,6 +67,9 @@ pub fn filled_in(
     Ok(text)
 }
 
+/// A command was not sent.
+pub(crate) const CANNOT_CONNECT: &str = "cannot connect";
+
 /// A command was sent, and there was no reply until the timeout.
 pub(crate) const NO_ANSWER: &str = "no answer in time";
 

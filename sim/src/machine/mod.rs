@@ -6,5 +6,4 @@ pub mod network;
 pub(crate) mod processor;
 pub mod rng;
 pub(crate) mod sockets;
-pub(crate) mod stream;
 pub mod tcp;

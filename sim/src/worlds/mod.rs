@@ -1,8 +1,10 @@
 //! The worlds in which a scenario can run. Each implements [`crate::world::World`].
 
 mod built_in;
+mod clients;
 pub(crate) mod event;
 pub mod live;
+mod net;
 pub mod panics;
 pub mod program;
 pub(crate) mod real;

@@ -4,6 +4,7 @@
 //! tells the owner of a socket about each of the [`News`].
 
 mod opening;
+mod stream;
 #[cfg(test)]
 mod tests;
 
@@ -14,9 +15,9 @@ use bytes::{Buf, BytesMut};
 use slab::Slab;
 
 use super::network::{HostNumber, Network, Route};
-use super::stream::ByteStream;
 use super::tcp::{ConnectionError, NEVER, Side};
 use opening::Opening;
+use stream::ByteStream;
 
 #[derive(Debug)]
 pub(crate) struct Sockets<Owner> {

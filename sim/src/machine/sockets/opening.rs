@@ -4,9 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use bytes::BytesMut;
 
+use super::stream::ByteStream;
 use super::{Entry, News, Socket, SocketError, SocketId, Sockets};
 use crate::machine::network::{Network, Route, Transit};
-use crate::machine::stream::ByteStream;
 use crate::machine::tcp::{Connection, ConnectionError, Handshake, NEVER, Side, SynAnswer};
 
 /// The default of `ip_local_port_range`: its first port and their number.

@@ -238,12 +238,6 @@ impl Connection {
         if opener < acceptor { opener } else { acceptor }
     }
 
-    /// The part of [`Self::next_event_us`] that concerns what `side` writes, or an error at `side`.
-    #[must_use]
-    pub const fn next_event_of_sender_us(&self, side: Side) -> u64 {
-        self.wake_us[side as usize]
-    }
-
     /// Bytes that [`Progress::arrived_bytes`] has reported to a side and that it has not read.
     #[must_use]
     pub const fn readable_bytes(&self, side: Side) -> u64 {

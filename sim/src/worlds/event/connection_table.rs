@@ -13,11 +13,10 @@ use redrill_node::{ClientId, LinkId, TargetId};
 use super::message::Message;
 use super::message_connection::MessageConnection;
 use super::message_pool::MessagePool;
-use crate::client::ConnectionId;
-use crate::director::world::CommandId;
 use crate::log::trace::NodeNumber;
 use crate::machine::network::{HostNumber, Port};
 use crate::machine::tcp::{Handshake, Side};
+use crate::worlds::clients::Caller;
 
 /// Identifies a connection. The index of a removed connection is used again with the next
 /// generation, so that an old handle finds nothing instead of somebody else's connection.
@@ -42,9 +41,8 @@ pub(super) enum Owner {
     TargetLink(NodeNumber, TargetId),
     /// A node that connected to another one for `MIGRATE`.
     Exchange(NodeNumber),
-    /// A client of the workload, by its number.
-    WorkloadClient(u16, ConnectionId),
-    Operator(CommandId),
+    /// A client of the workload, or the operator.
+    Caller(Caller),
 }
 
 #[derive(Debug)]

@@ -10,7 +10,6 @@ use super::host::{FileEvent, LoopState};
 use super::message::Message;
 use super::message_connection::{Context, MessageConnection, ReadResult};
 use super::simulation::{ScheduledEvent, Simulation};
-use crate::client::ClientInput;
 use crate::log::trace::NodeNumber;
 use crate::machine::network::{HostNumber, Port, Route, Transit};
 use crate::machine::tcp::{Handshake, NEVER, Side, SynAnswer};
@@ -140,12 +139,7 @@ impl Simulation {
     fn on_connect_failed(&mut self, handle: ConnectionHandle) {
         match self.connections.owner(handle, Side::Opener) {
             Owner::None => self.connections.remove(handle),
-            Owner::WorkloadClient(client, connection) => {
-                self.on_client_disconnected(client, connection, handle);
-            }
-            Owner::Operator(command_id) => {
-                self.fail_operator_command(command_id, handle, "cannot connect")
-            }
+            Owner::Caller(caller) => self.with_clients(|it, net| it.on_connect_failed(caller, net)),
             Owner::Exchange(node) => self.on_exchange_connect_failed(node, handle),
             Owner::BusLink(node, _)
             | Owner::AcceptedClient(node, _)
@@ -172,8 +166,8 @@ impl Simulation {
                     self.notify_process(host, FileEvent::Accept(handle));
                 }
             }
-            (Side::Opener, Owner::WorkloadClient(client, connection)) => {
-                self.run_client(client, ClientInput::Connected(connection));
+            (Side::Opener, Owner::Caller(caller)) => {
+                self.with_clients(|it, net| it.on_connected(caller, net))
             }
             (
                 Side::Opener,
@@ -185,7 +179,6 @@ impl Simulation {
                 self.notify_process(node, FileEvent::Connected(handle));
             }
             (Side::Opener, Owner::Exchange(node)) => self.on_exchange_connected(node, handle),
-            (Side::Opener, Owner::Operator(_)) => self.flush(handle, side),
             (Side::Opener, Owner::None) => {}
         }
     }
@@ -326,9 +319,7 @@ impl Simulation {
             | Owner::TargetLink(node, _) => {
                 (self.queue.is_idle() && self.is_idle(node)).then_some((node, side))
             }
-            Owner::None | Owner::Exchange(_) | Owner::WorkloadClient(..) | Owner::Operator(_) => {
-                None
-            }
+            Owner::None | Owner::Exchange(_) | Owner::Caller(_) => None,
         }
     }
 
@@ -357,10 +348,7 @@ impl Simulation {
         match self.connections.owner(handle, side) {
             // If the connection is not accepted yet, `accept` adds the event.
             Owner::None => {}
-            Owner::WorkloadClient(client, connection) => {
-                self.on_client_readable(client, connection, handle);
-            }
-            Owner::Operator(command_id) => self.on_operator_readable(command_id, handle),
+            Owner::Caller(caller) => self.with_clients(|it, net| it.on_readable(caller, net)),
             Owner::Exchange(node) => self.on_exchange_readable(node, handle),
             Owner::BusLink(node, _)
             | Owner::AcceptedClient(node, _)

@@ -344,11 +344,9 @@ impl Simulation {
                     let event = FromTarget::Up;
                     self.handle_input(node, Input::Target { target, event })
                 }
-                Owner::None
-                | Owner::AcceptedClient(..)
-                | Owner::Exchange(_)
-                | Owner::WorkloadClient(..)
-                | Owner::Operator(_) => TurnStatus::Running,
+                Owner::None | Owner::AcceptedClient(..) | Owner::Exchange(_) | Owner::Caller(_) => {
+                    TurnStatus::Running
+                }
             },
             FileEvent::ConnectFailed(handle) => {
                 self.on_disconnected(node, handle, Side::Opener, LinkFailure::Refused)
@@ -555,8 +553,7 @@ impl Simulation {
             // No process sends these messages to these owners.
             (
                 Owner::None
-                | Owner::WorkloadClient(..)
-                | Owner::Operator(_)
+                | Owner::Caller(_)
                 | Owner::Exchange(_)
                 | Owner::BusLink(..)
                 | Owner::AcceptedClient(..)
@@ -609,9 +606,7 @@ impl Simulation {
                 let event = FromTarget::Down(why);
                 self.handle_input(node, Input::Target { target, event })
             }
-            Owner::None | Owner::Exchange(_) | Owner::WorkloadClient(..) | Owner::Operator(_) => {
-                TurnStatus::Running
-            }
+            Owner::None | Owner::Exchange(_) | Owner::Caller(_) => TurnStatus::Running,
         }
     }
 }

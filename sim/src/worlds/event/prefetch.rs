@@ -84,8 +84,7 @@ impl Simulation {
             | Owner::MasterLink(_)
             | Owner::TargetLink(..)
             | Owner::Exchange(_)
-            | Owner::WorkloadClient(..)
-            | Owner::Operator(_) => None,
+            | Owner::Caller(_) => None,
         }
     }
 

@@ -15,19 +15,17 @@ use redrill_node::{
     Action, Bug, Config, ConfigError, Directory, Mono, Node, Now, Seed, WallMillis,
 };
 
-use super::clients::ClientHost;
 use super::connection_table::{ConnectionHandle, ConnectionTable, Owner};
 use super::connections::ConnectionEvent;
 use super::disk::{Disk, StateOnDisk};
 use super::event_queue::{Due, EventQueue};
 use super::host::{FileEvent, Host, LoopState};
-use crate::client::operator;
-use crate::client::{ClientAction, Logins};
 use crate::director::world::CommandId;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{NodeNumber, StateLoad};
-use crate::machine::network::{HostNumber, Network, Port};
+use crate::machine::network::{Network, Port};
 use crate::machine::tcp::Side;
+use crate::worlds::clients::{Clients, Timer};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum ScheduledEvent {
@@ -44,7 +42,7 @@ pub(super) enum ScheduledEvent {
     /// A process ends itself, because it cannot write its state file.
     Exit(NodeNumber),
     /// An operator stops waiting for the reply to a command.
-    OperatorTimeout(CommandId, ConnectionHandle),
+    OperatorTimeout(CommandId),
 }
 
 #[derive(Debug)]
@@ -56,29 +54,24 @@ pub(super) struct Simulation {
     /// By number of the node, as `disks`.
     pub(super) hosts: Vec<Host>,
     pub(super) disks: Vec<Disk>,
-    pub(super) clients: Vec<ClientHost>,
+    /// Shared only so that they can use the simulation as their transport.
+    pub(super) clients: Rc<RefCell<Clients<ConnectionHandle>>>,
     /// Every address at which a node listens.
     pub(super) addresses: BTreeMap<SocketAddr, (NodeNumber, Port)>,
     /// The IP address of each host: nodes, then clients, then the operator.
     pub(super) ips: Vec<IpAddr>,
     /// The addresses that clients know by their index, see [`crate::client::Setup::addresses`].
-    client_addresses: Vec<SocketAddr>,
+    pub(super) client_addresses: Vec<SocketAddr>,
     /// Whether a node has another address than at the start.
-    has_moved_nodes: bool,
+    pub(super) has_moved_nodes: bool,
     /// Unix time at which the run begins, ms.
     pub(super) epoch_ms: i64,
     /// Node ids, which all nodes share to save memory.
     directory: Arc<Directory>,
     pub(super) recorder: Rc<RefCell<Recorder>>,
-    /// Operators' commands without an answer, each with the number of replies to `AUTH` that come first.
-    pub(super) open_commands: BTreeMap<CommandId, usize>,
-    pub(super) logins: Logins,
     /// The `redis.conf` of the nodes in which it differs from the plan by now.
     pub(super) configs: BTreeMap<NodeNumber, Config>,
     // The buffers below are empty between events. We keep them to save allocations.
-    pub(super) client_actions: Vec<ClientAction>,
-    /// Connections on which the client that runs now has written.
-    pub(super) written_by_client: Vec<ConnectionHandle>,
     pub(super) actions: Vec<Action>,
     /// Connections on which the node that runs now has written.
     pub(super) written: Vec<(ConnectionHandle, Side)>,
@@ -94,6 +87,7 @@ impl Simulation {
         client_addresses: Vec<SocketAddr>,
         epoch_ms: i64,
     ) -> Self {
+        let recorder = Rc::new(RefCell::new(Recorder::new()));
         Self {
             now_us: 0,
             queue: EventQueue::new(),
@@ -101,19 +95,15 @@ impl Simulation {
             network,
             hosts: disks.iter().map(|_| Host::new()).collect(),
             disks,
-            clients: Vec::new(),
+            clients: Rc::new(RefCell::new(Clients::new(Rc::clone(&recorder)))),
             addresses,
             ips,
             client_addresses,
             has_moved_nodes: false,
             epoch_ms,
             directory: Arc::default(),
-            recorder: Rc::new(RefCell::new(Recorder::new())),
-            open_commands: BTreeMap::new(),
-            logins: Logins::default(),
+            recorder,
             configs: BTreeMap::new(),
-            client_actions: Vec::new(),
-            written_by_client: Vec::new(),
             actions: Vec::new(),
             written: Vec::new(),
         }
@@ -136,7 +126,9 @@ impl Simulation {
             Due::Event(event) => event,
             Due::Timer(host) => {
                 match host.checked_sub(self.hosts.len() as u16) {
-                    Some(client) => self.on_client_timer(client),
+                    Some(index) => {
+                        self.with_clients(|it, net| it.on_timer(Timer::Client(index), net))
+                    }
                     None => self.on_poll_timeout(host),
                 }
                 return true;
@@ -152,8 +144,8 @@ impl Simulation {
             ScheduledEvent::LongWait(node) => self.on_long_wait(node),
             ScheduledEvent::Disk(node) => self.on_disk_event(node),
             ScheduledEvent::Exit(node) => self.on_exit(node),
-            ScheduledEvent::OperatorTimeout(command_id, handle) => {
-                self.fail_operator_command(command_id, handle, operator::NO_ANSWER);
+            ScheduledEvent::OperatorTimeout(id) => {
+                self.with_clients(|it, net| it.on_timer(Timer::Operator(id), net))
             }
         }
         true
@@ -187,20 +179,6 @@ impl Simulation {
                 .insert(SocketAddr::new(ip, address.port()), port);
         }
         self.has_moved_nodes = true;
-    }
-
-    /// The host at an address or host name that a client knows by its index.
-    pub(super) fn host_at(&self, address: u16) -> HostNumber {
-        if let Some(node) = usize::from(address).checked_sub(self.client_addresses.len()) {
-            return node as HostNumber;
-        }
-        if !self.has_moved_nodes {
-            return address;
-        }
-        let address = self.client_addresses.get(usize::from(address));
-        let node = address.and_then(|address| self.addresses.get(address));
-        let nowhere = self.network.host_count() as HostNumber - 1;
-        node.map_or(nowhere, |(node, _)| *node)
     }
 
     pub(super) fn node(&self, node: NodeNumber) -> Option<&Node> {

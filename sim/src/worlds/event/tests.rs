@@ -175,7 +175,7 @@ pub(super) fn world(seed: u64, rate_per_s: f64) -> Simulation {
         streams: &streams,
         start_us: 4_000_000,
     };
-    simulation.add_client(Client::new(setup), NODES);
+    simulation.with_clients(|it, net| it.add(Client::new(setup), NODES, net));
     simulation
 }
 
@@ -298,7 +298,8 @@ fn the_same_seed_makes_the_same_run() {
 fn send_command(simulation: &mut Simulation, command_id: u32, node: u16, line: &str) {
     let words = line.split(' ').map(|word| Word::from(word.to_owned()));
     let command = words.collect::<Vec<_>>().into();
-    simulation.send_operator_command(CommandId(command_id), NODES + 1, node, command, 30_000_000);
+    let (id, route) = (CommandId(command_id), (NODES + 1, node));
+    simulation.with_clients(|it, net| it.operate(id, route, vec![command], 30_000_000, net));
 }
 
 /// The answer to a command, if it has come.
@@ -443,7 +444,8 @@ fn asked_status(simulation: &mut Simulation, node: u16) -> ServerStatus {
 fn operate(simulation: &mut Simulation, node: u16, command: &str) -> String {
     let words = Command::new(command.to_owned()).words;
     let id = CommandId(simulation.now_us as u32);
-    simulation.send_operator_command(id, NODES + 1, node, words, 1_000_000);
+    simulation
+        .with_clients(|it, net| it.operate(id, (NODES + 1, node), vec![words], 1_000_000, net));
     loop {
         simulation.run_next(u64::MAX);
         if let Some(answer) = simulation.recorder.borrow_mut().take_answer(id) {
@@ -492,7 +494,7 @@ fn the_shortcut_equals_the_answers_of_a_node_through_a_failover() {
         assert_eq!(operate(&mut simulation, node, command), "OK");
     }
     run_until(&mut simulation, 7_000_000);
-    simulation.set_rate_factor(0, 0.0);
+    simulation.with_clients(|it, net| it.set_load(0.0, net));
     simulation.kill(1);
     for half_second in 15..28 {
         run_until(&mut simulation, half_second * 500_000);

@@ -9,7 +9,7 @@ use redrill_node::{CommandLine, Config};
 
 use super::disk::Disk;
 use super::simulation::Simulation;
-use crate::client::{Client, Setup, WrittenKey};
+use crate::client::WrittenKey;
 use crate::director::Director;
 use crate::director::plan::Plan;
 use crate::director::status::NodeStatus;
@@ -78,8 +78,6 @@ struct EventWorld<'a> {
     hosts: Hosts,
     simulation: Simulation,
     recorder: Rc<RefCell<Recorder>>,
-    /// Number of workload clients that were started.
-    clients: u16,
 }
 
 impl<'a> EventWorld<'a> {
@@ -98,7 +96,7 @@ impl<'a> EventWorld<'a> {
         }
         let clients = (hosts.nodes..hosts.count() as u16).map(client_ip);
         let nodes = plan.nodes.iter().map(|node| node.address.ip());
-        let mut simulation = Simulation::new(
+        let simulation = Simulation::new(
             network,
             disks.collect(),
             ports,
@@ -106,7 +104,6 @@ impl<'a> EventWorld<'a> {
             plan.addresses(),
             plan.epoch_ms,
         );
-        simulation.logins = plan.logins.clone();
         let recorder = Rc::clone(&simulation.recorder);
         recorder.borrow_mut().reserve_for(scenario);
         Self {
@@ -115,7 +112,6 @@ impl<'a> EventWorld<'a> {
             hosts,
             simulation,
             recorder,
-            clients: 0,
         }
     }
 }
@@ -224,61 +220,27 @@ impl World for EventWorld<'_> {
         host.processor.take(fault, share);
     }
 
-    fn operate(
-        &mut self,
-        command_id: CommandId,
-        node: NodeNumber,
-        command: CommandLine,
-        timeout_us: u64,
-    ) {
-        self.simulation.send_operator_command(
-            command_id,
-            self.hosts.operator(),
-            node,
-            command,
-            timeout_us,
-        );
+    fn operate(&mut self, id: CommandId, node: NodeNumber, command: CommandLine, timeout_us: u64) {
+        let commands = self.plan.logins.before(command);
+        let route = (self.hosts.operator(), node);
+        (self.simulation).with_clients(|it, net| it.operate(id, route, commands, timeout_us, net));
     }
 
     fn start_clients(&mut self) {
-        let workload = &self.scenario.workload;
-        let (addresses, hostnames) = (self.plan.addresses(), self.plan.hostnames());
-        for (number, spec) in (0..).zip(&workload.clients) {
-            let setup = Setup {
-                number,
-                spec,
-                workload,
-                nodes: &self.scenario.cluster.nodes,
-                addresses: &addresses,
-                hostnames: &hostnames,
-                streams: &self.plan.streams,
-                start_us: self.simulation.now_us,
-            };
-            self.simulation
-                .add_client(Client::new(setup), self.hosts.client(number));
-            self.clients += 1;
-        }
+        let run = (self.scenario, self.plan, self.hosts);
+        (self.simulation).with_clients(|it, net| it.start(run, &self.plan.logins, net));
     }
 
     fn set_load(&mut self, factor: f64) {
-        for client in 0..self.clients {
-            self.simulation.set_rate_factor(client, factor);
-        }
+        (self.simulation).with_clients(|it, net| it.set_load(factor, net));
     }
 
     fn clients_are_idle(&self) -> bool {
-        self.simulation
-            .clients
-            .iter()
-            .take(self.clients.into())
-            .all(|host| host.client.is_idle())
+        self.simulation.clients.borrow().are_idle()
     }
 
     fn take_written(&mut self) -> Vec<WrittenKey> {
-        let clients = self.simulation.clients.iter_mut();
-        clients
-            .flat_map(|host| host.client.take_written())
-            .collect()
+        self.simulation.clients.borrow_mut().take_written()
     }
 }
 

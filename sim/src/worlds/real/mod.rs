@@ -14,7 +14,6 @@
 mod access;
 mod addresses;
 mod binary;
-mod clients;
 mod config;
 mod folder;
 mod host;
@@ -30,29 +29,30 @@ use std::cell::RefCell;
 use std::io;
 use std::rc::Rc;
 
+use redrill_node::formats::resp::encode_command;
 use redrill_node::{Quirk, SavedState};
 use redrill_process::OneCore;
 
+use super::clients::{Caller, Clients};
 use super::live::{Conductor, conduct};
+use super::net::Net;
 use super::program::Program;
 use super::run::Ended;
-use crate::client::{ClientInput, ConnectionId};
 use crate::director::Director;
 use crate::director::plan::Plan;
-use crate::director::world::{CommandId, Hosts, World};
+use crate::director::world::{Hosts, World};
 use crate::log::evidence::Evidence;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{NodeNumber, Phase};
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{HostNumber, Network};
-use crate::machine::sockets::{News, Sockets};
+use crate::machine::sockets::News;
 use crate::scenario::Scenario;
 use crate::scenario::servers::{ConfigLine, Servers};
 use access::Access;
-use addresses::AddressBook;
+use addresses::{AddressBook, PROGRAM_IP};
 pub use binary::{ServerError, find_client, find_module, find_server};
-use clients::{ClientHost, Operator};
 pub use config::{CERTIFICATE, ignored_settings};
 use folder::{Folder, RunFolder};
 use host::Host;
@@ -69,8 +69,13 @@ enum Owner {
     Process(HostNumber, ObjectId),
     /// An async program, whose sockets we look at in each tick.
     Task,
-    Client(usize, ConnectionId),
-    Operator(CommandId),
+    Caller(Caller),
+}
+
+impl From<Caller> for Owner {
+    fn from(caller: Caller) -> Self {
+        Self::Caller(caller)
+    }
 }
 
 /// What all hosts of a run use.
@@ -79,8 +84,8 @@ struct Shared<'a> {
     plan: &'a Plan,
     servers: &'a Servers,
     now_us: u64,
-    net: Net,
-    access: Access,
+    net: Net<Owner>,
+    access: Rc<Access>,
     history: History,
     passwords: Vec<String>,
     /// Whether the drill has filled the disk of a node.
@@ -88,23 +93,17 @@ struct Shared<'a> {
     recorder: Rc<RefCell<Recorder>>,
 }
 
-struct Net {
-    sockets: Sockets<Owner>,
-    addresses: AddressBook,
-}
-
-impl Net {
+impl Net<Owner> {
     fn outside<'o>(
         &'o mut self,
         now_us: u64,
         folder: Option<&'o mut Folder>,
         traffic: &'o mut dyn Tap,
     ) -> Outside<'o> {
-        let Self { sockets, addresses } = self;
         Outside {
             now_us,
-            sockets,
-            addresses,
+            sockets: &mut self.sockets,
+            addresses: &self.addresses,
             folder,
             traffic,
         }
@@ -117,9 +116,8 @@ struct RealWorld<'a> {
     hosts: Vec<Host>,
     /// When each host has to run.
     wakes_us: Vec<u64>,
-    clients: Vec<ClientHost>,
+    clients: Clients<Caller>,
     programs: Programs<'a>,
-    operator: Operator,
     /// Why the run cannot continue.
     failure: Option<String>,
 }
@@ -225,16 +223,18 @@ impl<'a> Shared<'a> {
         // Later servers know which connections are ours.
         let hides_debug = scenario.program_clients().next().is_some()
             && (servers.by_engine.iter()).any(|it| config::is_redis_6(it.1.build.engine));
+        let access = Rc::new(Access::new(servers, &plan.logins, hides_debug));
+        let addresses = AddressBook::new(plan, hosts, PROGRAM_IP, config::plain_port);
+        let mut net = Net::new(Network::of(scenario, &plan.streams), addresses);
+        let names = Rc::clone(&access);
+        net.encode = Box::new(move |command, bytes| encode_command(&names.renamed(command), bytes));
         Self {
             scenario,
             plan,
             servers,
             now_us: 0,
-            net: Net {
-                sockets: Sockets::new(Network::of(scenario, &plan.streams)),
-                addresses: AddressBook::new(plan, hosts),
-            },
-            access: Access::new(servers, &plan.logins, hides_debug),
+            net,
+            access,
             history: History::new(plan.nodes.iter().map(|node| node.id)),
             passwords: logins
                 .chain(of_replicas)
@@ -282,43 +282,23 @@ impl<'a> RealWorld<'a> {
         Ok(Self {
             hosts: hosts.collect::<io::Result<_>>()?,
             wakes_us: vec![u64::MAX; run.plan.nodes.len()],
+            clients: Clients::new(Rc::clone(&run.recorder)),
             run,
             numbers,
-            clients: Vec::new(),
             programs,
-            operator: Operator::default(),
             failure: None,
         })
     }
 
     /// Jumps to the next event, but not beyond a time, and carries out what is due then.
     fn run_until(&mut self, limit_us: u64) {
-        let of_clients = self.clients.iter().map(|it| it.client.next_wake_us());
-        let others = [
-            limit_us,
-            self.run.net.sockets.next_us(),
-            self.operator.next_us(),
-            self.programs.next_us(),
-        ];
-        let next_us = (self
-            .wakes_us
-            .iter()
-            .copied()
-            .chain(of_clients)
-            .chain(others))
-        .min();
+        let others = [limit_us, self.run.net.next_us(), self.programs.next_us()];
+        let next_us = self.wakes_us.iter().copied().chain(others).min();
         let now_us = next_us.unwrap_or(limit_us).max(self.run.now_us);
         self.run.now_us = now_us;
-        self.run.net.sockets.run_due(now_us);
+        self.run.net.advance_to(now_us);
         self.pass_news();
-        for client in self
-            .clients
-            .iter_mut()
-            .filter(|it| it.client.next_wake_us() <= now_us)
-        {
-            client.handle(ClientInput::Wake, &mut self.run);
-        }
-        self.operator.give_up_late_commands(&mut self.run);
+        self.run.net.run_timers(&mut self.clients);
         if let Err(why) = self.programs.run_due(&mut self.run) {
             self.failure = Some(why);
         }
@@ -333,10 +313,9 @@ impl<'a> RealWorld<'a> {
     fn pass_news(&mut self) {
         while let Some(news) = self.run.net.sockets.take_news() {
             match news {
-                News::Changed(Owner::Client(index, id)) => {
-                    self.clients[index].notice(id, &mut self.run)
+                News::Changed(Owner::Caller(caller)) => {
+                    self.run.net.notice(caller, &mut self.clients)
                 }
-                News::Changed(Owner::Operator(id)) => self.operator.notice(id, &mut self.run),
                 News::Changed(Owner::Process(number, object))
                 | News::Accepted(Owner::Process(number, object), _) => {
                     let tell = |kernel: &mut Kernel, outside: &mut Outside<'_>| match news {

@@ -4,11 +4,10 @@ use std::net::SocketAddr;
 
 use redrill_node::{CommandLine, Reply, Word, write_digest_of};
 
-use super::clients::ClientHost;
 use super::host::{Host, Running};
 use super::observer::is;
 use super::{RealWorld, folder_error};
-use crate::client::{Client, Setup, WrittenKey};
+use crate::client::WrittenKey;
 use crate::director::status::NodeStatus;
 use crate::director::world::{CommandId, KeyReply, KeyRequest, World};
 use crate::log::trace::{ClientNumber, NodeNumber};
@@ -180,46 +179,25 @@ impl World for RealWorld<'_> {
 
     fn operate(&mut self, id: CommandId, node: NodeNumber, command: CommandLine, timeout_us: u64) {
         let command = self.translate(node, command);
-        let route = (self.numbers.operator(), self.run.net.addresses.of(node));
-        self.operator
-            .send(id, route, command, timeout_us, &mut self.run);
+        let commands = self.run.access.of_operator.before(command);
+        let route = (self.numbers.operator(), node);
+        (self.clients).operate(id, route, commands, timeout_us, &mut self.run.net);
     }
 
     fn start_clients(&mut self) {
-        let (scenario, plan) = (self.run.scenario, self.run.plan);
-        let (addresses, hostnames) = (plan.addresses(), plan.hostnames());
-        let clients = (0..).zip(&scenario.workload.clients);
-        for (number, spec) in clients.filter(|(_, spec)| !spec.is_program) {
-            let mut client = Client::new(Setup {
-                number,
-                spec,
-                workload: &scenario.workload,
-                nodes: &scenario.cluster.nodes,
-                addresses: &addresses,
-                hostnames: &hostnames,
-                streams: &plan.streams,
-                start_us: self.run.now_us,
-            });
-            client.log_in_with(self.run.access.of_clients.clone());
-            self.clients.push(ClientHost::new(
-                client,
-                self.clients.len(),
-                self.numbers.client(number),
-            ));
-        }
+        let run = (self.run.scenario, self.run.plan, self.numbers);
+        (self.clients).start(run, &self.run.access.of_clients, &mut self.run.net);
         if let Err(why) = self.programs.start(&self.run) {
             self.failure = Some(why);
         }
     }
 
     fn set_load(&mut self, factor: f64) {
-        for host in &mut self.clients {
-            host.client.set_rate_factor(self.run.now_us, factor);
-        }
+        self.clients.set_load(factor, &mut self.run.net);
     }
 
     fn clients_are_idle(&self) -> bool {
-        self.clients.iter().all(|it| it.client.is_idle()) && self.programs.have_ended()
+        self.clients.are_idle() && self.programs.have_ended()
     }
 
     fn end_programs(&mut self) {
@@ -231,7 +209,6 @@ impl World for RealWorld<'_> {
     }
 
     fn take_written(&mut self) -> Vec<WrittenKey> {
-        let clients = self.clients.iter_mut();
-        clients.flat_map(|it| it.client.take_written()).collect()
+        self.clients.take_written()
     }
 }

@@ -1,10 +1,8 @@
-//! A node's host: its kernel, clocks and disk, and the processes that run on it one after the
-//! other.
+//! A node's host: its clocks and disk, and the processes that run on it one after the other.
 
 use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
 use std::io;
-use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Poll, Waker};
@@ -13,10 +11,9 @@ use redrill_node::{Config, Fact, Mono, Now, SleepReason};
 use redrill_server::{
     Clock, Control, Disk, Ended, FileSystem, MemoryFileSystem, Observer, Replace, Server, serve,
 };
-use tokio::task::{LocalSet, spawn_local};
+use tokio::task::LocalSet;
 
-use super::socket::{AddressBook, HostNetwork};
-use super::tcp_layer::{KernelIndex, SharedTcpLayer};
+use super::socket::HostNetwork;
 use super::time::{HostTime, TICK_US};
 use crate::director::plan::Plan;
 use crate::log::recorder::{MIN_PAUSE_US, Recorder};
@@ -24,7 +21,6 @@ use crate::log::trace::{NodeNumber, ProcessChange};
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
 use crate::machine::processor::Processor;
-use crate::machine::tcp::NEVER;
 use crate::scenario::CrashKind;
 
 const STATE_FILE: &str = "nodes.conf";
@@ -51,15 +47,6 @@ pub(super) struct NodeHost {
     starts: Cell<u32>,
     start_wanted: Cell<bool>,
     waker: RefCell<Option<Waker>>,
-}
-
-/// What all hosts of a run share.
-#[derive(Clone, Debug)]
-pub(super) struct RunContext {
-    pub(super) tcp_layer: SharedTcpLayer,
-    pub(super) address_book: Rc<AddressBook>,
-    pub(super) recorder: Rc<RefCell<Recorder>>,
-    pub(super) plan: Rc<Plan>,
 }
 
 impl NodeHost {
@@ -130,11 +117,14 @@ impl NodeHost {
     }
 }
 
-/// Runs the kernel of a host, and a process whenever the world starts one. Never returns.
-pub(super) async fn run_host(host: Rc<NodeHost>, run: RunContext) {
+/// Runs a process whenever the world starts one. Never returns.
+pub(super) async fn run_host(
+    host: Rc<NodeHost>,
+    network: HostNetwork,
+    plan: Rc<Plan>,
+    recorder: Rc<RefCell<Recorder>>,
+) {
     let time = HostTime::at_beginning();
-    let kernel = KernelIndex::from(host.node);
-    spawn_local(run_kernel(Rc::clone(&run.tcp_layer), kernel, time));
     loop {
         host.wait_for_start().await;
         let start = host.starts.replace(host.starts.get() + 1);
@@ -142,14 +132,8 @@ pub(super) async fn run_host(host: Rc<NodeHost>, run: RunContext) {
         host.control.replace(control.clone());
         let server = Server {
             config: host.config.borrow().clone(),
-            seed: run.plan.node_seed(host.node, start),
-            network: HostNetwork {
-                tcp_layer: Rc::clone(&run.tcp_layer),
-                address_book: Rc::clone(&run.address_book),
-                host: host.node,
-                kernel,
-                time,
-            },
+            seed: plan.node_seed(host.node, start),
+            network: network.clone(),
             clock: ProcessClock {
                 host: Rc::clone(&host),
                 time,
@@ -158,11 +142,11 @@ pub(super) async fn run_host(host: Rc<NodeHost>, run: RunContext) {
                 append_synced_us: Cell::new(0),
                 host: Rc::clone(&host),
                 time,
-                recorder: Rc::clone(&run.recorder),
+                recorder: Rc::clone(&recorder),
             },
             observer: NodeObserver {
                 host: Rc::clone(&host),
-                recorder: Rc::clone(&run.recorder),
+                recorder: Rc::clone(&recorder),
             },
             control,
         };
@@ -172,7 +156,7 @@ pub(super) async fn run_host(host: Rc<NodeHost>, run: RunContext) {
         drop(process);
         if !matches!(ended, Ok(Ended::Killed)) {
             let now_us = time.now_us();
-            let mut recorder = run.recorder.borrow_mut();
+            let mut recorder = recorder.borrow_mut();
             if let Err(error) = ended {
                 let error = with_sources(&error).into();
                 recorder.fact(now_us, host.node, Fact::Fatal { error });
@@ -185,28 +169,6 @@ pub(super) async fn run_host(host: Rc<NodeHost>, run: RunContext) {
             host.end();
         }
     }
-}
-
-/// Runs the kernel of a host. Never returns.
-pub(super) async fn run_kernel(tcp_layer: SharedTcpLayer, kernel: KernelIndex, time: HostTime) {
-    let mut sleep = pin!(tokio::time::sleep_until(time.instant(0)));
-    poll_fn(|context| {
-        loop {
-            let now_us = time.now_us();
-            let next_us = tcp_layer
-                .borrow_mut()
-                .run_due(kernel, now_us, context.waker());
-            if next_us == NEVER {
-                return Poll::<()>::Pending;
-            }
-            let tick_us = next_us - next_us % TICK_US;
-            sleep.as_mut().reset(time.instant(tick_us));
-            if sleep.as_mut().poll(context).is_pending() {
-                return Poll::Pending;
-            }
-        }
-    })
-    .await;
 }
 
 fn with_sources(error: &dyn std::error::Error) -> String {

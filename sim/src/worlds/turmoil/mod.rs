@@ -1,24 +1,22 @@
 //! The turmoil world: every node runs the whole server, with its event loop, codecs and sockets, on
-//! a host of [turmoil](https://docs.rs/turmoil).
+//! a host of [turmoil](https://docs.rs/turmoil): a tokio runtime whose clock moves by one tick at a time.
 //!
 //! It is much slower than the event world, but it tests the code that `redrill-server` uses on a
 //! real network. Both worlds must agree on what happens in a drill.
 
-mod clients;
 mod host;
-mod programs;
+mod kernel;
 mod socket;
-mod tcp_layer;
 mod time;
 
 use std::cell::{Cell, RefCell};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::Duration;
 
 use redrill_node::CommandLine;
 
-use crate::client::{Client, Setup, WrittenKey};
+use crate::client::WrittenKey;
 use crate::director::Director;
 use crate::director::plan::Plan;
 use crate::director::status::NodeStatus;
@@ -27,22 +25,19 @@ use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, Evidence, NodeNumber, PauseKind, ProcessChange};
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
-use crate::machine::network::{FaultNumber, Network};
+use crate::machine::network::{FaultNumber, HostNumber, Network};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::worlds::built_in;
+use crate::worlds::clients::{Caller, Clients};
 use crate::worlds::live::{Conductor, conduct};
+use crate::worlds::net::{AddressBook, Net};
 use crate::worlds::program::Program;
 use crate::worlds::program::host::{self as program_host, ProgramHost};
 use crate::worlds::run::Ended;
-use clients::{Request, RequestQueue, SharedClient};
-use host::{NodeHost, RunContext};
-use socket::AddressBook;
-use tcp_layer::{SharedTcpLayer, TcpLayer};
+use host::NodeHost;
+use kernel::Kernel;
+use socket::HostNetwork;
 use time::TICK_US;
-
-/// Segments that turmoil buffers for a stream. The TCP model keeps far fewer in flight, so turmoil
-/// never blocks.
-const STREAM_CAPACITY: usize = 1 << 20;
 
 /// turmoil wants a limit for the duration; this is longer than any run.
 const FOR_EVER: Duration = Duration::from_secs(u32::MAX as u64);
@@ -61,9 +56,6 @@ pub(crate) fn run(
     let mut sim = turmoil::Builder::new()
         .tick_duration(Duration::from_micros(TICK_US))
         .simulation_duration(FOR_EVER)
-        .min_message_latency(Duration::ZERO)
-        .max_message_latency(Duration::ZERO)
-        .tcp_capacity(STREAM_CAPACITY)
         .epoch(std::time::UNIX_EPOCH)
         .rng_seed(0)
         .build();
@@ -72,7 +64,7 @@ pub(crate) fn run(
     let mut director = Director::new(scenario, plan, hosts, Rc::clone(&recorder));
     loop {
         if let Some(conductor) = &mut conductor {
-            let address = |node| world.address_book.client_address(node);
+            let address = |node| world.kernel.borrow().net.addresses.of(node);
             conduct(
                 *conductor,
                 &mut director,
@@ -89,9 +81,9 @@ pub(crate) fn run(
         }
         sim.step().map_err(|error| error.to_string())?;
         world.now_us += TICK_US;
+        (world.kernel.borrow_mut()).run_until(world.now_us, &mut world.clients);
         world.note_pauses();
     }
-    world.tcp_layer.borrow_mut().end();
     program_host::record_panics(world.now_us, &world.programs);
     let ended = Ended {
         not_formed: director.not_formed().map(str::to_owned),
@@ -109,12 +101,10 @@ struct TurmoilWorld<'a> {
     plan: &'a Plan,
     hosts: Hosts,
     now_us: u64,
-    tcp_layer: SharedTcpLayer,
-    address_book: Rc<AddressBook>,
+    kernel: Rc<RefCell<Kernel>>,
     recorder: Rc<RefCell<Recorder>>,
     nodes: Vec<Rc<NodeHost>>,
-    requests: Rc<RequestQueue>,
-    clients: Vec<Rc<SharedClient>>,
+    clients: Clients<Caller>,
     programs: Vec<Rc<ProgramHost>>,
 }
 
@@ -127,78 +117,42 @@ impl<'a> TurmoilWorld<'a> {
         recorder: &Rc<RefCell<Recorder>>,
         sim: &mut turmoil::Sim<'_>,
     ) -> Self {
-        let network = Network::of(scenario, &plan.streams);
-        let outside = usize::from(hosts.nodes);
-        let kernels = outside + 1 + programs.len();
-        let tcp_layer = Rc::new(RefCell::new(TcpLayer::new(network, kernels)));
-        let names: Vec<String> = (0..hosts.nodes)
-            .map(|node| format!("node-{node}"))
-            .collect();
-        let run = RunContext {
-            tcp_layer: Rc::clone(&tcp_layer),
-            address_book: Rc::new(AddressBook {
-                nodes: RefCell::new(
-                    plan.nodes
-                        .iter()
-                        .map(|node| addresses(node.address, node.config.bus_port))
-                        .collect(),
-                ),
-                of_clients: plan.addresses(),
-                turmoil: names.iter().map(|name| sim.lookup(name.as_str())).collect(),
-                outside: IpAddr::V4(Ipv4Addr::LOCALHOST),
-            }),
-            recorder: Rc::clone(recorder),
-            plan: Rc::new(plan.clone()),
+        let addresses = AddressBook::new(plan, hosts, Ipv4Addr::LOCALHOST.into(), |it| it.port);
+        let net = Net::new(Network::of(scenario, &plan.streams), addresses);
+        let kernel = Rc::new(RefCell::new(Kernel::new(net)));
+        let network = |host| HostNetwork {
+            kernel: Rc::clone(&kernel),
+            host,
         };
-        let address_book = Rc::clone(&run.address_book);
-        let mut nodes = Vec::new();
-        for (number, (node, name)) in (0..).zip(plan.nodes.iter().zip(&names)) {
+        let (mut nodes, shared_plan) = (Vec::new(), Rc::new(plan.clone()));
+        for (number, node) in (0..).zip(&plan.nodes) {
             let clock = HostClock::new(plan.epoch_ms);
             let disk = HostDisk::new(u64::from(number), scenario.disk.fsync, &plan.streams);
             let host = Rc::new(NodeHost::new(number, node.config.clone(), clock, disk));
             host.install_state(node.state.to_text());
-            let (shared, run) = (Rc::clone(&host), run.clone());
-            sim.host(name.as_str(), move || {
-                let (host, run) = (Rc::clone(&shared), run.clone());
-                async move {
-                    host::run_host(host, run).await;
-                    Ok(())
-                }
-            });
-            nodes.push(host);
+            nodes.push(Rc::clone(&host));
+            let (plan, recorder) = (Rc::clone(&shared_plan), Rc::clone(recorder));
+            add_host(
+                sim,
+                number,
+                host::run_host(host, network(number), plan, recorder),
+            );
         }
         let programs = ProgramHost::all(scenario, plan, programs);
-        for (host, kernel) in programs.iter().zip(outside + 1..) {
-            let (host, run) = (Rc::clone(host), run.clone());
-            let numbers = (hosts.client(host.client), kernel);
-            sim.host(format!("client-{kernel}"), move || {
-                let (host, run) = (Rc::clone(&host), run.clone());
-                async move {
-                    programs::run_host(host, numbers, run).await;
-                    Ok(())
-                }
-            });
+        for program in &programs {
+            let number = hosts.client(program.client);
+            let software = Rc::clone(program).run(Box::new(network(number)), Rc::clone(recorder));
+            add_host(sim, number, software);
         }
-        let requests = Rc::new(RequestQueue::default());
-        let shared = Rc::clone(&requests);
-        sim.host("outside", move || {
-            let (requests, run) = (Rc::clone(&shared), run.clone());
-            async move {
-                clients::run_clients_host(requests, outside, run).await;
-                Ok(())
-            }
-        });
         Self {
             scenario,
             plan,
             hosts,
             now_us: 0,
-            tcp_layer,
-            address_book,
+            kernel,
             recorder: Rc::clone(recorder),
             nodes,
-            requests,
-            clients: Vec::new(),
+            clients: Clients::new(Rc::clone(recorder)),
             programs,
         }
     }
@@ -259,8 +213,7 @@ impl World for TurmoilWorld<'_> {
         let mut config = host.config.borrow_mut();
         change.apply(&mut config, address);
         if change.new_address {
-            let mut nodes = self.address_book.nodes.borrow_mut();
-            nodes[usize::from(node)] = addresses(address, config.bus_port);
+            self.kernel.borrow_mut().net.addresses.change(node, address);
         }
         if change.empty_disk {
             host.disk.borrow_mut().erase();
@@ -273,10 +226,7 @@ impl World for TurmoilWorld<'_> {
     }
 
     fn start(&mut self, node: NodeNumber) {
-        self.tcp_layer
-            .borrow_mut()
-            .network
-            .set_powered_off(node, false);
+        (self.kernel.borrow_mut().net.sockets.network).set_powered_off(node, false);
         self.node(node).start();
     }
 
@@ -289,9 +239,7 @@ impl World for TurmoilWorld<'_> {
             CrashKind::Kill => host.control.borrow().kill(),
             CrashKind::Shutdown => host.control.borrow().stop(),
             CrashKind::PowerOff => {
-                let mut tcp_layer = self.tcp_layer.borrow_mut();
-                tcp_layer.lose_power(usize::from(node), self.now_us);
-                tcp_layer.network.set_powered_off(node, true);
+                (self.kernel.borrow_mut().net.sockets).lose_power(node, self.now_us);
                 host.disk.borrow_mut().lose_power(self.now_us);
                 host.data.lose_power();
                 host.control.borrow().kill();
@@ -313,13 +261,10 @@ impl World for TurmoilWorld<'_> {
     }
 
     fn change_network(&mut self, change: &mut dyn FnMut(&mut Network)) {
-        self.tcp_layer
-            .borrow_mut()
-            .change_network(self.now_us, |network| {
-                change(network);
-                let nodes = self.nodes.len() as u16;
-                (self.recorder.borrow_mut()).contact(self.now_us, network, nodes);
-            });
+        let sockets = &mut self.kernel.borrow_mut().net.sockets;
+        sockets.update_all(self.now_us);
+        change(&mut sockets.network);
+        (self.recorder.borrow_mut()).contact(self.now_us, &sockets.network, self.hosts.nodes);
     }
 
     fn jump_clock(&mut self, node: NodeNumber, by_ms: i64) {
@@ -340,61 +285,29 @@ impl World for TurmoilWorld<'_> {
         self.node(node).processor.borrow_mut().take(fault, share);
     }
 
-    fn operate(
-        &mut self,
-        command_id: CommandId,
-        node: NodeNumber,
-        command: CommandLine,
-        timeout_us: u64,
-    ) {
-        self.requests.push(Request::OperatorCommand {
-            host: self.hosts.operator(),
-            command_id,
-            to: self.address_book.nodes.borrow()[usize::from(node)][0],
-            command,
-            timeout_us,
-        });
+    fn operate(&mut self, id: CommandId, node: NodeNumber, command: CommandLine, timeout_us: u64) {
+        let commands = self.plan.logins.before(command);
+        let (route, net) = (
+            (self.hosts.operator(), node),
+            &mut self.kernel.borrow_mut().net,
+        );
+        self.clients.operate(id, route, commands, timeout_us, net);
     }
 
     fn start_clients(&mut self) {
-        let (addresses, hostnames) = (self.plan.addresses(), self.plan.hostnames());
         for program in &self.programs {
             program.start();
         }
-        let clients = (0..).zip(&self.scenario.workload.clients);
-        for (number, spec) in clients.filter(|(_, spec)| !spec.is_program) {
-            let client = SharedClient::new(Client::new(Setup {
-                number,
-                spec,
-                workload: &self.scenario.workload,
-                nodes: &self.scenario.cluster.nodes,
-                addresses: &addresses,
-                hostnames: &hostnames,
-                streams: &self.plan.streams,
-                start_us: self.now_us,
-            }));
-            self.clients.push(Rc::clone(&client));
-            self.requests.push(Request::StartClient {
-                host: self.hosts.client(number),
-                client,
-            });
-        }
+        let run = (self.scenario, self.plan, self.hosts);
+        (self.clients).start(run, &self.plan.logins, &mut self.kernel.borrow_mut().net);
     }
 
     fn set_load(&mut self, factor: f64) {
-        for client in &self.clients {
-            client
-                .state
-                .borrow_mut()
-                .set_rate_factor(self.now_us, factor);
-            client.wake();
-        }
+        (self.clients).set_load(factor, &mut self.kernel.borrow_mut().net);
     }
 
     fn clients_are_idle(&self) -> bool {
-        let mut clients = self.clients.iter();
-        clients.all(|client| client.state.borrow().is_idle())
-            && self.programs.iter().all(|program| program.has_ended())
+        self.clients.are_idle() && self.programs.iter().all(|program| program.has_ended())
     }
 
     fn end_programs(&mut self) {
@@ -412,13 +325,18 @@ impl World for TurmoilWorld<'_> {
     }
 
     fn take_written(&mut self) -> Vec<WrittenKey> {
-        let clients = self.clients.iter();
-        clients
-            .flat_map(|client| client.state.borrow_mut().take_written())
-            .collect()
+        self.clients.take_written()
     }
 }
 
-fn addresses(client: SocketAddr, bus_port: u16) -> [SocketAddr; 2] {
-    [client, SocketAddr::new(client.ip(), bus_port)]
+/// For turmoil, a client is a host that it never restarts. The processes of a node begin and end within `software`.
+fn add_host(
+    sim: &mut turmoil::Sim<'_>,
+    number: HostNumber,
+    software: impl Future<Output = ()> + 'static,
+) {
+    sim.client(format!("host-{number}"), async {
+        software.await;
+        Ok(())
+    });
 }

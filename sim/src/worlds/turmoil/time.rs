@@ -42,12 +42,7 @@ impl HostTime {
     }
 
     /// Converts a time of the run into a time of the host's clock.
-    pub(super) fn instant(self, at_us: u64) -> Instant {
+    fn instant(self, at_us: u64) -> Instant {
         self.began + Duration::from_micros(at_us)
     }
-}
-
-/// The last microsecond of the tick that contains `at_us`.
-pub(super) const fn end_of_tick(at_us: u64) -> u64 {
-    at_us - at_us % TICK_US + TICK_US - 1
 }

@@ -4,24 +4,24 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
-use super::network::Network;
-use super::tcp::{Connection, Progress, Side};
+use crate::machine::network::Network;
+use crate::machine::tcp::{Connection, Progress, Side};
 
 #[derive(Debug)]
-pub(crate) struct ByteStream {
-    pub(crate) tcp: Connection,
+pub(super) struct ByteStream {
+    pub(super) tcp: Connection,
     /// What each side has written and what has not arrived yet.
     sent: [VecDeque<Bytes>; 2],
 }
 
 impl ByteStream {
-    pub(crate) fn new(tcp: Connection) -> Self {
+    pub(super) fn new(tcp: Connection) -> Self {
         let sent = Default::default();
         Self { tcp, sent }
     }
 
     /// Returns how many bytes the send buffer took.
-    pub(crate) fn write(
+    pub(super) fn write(
         &mut self,
         side: Side,
         bytes: &[u8],
@@ -36,7 +36,7 @@ impl ByteStream {
     }
 
     /// As [`Connection::poll`]. `arrive` gets the bytes that have arrived, with the side that wrote them.
-    pub(crate) fn poll(
+    pub(super) fn poll(
         &mut self,
         now_us: u64,
         network: &mut Network,
