@@ -382,56 +382,31 @@ impl Parts<'_> {
     }
 }
 
-impl ser::SerializeSeq for Parts<'_> {
-    type Ok = ();
-    type Error = Failed;
+/// serde has a trait for each kind of list and struct, and we write all of them alike.
+macro_rules! parts {
+    ($($kind:ident::$method:ident($($name:ident)?) by $part:ident;)*) => {$(
+        impl ser::$kind for Parts<'_> {
+            type Ok = ();
+            type Error = Failed;
 
-    fn serialize_element<T: ?Sized + Serialize>(&mut self, value: &T) -> Result<(), Failed> {
-        self.part(value)
-    }
+            fn $method<T: ?Sized + Serialize>(&mut self, $($name: &'static str,)? value: &T) -> Result<(), Failed> {
+                self.$part($($name,)? value)
+            }
 
-    fn end(self) -> Result<(), Failed> {
-        self.0.byte(END)
-    }
+            fn end(self) -> Result<(), Failed> {
+                self.0.byte(END)
+            }
+        }
+    )*};
 }
 
-impl ser::SerializeTuple for Parts<'_> {
-    type Ok = ();
-    type Error = Failed;
-
-    fn serialize_element<T: ?Sized + Serialize>(&mut self, value: &T) -> Result<(), Failed> {
-        self.part(value)
-    }
-
-    fn end(self) -> Result<(), Failed> {
-        self.0.byte(END)
-    }
-}
-
-impl ser::SerializeTupleStruct for Parts<'_> {
-    type Ok = ();
-    type Error = Failed;
-
-    fn serialize_field<T: ?Sized + Serialize>(&mut self, value: &T) -> Result<(), Failed> {
-        self.part(value)
-    }
-
-    fn end(self) -> Result<(), Failed> {
-        self.0.byte(END)
-    }
-}
-
-impl ser::SerializeTupleVariant for Parts<'_> {
-    type Ok = ();
-    type Error = Failed;
-
-    fn serialize_field<T: ?Sized + Serialize>(&mut self, value: &T) -> Result<(), Failed> {
-        self.part(value)
-    }
-
-    fn end(self) -> Result<(), Failed> {
-        self.0.byte(END)
-    }
+parts! {
+    SerializeSeq::serialize_element() by part;
+    SerializeTuple::serialize_element() by part;
+    SerializeTupleStruct::serialize_field() by part;
+    SerializeTupleVariant::serialize_field() by part;
+    SerializeStruct::serialize_field(name) by named_part;
+    SerializeStructVariant::serialize_field(name) by named_part;
 }
 
 impl ser::SerializeMap for Parts<'_> {
@@ -444,40 +419,6 @@ impl ser::SerializeMap for Parts<'_> {
 
     fn serialize_value<T: ?Sized + Serialize>(&mut self, value: &T) -> Result<(), Failed> {
         value.serialize(&mut *self.0)
-    }
-
-    fn end(self) -> Result<(), Failed> {
-        self.0.byte(END)
-    }
-}
-
-impl ser::SerializeStruct for Parts<'_> {
-    type Ok = ();
-    type Error = Failed;
-
-    fn serialize_field<T: ?Sized + Serialize>(
-        &mut self,
-        name: &'static str,
-        value: &T,
-    ) -> Result<(), Failed> {
-        self.named_part(name, value)
-    }
-
-    fn end(self) -> Result<(), Failed> {
-        self.0.byte(END)
-    }
-}
-
-impl ser::SerializeStructVariant for Parts<'_> {
-    type Ok = ();
-    type Error = Failed;
-
-    fn serialize_field<T: ?Sized + Serialize>(
-        &mut self,
-        name: &'static str,
-        value: &T,
-    ) -> Result<(), Failed> {
-        self.named_part(name, value)
     }
 
     fn end(self) -> Result<(), Failed> {
