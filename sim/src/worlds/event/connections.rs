@@ -11,7 +11,7 @@ use super::message::Message;
 use super::message_connection::{Context, MessageConnection, ReadResult};
 use super::simulation::{ScheduledEvent, Simulation};
 use crate::log::trace::NodeNumber;
-use crate::machine::network::{HostNumber, Port, Route, Transit};
+use crate::machine::network::{HostNumber, Network, Port, Route, Transit};
 use crate::machine::tcp::{Handshake, NEVER, Side, SynAnswer};
 
 /// What can be scheduled for a connection.
@@ -217,6 +217,20 @@ impl Simulation {
 
     /// An application closes its end.
     pub(super) fn close(&mut self, handle: ConnectionHandle, side: Side) {
+        self.end(handle, side, MessageConnection::close);
+    }
+
+    /// The host of one end loses power: this end sends nothing more, not even a FIN.
+    pub(super) fn drop_without_close(&mut self, handle: ConnectionHandle, side: Side) {
+        self.end(handle, side, MessageConnection::lose_power);
+    }
+
+    fn end(
+        &mut self,
+        handle: ConnectionHandle,
+        side: Side,
+        how: impl FnOnce(&mut MessageConnection, Side, u64, &mut Network),
+    ) {
         self.connections.set_owner(handle, side, Owner::None);
         let now_us = self.now_us;
         let Some(entry) = self.connections.get_mut(handle) else {
@@ -227,24 +241,7 @@ impl Simulation {
             (ConnectionState::Free, _) | (ConnectionState::Connecting(_), Side::Acceptor) => {}
             (ConnectionState::Connecting(_), Side::Opener) => self.connections.remove(handle),
             (ConnectionState::Established(connection), _) => {
-                connection.close(side, now_us, &mut self.network);
-                self.schedule(handle);
-            }
-        }
-    }
-
-    /// The host of one end loses power: this end sends nothing more, not even a FIN.
-    pub(super) fn drop_without_close(&mut self, handle: ConnectionHandle, side: Side) {
-        self.connections.set_owner(handle, side, Owner::None);
-        let now_us = self.now_us;
-        let Some(entry) = self.connections.get_mut(handle) else {
-            return;
-        };
-        match (&mut entry.state, side) {
-            (ConnectionState::Free, _) | (ConnectionState::Connecting(_), Side::Acceptor) => {}
-            (ConnectionState::Connecting(_), Side::Opener) => self.connections.remove(handle),
-            (ConnectionState::Established(connection), _) => {
-                connection.lose_power(side, now_us, &mut self.network);
+                how(connection, side, now_us, &mut self.network);
                 self.schedule(handle);
             }
         }
