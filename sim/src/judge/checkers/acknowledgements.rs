@@ -343,17 +343,10 @@ fn seconds(at_us: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::super::Invariant;
-    use super::super::test_log::{Log, assert_breaks, assert_valid, id};
+    use super::super::test_log::{Log, assert_breaks, assert_valid, id, whole};
     use super::*;
-    use crate::log::trace::{PauseKind, StateLoad};
+    use crate::log::trace::PauseKind;
     use crate::scenario::CrashKind;
-
-    fn whole() -> StateLoad {
-        StateLoad::Whole {
-            current_epoch: 3,
-            last_vote_epoch: 0,
-        }
-    }
 
     /// Lets the cluster recover and the audit find `found` under key 1.
     fn ends(log: &mut Log, found: u64) -> Findings {

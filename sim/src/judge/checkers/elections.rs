@@ -166,9 +166,8 @@ mod tests {
     use redrill_node::FailoverKind;
 
     use super::super::Invariant;
-    use super::super::test_log::{Log, assert_breaks, assert_valid};
+    use super::super::test_log::{Log, assert_breaks, assert_valid, whole};
     use super::*;
-    use crate::log::trace::StateLoad;
     use crate::scenario::CrashKind;
 
     /// `m1` crashed, and `r1` asks for votes in epoch 4.
@@ -182,13 +181,7 @@ mod tests {
 
     fn ends(log: &mut Log) -> Findings {
         log.takes_over("r1", "m1", 4, &["m2", "m3", "r2", "r3"]);
-        log.later(1000).start(
-            "m1",
-            StateLoad::Whole {
-                current_epoch: 3,
-                last_vote_epoch: 0,
-            },
-        );
+        log.later(1000).start("m1", whole());
         log.later(10).m1_follows_r1();
         log.converge_and_check()
     }

@@ -273,8 +273,7 @@ pub(super) const fn changes_service(fact: &Fact) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_log::{Log, THIRDS};
-    use crate::log::trace::StateLoad;
+    use super::super::test_log::{Log, THIRDS, whole};
     use crate::scenario::CrashKind;
 
     #[test]
@@ -286,13 +285,7 @@ mod tests {
             .insert("cluster-require-full-coverage".into(), "no".into());
         log.at(20_000).crash("m1", CrashKind::Kill);
         log.later(1600).agree_on_failure("m1").elect_r1(100);
-        log.later(1000).start(
-            "m1",
-            StateLoad::Whole {
-                current_epoch: 3,
-                last_vote_epoch: 0,
-            },
-        );
+        log.later(1000).start("m1", whole());
         log.later(10).m1_follows_r1();
         let coverage = log.converge_and_check().coverage;
         // m1 was killed at 20.000 s and r1 was promoted at 22.503 s.

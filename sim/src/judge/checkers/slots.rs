@@ -111,9 +111,8 @@ mod tests {
     use redrill_node::NodeId;
 
     use super::super::Invariant;
-    use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id};
+    use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id, whole};
     use super::*;
-    use crate::log::trace::StateLoad;
     use crate::scenario::CrashKind;
 
     /// `r1` replaced `m1` under epoch 4, and `m1` came back and learned it.
@@ -121,13 +120,7 @@ mod tests {
         let mut log = Log::formed();
         log.at(6000).crash("m1", CrashKind::Kill);
         log.later(1600).agree_on_failure("m1").elect_r1(100);
-        log.later(1000).start(
-            "m1",
-            StateLoad::Whole {
-                current_epoch: 3,
-                last_vote_epoch: 0,
-            },
-        );
+        log.later(1000).start("m1", whole());
         log.later(10).m1_follows_r1();
         log
     }

@@ -123,13 +123,7 @@ impl Log {
         };
         log.phase(Phase::Form);
         for name in NAMES {
-            log.start(
-                name,
-                StateLoad::Whole {
-                    current_epoch: 3,
-                    last_vote_epoch: 0,
-                },
-            );
+            log.start(name, whole());
         }
         log.at(2100);
         for name in NAMES {

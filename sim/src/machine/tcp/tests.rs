@@ -258,14 +258,8 @@ fn in_an_interactive_session_an_unanswered_message_is_acknowledged_after_40_ms()
     assert!((40 * MS..=45 * MS).contains(&late_us), "{late_us}");
 }
 
-/// Measured on Linux: 43 ms on the loopback interface, and less than 0.1 ms with segments of 1448 bytes.
-#[test]
-fn a_message_of_two_segments_is_acknowledged_at_once() {
-    let mut harness = Harness::new(1_448);
-    for _ in 0..3 {
-        harness.exchange_messages();
-        harness.until(harness.now_us + 500 * MS);
-    }
+#[track_caller]
+fn assert_second_message_does_not_wait(mut harness: Harness) {
     let asked_us = harness.now_us;
     harness.write(Opener, 2_256);
     harness.until(asked_us + MS);
@@ -277,6 +271,17 @@ fn a_message_of_two_segments_is_acknowledged_at_once() {
     );
 }
 
+/// Measured on Linux: 43 ms on the loopback interface, and less than 0.1 ms with segments of 1448 bytes.
+#[test]
+fn a_message_of_two_segments_is_acknowledged_at_once() {
+    let mut harness = Harness::new(1_448);
+    for _ in 0..3 {
+        harness.exchange_messages();
+        harness.until(harness.now_us + 500 * MS);
+    }
+    assert_second_message_does_not_wait(harness);
+}
+
 #[test]
 fn without_an_interactive_session_reading_acknowledges_at_once() {
     let mut harness = Harness::new(LOOPBACK);
@@ -285,15 +290,7 @@ fn without_an_interactive_session_reading_acknowledges_at_once() {
     // The first unanswered message is acknowledged late and ends the interactive session.
     harness.write(Opener, 2_256);
     harness.until(1_000 * MS);
-    let asked_us = harness.now_us;
-    harness.write(Opener, 2_256);
-    harness.until(asked_us + MS);
-    harness.write(Opener, 2_400);
-    harness.until(asked_us + 100 * MS);
-    assert_eq!(
-        harness.arrived_at(Acceptor).last(),
-        Some(&(asked_us + MS + LATENCY_US, 2_400))
-    );
+    assert_second_message_does_not_wait(harness);
 }
 
 #[test]
