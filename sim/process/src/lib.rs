@@ -62,7 +62,9 @@ impl Launch {
 pub enum Turn {
     /// The task made a call.
     Called,
-    /// Its process ended without a call, for example because of a signal.
+    /// Its thread has ended.
+    ThreadEnded,
+    /// Its process has ended.
     Died,
     /// It used the processor for seconds without a call.
     Spins,

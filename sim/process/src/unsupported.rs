@@ -46,8 +46,6 @@ impl Process {
         match self.0 {}
     }
 
-    pub fn wait_for_end_of(&self, _: u32, _: u32) {}
-
     pub fn kill_child(&self, _: u32) {}
 
     pub fn file_of(&self, _: u32, _: i32) -> PathBuf {

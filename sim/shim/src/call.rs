@@ -6,6 +6,12 @@
 /// A deadline that never comes. Other deadlines are monotonic times in ns.
 pub const NO_DEADLINE: i64 = i64::MAX;
 
+/// The simulator wakes the tasks that wait for this address when a thread of their process has ended.
+pub const THREAD_ENDS: i64 = 1;
+
+/// The signal with which glibc cancels a thread. It makes a task look at the request, and is never raised.
+pub const SIGCANCEL: u32 = 32;
+
 macro_rules! calls {
     ($($(#[$doc:meta])* $name:ident,)*) => {
         /// Each comment lists the arguments, and after `->` the result. A call without a result is only queued.
@@ -71,16 +77,14 @@ calls! {
     Compute,
     /// address, deadline -> 0 after a [`Call::Wake`] of this address
     Wait,
-    /// address
+    /// address, whether also in other processes
     Wake,
-    /// -> 0 after another task has run, which may have released a lock
+    /// deadline -> 0 after another task has run, which may have released a lock
     Contend,
     /// -> the task of a new thread
     Thread,
-    /// real id of the thread: it exits, and gets no turn again
-    EndThread,
-    /// task: it gets no turn again
-    Cancel,
+    /// task, whether its thread exists: it gets no turn again
+    Remove,
     /// task, signal
     Signal,
     /// -> the task of a new child, with its simulated process id as bytes
@@ -91,8 +95,6 @@ calls! {
     WaitChild,
     /// simulated process id, signal -> 0
     Kill,
-    /// The process exits, and gets no turn again.
-    Exit,
     /// real descriptor -> 0
     Sync,
     /// real descriptor -> 0 when no sync of this file is in progress

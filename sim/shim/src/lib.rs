@@ -16,7 +16,7 @@ mod call;
 mod preload;
 mod shared;
 
-pub use call::{Call, NO_DEADLINE, Refusal, Request, Requests};
+pub use call::{Call, NO_DEADLINE, Refusal, Request, Requests, SIGCANCEL, THREAD_ENDS};
 pub use shared::{Buffer, OBJECTS, SHARED_FD, SHIM_FD, Shared, Shortcut, TASKS};
 
 /// The shim as a shared library. It is empty on platforms that the shim does not support.

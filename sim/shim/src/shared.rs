@@ -27,8 +27,8 @@ pub struct Shared {
     pub running: AtomicU32,
     /// The simulated id of its process.
     pub pid: AtomicU32,
-    /// A signal that the task raises before its call returns; 0 for none.
-    pub signal: AtomicU32,
+    /// The signals that the task raises before its call returns. Bit 0 is signal 1.
+    pub signals: AtomicU64,
     /// The result of its call.
     pub result: AtomicI64,
     /// The monotonic clock, ns. It advances with each reading.
@@ -49,6 +49,9 @@ pub struct Shared {
     pub syncs: AtomicU32,
     /// A futex for each task that is 1 when it has the turn.
     pub turns: [AtomicU32; TASKS],
+    /// For each task that has begun to exit: the real id of the thread or process whose end is the end of its last turn.
+    /// Otherwise 0.
+    pub exiting: [AtomicU32; TASKS],
     pub shortcuts: [Shortcut; OBJECTS],
     /// What the running task has requested in this turn. It waits for the result of the last one.
     pub requests: Buffer,

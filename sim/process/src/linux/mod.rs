@@ -27,6 +27,9 @@ use crate::{Ended, Launch, Role, Turn};
 /// How often we look whether a process that has the turn still lives.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
+/// How often we look for the end of one that has begun to exit.
+const LOOK_FOR_END_EVERY: Duration = Duration::from_micros(50);
+
 /// The most output that one call reads.
 const MOST_OUTPUT: u64 = 4 << 20;
 
@@ -123,24 +126,35 @@ impl Process {
         memory::wake(&shared.turns[task % TASKS]);
     }
 
-    /// Waits until the task that has the turn gives it back. `pid` is the real id of its process.
+    /// Waits until the task that has the turn gives it back, or has really ended. `pid` is the real id of its process.
     #[must_use]
     pub fn wait_for_turn(&self, pid: u32) -> Turn {
-        let (turn, mut watch) = (&self.shared().simulator, Watch::of(pid, self.role));
+        let (shared, mut watch) = (self.shared(), Watch::of(pid, self.role));
+        let (turn, task) = (
+            &shared.simulator,
+            shared.running.load(Relaxed) as usize % TASKS,
+        );
+        let mut waited = Duration::ZERO;
         while turn.swap(0, Acquire) == 0 {
-            if !memory::wait(turn, LOOK_EVERY)
-                && let Some(end) = watch.look()
-                && turn.load(Acquire) == 0
-            {
+            let exiting = shared.exiting[task].load(Acquire);
+            let timeout = if exiting == 0 {
+                LOOK_EVERY
+            } else {
+                LOOK_FOR_END_EVERY
+            };
+            if memory::wait(turn, timeout) {
+                continue;
+            }
+            waited += timeout;
+            let mut end = watch.end_of(exiting);
+            if waited >= LOOK_EVERY {
+                (waited, end) = (Duration::ZERO, end.or_else(|| watch.look()));
+            }
+            if let Some(end) = end.filter(|_| turn.load(Acquire) == 0) {
                 return end;
             }
         }
         Turn::Called
-    }
-
-    /// Waits until a thread that is about to exit has really ended, for a few seconds at most.
-    pub fn wait_for_end_of(&self, pid: u32, thread: u32) {
-        watch::wait_for_end(pid, thread);
     }
 
     /// Kills a child of the server, and waits for its end.
@@ -149,7 +163,7 @@ impl Process {
         unsafe {
             if pid as i32 > 0 && libc::getpgid(pid as i32) == self.id() as i32 {
                 libc::kill(pid as i32, libc::SIGKILL);
-                watch::wait_for_end(pid, pid);
+                watch::wait_for_end(pid);
             }
         }
     }

@@ -12,7 +12,7 @@ const fn spins_after_ticks(role: Role) -> u64 {
     }
 }
 
-/// A process hangs if all its threads sleep at this many looks in succession, about 3 s. We count looks and not time, so
+/// A process hangs if all its threads sleep or are stopped at this many looks in succession, about 3 s. We count looks and not time, so
 /// that a suspended redrill does not blame its servers.
 const HANGS_AFTER_LOOKS: u32 = 150;
 
@@ -54,6 +54,14 @@ impl Watch {
         }
     }
 
+    /// Whether a thread of the process has ended. 0 is no thread.
+    pub(super) fn end_of(&self, thread: u32) -> Option<Turn> {
+        (thread != 0 && has_ended(self.pid, thread)).then(|| match has_ended(self.pid, self.pid) {
+            true => Turn::Died,
+            false => Turn::ThreadEnded,
+        })
+    }
+
     /// Why we should not wait any longer.
     pub(super) fn look(&mut self) -> Option<Turn> {
         let Some(process) = Stat::read(format!("/proc/{}/stat", self.pid)) else {
@@ -65,7 +73,7 @@ impl Watch {
         }
         let threads = std::fs::read_dir(format!("/proc/{}/task", self.pid)).ok()?;
         let mut threads = threads.filter_map(|it| Stat::read(it.ok()?.path().join("stat")));
-        self.asleep = match threads.all(|thread| thread.state == 'S') {
+        self.asleep = match threads.all(|thread| matches!(thread.state, 'S' | 'T')) {
             true => self.asleep + 1,
             false => 0,
         };
@@ -73,9 +81,13 @@ impl Watch {
     }
 }
 
-pub(super) fn wait_for_end(pid: u32, thread: u32) {
-    let (path, began) = (format!("/proc/{pid}/task/{thread}/stat"), Instant::now());
-    while Stat::read(&path).is_some() && began.elapsed() < Duration::from_secs(10) {
-        std::thread::sleep(Duration::from_micros(50));
+fn has_ended(pid: u32, thread: u32) -> bool {
+    Stat::read(format!("/proc/{pid}/task/{thread}/stat")).is_none()
+}
+
+pub(super) fn wait_for_end(pid: u32) {
+    let began = Instant::now();
+    while !has_ended(pid, pid) && began.elapsed() < Duration::from_secs(10) {
+        std::thread::sleep(super::LOOK_FOR_END_EVERY);
     }
 }

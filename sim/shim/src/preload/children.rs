@@ -5,7 +5,7 @@ use core::ffi::{CStr, c_char};
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::system::{self, kernel, with_errno};
-use super::turn::{call, call_into, give_up_turn, is_program, post, shared, wait_for_turn};
+use super::turn::{call, call_into, exits_with, is_program, post, shared, wait_for_first_turn};
 use super::{clock, threads};
 use crate::{Call, Refusal};
 
@@ -13,11 +13,10 @@ use crate::{Call, Refusal};
 static AT_START: extern "C" fn() = start;
 
 extern "C" fn start() {
-    // This is the first exit handler, so it runs last.
     system::__cxa_atexit(end, 0, 0);
     // Later, an allocator may read the clock while it holds its lock.
     clock::callers();
-    threads::adopt_main();
+    threads::adopt_main(0);
     if is_program() {
         // Each line of its output then has its true time.
         // SAFETY: nothing has used the stream yet.
@@ -28,7 +27,8 @@ extern "C" fn start() {
 }
 
 extern "C" fn end() {
-    give_up_turn(Call::Exit, [], &[]);
+    // SAFETY: it has no arguments.
+    exits_with(unsafe { kernel(system::GETPID, []) });
 }
 
 /// The kernel ends a child with its parent only on request, and that request is not inherited.
@@ -65,7 +65,8 @@ replace! {
         let (parent, child) = unsafe { (kernel(system::GETPID, []), hidden!(c"fork" as fn() -> i32)()) };
         if child == 0 {
             end_with(parent);
-            wait_for_turn(task as usize);
+            threads::adopt_main(task as usize);
+            wait_for_first_turn(task as usize);
             return 0;
         }
         post(Call::Forked, [task, child.into()], &[]);
@@ -87,6 +88,16 @@ replace! {
     fn wait3(status: *mut i32, flags: i32, _usage: usize) -> i32 {
         // SAFETY: the caller's contract.
         unsafe { waitpid(-1, status, flags) }
+    }
+
+    fn wait4(which: i32, status: *mut i32, flags: i32, _usage: usize) -> i32 {
+        // SAFETY: the caller's contract.
+        unsafe { waitpid(which, status, flags) }
+    }
+
+    fn wait(status: *mut i32) -> i32 {
+        // SAFETY: the caller's contract.
+        unsafe { waitpid(-1, status, 0) }
     }
 
     fn kill(pid: i32, signal: i32) -> i32 {

@@ -32,6 +32,7 @@ mod files;
 mod locks;
 mod machine;
 mod readiness;
+mod signals;
 mod sockets;
 mod system;
 mod threads;

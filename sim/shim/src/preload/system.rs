@@ -2,11 +2,14 @@
 
 use core::ffi::c_char;
 
+use super::signals::Action;
+
 pub(super) const READ: i64 = 0;
 pub(super) const WRITE: i64 = 1;
 pub(super) const OPEN: i64 = 2;
 pub(super) const CLOSE: i64 = 3;
 pub(super) const MMAP: i64 = 9;
+pub(super) const SIGPROCMASK: i64 = 14;
 pub(super) const IOCTL: i64 = 16;
 pub(super) const DUP: i64 = 32;
 pub(super) const DUP2: i64 = 33;
@@ -29,6 +32,8 @@ pub(super) const EINTR: i64 = 4;
 pub(super) const EAGAIN: i64 = 11;
 pub(super) const EACCES: i64 = 13;
 pub(super) const EBUSY: i32 = 16;
+pub(super) const EDEADLK: i32 = 35;
+pub(super) const ETIMEDOUT: i32 = 110;
 pub(super) const EINVAL: i64 = 22;
 pub(super) const EMFILE: i64 = 24;
 pub(super) const ENOSPC: i64 = 28;
@@ -59,6 +64,9 @@ unsafe extern "C" {
         library: usize,
     ) -> i32;
     pub(super) safe fn pthread_self() -> usize;
+    pub(super) safe fn pthread_testcancel();
+    pub(super) fn pthread_tryjoin_np(id: usize, result: *mut usize) -> i32;
+    pub(super) fn __sigaction(signal: i32, new: *const Action, old: *mut Action) -> i32;
     safe fn __errno_location() -> *mut i32;
     pub(super) fn dlsym(handle: isize, name: *const c_char) -> *mut u8;
     pub(super) fn backtrace(frames: *mut usize, most: i32) -> i32;
@@ -68,7 +76,8 @@ unsafe extern "C" {
     pub(super) fn sem_trywait(semaphore: i64) -> i32;
     pub(super) fn fileno(file: *mut u8) -> i32;
     pub(super) fn fopencookie(cookie: usize, mode: *const c_char, functions: Cookie) -> *mut u8;
-    pub(super) fn pthread_mutex_timedlock(mutex: *mut u8, until: &[i64; 2]) -> i32;
+    pub(super) fn pthread_mutex_trylock(mutex: *mut u8) -> i32;
+    pub(super) fn pthread_spin_trylock(lock: *mut u8) -> i32;
     pub(super) fn pthread_mutex_unlock(mutex: *mut u8) -> i32;
     pub(super) fn pthread_rwlock_tryrdlock(lock: *mut u8) -> i32;
     pub(super) fn pthread_rwlock_trywrlock(lock: *mut u8) -> i32;

@@ -4,11 +4,15 @@ use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use core::sync::atomic::{AtomicPtr, AtomicU32};
 
 use super::system::{self, kernel};
+use super::{clock, signals};
 use crate::call::HEAD;
 use crate::{Buffer, Call, Request, SHARED_FD, SHIM_FD, Shared, TASKS};
 
 /// The most bytes of one call.
 pub(super) const MOST_BYTES: usize = Buffer::CAPACITY / 2;
+
+const FUTEX_WAIT: i64 = 0;
+const FUTEX_WAKE: i64 = 1;
 
 static SHARED: AtomicPtr<Shared> = AtomicPtr::new(core::ptr::null_mut());
 
@@ -65,33 +69,55 @@ pub(super) fn call_into<const N: usize>(
     bytes: &[u8],
     reply: &mut [u8],
 ) -> i64 {
-    let task = running();
+    let (task, may_wait) = (running(), may_wait(call));
     if call != Call::Compute {
-        super::clock::end_loop();
+        clock::end_loop();
     }
-    give_up_turn(call, numbers, bytes);
+    loop {
+        if may_wait {
+            system::pthread_testcancel();
+        }
+        push(call, numbers, bytes);
+        shared().simulator.store(1, Release);
+        futex(&shared().simulator, FUTEX_WAKE, 1);
+        wait_for_turn(task);
+        let result = shared().result.load(Relaxed);
+        shared().reply.copy_to(0, reply);
+        // A handler may make calls itself, so it runs after we have read the result.
+        let restarts = signals::deliver().restarts(call, &numbers);
+        if !(restarts && may_wait && result == -system::EINTR) {
+            return result;
+        }
+    }
+}
+
+/// These are the cancellation points, and their deadlines are absolute, so we can repeat them. Those who use
+/// [`Call::Wait`] must first look at their lock again.
+fn may_wait(call: Call) -> bool {
+    use Call::{Accept, Connect, EpollWait, Peek, Poll, Read, Sleep, WaitChild, Write};
+    matches!(
+        call,
+        Accept | Connect | EpollWait | Peek | Poll | Read | Sleep | WaitChild | Write
+    )
+}
+
+/// The running task has begun to exit. It keeps its turn, and may make calls, until the real thread or process with this id
+/// has ended. No code of ours could give up the turn late enough: the C library runs destructors after all of it.
+pub(super) fn exits_with(real_id: i64) {
+    shared().exiting[running()].store(real_id as u32, Release);
+    futex(&shared().simulator, FUTEX_WAKE, 1);
+}
+
+/// A new thread or child waits here.
+pub(super) fn wait_for_first_turn(task: usize) {
     wait_for_turn(task);
-    let result = shared().result.load(Relaxed);
-    shared().reply.copy_to(0, reply);
-    // The handler may make calls itself, so it runs after we have read the result.
-    if let signal @ 1.. = shared().signal.swap(0, Relaxed) {
-        system::raise(signal as i32);
-    }
-    result
+    signals::deliver();
 }
 
-pub(super) fn give_up_turn<const N: usize>(call: Call, numbers: [i64; N], bytes: &[u8]) {
-    const WAKE: i64 = 1;
-    push(call, numbers, bytes);
-    shared().simulator.store(1, Release);
-    futex(&shared().simulator, WAKE, 1);
-}
-
-pub(super) fn wait_for_turn(task: usize) {
-    const WAIT: i64 = 0;
+fn wait_for_turn(task: usize) {
     let turn = &shared().turns[task % TASKS];
     while turn.swap(0, Acquire) == 0 {
-        futex(turn, WAIT, 0);
+        futex(turn, FUTEX_WAIT, 0);
     }
 }
 

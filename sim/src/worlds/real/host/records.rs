@@ -144,7 +144,7 @@ impl Host {
                 "computes for seconds without a look at the clock",
                 "Computing takes no simulated time, so the run cannot continue. Remove the command or the module that does this.",
             ),
-            Turn::Hangs | Turn::Called | Turn::Died => (
+            _ => (
                 "waits for something that redrill does not simulate",
                 "Try it without modules, or with an unchanged server.",
             ),

@@ -68,11 +68,9 @@ impl Kernel {
                 .read(object, Layer::Tls, bytes, outside.now_us),
             Call::Encrypted => outside.traffic.wrote(object, Layer::Tls, bytes),
             Call::Watch => self.watch(object, second as usize, u32::try_from(third).ok(), fourth),
-            Call::Wake => self.wake(pid, first),
-            Call::EndThread => self.end_thread(task, first as u32),
-            Call::Cancel => self.cancel(pid, first as usize),
+            Call::Wake => self.wake((second == 0).then_some(pid), first),
+            Call::Remove => self.remove(pid, first as usize, second != 0),
             Call::Forked => self.forked(first as usize, second, outside),
-            Call::Exit => self.end_member(pid, outside),
             Call::Signal => self.signal(pid, object, second as u32),
             Call::Refused if first == Refusal::UnixSocket as i64 => {
                 self.refuse("open a Unix socket".to_owned());
@@ -93,7 +91,7 @@ impl Kernel {
     fn begin_waiting(&mut self, task: usize, request: Request<'_>, outside: &mut Outside<'_>) {
         let [first, second, _, fourth] = request.numbers;
         let deadline_ns = match request.call {
-            Call::Sleep | Call::Poll => first,
+            Call::Sleep | Call::Poll | Call::Contend => first,
             Call::Wait => second,
             Call::Read | Call::Peek | Call::Write if second != 0 => fourth,
             Call::EpollWait => self.deadline_of_epoll(second, fourth != 0),
@@ -110,7 +108,9 @@ impl Kernel {
             _ => NO_DEADLINE,
         };
         self.progress += u64::from(request.call != Call::Contend);
-        self.tasks[task].wait_for(request, deadline_ns, self.progress);
+        if !self.tasks[task].is_parked() {
+            self.tasks[task].wait_for(request, deadline_ns, self.progress);
+        }
     }
 
     /// The result of the call that a task waits for; `None` if it must wait longer.
@@ -122,12 +122,13 @@ impl Kernel {
         let [first, second, third, _] = waiting.numbers;
         let (pid, object, blocks) = (waiting.pid, first as usize, second != 0);
         let is_due = waiting.deadline_ns <= self.now_ns();
-        let is_interrupted = waiting.signal != 0 && !self.is_asking;
+        let is_interrupted = waiting.signals != 0 && !self.is_asking && !waiting.is_parked();
         let result = match call {
             Call::Compute => 0,
-            Call::Contend => return (self.progress > waiting.progress).then_some(0),
-            // A new child waits without an address.
-            Call::Wait if is_interrupted && first != 0 => return Some(EINTR),
+            Call::Contend => {
+                return (self.progress > waiting.progress || is_due || is_interrupted).then_some(0);
+            }
+            Call::Wait if is_interrupted => return Some(EINTR),
             Call::Wait => return is_due.then_some(ETIMEDOUT),
             Call::AwaitSync => return is_due.then_some(0),
             Call::Sync => return is_due.then(|| self.end_sync(pid, first as i32, outside)),

@@ -284,8 +284,8 @@ impl Kernel {
         shared.pid.store(resumed.pid, Relaxed);
         if !self.is_asking {
             shared
-                .signal
-                .store(std::mem::take(&mut resumed.signal), Relaxed);
+                .signals
+                .store(std::mem::take(&mut resumed.signals), Relaxed);
             self.last = task;
         }
         shared.reply.clear();
@@ -312,8 +312,10 @@ impl Kernel {
             self.carry_out(task, request, outside);
         }
         self.requests = requests;
-        if turn == Turn::Died {
-            self.end_member(pid, outside);
+        match turn {
+            Turn::ThreadEnded => self.end_thread(task, pid),
+            Turn::Died => self.end_member(pid, outside),
+            _ => {}
         }
         Ok(())
     }

@@ -1,8 +1,9 @@
 //! Threads, children and signals.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering::Relaxed;
 
-use redrill_process::shim::{Call, NO_DEADLINE, Request, TASKS};
+use redrill_process::shim::{Call, NO_DEADLINE, Request, TASKS, THREAD_ENDS};
 
 use super::errno::{EAGAIN, ECHILD, ESRCH};
 use super::{Kernel, ObjectId, Outside};
@@ -25,8 +26,8 @@ pub(super) struct Task {
     pub(super) deadline_ns: i64,
     /// [`Kernel::progress`] when it began to wait.
     pub(super) progress: u64,
-    /// A signal that it has not got yet; 0 for none.
-    pub(super) signal: u32,
+    /// The signals that it has not got yet. Bit 0 is signal 1.
+    pub(super) signals: u64,
 }
 
 /// A process of the host.
@@ -47,7 +48,7 @@ impl Task {
             bytes: Vec::new(),
             deadline_ns: NO_DEADLINE,
             progress: 0,
-            signal: 0,
+            signals: 0,
         }
     }
 
@@ -57,6 +58,19 @@ impl Task {
             is_running,
             ..Self::new(pid)
         }
+    }
+
+    fn add_signal(&mut self, signal: u32) {
+        self.signals |= 1_u64.checked_shl(signal.wrapping_sub(1)).unwrap_or(0);
+    }
+
+    /// It waits without an address, so neither a signal nor another task wakes it.
+    fn park(&mut self) {
+        (self.call, self.numbers, self.deadline_ns) = (Some(Call::Wait), [0; 4], NO_DEADLINE);
+    }
+
+    pub(super) fn is_parked(&self) -> bool {
+        self.call == Some(Call::Wait) && self.numbers[0] == 0
     }
 
     pub(super) fn wait_for(&mut self, request: Request<'_>, deadline_ns: i64, progress: u64) {
@@ -80,7 +94,7 @@ impl Member {
 impl Kernel {
     pub(in crate::worlds::real) fn terminate(&mut self) {
         if let Some(main) = self.tasks.get_mut(MAIN) {
-            main.signal = SIGTERM;
+            main.add_signal(SIGTERM);
             self.waits.may_continue = true;
         }
     }
@@ -104,34 +118,42 @@ impl Kernel {
     }
 
     pub(super) fn add_thread(&mut self, pid: u32) -> i64 {
-        match self.tasks.len() < TASKS {
-            true => self.tasks.insert(Task::new(pid)) as i64,
-            false => EAGAIN,
+        if self.tasks.len() >= TASKS {
+            return EAGAIN;
         }
+        let task = self.tasks.insert(Task::new(pid));
+        self.process.shared().exiting[task].store(0, Relaxed);
+        task as i64
     }
 
-    /// The real thread still frees its memory. We wait for that, so that the next task finds the same heap in every run.
-    pub(super) fn end_thread(&mut self, task: usize, real_id: u32) {
-        let pid = self.tasks.remove(task).pid;
-        self.process.wait_for_end_of(self.real_pid(pid), real_id);
+    /// The real thread is gone, so the next task finds the same heap in every run.
+    pub(super) fn end_thread(&mut self, task: usize, pid: u32) {
+        self.tasks.try_remove(task);
+        self.wake(Some(pid), THREAD_ENDS);
         self.progress += 1;
     }
 
-    pub(super) fn cancel(&mut self, pid: u32, task: usize) {
-        if self.tasks.get(task).is_some_and(|it| it.pid == pid) {
-            self.tasks.remove(task);
+    /// A thread that exists keeps its number, because it would take the turns of the next one with that number.
+    pub(super) fn remove(&mut self, pid: u32, task: usize, exists: bool) {
+        match self.tasks.get_mut(task).filter(|it| it.pid == pid) {
+            Some(thread) if exists => thread.park(),
+            Some(_) => _ = self.tasks.remove(task),
+            None => {}
         }
     }
 
     pub(super) fn signal(&mut self, pid: u32, task: usize, signal: u32) {
         if let Some(task) = self.tasks.get_mut(task).filter(|it| it.pid == pid) {
-            task.signal = signal;
+            task.add_signal(signal);
+            self.waits.may_continue = true;
         }
     }
 
-    pub(super) fn wake(&mut self, pid: u32, address: i64) {
+    /// `pid`: only the tasks of this process.
+    pub(super) fn wake(&mut self, pid: Option<u32>, address: i64) {
         for (_, task) in &mut self.tasks {
-            if task.call == Some(Call::Wait) && (task.pid, task.numbers[0]) == (pid, address) {
+            let is_meant = pid.is_none_or(|it| it == task.pid) && !task.is_parked();
+            if is_meant && task.call == Some(Call::Wait) && task.numbers[0] == address {
                 task.call = None;
                 self.waits.may_continue = true;
             }
@@ -143,7 +165,7 @@ impl Kernel {
         let pid = self.next_pid;
         let task = self.add_thread(pid);
         if let Some(child) = self.tasks.get_mut(task as usize) {
-            child.call = Some(Call::Wait);
+            child.park();
             let holds = self.member(parent).map(|it| it.holds.clone());
             let holds = holds.unwrap_or_default();
             self.members.push(Member {
@@ -170,16 +192,14 @@ impl Kernel {
         }
     }
 
-    /// A process has ended, or is about to.
+    /// A process has ended.
     pub(super) fn end_member(&mut self, pid: u32, outside: &mut Outside<'_>) {
-        let real_pid = self.real_pid(pid);
-        self.process.wait_for_end_of(real_pid, real_pid);
-        self.process.shared().requests.clear();
         self.has_logged = true;
-        if real_pid == self.process.id() {
+        if self.real_pid(pid) == self.process.id() {
             return self.kill(outside);
         }
         self.tasks.retain(|_, task| task.pid != pid);
+        self.progress += 1;
         let Some(member) = self.member(pid) else {
             return;
         };
@@ -212,7 +232,7 @@ impl Kernel {
             self.process.kill_child(child.real_pid);
             self.end_member(pid, outside);
         } else if let Some((_, task)) = self.tasks.iter_mut().find(|(_, it)| it.pid == pid) {
-            task.signal = signal;
+            task.add_signal(signal);
         }
         0
     }

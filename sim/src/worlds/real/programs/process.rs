@@ -189,9 +189,7 @@ impl Process {
     fn stuck(&self, turn: Turn, run: &Shared<'_>) -> String {
         let what = match turn {
             Turn::Spins => "computes for many seconds without a look at the clock",
-            Turn::Hangs | Turn::Called | Turn::Died => {
-                "waits for something that redrill does not simulate"
-            }
+            _ => "waits for something that redrill does not simulate",
         };
         let (name, seconds, lines) = (
             self.name(run),
