@@ -115,6 +115,10 @@ impl Kernel {
 
     /// The result of the call that a task waits for; `None` if it must wait longer.
     pub(super) fn attempt(&mut self, task: usize, outside: &mut Outside<'_>) -> Option<i64> {
+        if self.sends_too_early(task, outside) {
+            self.waits.has_deferred = true;
+            return None;
+        }
         let waiting = &self.tasks[task];
         let Some(call) = waiting.call else {
             return Some(0);

@@ -9,6 +9,7 @@ mod errno;
 mod local;
 mod network;
 mod objects;
+mod outbox;
 mod private;
 mod readiness;
 mod tasks;
@@ -53,6 +54,7 @@ pub(super) struct Kernel {
     progress: u64,
     next_pid: u32,
     waits: readiness::Waits,
+    outbox: outbox::Outbox,
     /// Whether we ask the server a question. Then only its main thread runs, and sees only our connections.
     is_asking: bool,
     /// Whether the main thread has been blocked since it last waited for events.
@@ -151,6 +153,7 @@ impl Kernel {
             progress: 0,
             next_pid: pid + 1,
             waits: readiness::Waits::of_new_process(),
+            outbox: outbox::Outbox::default(),
             is_asking: false,
             was_blocked: false,
             has_logged: false,
@@ -173,6 +176,7 @@ impl Kernel {
         if !self.is_asking {
             shared.now_ns.fetch_max(now_ns, Relaxed);
             shared.turn_ends_ns.store(now_ns + AHEAD_NS, Relaxed);
+            self.outbox.release(now_ns, outside);
         }
         while self.ended.is_none() && (self.is_asking || self.now_ns() < now_ns + AHEAD_NS) {
             let Some(task) = self.resume_one(outside) else {
@@ -185,6 +189,7 @@ impl Kernel {
         }
         if !self.is_asking {
             self.was_blocked = !self.can_be_asked();
+            self.outbox.end_run(self.now_ns());
         }
         Ok(())
     }
@@ -201,10 +206,11 @@ impl Kernel {
                 .unwrap_or(NO_DEADLINE),
         };
         let earliest_ns = (self.now_ns() - AHEAD_NS + 1).max(self.waits.works_until_ns);
-        match deadline_ns {
+        let of_tasks_us = match deadline_ns {
             NO_DEADLINE => NEVER,
             _ => (deadline_ns.max(earliest_ns) as u64).div_ceil(1_000),
-        }
+        };
+        of_tasks_us.min(self.outbox.next_us())
     }
 
     pub(super) fn activity(&self) -> Activity {

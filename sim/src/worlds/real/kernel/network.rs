@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::errno::{self, EAGAIN, EALREADY, EINPROGRESS, EINVAL, EISCONN, ENOTCONN};
 use super::objects::{Object, PipeEnd};
+use super::outbox::Sent;
 use super::{Kernel, Layer, ObjectId, Outside};
 use crate::client::observed::ClosedBy;
 use crate::machine::sockets::SocketId;
@@ -140,13 +141,9 @@ impl Kernel {
     ) -> i64 {
         let error = outside.sockets.get(socket).error.map(errno::of);
         let sent = outside.traffic.rewritten(bytes);
-        let taken = match (error, must_take) {
-            (Some(_), _) => bytes.len(),
-            (None, false) => outside.sockets.write(socket, &sent, outside.now_us),
-            (None, true) => {
-                outside.sockets.write_all(socket, &sent, outside.now_us);
-                bytes.len()
-            }
+        let taken = match error {
+            Some(_) => bytes.len(),
+            None => self.pass_bytes(socket, &sent, must_take, outside),
         };
         // A reply that never reaches its client still shows what the server has done.
         outside
@@ -174,10 +171,10 @@ impl Kernel {
     pub(super) fn shut_down(&mut self, object: ObjectId, reads: bool, outside: &mut Outside<'_>) {
         if let Some(stream @ &mut Object::Stream(socket)) = self.objects.get_mut(object) {
             if reads {
-                return outside.sockets.shut_down(socket, outside.now_us);
+                return self.pass_on(socket, Sent::ShutDown, outside);
             }
             *stream = Object::Pipe(PipeEnd::default());
-            outside.close(object, socket);
+            self.disconnect(object, socket, outside);
             self.set_writable(object, false);
             self.touch(object);
         }
@@ -234,17 +231,20 @@ impl Kernel {
             socket.is_connected && !socket.is_full && socket.error.is_none(),
         );
     }
-}
 
-impl Outside<'_> {
-    pub(super) fn close(&mut self, object: ObjectId, socket: SocketId) {
-        let end = self.sockets.get(socket);
+    pub(super) fn disconnect(
+        &mut self,
+        object: ObjectId,
+        socket: SocketId,
+        outside: &mut Outside<'_>,
+    ) {
+        let end = outside.sockets.get(socket);
         let by = match end.is_at_end || end.error.is_some() {
             true => ClosedBy::Peer,
             false => ClosedBy::Client,
         };
-        self.sockets.close(socket, self.now_us);
-        self.traffic.closed(object, by);
+        self.pass_on(socket, Sent::Close, outside);
+        outside.traffic.closed(object, by);
     }
 }
 

@@ -136,7 +136,7 @@ impl Kernel {
         self.forget_watches(object);
         self.set_writable(object, false);
         match self.objects.all.try_remove(object) {
-            Some(Object::Stream(socket)) => outside.close(object, socket),
+            Some(Object::Stream(socket)) => self.disconnect(object, socket, outside),
             Some(Object::Listener { port, waiting }) => {
                 outside.sockets.stop_listening(self.host, port);
                 waiting.into_iter().for_each(|it| self.destroy(it, outside));

@@ -4,6 +4,7 @@
 //!   the node reads what its peers have sent.
 //! - It fails with `EINTR` after `SIGSTOP` and `SIGCONT`. So a server runs its cron before it reads anything.
 //! - Calls take time. While a server works through what has piled up, its peers' answers arrive and get in between.
+//!   What it sends meanwhile must not leave early: see [`super::outbox`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::Ordering::Relaxed;
@@ -157,7 +158,10 @@ impl Kernel {
             false if is_loop && self.waits.works_until_ns > ns(outside.now_us) => {
                 self.flush_only(most, outside)
             }
-            false => self.take_events(epoll as ObjectId, most, outside),
+            false => {
+                self.outbox.is_before_events &= !is_loop;
+                self.take_events(epoll as ObjectId, most, outside)
+            }
         };
         if result == 0 && (self.is_asking || !is_due) {
             return EAGAIN;
@@ -221,7 +225,7 @@ impl Kernel {
     }
 
     /// A server that still works may only write its packets, because they belong to what it has just decided. All other
-    /// events keep their place.
+    /// events keep their place, and the packets leave only after those that are before them.
     fn flush_only(&mut self, most: i64, outside: &Outside<'_>) -> i64 {
         let links: Vec<_> = self.links_to_flush(outside).take(most as usize).collect();
         for (object, data) in &links {
@@ -229,8 +233,9 @@ impl Kernel {
             self.reply
                 .extend(OUT.to_ne_bytes().into_iter().chain(data.to_ne_bytes()));
         }
-        let has_events = self.pending_events(outside).next().is_some();
-        self.waits.has_deferred = has_events;
+        let first = self.pending_events(outside).next().map(|it| it.0);
+        self.outbox.is_before_events |= links.first().is_some_and(|it| Some(it.0) != first);
+        self.waits.has_deferred = first.is_some() || self.outbox.is_before_events;
         links.len() as i64
     }
 

@@ -106,6 +106,7 @@ impl Kernel {
         for object in self.objects.ids() {
             self.destroy(object, outside);
         }
+        self.outbox.release(NO_DEADLINE, outside);
     }
 
     pub(super) fn member(&mut self, pid: u32) -> Option<&mut Member> {
