@@ -5,6 +5,7 @@
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
+mod system_calls;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;
 
@@ -14,6 +15,7 @@ use std::path::{Path, PathBuf};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::{OneCore, Process, behind_scripts, output_of};
 pub use redrill_shim as shim;
+pub use system_calls::system_call_name;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unsupported::{OneCore, Process, behind_scripts, output_of};
 
@@ -37,9 +39,9 @@ pub struct Launch {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
-    /// It obeys the commands of a drill file, so it may write only in its folder.
+    /// It obeys the commands of a drill file, so it may write only in its folder, and make only the system calls of a list.
     Server,
-    /// It belongs to the user, and may do everything but use the network.
+    /// It belongs to the user, and may do everything but use the network and signal other processes.
     Program,
 }
 
@@ -66,6 +68,8 @@ pub enum Turn {
     ThreadEnded,
     /// Its process has ended.
     Died,
+    /// It made a call that cannot be simulated.
+    Unsupported,
     /// It used the processor for seconds without a call.
     Spins,
     /// It waited for seconds in the real kernel.

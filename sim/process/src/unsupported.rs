@@ -48,6 +48,10 @@ impl Process {
 
     pub fn kill_child(&self, _: u32) {}
 
+    pub fn signal(&self, _: u32, _: u32, _: i32) -> bool {
+        match self.0 {}
+    }
+
     pub fn file_of(&self, _: u32, _: i32) -> PathBuf {
         match self.0 {}
     }

@@ -27,7 +27,7 @@ calls! {
     Socket,
     /// object, `sockaddr`
     Bind,
-    /// object -> 0
+    /// object, backlog -> 0
     Listen,
     /// object, whether it blocks -> object, `sockaddr` of the peer
     Accept,
@@ -87,6 +87,8 @@ calls! {
     Remove,
     /// task, signal
     Signal,
+    /// real id of the thread, signal -> 0: the simulator sends it, because the filter lets no child do that
+    Raise,
     /// -> the task of a new child, with its simulated process id as bytes
     Fork,
     /// task, real process id, or a negative number if `fork` failed
@@ -105,12 +107,19 @@ calls! {
     Logged,
     /// a [`Refusal`], and a name if there is one
     Refused,
+    /// number of a system call, or -1 and the name of a function -> `ENOSYS`, but a server gets no turn again
+    Unsupported,
+    /// The name of a timer or of another feature that the process has asked for, and that has no effect.
+    Ignored,
+    /// object, level, name, value: a socket option has no effect. The object is -1 if the process has read the option, and got 0
+    IgnoredOption,
 }
 
 /// What a process has tried, and cannot do in a simulation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Refusal {
     UnixSocket,
+    OtherSocket,
     Program,
 }
 

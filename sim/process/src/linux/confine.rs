@@ -2,7 +2,7 @@
 //!
 //! An imported drill has the addresses and node ids of a production cluster. A server with that `nodes.conf` and a real
 //! socket would gossip with that cluster. So the process can create no socket and inherits none, or it does not start.
-//! Where the kernel has Landlock, a server can also write only in its folder.
+//! It can send no signal to another process. Where the kernel has Landlock, a server can also write only in its folder.
 //!
 //! redrill has threads, so the code between `fork` and `exec` only makes system calls: it must not allocate or lock.
 
@@ -13,21 +13,9 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command};
 
-use libc::{BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_LD, BPF_RET, BPF_W, c_long, sock_filter};
+use libc::{c_long, sock_filter};
 
-const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
-
-/// System calls of the x32 interface have this bit.
-const X32: u32 = 0x4000_0000;
-
-/// A ring can create sockets too, and the last two calls reach the descriptors of other processes.
-const FORBIDDEN: [c_long; 5] = [
-    libc::SYS_socket,
-    libc::SYS_socketpair,
-    libc::SYS_io_uring_setup,
-    libc::SYS_pidfd_getfd,
-    libc::SYS_ptrace,
-];
+use super::filter::Filter;
 
 const NONE: libc::rlimit = libc::rlimit {
     rlim_cur: 0,
@@ -38,17 +26,19 @@ const NONE: libc::rlimit = libc::rlimit {
 /// each first descriptor of `inherited` under the second number.
 pub(super) fn spawn(
     mut command: Command,
+    mut filter: Filter,
     only_folder: Option<&Path>,
     inherited: Vec<(RawFd, RawFd)>,
 ) -> io::Result<Child> {
     check_limit(&inherited)?;
     let rules = only_folder.map_or(Ok(None), writes_only_in)?;
-    let (filter, parent) = (socket_filter(), std::process::id());
+    let parent = std::process::id();
     let confine = move || {
         end_with(parent)?;
         make_repeatable();
-        restrict(&filter, rules.as_ref())?;
-        keep_only(&inherited)
+        restrict_files(rules.as_ref())?;
+        keep_only(&inherited)?;
+        restrict_calls(filter.for_process(std::process::id()))
     };
     // SAFETY: `confine` only makes system calls, with memory that exists before the fork.
     unsafe { command.process_group(0).pre_exec(confine) }.spawn()
@@ -80,31 +70,6 @@ fn checked(result: impl Into<c_long>) -> io::Result<c_long> {
         ..0 => Err(io::Error::last_os_error()),
         result => Ok(result),
     }
-}
-
-fn socket_filter() -> Vec<sock_filter> {
-    let rule = |code: u32, k, jt, jf| sock_filter {
-        code: code as u16,
-        jt,
-        jf,
-        k,
-    };
-    let load = |offset| rule(BPF_LD | BPF_W | BPF_ABS, offset, 0, 0);
-    let refuse = rule(BPF_RET, libc::SECCOMP_RET_ERRNO | libc::EACCES as u32, 0, 0);
-    let (architecture, number) = (4, 0);
-    let mut filter = vec![
-        load(architecture),
-        rule(BPF_JMP | BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0),
-        refuse,
-        load(number),
-        rule(BPF_JMP | BPF_JGE, X32, 0, 1),
-        refuse,
-    ];
-    for call in FORBIDDEN {
-        filter.extend([rule(BPF_JMP | BPF_JEQ, call as u32, 0, 1), refuse]);
-    }
-    filter.push(rule(BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0));
-    filter
 }
 
 /// A Landlock ruleset; `None` if the kernel has no Landlock.
@@ -170,13 +135,9 @@ fn make_repeatable() {
     }
 }
 
-fn restrict(filter: &[sock_filter], rules: Option<&OwnedFd>) -> io::Result<()> {
-    let program = libc::sock_fprog {
-        len: filter.len() as u16,
-        filter: filter.as_ptr().cast_mut(),
-    };
+fn restrict_files(rules: Option<&OwnedFd>) -> io::Result<()> {
     let (on, unused): (c_long, c_long) = (1, 0);
-    // SAFETY: the kernel only reads the filter, and the ruleset is an open descriptor.
+    // SAFETY: the ruleset is an open descriptor.
     unsafe {
         // Then a setuid program gets no privileges, and the filter cannot be removed.
         checked(libc::prctl(
@@ -185,11 +146,6 @@ fn restrict(filter: &[sock_filter], rules: Option<&OwnedFd>) -> io::Result<()> {
             unused,
             unused,
             unused,
-        ))?;
-        checked(libc::prctl(
-            libc::PR_SET_SECCOMP,
-            libc::SECCOMP_MODE_FILTER as c_long,
-            &program,
         ))?;
         if let Some(rules) = rules {
             checked(libc::syscall(
@@ -200,6 +156,17 @@ fn restrict(filter: &[sock_filter], rules: Option<&OwnedFd>) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// This comes last, because it forbids calls that the other steps need.
+fn restrict_calls(filter: &[sock_filter]) -> io::Result<()> {
+    let program = libc::sock_fprog {
+        len: filter.len() as u16,
+        filter: filter.as_ptr().cast_mut(),
+    };
+    let mode = libc::SECCOMP_MODE_FILTER as c_long;
+    // SAFETY: the kernel only reads the filter.
+    checked(unsafe { libc::prctl(libc::PR_SET_SECCOMP, mode, &program) }).map(drop)
 }
 
 /// `exec` closes all other descriptors. We cannot close them now: one of them reports an error of `exec`.

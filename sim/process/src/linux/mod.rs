@@ -2,6 +2,7 @@
 
 mod confine;
 mod cores;
+mod filter;
 mod memory;
 mod scripts;
 mod watch;
@@ -17,6 +18,7 @@ use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::time::Duration;
 
 pub use cores::OneCore;
+use filter::Filter;
 use memory::{Mapping, file_with};
 use redrill_shim::{LIBRARY, SHARED_FD, SHIM_FD, Shared, TASKS};
 pub use scripts::behind_scripts;
@@ -99,7 +101,12 @@ impl Process {
         }
         let only_folder = (launch.role == Role::Server).then_some(launch.folder.as_path());
         Ok(Self {
-            child: confine::spawn(command, only_folder, inherited)?,
+            child: confine::spawn(
+                command,
+                Filter::new(launch.role, shim.is_some()),
+                only_folder,
+                inherited,
+            )?,
             role: launch.role,
             memory,
             output,
@@ -159,12 +166,18 @@ impl Process {
 
     /// Kills a child of the server, and waits for its end.
     pub fn kill_child(&self, pid: u32) {
-        // SAFETY: these calls use no memory. The id comes from the server, so we make sure that it is in its group.
+        if self.signal(pid, pid, libc::SIGKILL) {
+            watch::wait_for_end(pid);
+        }
+    }
+
+    /// Sends a signal to a thread. The ids come from the process, so we refuse those that are not in its group.
+    #[must_use]
+    pub fn signal(&self, pid: u32, thread: u32, signal: i32) -> bool {
+        // SAFETY: these calls use no memory.
         unsafe {
-            if pid as i32 > 0 && libc::getpgid(pid as i32) == self.id() as i32 {
-                libc::kill(pid as i32, libc::SIGKILL);
-                watch::wait_for_end(pid);
-            }
+            (pid as i32 > 0 && libc::getpgid(pid as i32) == self.id() as i32)
+                && libc::syscall(libc::SYS_tgkill, pid, thread, signal) == 0
         }
     }
 

@@ -6,13 +6,14 @@ use core::sync::atomic::Ordering::Relaxed;
 
 use super::system::{self, kernel, with_errno};
 use super::turn::{call, call_into, exits_with, is_program, post, shared, wait_for_first_turn};
-use super::{clock, threads};
+use super::{clock, threads, unsupported};
 use crate::{Call, Refusal};
 
 #[cfg_attr(preloaded, used, unsafe(link_section = ".init_array"))]
 static AT_START: extern "C" fn() = start;
 
 extern "C" fn start() {
+    unsupported::catch_system_calls();
     system::__cxa_atexit(end, 0, 0);
     // Later, an allocator may read the clock while it holds its lock.
     clock::callers();
@@ -103,6 +104,7 @@ replace! {
     fn kill(pid: i32, signal: i32) -> i32 {
         match pid as u32 == shared().pid.load(Relaxed) {
             true => system::raise(signal),
+            false if pid <= 0 && !is_program() => with_errno(unsupported::refuse("kill of a process group")) as i32,
             false => with_errno(call(Call::Kill, [pid.into(), signal.into()], &[])) as i32,
         }
     }
@@ -145,7 +147,7 @@ refuse!(execve execv execvp execvpe execl execle execlp system);
 ///
 /// # Safety
 /// `program` must be null or a C string.
-unsafe fn refuse(program: *const c_char) -> i64 {
+pub(super) unsafe fn refuse(program: *const c_char) -> i64 {
     if !program.is_null() {
         // SAFETY: as required above.
         let name = unsafe { CStr::from_ptr(program) }.to_bytes();

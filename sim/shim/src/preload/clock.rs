@@ -9,6 +9,7 @@ use core::sync::atomic::Ordering::Relaxed;
 
 use super::system::{self, Timespec, with_errno};
 use super::turn::{call, is_program, shared};
+use super::unsupported::ignore;
 use crate::{Call, NO_DEADLINE};
 
 /// How long a reading takes.
@@ -162,15 +163,23 @@ replace! {
         }) as i32
     }
 
-    /// A real timer would interrupt the process at a random place.
-    fn setitimer(_which: i32, _new: usize, _old: usize) -> i32 {
+    /// A real timer would interrupt the process at a random place. Servers turn off their watchdog with this call.
+    fn setitimer(_which: i32, new: Option<&[[i64; 2]; 2]>, old: Option<&mut [[i64; 2]; 2]>) -> i32 {
+        if new.is_some_and(|[_interval, first]| *first != [0; 2]) {
+            ignore("a timer (`setitimer`)");
+        }
+        old.into_iter().for_each(|old| *old = [[0; 2]; 2]);
         0
     }
 
-    fn alarm(_seconds: u32) -> u32 {
+    fn alarm(seconds: u32) -> u32 {
+        if seconds > 0 {
+            ignore("a timer (`alarm`)");
+        }
         0
     }
 
+    /// Only a program can create such a timer.
     fn timer_settime(_timer: usize, _flags: i32, _new: usize, _old: usize) -> i32 {
         0
     }

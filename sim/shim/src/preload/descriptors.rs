@@ -7,8 +7,10 @@ use core::sync::atomic::{AtomicI32, AtomicU32};
 
 use super::clock::now_ns;
 use super::files;
+use super::sockets::STREAM;
 use super::system::{self, O_NONBLOCK, kernel, with_errno};
 use super::turn::{call, call_into, post};
+use super::unsupported::refuse_for_server;
 use crate::{Call, NO_DEADLINE, OBJECTS};
 
 const IS_OBJECT: u32 = 1 << 31;
@@ -193,11 +195,18 @@ replace! {
 
     /// Our pipes work in both directions.
     fn socketpair(_family: i32, kind: i32, _protocol: i32, fds: &mut [i32; 2]) -> i32 {
+        if kind & 0xf != STREAM {
+            refuse_for_server("socketpair for datagrams");
+        }
         // SAFETY: the caller's contract.
         unsafe { pipe2(fds, kind) }
     }
 
     fn eventfd(value: u32, flags: i32) -> i32 {
+        const EFD_SEMAPHORE: i32 = 1;
+        if flags & EFD_SEMAPHORE != 0 {
+            refuse_for_server("eventfd with EFD_SEMAPHORE");
+        }
         adopt(call(Call::Counter, [value.into()], &[]), flags)
     }
 }

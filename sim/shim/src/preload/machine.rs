@@ -2,9 +2,9 @@
 
 use core::sync::atomic::Ordering::Relaxed;
 
-use super::locks;
 use super::system::{self, bytes_mut, kernel, with_errno};
 use super::turn::shared;
+use super::{children, clock, locks};
 use crate::OBJECTS;
 
 const RLIMIT_NOFILE: i32 = 7;
@@ -37,6 +37,10 @@ replace! {
         // SAFETY: the caller's contract. Arguments that it did not pass are not used.
         with_errno(unsafe {
             match number {
+                system::CLOCK_GETTIME => clock::clock_gettime(a as i32, &mut *(b as *mut _)).into(),
+                system::GETTIMEOFDAY => clock::gettimeofday((a as *mut [i64; 2]).as_mut(), None).into(),
+                system::TIME => clock::time((a as *mut i64).as_mut()),
+                system::EXECVE => children::refuse(a as *const _),
                 system::FUTEX => locks::futex(a, b as i32, c as u32, d),
                 system::GETRANDOM => fill_randomly(bytes_mut(a as *mut u8, b as usize)),
                 _ => kernel(number, [a, b, c, d, e, f]),

@@ -39,6 +39,7 @@ mod threads;
 mod tls;
 mod transfer;
 mod turn;
+mod unsupported;
 
 #[cfg(preloaded)]
 #[panic_handler]

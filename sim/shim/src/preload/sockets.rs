@@ -1,6 +1,7 @@
 //! TCP sockets and host names. None of these functions uses a real socket or a resolver.
 
 use core::ffi::{CStr, c_char};
+use core::sync::atomic::AtomicBool;
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::descriptors::{Direction, Object, adopt};
@@ -11,7 +12,7 @@ use crate::{Call, Refusal};
 const AF_UNIX: i32 = 1;
 const AF_INET: i32 = 2;
 const AF_INET6: i32 = 10;
-const STREAM: i32 = 1;
+pub(super) const STREAM: i32 = 1;
 
 /// Room for a `sockaddr_in6`.
 type Address = [u8; 28];
@@ -20,6 +21,13 @@ type Address = [u8; 28];
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
 pub(super) struct Hints(i32, [i32; 3], [usize; 4]);
+
+/// Whether the C library parses an address for us. To sort its results it tries to open sockets, and copes without them.
+static IS_PARSING: AtomicBool = AtomicBool::new(false);
+
+pub(super) fn is_parsing() -> bool {
+    IS_PARSING.load(Relaxed)
+}
 
 fn on_socket(fd: i32, work: impl FnOnce(Object) -> i64) -> i32 {
     with_errno(Object::of(fd).map_or(-system::ENOTSOCK, work)) as i32
@@ -60,11 +68,11 @@ replace! {
     fn socket(family: i32, kind: i32, _protocol: i32) -> i32 {
         match (family, kind & 0xf) {
             (AF_INET | AF_INET6, STREAM) => adopt(call(Call::Socket, [], &[]), kind),
-            (AF_UNIX, _) => {
-                post(Call::Refused, [Refusal::UnixSocket as i64], &[]);
+            _ => {
+                let refusal = if family == AF_UNIX { Refusal::UnixSocket } else { Refusal::OtherSocket };
+                post(Call::Refused, [refusal as i64], &[]);
                 with_errno(-system::EACCES) as i32
             }
-            _ => with_errno(-system::EACCES) as i32,
         }
     }
 
@@ -76,8 +84,8 @@ replace! {
         })
     }
 
-    fn listen(fd: i32, _backlog: i32) -> i32 {
-        on_socket(fd, |socket| call(Call::Listen, [socket.number], &[]))
+    fn listen(fd: i32, backlog: i32) -> i32 {
+        on_socket(fd, |socket| call(Call::Listen, [socket.number, backlog.into()], &[]))
     }
 
     fn accept4(fd: i32, peer: *mut u8, room: Option<&mut u32>, flags: i32) -> i32 {
@@ -121,7 +129,10 @@ replace! {
                 TCP_NODELAY => post(Call::NoDelay, [socket.number, value.iter().any(|byte| *byte != 0).into()], &[]),
                 SO_RCVTIMEO => socket.timeout_ms(Direction::In).store(ms_in(value), Relaxed),
                 SO_SNDTIMEO => socket.timeout_ms(Direction::Out).store(ms_in(value), Relaxed),
-                _ => {}
+                _ => {
+                    let number = value.first_chunk().map_or(0, |it| i32::from_ne_bytes(*it));
+                    post(Call::IgnoredOption, [socket.number, level.into(), name.into(), number.into()], &[]);
+                }
             }
             0
         })
@@ -134,7 +145,10 @@ replace! {
             let number = match (level, name) {
                 SO_TYPE => STREAM.into(),
                 SO_ERROR => call(Call::TakeError, [socket.number], &[]),
-                _ => 0,
+                _ => {
+                    post(Call::IgnoredOption, [-1, level.into(), name.into()], &[]);
+                    0
+                }
             };
             *room = (*room).min(4);
             // SAFETY: the caller's contract.
@@ -166,7 +180,10 @@ replace! {
                 && call_into(Call::Resolve, [], CStr::from_ptr(name).to_bytes(), &mut resolved[..63]) == 0;
             let name = if is_known { resolved.as_ptr().cast() } else { name };
             let parse = hidden!(c"getaddrinfo" as fn(*const c_char, *const c_char, *const Hints, usize) -> i32);
-            parse(name, service, &hints, found)
+            IS_PARSING.store(true, Relaxed);
+            let result = parse(name, service, &hints, found);
+            IS_PARSING.store(false, Relaxed);
+            result
         }
     }
 }

@@ -26,6 +26,7 @@ mod server_log;
 mod world;
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::io;
 use std::rc::Rc;
 
@@ -90,6 +91,8 @@ struct Shared<'a> {
     passwords: Vec<String>,
     /// Whether the drill has filled the disk of a node.
     had_full_disk: bool,
+    /// The limits of the kernel that the log has named. All servers have the same code, so once is enough.
+    named_limits: BTreeSet<String>,
     recorder: Rc<RefCell<Recorder>>,
 }
 
@@ -249,6 +252,7 @@ impl<'a> Shared<'a> {
                 .filter(|it| !it.is_empty())
                 .collect(),
             had_full_disk: false,
+            named_limits: BTreeSet::new(),
             recorder,
         }
     }

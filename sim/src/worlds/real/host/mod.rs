@@ -165,6 +165,7 @@ impl Host {
         }
         self.record_pause(no_status, run);
         self.record(run);
+        self.record_limits(run);
         self.check_space(run)?;
         self.check_life(run)
     }

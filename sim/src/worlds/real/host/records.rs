@@ -3,7 +3,7 @@
 use std::io;
 
 use redrill_node::Fact;
-use redrill_process::Turn;
+use redrill_process::{Ended, Turn};
 
 use super::Host;
 use crate::log::recorder::MIN_PAUSE_US;
@@ -13,6 +13,10 @@ use crate::worlds::real::kernel::Activity;
 use crate::worlds::real::questions::NoStatus;
 use crate::worlds::real::server_log::message;
 use crate::worlds::real::{Shared, folder_error};
+
+const SIGSYS: i32 = 31;
+
+const TRY_UNCHANGED: &str = "Try it without modules, or with an unchanged server.";
 
 impl Host {
     pub(super) fn record(&mut self, run: &Shared<'_>) {
@@ -42,6 +46,24 @@ impl Host {
             run.recorder
                 .borrow_mut()
                 .record(run.now_us, Event::Logged { node, line });
+        }
+    }
+
+    /// Names what the kernel has refused or ignored.
+    pub(super) fn record_limits(&mut self, run: &mut Shared<'_>) {
+        let Some(limits) = self.server.as_mut().map(|it| &mut it.kernel.limits) else {
+            return;
+        };
+        let refused = std::mem::take(&mut limits.refused).into_iter();
+        let ignored = std::mem::take(&mut limits.ignored).into_iter();
+        let refused =
+            refused.map(|it| format!("it tried to {it}, but the simulation has only the cluster"));
+        for text in refused.chain(ignored.map(|it| format!("the simulation ignores {it}"))) {
+            let name = &run.scenario.cluster.nodes[usize::from(self.node)].name;
+            let remark = format!("the server of {name}: {text}");
+            if run.named_limits.insert(text) {
+                run.recorder.borrow_mut().remark(run.now_us, remark);
+            }
         }
     }
 
@@ -114,6 +136,14 @@ impl Host {
         let Some(ended) = server.kernel.ended else {
             return Ok(());
         };
+        // The shim names the call, unless a library makes it before the shim has started, or with all signals blocked.
+        if ended == Ended::Signal(SIGSYS) {
+            return Err(self.problem(
+                "makes a system call that redrill does not simulate",
+                TRY_UNCHANGED,
+                run,
+            ));
+        }
         if self.starts == 1 && !server.observer.has_answered() {
             return Err(self.problem(
                 "ended at its start",
@@ -139,6 +169,17 @@ impl Host {
             server.kernel.has_logged = true;
         }
         self.record_log(run);
+        if let Some(call) = self
+            .server
+            .as_ref()
+            .and_then(|it| it.kernel.limits.unsupported.as_ref())
+        {
+            return self.problem(
+                &format!("uses {call}, which redrill does not simulate"),
+                TRY_UNCHANGED,
+                run,
+            );
+        }
         let (what, way_out) = match turn {
             Turn::Spins => (
                 "computes for seconds without a look at the clock",
@@ -146,7 +187,7 @@ impl Host {
             ),
             _ => (
                 "waits for something that redrill does not simulate",
-                "Try it without modules, or with an unchanged server.",
+                TRY_UNCHANGED,
             ),
         };
         self.problem(what, way_out, run)

@@ -3,9 +3,9 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use redrill_process::Role;
-use redrill_process::shim::{Call, NO_DEADLINE, Refusal, Request};
+use redrill_process::shim::{Call, NO_DEADLINE, Request};
 
-use super::errno::{EAGAIN, EINTR, EINVAL, ETIMEDOUT};
+use super::errno::{EAGAIN, EINTR, EINVAL, ENOSYS, ESRCH, ETIMEDOUT};
 use super::tasks::MAIN;
 use super::{Kernel, Layer, Outside, ns};
 
@@ -72,15 +72,12 @@ impl Kernel {
             Call::Remove => self.remove(pid, first as usize, second != 0),
             Call::Forked => self.forked(first as usize, second, outside),
             Call::Signal => self.signal(pid, object, second as u32),
-            Call::Refused if first == Refusal::UnixSocket as i64 => {
-                self.refuse("open a Unix socket".to_owned());
-            }
-            Call::Refused => {
-                let name = bytes
-                    .rsplit(|byte| *byte == b'/')
-                    .next()
-                    .unwrap_or_default();
-                self.refuse(format!("start `{}`", String::from_utf8_lossy(name)));
+            Call::Refused => self.refused(first, bytes),
+            Call::Ignored => self.ignore(String::from_utf8_lossy(bytes).into_owned()),
+            Call::IgnoredOption => self.ignore_option(request.numbers, outside),
+            Call::Unsupported => {
+                self.unsupported(first, bytes);
+                self.begin_waiting(task, request, outside);
             }
             Call::StateClosed => outside.folder.iter_mut().for_each(|it| it.read_state()),
             Call::Logged => self.has_logged = true,
@@ -144,6 +141,16 @@ impl Kernel {
                 }
             }
             Call::EpollWait => self.epoll_wait(task, is_due, outside),
+            Call::Unsupported => ENOSYS,
+            Call::Raise => {
+                match self
+                    .process
+                    .signal(self.real_pid(pid), first as u32, second as i32)
+                {
+                    true => 0,
+                    false => ESRCH,
+                }
+            }
             Call::Thread => return Some(self.add_thread(pid)),
             Call::Fork => return Some(self.fork(pid)),
             Call::WaitChild => self.wait_for_child(first, blocks),
@@ -177,7 +184,7 @@ impl Kernel {
         let object = first as usize;
         match call {
             Call::Socket => self.socket(pid),
-            Call::Listen => self.listen(object, outside),
+            Call::Listen => self.listen(object, second as usize, outside),
             Call::Connect => self.connect(object, bytes, second != 0, outside),
             Call::Address => self.address(object, second != 0, outside),
             Call::TakeError => self.error(object, outside),
@@ -196,13 +203,5 @@ impl Kernel {
             folder.synced(&self.process.file_of(self.real_pid(pid), fd));
         }
         0
-    }
-
-    /// `what` follows "it tried to".
-    pub(super) fn refuse(&mut self, what: String) {
-        const MOST: usize = 3;
-        if self.refused.len() < MOST {
-            self.refused.insert(what);
-        }
     }
 }

@@ -11,6 +11,7 @@ pub(super) const EAGAIN: i64 = -11;
 pub(super) const EINVAL: i64 = -22;
 pub(super) const EMFILE: i64 = -24;
 pub(super) const EPIPE: i64 = -32;
+pub(super) const ENOSYS: i64 = -38;
 pub(super) const EISCONN: i64 = -106;
 pub(super) const ENOTCONN: i64 = -107;
 pub(super) const ETIMEDOUT: i64 = -110;

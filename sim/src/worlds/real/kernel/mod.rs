@@ -6,6 +6,7 @@
 
 mod calls;
 mod errno;
+mod limits;
 mod local;
 mod network;
 mod objects;
@@ -15,7 +16,6 @@ mod readiness;
 mod tasks;
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
@@ -61,8 +61,7 @@ pub(super) struct Kernel {
     was_blocked: bool,
     pub(super) has_logged: bool,
     pub(super) ended: Option<Ended>,
-    /// What the process has tried, and cannot do in a simulation.
-    pub(super) refused: BTreeSet<String>,
+    pub(super) limits: limits::Limits,
     control: local::Control,
     /// Buffers that each turn reuses.
     requests: Vec<u8>,
@@ -144,7 +143,7 @@ impl Kernel {
         Ok(Self {
             host,
             role: launch.role,
-            refused: BTreeSet::new(),
+            limits: limits::Limits::default(),
             control: local::Control::default(),
             tasks: Slab::from_iter([(MAIN, Task::running(pid))]),
             members: vec![Member::new(pid, process.id())],
@@ -168,7 +167,7 @@ impl Kernel {
     /// a server which is never idle can be asked.
     ///
     /// # Errors
-    /// If a task spins or hangs.
+    /// If a task spins or hangs, or if a server makes a call that we do not simulate.
     pub(super) fn run(&mut self, outside: &mut Outside<'_>) -> Result<(), Turn> {
         let (shared, now_ns) = (self.process.shared(), ns(outside.now_us));
         let is_full = outside.folder.as_ref().is_some_and(|it| it.disk.is_full());
@@ -323,7 +322,10 @@ impl Kernel {
             Turn::Died => self.end_member(pid, outside),
             _ => {}
         }
-        Ok(())
+        self.limits
+            .unsupported
+            .as_ref()
+            .map_or(Ok(()), |_| Err(Turn::Unsupported))
     }
 }
 

@@ -45,7 +45,19 @@ impl Kernel {
         outside.traffic.opened(object, route, peer, false);
         self.allow_shortcut(object, socket, outside);
         match self.objects.get_mut(listener) {
-            Some(Object::Listener { waiting, .. }) => waiting.push_back(object),
+            Some(&mut Object::Listener {
+                ref mut waiting,
+                backlog,
+                ..
+            }) => {
+                waiting.push_back(object);
+                // Linux queues one more than the backlog, and drops further SYNs.
+                if waiting.len() - 1 > backlog {
+                    self.ignore(format!(
+                        "the backlog of a listener: more than {backlog} connections wait"
+                    ));
+                }
+            }
             _ => self.destroy(object, outside),
         }
         self.touch(listener);
@@ -64,12 +76,21 @@ impl Kernel {
         }
     }
 
-    pub(super) fn listen(&mut self, object: ObjectId, outside: &mut Outside<'_>) -> i64 {
+    pub(super) fn listen(
+        &mut self,
+        object: ObjectId,
+        backlog: usize,
+        outside: &mut Outside<'_>,
+    ) -> i64 {
         let Some(socket @ &mut Object::Fresh { port, .. }) = self.objects.get_mut(object) else {
             return EINVAL;
         };
         let waiting = Default::default();
-        *socket = Object::Listener { port, waiting };
+        *socket = Object::Listener {
+            port,
+            backlog,
+            waiting,
+        };
         outside
             .sockets
             .listen(self.host, port, Owner::Process(self.host, object));

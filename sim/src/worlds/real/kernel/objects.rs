@@ -26,6 +26,7 @@ pub(super) enum Object {
     /// With the connections that the process has not accepted yet.
     Listener {
         port: u16,
+        backlog: usize,
         waiting: VecDeque<ObjectId>,
     },
     Stream(SocketId),
@@ -137,7 +138,7 @@ impl Kernel {
         self.set_writable(object, false);
         match self.objects.all.try_remove(object) {
             Some(Object::Stream(socket)) => self.disconnect(object, socket, outside),
-            Some(Object::Listener { port, waiting }) => {
+            Some(Object::Listener { port, waiting, .. }) => {
                 outside.sockets.stop_listening(self.host, port);
                 waiting.into_iter().for_each(|it| self.destroy(it, outside));
             }

@@ -166,7 +166,7 @@ impl Process {
     }
 
     fn refused(&self) -> Option<String> {
-        let tried = Vec::from_iter(self.kernel.refused.iter().map(String::as_str));
+        let tried = Vec::from_iter(self.kernel.limits.refused.iter().map(String::as_str));
         (!tried.is_empty()).then(|| {
             format!(
                 "it tried to {}, but the simulation has only the cluster",
