@@ -99,6 +99,12 @@ replace! {
         0
     }
 
+    fn timespec_get(time: &mut Timespec, base: i32) -> i32 {
+        // SAFETY: the time is valid.
+        unsafe { clock_gettime(0, time) };
+        base
+    }
+
     fn gettimeofday(time: Option<&mut [i64; 2]>, zone: Option<&mut [i32; 2]>) -> i32 {
         let us = read_ns(true) / 1_000;
         if let Some(time) = time {

@@ -2,20 +2,22 @@
 
 use core::ffi::{CStr, c_char};
 use core::ptr::null_mut;
-use core::sync::atomic::AtomicI32;
 use core::sync::atomic::Ordering::Relaxed;
+use core::sync::atomic::{AtomicBool, AtomicI32};
 
 use super::machine::fill_randomly;
 use super::system::{self, Cookie, bytes_mut, kernel, with_errno};
 use super::turn::{call, is_program, post, shared};
-use crate::Call;
+use crate::{Call, OBJECTS};
 
 /// Descriptors up to this one are the configuration and the log, which are not on the simulated disk.
 const STDERR: i32 = 2;
 
-/// The open descriptors of `nodes.conf` and of `/dev/urandom`, or -1.
+/// The open descriptor of `nodes.conf`, or -1.
 static STATE_FILE: AtomicI32 = AtomicI32::new(-1);
-static RANDOM_DEVICE: AtomicI32 = AtomicI32::new(-1);
+
+/// For each descriptor: whether it is `/dev/urandom`.
+static IS_RANDOM: [AtomicBool; OBJECTS] = [const { AtomicBool::new(false) }; OBJECTS];
 
 /// These describe the real machine. Without `/proc/cpuinfo`, servers do not read the processor's counter.
 fn is_hidden(path: &[u8]) -> bool {
@@ -37,12 +39,27 @@ fn is_random(path: &[u8]) -> bool {
     path == b"/dev/urandom" || path == b"/dev/random"
 }
 
+fn set_random(fd: i32, is_random: bool) {
+    if let Some(entry) = IS_RANDOM.get(fd as usize) {
+        entry.store(is_random, Relaxed);
+    }
+}
+
+pub(super) fn is_open(fd: i32) -> bool {
+    let get_flags = 1;
+    // SAFETY: it uses no memory.
+    unsafe { kernel(system::FCNTL, [fd.into(), get_flags]) >= 0 }
+}
+
 fn is_full() -> bool {
     shared().disk_is_full.load(Relaxed) != 0
 }
 
 pub(super) fn read(fd: i32, to: &mut [u8]) -> i64 {
-    if fd == RANDOM_DEVICE.load(Relaxed) {
+    if IS_RANDOM
+        .get(fd as usize)
+        .is_some_and(|it| it.load(Relaxed))
+    {
         return fill_randomly(to);
     }
     // SAFETY: the kernel writes at most the length of the slice.
@@ -72,7 +89,7 @@ pub(super) fn write(fd: i32, bytes: &[u8]) -> i64 {
 }
 
 pub(super) fn closes(fd: i32) {
-    let _ = RANDOM_DEVICE.compare_exchange(fd, -1, Relaxed, Relaxed);
+    set_random(fd, false);
     if (STATE_FILE.compare_exchange(fd, -1, Relaxed, Relaxed)).is_ok() {
         post(Call::StateClosed, [], &[]);
     }
@@ -84,8 +101,8 @@ unsafe extern "C" fn read_randomly(_cookie: usize, to: *mut u8, length: usize) -
 }
 
 replace! {
-    /// In C this function is variadic. On x86-64, a fixed third argument is passed in the same register.
-    fn open(path: *const c_char, flags: i32, mode: u32) -> i32 {
+    /// In C this function is variadic. On x86-64, a fixed last argument is passed in the same register.
+    fn openat(folder: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
         // SAFETY: the caller's contract.
         let name = unsafe { CStr::from_ptr(path) }.to_bytes();
         if is_hidden(name) {
@@ -95,13 +112,23 @@ replace! {
             return with_errno(-system::ENOENT) as i32;
         }
         // SAFETY: the caller's contract.
-        let fd = with_errno(unsafe { kernel(system::OPEN, [path as i64, flags.into(), mode.into()]) }) as i32;
+        let fd = with_errno(unsafe { kernel(system::OPENAT, [folder.into(), path as i64, flags.into(), mode.into()]) }) as i32;
         if name.starts_with(b"nodes.conf") {
             STATE_FILE.store(fd, Relaxed);
-        } else if is_random(name) {
-            RANDOM_DEVICE.store(fd, Relaxed);
         }
+        set_random(fd, is_random(name));
         fd
+    }
+
+    fn openat64(folder: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        // SAFETY: the caller's contract.
+        unsafe { openat(folder, path, flags, mode) }
+    }
+
+    fn open(path: *const c_char, flags: i32, mode: u32) -> i32 {
+        const WORKING_DIRECTORY: i32 = -100;
+        // SAFETY: the caller's contract.
+        unsafe { openat(WORKING_DIRECTORY, path, flags, mode) }
     }
 
     fn open64(path: *const c_char, flags: i32, mode: u32) -> i32 {
@@ -153,11 +180,12 @@ replace! {
     }
 
     fn fsync(fd: i32) -> i32 {
-        with_errno(call(Call::Sync, [fd.into()], &[])) as i32
+        with_errno(if is_open(fd) { call(Call::Sync, [fd.into()], &[]) } else { -system::EBADF }) as i32
     }
 
     fn fdatasync(fd: i32) -> i32 {
-        with_errno(call(Call::Sync, [fd.into()], &[])) as i32
+        // SAFETY: it uses no memory.
+        unsafe { fsync(fd) }
     }
 
     /// It makes nothing durable, and would only wait for the real disk.

@@ -32,6 +32,23 @@ replace! {
         0
     }
 
+    fn arc4random() -> u32 {
+        let mut bytes = [0; 4];
+        fill_randomly(&mut bytes);
+        u32::from_ne_bytes(bytes)
+    }
+
+    fn arc4random_uniform(bound: u32) -> u32 {
+        let mut bytes = [0; 8];
+        fill_randomly(&mut bytes);
+        (u64::from_ne_bytes(bytes) % u64::from(bound.max(1))) as u32
+    }
+
+    fn arc4random_buf(to: *mut u8, length: usize) {
+        // SAFETY: the caller's contract.
+        fill_randomly(unsafe { bytes_mut(to, length) });
+    }
+
     /// Modules in Rust and C++ wait for each other and draw random numbers with this function.
     fn syscall(number: i64, a: i64, b: i64, c: i64, d: i64, e: i64, f: i64) -> i64 {
         // SAFETY: the caller's contract. Arguments that it did not pass are not used.

@@ -2,6 +2,7 @@
 
 use super::clock::{deadline_after_ms, now_ns};
 use super::descriptors::{Object, adopt};
+use super::files::is_open;
 use super::system::{self, Timespec, bytes, bytes_mut, with_errno};
 use super::turn::{call, call_into, post};
 use crate::{Call, NO_DEADLINE};
@@ -13,6 +14,7 @@ const IN: i16 = 0x1;
 const OUT: i16 = 0x4;
 const ERROR: i16 = 0x8;
 const HANGUP: i16 = 0x10;
+const INVALID: i16 = 0x20;
 
 #[repr(C, packed)]
 pub(super) struct EpollEvent(u32, i64);
@@ -35,8 +37,11 @@ fn poll_until(fds: &mut [Pollfd], deadline: i64) -> i64 {
     for (Pollfd(fd, events, ready), asked) in fds.iter_mut().zip(&mut *asked) {
         let object = Object::of(*fd).map(|it| it.number as i32);
         *asked = Pollfd(object.unwrap_or(-1), *events, 0);
-        let is_file = object.is_none() && *fd >= 0;
-        *ready = if is_file { *events & (IN | OUT) } else { 0 };
+        *ready = match object.is_none() && *fd >= 0 {
+            true if is_open(*fd) => *events & (IN | OUT),
+            true => INVALID,
+            false => 0,
+        };
     }
     let has_file = fds.iter().any(|it| it.2 != 0);
     let (mut answered, length) = ([Pollfd::default(); MOST], size_of_val(asked));
@@ -73,6 +78,9 @@ fn select_until(count: i32, mut sets: [Set<'_>; 3], deadline: i64) -> i32 {
     }
     if let error @ ..0 = poll_until(&mut fds[..length], deadline) {
         return with_errno(error) as i32;
+    }
+    if fds[..length].iter().any(|it| it.2 == INVALID) {
+        return with_errno(-system::EBADF) as i32;
     }
     let mut found = 0;
     for (set, ready) in

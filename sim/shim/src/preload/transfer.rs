@@ -5,7 +5,7 @@ use core::sync::atomic::Ordering::Relaxed;
 use super::descriptors::{Direction, Object};
 use super::files;
 use super::system::{self, bytes, bytes_mut, with_errno};
-use super::turn::{call, call_into, post, shared};
+use super::turn::{call, call_into, is_program, post, shared};
 use crate::{Call, OBJECTS, Shortcut};
 
 /// Writes use the shortcut until a turn has queued this much.
@@ -13,6 +13,10 @@ const SHORTCUT_BYTES: usize = 16 << 10;
 
 const MSG_PEEK: i32 = 0x2;
 const MSG_DONTWAIT: i32 = 0x40;
+const MSG_WAITALL: i32 = 0x100;
+const MSG_NOSIGNAL: i32 = 0x4000;
+
+const SIGPIPE: i32 = 13;
 
 #[repr(C)]
 pub(super) struct Iovec(*mut u8, usize);
@@ -58,6 +62,18 @@ impl Object {
         }
     }
 
+    fn read_all(self, to: &mut [u8], flags: i32) -> i64 {
+        let mut done = 0;
+        while done < to.len() {
+            match self.read(&mut to[done..], flags) {
+                error @ ..0 if done == 0 => return error,
+                ..=0 => break,
+                count => done += count as usize,
+            }
+        }
+        done as i64
+    }
+
     fn write(self, bytes: &[u8]) -> i64 {
         let is_small = shared().requests.length() + bytes.len() <= SHORTCUT_BYTES;
         if is_small && self.shortcut().is_writable.load(Relaxed) != 0 {
@@ -81,16 +97,24 @@ impl Object {
 
 fn read_from(fd: i32, to: &mut [u8], flags: i32) -> i64 {
     match Object::of(fd) {
+        Some(_) if to.is_empty() => 0,
+        Some(object) if flags & (MSG_WAITALL | MSG_PEEK) == MSG_WAITALL => {
+            object.with(flags).read_all(to, flags)
+        }
         Some(object) => object.with(flags).read(to, flags),
         None => files::read(fd, to),
     }
 }
 
 fn write_to(fd: i32, bytes: &[u8], flags: i32) -> i64 {
-    match Object::of(fd) {
-        Some(object) => object.with(flags).write(bytes),
-        None => files::write(fd, bytes),
+    let Some(object) = Object::of(fd) else {
+        return files::write(fd, bytes);
+    };
+    let result = object.with(flags).write(bytes);
+    if result == -system::EPIPE && flags & MSG_NOSIGNAL == 0 && !is_program() {
+        system::raise(SIGPIPE);
     }
+    result
 }
 
 /// Transfers one part after the other, until one is incomplete. `transfer` also gets how much was transferred before.

@@ -187,7 +187,7 @@ impl Kernel {
             Call::Listen => self.listen(object, second as usize, outside),
             Call::Connect => self.connect(object, bytes, second != 0, outside),
             Call::Address => self.address(object, second != 0, outside),
-            Call::TakeError => self.error(object, outside),
+            Call::TakeError => -self.take_error(object, outside).unwrap_or(0),
             Call::Resolve => self.resolve(bytes, outside),
             Call::Pipe => self.pipe(pid),
             Call::Counter => self.counter(pid, first as u64),

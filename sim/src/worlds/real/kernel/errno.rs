@@ -12,6 +12,7 @@ pub(super) const EINVAL: i64 = -22;
 pub(super) const EMFILE: i64 = -24;
 pub(super) const EPIPE: i64 = -32;
 pub(super) const ENOSYS: i64 = -38;
+pub(super) const ECONNRESET: i64 = -104;
 pub(super) const EISCONN: i64 = -106;
 pub(super) const ENOTCONN: i64 = -107;
 pub(super) const ETIMEDOUT: i64 = -110;
@@ -22,7 +23,7 @@ pub(super) const EINPROGRESS: i64 = -115;
 pub(super) const fn of(error: SocketError) -> i64 {
     match error {
         SocketError::Refused => ECONNREFUSED,
-        SocketError::Broken(ConnectionError::Reset) => -104,
+        SocketError::Broken(ConnectionError::Reset) => ECONNRESET,
         SocketError::Broken(ConnectionError::TimedOut) => ETIMEDOUT,
     }
 }

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use super::errno::{self, EAGAIN, EALREADY, EINPROGRESS, EINVAL, EISCONN, ENOTCONN};
+use super::errno::{self, EAGAIN, EALREADY, EINPROGRESS, EINVAL, EISCONN, ENOTCONN, EPIPE};
 use super::objects::{Object, PipeEnd};
 use super::outbox::Sent;
 use super::{Kernel, Layer, ObjectId, Outside};
@@ -82,15 +82,22 @@ impl Kernel {
         backlog: usize,
         outside: &mut Outside<'_>,
     ) -> i64 {
-        let Some(socket @ &mut Object::Fresh { port, .. }) = self.objects.get_mut(object) else {
-            return EINVAL;
+        let port = match self.objects.get(object) {
+            Some(Object::Fresh { port, .. }) => *port,
+            Some(Object::Listener { .. }) => return 0,
+            _ => return EINVAL,
         };
-        let waiting = Default::default();
-        *socket = Object::Listener {
-            port,
-            backlog,
-            waiting,
-        };
+        if self.objects.listener_at(port).is_some() {
+            self.ignore(format!("that port {port} is in use already"));
+        }
+        if let Some(socket) = self.objects.get_mut(object) {
+            let waiting = Default::default();
+            *socket = Object::Listener {
+                port,
+                backlog,
+                waiting,
+            };
+        }
         outside
             .sockets
             .listen(self.host, port, Owner::Process(self.host, object));
@@ -160,7 +167,9 @@ impl Kernel {
         must_take: bool,
         outside: &mut Outside<'_>,
     ) -> i64 {
-        let error = outside.sockets.get(socket).error.map(errno::of);
+        let is_over =
+            outside.sockets.get(socket).error.is_some() || self.objects.shut.contains(&object);
+        let error = is_over.then(|| self.take_error(object, outside).unwrap_or(EPIPE));
         let sent = outside.traffic.rewritten(bytes);
         let taken = match error {
             Some(_) => bytes.len(),
@@ -192,6 +201,8 @@ impl Kernel {
     pub(super) fn shut_down(&mut self, object: ObjectId, reads: bool, outside: &mut Outside<'_>) {
         if let Some(stream @ &mut Object::Stream(socket)) = self.objects.get_mut(object) {
             if reads {
+                self.objects.shut.insert(object);
+                self.set_writable(object, false);
                 return self.pass_on(socket, Sent::ShutDown, outside);
             }
             *stream = Object::Pipe(PipeEnd::default());
@@ -213,7 +224,7 @@ impl Kernel {
                 socket if socket.is_connected => socket.peer,
                 _ => return ENOTCONN,
             },
-            Some(Object::Fresh { .. }) if of_peer => return ENOTCONN,
+            Some(Object::Fresh { .. } | Object::Listener { .. }) if of_peer => return ENOTCONN,
             Some(Object::Listener { port, .. } | Object::Fresh { port, .. }) => {
                 SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), *port)
             }
@@ -223,14 +234,25 @@ impl Kernel {
         0
     }
 
-    /// `SO_ERROR`.
-    pub(super) fn error(&self, object: ObjectId, outside: &Outside<'_>) -> i64 {
-        match self.objects.get(object) {
-            Some(Object::Stream(socket)) => {
-                -outside.sockets.get(*socket).error.map_or(0, errno::of)
-            }
-            _ => 0,
-        }
+    /// The error of a socket, if the process has not got it yet. A reset after a FIN is `EPIPE`.
+    pub(super) fn pending_error(&self, object: ObjectId, outside: &Outside<'_>) -> Option<i64> {
+        let Some(Object::Stream(socket)) = self.objects.get(object) else {
+            return None;
+        };
+        let socket = outside.sockets.get(*socket);
+        let error = socket
+            .error
+            .filter(|_| !self.objects.failed.contains(&object))?;
+        Some(match errno::of(error) {
+            errno::ECONNRESET if socket.is_at_end => EPIPE,
+            error => error,
+        })
+    }
+
+    pub(super) fn take_error(&mut self, object: ObjectId, outside: &Outside<'_>) -> Option<i64> {
+        let error = self.pending_error(object, outside)?;
+        self.objects.failed.insert(object);
+        Some(error)
     }
 
     pub(super) fn resolve(&mut self, name: &[u8], outside: &Outside<'_>) -> i64 {
@@ -249,7 +271,10 @@ impl Kernel {
         let socket = outside.sockets.get(socket);
         self.set_writable(
             object,
-            socket.is_connected && !socket.is_full && socket.error.is_none(),
+            socket.is_connected
+                && !socket.is_full
+                && socket.error.is_none()
+                && !self.objects.shut.contains(&object),
         );
     }
 

@@ -7,7 +7,7 @@ use bytes::{Buf, BytesMut};
 use redrill_process::shim::{Buffer, OBJECTS};
 use slab::Slab;
 
-use super::errno::{self, EAGAIN, EBADF, EMFILE, EPIPE};
+use super::errno::{EAGAIN, EBADF, EMFILE, ENOTCONN, EPIPE};
 use super::readiness::Epoll;
 use super::{Kernel, Layer, Outside};
 use crate::machine::sockets::SocketId;
@@ -50,6 +50,10 @@ pub(super) struct PipeEnd {
 pub(super) struct Objects {
     all: Slab<Object>,
     pub(super) epolls: BTreeSet<ObjectId>,
+    /// The streams whose error the process has got. Linux reports it once.
+    pub(super) failed: BTreeSet<ObjectId>,
+    /// The streams that the process has shut down for writing.
+    pub(super) shut: BTreeSet<ObjectId>,
     /// Those whose shortcut has bytes.
     offered: Vec<ObjectId>,
 }
@@ -136,6 +140,8 @@ impl Kernel {
     pub(super) fn destroy(&mut self, object: ObjectId, outside: &mut Outside<'_>) {
         self.forget_watches(object);
         self.set_writable(object, false);
+        self.objects.failed.remove(&object);
+        self.objects.shut.remove(&object);
         match self.objects.all.try_remove(object) {
             Some(Object::Stream(socket)) => self.disconnect(object, socket, outside),
             Some(Object::Listener { port, waiting, .. }) => {
@@ -160,10 +166,14 @@ impl Kernel {
         let (received, is_at_end) = match self.objects.get(object) {
             Some(Object::Stream(socket)) => {
                 let socket = outside.sockets.get(*socket);
-                socket.error.map_or(Ok(()), |error| Err(errno::of(error)))?;
-                (&socket.received, socket.is_at_end)
+                // What has arrived before a reset can still be read, and so can a FIN.
+                let is_next = socket.received.is_empty() && !socket.is_at_end;
+                let error = self.pending_error(object, outside).filter(|_| is_next);
+                error.map_or(Ok(()), Err)?;
+                (&socket.received, socket.is_at_end || socket.error.is_some())
             }
             Some(Object::Pipe(end)) => (&end.received, end.other.is_none()),
+            Some(Object::Fresh { .. } | Object::Listener { .. }) => return Err(ENOTCONN),
             _ => return Err(EBADF),
         };
         match (received.is_empty(), is_at_end) {
@@ -185,6 +195,8 @@ impl Kernel {
         let result = self.peek(object, most, outside);
         if result > 0 {
             self.consume(object, result as usize, outside);
+        } else if result < 0 {
+            self.take_error(object, outside);
         }
         result
     }
@@ -240,7 +252,7 @@ impl Kernel {
                 other: Some(reader),
                 ..
             })) => self.fill_pipe(reader, bytes),
-            Some(Object::Pipe(_)) => return EPIPE,
+            Some(Object::Pipe(_) | Object::Fresh { .. } | Object::Listener { .. }) => return EPIPE,
             _ => return EBADF,
         };
         if taken == 0 && !bytes.is_empty() {
@@ -284,7 +296,10 @@ impl Kernel {
         shared.readable.push(&bytes[..bytes.len().min(MOST_BYTES)]);
         let end = shared.readable.length();
         let has_ended = match self.objects.get(object) {
-            Some(Object::Stream(socket)) => outside.sockets.get(*socket).is_at_end,
+            Some(Object::Stream(socket)) => {
+                let socket = outside.sockets.get(*socket);
+                socket.is_at_end || socket.error.is_some()
+            }
             Some(Object::Pipe(end)) => end.other.is_none(),
             _ => true,
         };

@@ -97,6 +97,9 @@ impl Kernel {
         events: Option<u32>,
         data: i64,
     ) {
+        if self.objects.epolls.contains(&object) {
+            self.ignore("an epoll instance within another one".to_owned());
+        }
         if let Some(Object::Epoll(epoll)) = self.objects.get_mut(epoll) {
             match events {
                 Some(events) => epoll.watches.insert(object, (events, data)),
@@ -276,7 +279,12 @@ impl Kernel {
                 when(!socket.received.is_empty() || socket.is_at_end, IN)
                     | when(socket.is_at_end, READ_HANGUP)
                     | when(socket.is_connected && !socket.is_full, OUT)
-                    | when(socket.error.is_some(), IN | OUT | ERROR | HANGUP)
+                    | when(
+                        socket.is_at_end && self.objects.shut.contains(&object),
+                        HANGUP,
+                    )
+                    | when(socket.error.is_some(), IN | OUT | HANGUP | READ_HANGUP)
+                    | when(self.pending_error(object, outside).is_some(), ERROR)
             }
             Some(Object::Pipe(end)) => {
                 let other = end.other.and_then(|other| self.objects.get(other));
