@@ -162,6 +162,8 @@ replace! {
     fn shutdown(fd: i32, how: i32) -> i32 {
         const SHUT_WR: i32 = 1;
         on_socket(fd, |socket| {
+            // The simulator learns of this only at the end of the turn.
+            socket.shortcut().is_writable.store(0, Relaxed);
             post(Call::Shutdown, [socket.number, (how == SHUT_WR).into()], &[]);
             0
         })

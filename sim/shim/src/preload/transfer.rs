@@ -34,7 +34,7 @@ pub(super) struct Message {
 }
 
 impl Object {
-    fn shortcut(self) -> &'static Shortcut {
+    pub(super) fn shortcut(self) -> &'static Shortcut {
         &shared().shortcuts[self.number as usize % OBJECTS]
     }
 
