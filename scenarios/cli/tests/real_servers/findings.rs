@@ -51,14 +51,14 @@ fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
         let name = finding.drill.name;
         let mut have_it = servers.iter().filter(|it| listed(finding, it) > 0.3);
         let Some(drill) = have_it
-            .find_map(|server| redrill_tools::findings::drill_on(*finding, server, &servers))
+            .find_map(|server| redrill_tools::findings::drill_on(finding, server, &servers))
         else {
             eprintln!("skipped: no server that is installed has {name}");
             continue;
         };
         let shows = |seed: u64| {
             let share = redrill_tools::findings::share(
-                *finding,
+                finding,
                 drill.clone(),
                 seed..seed + 1,
                 &AtomicBool::new(false),

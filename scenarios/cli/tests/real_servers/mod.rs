@@ -5,6 +5,7 @@
 mod errors;
 mod findings;
 mod hunts;
+mod linux;
 mod observer;
 mod programs;
 mod runs;
@@ -71,7 +72,7 @@ impl Drill {
 
     /// A module that runs some C code when it is loaded.
     fn module(&self, code: &str) -> String {
-        let headers = "#include <arpa/inet.h>\n#include <fcntl.h>\n#include <pthread.h>\n#include <stdio.h>\n#include <unistd.h>\n";
+        let headers = "#include <arpa/inet.h>\n#include <fcntl.h>\n#include <pthread.h>\n#include <signal.h>\n#include <stdio.h>\n#include <sys/timerfd.h>\n#include <unistd.h>\n";
         let code =
             format!("{headers}int RedisModule_OnLoad() {{ {code} fflush(stdout); return 1; }}");
         self.compile("module.so", "-shared", &code)

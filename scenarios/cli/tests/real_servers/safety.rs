@@ -20,7 +20,7 @@ fn code_that_bypasses_the_shim_cannot_reach_a_real_listener() {
         listener.local_addr().unwrap().port()
     ));
     let printed = drill.ends_with(4, &["--load-module", &module]);
-    assert!(printed.contains("socket: -13"), "{printed}");
+    assert!(printed.contains("`socket`"), "{printed}");
     assert!(listener.accept().is_err());
 }
 
@@ -141,11 +141,13 @@ fn with_landlock_even_a_module_writes_only_in_the_folder_of_its_node() {
     let drill = Drill::new(KILL);
     let outside = drill.0.path().join("outside");
     let module = drill.module(&format!(
-        r#"printf("landlock: %d inside: %d outside: %d\n", syscall(444, 0, 0, 1) > 0,
+        r#"printf("inside: %d outside: %d\n",
                   open("inside", O_CREAT | O_WRONLY, 0600) > 0, open({outside:?}, O_CREAT | O_WRONLY, 0600) > 0);"#
     ));
     let printed = drill.ends_with(4, &["--load-module", &module]);
-    match printed.contains("landlock: 0") {
+    let code = "#include <unistd.h>\nint main() { return syscall(444, 0, 0, 1) > 0; }";
+    let lacks_landlock = Command::new(drill.compile("probe", "-O0", code)).status();
+    match lacks_landlock.unwrap().success() {
         true => super::not_run("this kernel has no Landlock"),
         false => assert!(
             printed.contains("inside: 1 outside: 0") && !outside.exists(),
