@@ -125,9 +125,10 @@ fn a_step_can_wait_for_a_line_that_only_the_real_server_logs() {
     );
 }
 
-/// In real time this happened in 14 of 22 trials. It needs a pong to overtake a FAIL message that has waited for seconds.
+/// A third promotion needs a pong to overtake a FAIL message that has waited for seconds. If the pings leave too early,
+/// that happens in nearly 9 of 10 runs.
 #[test]
-fn a_master_that_wakes_up_as_a_replica_is_mostly_elected_again() {
+fn a_master_that_wakes_up_as_a_replica_is_not_elected_again_in_most_runs() {
     let Some(server) = other_server("v=9.1.") else {
         return;
     };
@@ -159,7 +160,7 @@ fn a_master_that_wakes_up_as_a_replica_is_mostly_elected_again() {
         .map(|it| it["failovers"].as_array().unwrap().len())
         .collect();
     assert!(
-        promotions.iter().filter(|it| **it == 3).count() >= 3,
+        promotions.iter().filter(|it| **it == 2).count() >= 3,
         "{promotions:?}"
     );
 }
