@@ -106,3 +106,10 @@ fn a_module_gets_its_settings_and_answers_its_command() {
     drill.ends_with(0, &["--load-module", &module]);
     assert!(drill.read("o/events.ndjson").contains("(integer) 42"));
 }
+
+#[test]
+fn a_result_names_a_socket_option_that_had_no_effect() {
+    let printed = |config: &str| Drill::new(config).ends_with(0, &["--set", "duration=1s"]);
+    assert!(printed("tcp-keepalive = 5\n").contains("the simulation ignores"));
+    assert!(!printed("").contains("the simulation ignores"));
+}
