@@ -41,10 +41,11 @@ fn simulated_failovers_match_real_servers() {
     let mut cells = measured_cells();
     cells.retain(|cell| wanted.is_some() || !is_left_out(&cell.name));
     assert!(cells.len() >= 17, "{}", cells.len());
+    let wanted_all = wanted.is_some();
     let jobs = redrill::cores();
     let seeds = wanted.map_or(SEEDS, |seeds| seeds.parse().unwrap());
     let mut outside = Vec::new();
-    for cell in &cells {
+    for cell in crate::sample(&cells, if wanted_all { 1 } else { 3 }) {
         let comparison = compare(cell, 0..seeds, jobs).unwrap_or_else(|error| panic!("{error}"));
         let is_known =
             |row: &str| cell.name == KNOWN_DEVIATION.0 && row.contains(KNOWN_DEVIATION.1);

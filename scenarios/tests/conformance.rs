@@ -1,7 +1,7 @@
-//! Compares the two worlds: every drill of the library runs in both, and the same facts must
+//! Compares the two worlds: the drills of the library run in both, and the same facts must
 //! follow. Times may differ within a tolerance.
 //!
-//! `CONFORMANCE_SEEDS=100 cargo test --release -p redrill --test main conformance -- --nocapture` runs
+//! `LONG_TESTS=1 CONFORMANCE_SEEDS=100 cargo test --release -p redrill --test main conformance -- --nocapture` runs
 //! this many seeds of each drill in each world, at full length, and prints a table of all phases.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -333,7 +333,7 @@ fn seeds(first: u64, usual: u64) -> Range<u64> {
 
 #[test]
 fn both_worlds_give_the_same_results() {
-    let all: Vec<&str> = LIBRARY.iter().map(|drill| drill.name).collect();
+    let all = Vec::from_iter(crate::sample(LIBRARY, 3).map(|drill| drill.name));
     let (differences, table) = compare(both_worlds(&all, 0, FEW_SEEDS), Certainty::Assumed);
     println!("{table}");
     if differences.is_empty() {

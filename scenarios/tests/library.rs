@@ -27,9 +27,9 @@ fn a_lower_node_timeout_gives_a_faster_failover() {
     assert!(low < 5000.0 && high > 6000.0, "{low} {high}");
 }
 
-/// With `CONFORMANCE_SEEDS`, each drill runs with all later engines.
+/// With `LONG_TESTS`, each drill runs with all later engines.
 #[test]
-fn every_drill_of_the_library_passes_with_its_own_engine_and_a_third_of_the_later_ones() {
+fn every_drill_of_the_library_passes_with_its_own_engine_and_some_later_ones() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("drills");
     let files = std::fs::read_dir(folder).unwrap();
     let drills: Vec<_> = files.map(|entry| entry.unwrap().path()).collect();
@@ -52,10 +52,10 @@ fn passes_with_later_engines(path: &Path) {
         false => **engine >= own,
     });
     // One seed for each engine, because most rules are the same in several of them.
-    let takes_all = std::env::var_os("CONFORMANCE_SEEDS").is_some();
-    // The drills take different thirds, so that each engine gets about ten of them.
+    let takes_all = std::env::var_os("LONG_TESTS").is_some();
+    // The drills take different ones, so that each engine gets about four of them.
     let is_taken =
-        |seed: u64| takes_all || seed == 0 || (seed + stem.len() as u64).is_multiple_of(3);
+        |seed: u64| takes_all || seed == 0 || (seed + stem.len() as u64).is_multiple_of(8);
     for (seed, engine) in (0_u64..).zip(later).filter(|it| is_taken(it.0)) {
         let engine = engine.name();
         let drill = Drill::from_file(path).unwrap();

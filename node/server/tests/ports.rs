@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 /// uses for outgoing connections.
 pub(crate) fn free_port() -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(0);
-    let first = 10_000 + (std::process::id() % 50) as u16 * 100;
+    let first = 5_000 + (std::process::id() % 500) as u16 * 10;
     let is_free = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
     (0..50)
         .map(|_| first + 2 * NEXT.fetch_add(1, Ordering::Relaxed))

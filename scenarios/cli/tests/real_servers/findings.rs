@@ -7,7 +7,7 @@ use redrill::sim::find_server;
 use redrill::sim::scenario::servers::Server;
 use redrill_tools::findings::{FINDINGS, Finding};
 
-use super::other_server;
+use super::{lacks, other_server};
 use crate::support::redrill;
 
 const TABLE: &str = include_str!("../../../../docs/findings/versions.md");
@@ -35,6 +35,7 @@ fn listed(finding: Finding, server: &Server) -> f64 {
     })
 }
 
+/// Without `LONG_TESTS`, each fifth one.
 #[test]
 fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
     let paths = [
@@ -47,13 +48,14 @@ fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
         .flatten()
         .map(|it| find_server(Path::new(it)).unwrap());
     let servers: Vec<Server> = servers.collect();
-    for &finding in FINDINGS {
+    let nth = std::env::var_os("LONG_TESTS").map_or(5, |_| 1);
+    for &finding in FINDINGS.iter().step_by(nth) {
         let name = finding.drill.name;
         let mut have_it = servers.iter().filter(|it| listed(finding, it) > 0.3);
-        let Some(drill) = have_it
-            .find_map(|server| redrill_tools::findings::drill_on(finding, server, &servers))
+        let Some(drill) =
+            have_it.find_map(|server| redrill_tools::findings::drill_on(finding, server, &servers))
         else {
-            eprintln!("skipped: no server that is installed has {name}");
+            lacks(&format!("no server that is installed has {name}"));
             continue;
         };
         let shows = |seed: u64| {

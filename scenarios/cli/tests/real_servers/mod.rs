@@ -93,13 +93,17 @@ fn other_server(version: &str) -> Option<String> {
         output.is_ok_and(|it| String::from_utf8_lossy(&it.stdout).contains(version))
     });
     if found.is_none() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "REAL_SERVERS has no server with {version}"
-        );
-        not_run(&format!("REAL_SERVERS has no server with {version}"));
+        lacks(&format!(
+            "REAL_SERVERS and OLD_SERVER have no server with {version}"
+        ));
     }
     found.map(str::to_owned)
+}
+
+/// A test needs something that can be installed.
+fn lacks(what: &str) {
+    assert!(std::env::var_os("CI").is_none(), "{what}");
+    not_run(what);
 }
 
 /// Says that a test, or a part of it, did not run. The harness would hide `eprintln!`. `.ci/test` prints the file in its summary.
