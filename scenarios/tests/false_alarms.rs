@@ -60,7 +60,9 @@ fn a_second_cluster_need_not_agree_with_the_first_one() {
     let meet = "[[step]]\nat = '3s'\nrun = 'CLUSTER MEET {address:s1}'\non = 's2'\n";
     for more in ["", meet] {
         measures(&format!("{SECOND_CLUSTER}{more}"));
-        measures(&format!("exam = true\n{SECOND_CLUSTER}{more}"));
+        measures(&format!(
+            "exam = true\nworkload.clients = []\n{SECOND_CLUSTER}{more}"
+        ));
     }
 }
 
@@ -75,4 +77,36 @@ fn writes_that_went_to_a_second_cluster_are_no_bug_of_the_servers() {
         .flat_map(|it| &it.measures)
         .flat_map(|it| &it.losses);
     assert!(losses.any(|it| it.why.starts_with("s1 was outside")));
+}
+
+#[test]
+fn a_replica_that_evicts_by_itself_may_have_fewer_keys() {
+    let own = "[config.r1]\nmaxmemory = '100kb'\nreplica-ignore-maxmemory = 'no'\n";
+    measures(&(CACHE.replace("200kb", "1gb") + own));
+}
+
+#[test]
+fn a_master_without_masterauth_is_a_mistake_in_the_settings_and_no_bug() {
+    let with = |nodes: &str| {
+        let own = nodes
+            .split(' ')
+            .map(|it| format!("{it}.masterauth = 'a'\n"));
+        let text = format!(
+            "duration = '3s'\nstep = [{{ at = '1s', run = 'CLUSTER FAILOVER', on = 'r1' }}]\n\
+             [config]\ncluster-node-timeout = 1000\nrequirepass = 'a'\n{}",
+            String::from_iter(own)
+        );
+        Drill::parse(&text).unwrap()
+    };
+    let (wrong, right) = (with("r1 r2 r3"), with("r1 r2 r3 m1 m2 m3"));
+    assert!(
+        wrong.warnings()[0]
+            .message()
+            .contains("m1 cannot replicate r1")
+    );
+    assert!(right.warnings().is_empty());
+    assert_eq!(
+        wrong.run_with(|_| ()).unwrap().summary.runs[0].violations,
+        []
+    );
 }

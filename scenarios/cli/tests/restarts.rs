@@ -48,7 +48,7 @@ fn a_replica_that_returns_empty_is_named_as_the_reason() {
     let drill = after_the_load("cluster-replica-validity-factor = 0", REPLICA_RETURNS_ALONE);
     for world in ["event", "turmoil"] {
         let (_, run) = run(&drill, world);
-        let why = "not-persisted: r1 came back without its data and was elected";
+        let why = "A4: r1 came back without its data and was elected";
         assert_eq!(losses(&run), [why], "{world}");
     }
 }
@@ -77,8 +77,8 @@ fn returns_soon(save: &str, how: &str) -> String {
 #[test]
 fn save_points_decide_what_a_master_has_after_a_restart() {
     const DEFAULT: &str = "save = \"3600 1 300 100 60 10000\"";
-    let empty = "not-persisted: m1 came back without its data and was still the master";
-    let older = "not-persisted: m1 came back with an older RDB file and was still the master";
+    let empty = "A4: m1 came back without its data and was still the master";
+    let older = "A4: m1 came back with an older RDB file and was still the master";
     for world in ["event", "turmoil"] {
         let lost = |save, how| losses(&run(&returns_soon(save, how), world).1);
         assert_eq!(lost(DEFAULT, "shutdown"), [""; 0], "{world}");

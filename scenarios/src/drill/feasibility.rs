@@ -5,7 +5,7 @@ use redrill_sim::scenario::{
     Comparison, CrashKind, Expectation, Measure, Scenario, Statistic, StepAction,
 };
 
-use super::diagnostic::{Diagnostics, Draft};
+use super::diagnostic::{Diagnostic, Diagnostics, Draft};
 use super::obstacles::{allows_failovers, obstacle, stops_a_master};
 use super::source::Span;
 use super::units::duration_text;
@@ -154,4 +154,19 @@ fn infeasible(
         );
     }
     None
+}
+
+/// A master needs `masterauth` too, but only after a failover. So the mistake can stay unnoticed for long.
+pub(super) fn master_without_password(scenario: &Scenario) -> Option<Diagnostic> {
+    let nodes = &scenario.cluster.nodes;
+    let mut pairs = (0..)
+        .zip(nodes)
+        .filter_map(|(replica, it)| Some((it.replica_of?, replica)));
+    let (master, replica) =
+        pairs.find(|(master, replica)| scenario.lacks_password_of(*master, *replica))?;
+    let (master, replica) = (&nodes[master].name, &nodes[replica].name);
+    Some(Diagnostic::warning_without_position(
+        format!("after a failover, {master} cannot replicate {replica}: it lacks the password"),
+        "set `masterauth` on all nodes, masters too, to the value of `requirepass`",
+    ))
 }

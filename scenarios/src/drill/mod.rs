@@ -192,8 +192,9 @@ fn parse_for(
     if !diagnostics.any() {
         feasibility::warn_if_infeasible(&checked, &mut diagnostics);
     }
-    let (errors, warnings) = diagnostics.resolve(&sources);
+    let (errors, mut warnings) = diagnostics.resolve(&sources);
     if errors.is_empty() {
+        warnings.extend(feasibility::master_without_password(&checked.scenario));
         return Ok(ParsedDrill {
             scenario: checked.scenario,
             warnings,

@@ -1,5 +1,6 @@
 //! Confined processes, with a kernel that answers every call with 0. These tests need a C compiler.
 
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
 
 use std::io;

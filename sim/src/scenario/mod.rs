@@ -411,6 +411,14 @@ impl Scenario {
         own.unwrap_or(&self.config)
     }
 
+    /// Whether one node could not replicate another one, because its `masterauth` is not that one's `requirepass`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lacks_password_of(&self, replica: usize, master: usize) -> bool {
+        let (own, needed) = (self.config_of(replica), &self.config_of(master).requirepass);
+        needed.is_some() && own.masterauth != *needed && own.masteruser.is_none()
+    }
+
     /// The engine of a node when the drill begins.
     #[must_use]
     pub fn engine_of(&self, node: usize) -> Engine {

@@ -58,7 +58,7 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
             .count(),
         1
     );
-    assert!(hunt(&drill, 102, "--server ./patched --shard 1/2").contains("still broken: C"));
+    assert!(hunt(&drill, 102, "--server ./patched --shard 1/2").contains("still broken: recovery"));
     hunt(&drill, 0, "--server redis-server");
 }
 

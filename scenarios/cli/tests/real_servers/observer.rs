@@ -23,6 +23,8 @@ enum Alone {
     Neither,
     /// Servers do not log each of them.
     Fact,
+    /// The same. And a server logs a report again if it had expired, which is no new fact.
+    Report,
     /// Servers log the same for other events.
     Line,
 }
@@ -34,7 +36,7 @@ const LOGGED: &[(&str, &str, &[&str], Alone)] = &[
     ("cluster-state", "", &["Cluster state changed"], Alone::Neither),
     ("address-updated", "node", &["Address updated for node"], Alone::Neither),
     ("possibly-failing", "node", &["possibly failing"], Alone::Fact),
-    ("failure-reported", "by", &["as not reachable"], Alone::Fact),
+    ("failure-reported", "by", &["as not reachable"], Alone::Report),
     ("failure-report-withdrawn", "by", &["is back online"], Alone::Fact),
     ("marked-failing", "node", &["(quorum reached)"], Alone::Neither),
     ("fail-received", "from", &["FAIL message received"], Alone::Neither),
@@ -56,7 +58,7 @@ const LOGGED: &[(&str, &str, &[&str], Alone)] = &[
     ("config-epoch collision", "epoch", &["configEpoch collision"], Alone::Neither),
     ("config-epoch takeover", "epoch", &["New configEpoch set to"], Alone::Line),
     ("config-epoch bump", "epoch", &["New configEpoch set to"], Alone::Line),
-    ("sync-started", "", &["Full resync from", "Successful partial resync"], Alone::Neither),
+    ("sync-started", "", &["Full resync from", "initialize RDB channel", "Successful partial resync"], Alone::Neither),
     ("full-resync-done", "", &["sync: Finished with success"], Alone::Neither),
     ("partial-resync-done", "", &["Successful partial resync"], Alone::Neither),
     ("master-link-lost", "", &["with master lost", "with primary lost"], Alone::Line),
@@ -101,12 +103,27 @@ fn assert_facts_are_logged(server: &str) {
         let mut lines = Vec::from_iter(lines);
         let facts = Vec::from_iter(events.iter().filter(|it| kind(it).as_deref() == Some(name)));
         seen += usize::from(!facts.is_empty());
-        for fact in facts {
+        for fact in &facts {
             match lines.iter().position(|line| is_same(fact, field, line)) {
                 Some(index) => drop(lines.remove(index)),
-                None => assert!(*alone == Alone::Fact, "{server} does not log {fact}"),
+                None => assert!(
+                    matches!(alone, Alone::Fact | Alone::Report),
+                    "{server} does not log {fact}"
+                ),
             }
         }
+        let is_renewal = |line: &Value| {
+            let has = |it: &Value| {
+                line["line"]
+                    .as_str()
+                    .unwrap()
+                    .contains(it.as_str().unwrap())
+            };
+            facts
+                .iter()
+                .any(|it| it["on"] == line["node"] && has(&it["by"]) && has(&it["node"]))
+        };
+        lines.retain(|line| *alone != Alone::Report || !is_renewal(line));
         assert!(
             lines.is_empty() || *alone == Alone::Line,
             "{server}: no {name} for {lines:?}"

@@ -124,6 +124,7 @@ impl Data {
             master,
             keys,
         } = &record.event
+            && !evicts_by_itself(cluster, *replica)
         {
             let words = format!(
                 "{} is in sync with {}, but has other data: {} keys instead of {}",
@@ -179,4 +180,13 @@ fn source_of_data(cluster: &ClusterModel<'_>, node: NodeNumber) -> Option<NodeNu
     let master_of = |node: &NodeNumber| cluster.node(*node)?.replica_of;
     let chain = std::iter::successors(master_of(&node), master_of);
     chain.take(LONGEST_CHAIN).last()
+}
+
+/// Such a replica may have fewer keys than its master.
+fn evicts_by_itself(cluster: &ClusterModel<'_>, replica: NodeNumber) -> bool {
+    let header = cluster.header();
+    let own = header.nodes.get(usize::from(replica)).map(|it| &it.config);
+    let get = |name| own?.get(name).or_else(|| header.config.get(name));
+    get("maxmemory").is_some_and(|it| it != "0")
+        && get("replica-ignore-maxmemory").is_some_and(|it| it == "no")
 }

@@ -25,6 +25,8 @@ pub(super) struct Membership {
     clusters: Vec<NodeNumber>,
     /// For each node, whether it was ever alone.
     has_left: Vec<bool>,
+    /// Those of them to which an operator has given slots since.
+    claimants: Vec<NodeNumber>,
     /// When a node had to forget another one. `None`: every node, because gossip spreads it.
     forgotten: BTreeMap<(Option<NodeNumber>, NodeNumber), u64>,
     /// The same for the node that got the command.
@@ -53,6 +55,7 @@ impl Membership {
         let mut membership = Self {
             clusters: vec![0; nodes.len()],
             has_left: vec![false; nodes.len()],
+            claimants: Vec::new(),
             forgotten: BTreeMap::new(),
             told_us: BTreeMap::new(),
             invited: Vec::new(),
@@ -89,6 +92,8 @@ impl Membership {
             self.leave(node);
             // In some versions, nodes that have not noticed it invite the node again (valkey#1307).
             self.reset.push(node);
+        } else if (is(1, "ADDSLOTS") || is(1, "ADDSLOTSRANGE")) && self.has_left(node) {
+            self.claimants.push(node);
         } else if is(1, "MEET") {
             let met = words.get(2).and_then(|address| find(address));
             // At an unknown address, the operator may have met any node.
@@ -103,6 +108,11 @@ impl Membership {
             let by = (!spreads).then_some(node);
             self.forgotten.insert((by, forgotten), at_us);
         }
+    }
+
+    /// Whether an operator has given slots to a node that was not in the cluster all the time.
+    pub(super) fn is_claimant(&self, node: NodeNumber) -> bool {
+        self.claimants.contains(&node)
     }
 
     /// The node is alone now.

@@ -9,8 +9,6 @@
 pub struct OperatorCommands {
     /// Slots were assigned or removed (`ADDSLOTS`, `DELSLOTS`, `SETSLOT`, ...).
     pub slots_us: Option<u64>,
-    /// The same for `ADDSLOTS` alone.
-    pub claims_us: Option<u64>,
     /// Keys were written or deleted.
     pub data_us: Option<u64>,
     /// The configuration was changed (`CONFIG SET`, or a step with `edit-config`).
@@ -71,13 +69,8 @@ impl OperatorCommands {
             return;
         }
         let seen = match (name.as_str(), subcommand.as_str()) {
-            ("CLUSTER", "ADDSLOTS" | "ADDSLOTSRANGE") => {
-                self.slots_us = Some(at_us);
-                &mut self.claims_us
-            }
-            ("CLUSTER", "DELSLOTS" | "DELSLOTSRANGE" | "FLUSHSLOTS" | "SETSLOT") => {
-                &mut self.slots_us
-            }
+            ("CLUSTER", "ADDSLOTS" | "ADDSLOTSRANGE" | "DELSLOTS" | "DELSLOTSRANGE")
+            | ("CLUSTER", "FLUSHSLOTS" | "SETSLOT") => &mut self.slots_us,
             ("CLUSTER", "RESET") => {
                 self.slots_us = Some(at_us);
                 &mut self.data_us

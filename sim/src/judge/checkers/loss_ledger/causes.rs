@@ -68,19 +68,17 @@ impl Causes<'_, '_> {
         let (commands, header) = (&self.cluster.operator_commands, self.cluster.header());
         let holder = self.keyspaces.get(found.keyspace).map(|it| it.node);
         let mut nodes = holder.into_iter().chain([last.node]);
-        let outsider = nodes.find(|it| self.cluster.membership.has_left(*it));
+        let outsider = nodes.find(|it| self.cluster.membership.is_claimant(*it));
         if commands.data_us >= Some(last.at_us) {
             // The servers need not be the reason. The log does not say which keys were edited.
             Explanation {
                 has_vanished: explanation.has_vanished,
                 ..open("a command of an operator may have changed or deleted keys")
             }
-        } else if let Some(node) =
-            outsider.filter(|_| commands.claims_us.is_some() && !explanation.has_vanished)
-        {
+        } else if let Some(node) = outsider.filter(|_| !explanation.has_vanished) {
             let name = self.cluster.name(node);
             open(&format!(
-                "{name} was outside of the cluster, and an operator has assigned slots"
+                "{name} was outside of the cluster, and an operator has given it slots"
             ))
         } else if OldVersions::are_needed(header) {
             open("event logs of 0.1 and 0.2 do not say which data the nodes had")
