@@ -28,7 +28,7 @@ def text(markup: str) -> str:
     return words.replace("( ", "(").replace(", )", ")").removeprefix("pub ")
 
 
-def items(pages: Path) -> Iterator[str]:
+def items(pages: Path, prefix: str = "") -> Iterator[str]:
     """One line for each item, and an indented one for each of its fields, variants and methods."""
     for page in sorted(pages.rglob("*.*.html")):
         kind, name = page.name.split(".")[:2]
@@ -36,7 +36,7 @@ def items(pages: Path) -> Iterator[str]:
         declared = re.search(r'<pre class="rust item-decl">(.*?)</pre>', markup, re.DOTALL)
         if declared is None:  # a redirect
             continue
-        path = "::".join([*page.relative_to(pages).parent.parts, name])
+        path = prefix + "::".join([*page.relative_to(pages).parent.parts, name])
         if kind in ("struct", "enum", "trait"):
             yield f"{kind} {path}" + " (non-exhaustive)" * ("non_exhaustive" in declared[1])
         else:
@@ -46,11 +46,14 @@ def items(pages: Path) -> Iterator[str]:
 
 
 def main() -> int:
-    pages = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")) / "doc/redrill"
-    shutil.rmtree(pages, ignore_errors=True)
-    command = "cargo doc --quiet --locked --no-deps --profile test --package redrill --all-features"
+    pages = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")) / "doc"
+    for crate in ("redrill", "redrill_sim"):
+        shutil.rmtree(pages / crate, ignore_errors=True)
+    command = "cargo doc --quiet --locked --no-deps --profile test -p redrill -p redrill-sim --all-features"
     subprocess.run(command.split(), cwd=ROOT, check=True)
-    now = list(items(pages))
+    # The copy of `sim` in the pages of `redrill` lacks the modules that it re-exports from hidden ones.
+    shutil.rmtree(pages / "redrill/sim")
+    now = [*items(pages / "redrill"), *items(pages / "redrill_sim", "sim::")]
     if sys.argv[1:] == ["--write"]:
         LIST.write_text("\n".join(now) + "\n", encoding="utf-8")
         return 0

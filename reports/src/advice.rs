@@ -11,6 +11,7 @@ pub const HOW_TO_RUN: &str = "With a password, set REDISCLI_AUTH; with TLS, add 
 /// A change that has been tried in the simulation.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
+#[non_exhaustive]
 pub struct Advice {
     /// What to do, as a sentence without its full stop.
     pub title: String,
@@ -21,6 +22,15 @@ pub struct Advice {
 }
 
 impl Advice {
+    #[must_use]
+    pub const fn new(title: String, notes: Vec<String>, commands: Vec<String>) -> Self {
+        Self {
+            title,
+            notes,
+            commands,
+        }
+    }
+
     /// For the terminal. `label` comes before the title, and has no indentation of its own.
     #[must_use]
     pub fn text(&self, label: &str) -> String {

@@ -4,11 +4,17 @@
 
 use redrill_reports::summary::RunSummary;
 
+#[doc(hidden)]
 pub use crate::builder::live::LiveDrill;
+#[doc(hidden)]
 pub use crate::drill::unused::Unused;
+#[doc(hidden)]
 pub use crate::drill::{ParsedDrill, duration, load, parse, read_text};
+#[doc(hidden)]
 pub use crate::experiments::bench::BenchDrill;
+#[doc(hidden)]
 pub use crate::experiments::calibration::{self, NotSimulated};
+#[doc(hidden)]
 pub use crate::run::cores;
 use crate::sweep::{Journal, JournalError};
 use crate::{Diagnostic, FinishedRun, InvalidDrill, RunDrillError, TextStyle};

@@ -32,10 +32,12 @@ fn assert_same(drill: &Drill, seed: u64) -> Summary {
     run
 }
 
+/// With `LONG_TESTS`, all of them.
 #[test]
-fn every_drill_of_the_library_has_the_same_result_when_it_is_replayed() {
+fn drills_of_the_library_have_the_same_result_when_they_are_replayed() {
     // Drills with a [sweep] take too long for this test.
-    let drills = LIBRARY
+    let drills = Vec::from_iter(crate::sample(LIBRARY, 3));
+    let drills = drills
         .par_iter()
         .filter(|it| !it.text.contains("\n[sweep]"));
     drills.for_each(|drill| {

@@ -12,6 +12,7 @@ const CLOSE: f64 = 1.1;
 
 /// Two neighbouring node-timeouts of a sweep, and a round value halfway between them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Between {
     pub low_ms: u64,
     pub middle_ms: u64,

@@ -63,11 +63,8 @@ impl<'a> Shell<'a> {
         change: &Change,
         notes: impl IntoIterator<Item = String>,
     ) -> Advice {
-        Advice {
-            title: change.title.clone(),
-            notes: change.cautions.iter().cloned().chain(notes).collect(),
-            commands: self.lines(change),
-        }
+        let notes = change.cautions.iter().cloned().chain(notes).collect();
+        Advice::new(change.title.clone(), notes, self.lines(change))
     }
 
     pub(crate) fn lines(&self, change: &Change) -> Vec<String> {

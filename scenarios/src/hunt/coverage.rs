@@ -7,7 +7,7 @@ use redrill_sim::scenario::{CrashKind, StallKind};
 use redrill_sim::trace::{Event, FaultKind, Trace};
 use serde::{Deserialize, Serialize};
 
-/// How often each situation occurred, by its name. Contains all of [`SITUATIONS`].
+/// How often each situation occurred, by its name. Contains all of `SITUATIONS`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Coverage {

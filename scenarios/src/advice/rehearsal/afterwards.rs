@@ -59,10 +59,7 @@ fn emergency(layout: &Layout, tested: &Tested) -> Emergency {
     };
     let advice = match patient.repair(sick) {
         Some(repair) => patient.advice(&repair.change, &repair.trial),
-        None => Advice {
-            title: NONE_FOUND.to_owned(),
-            ..Advice::default()
-        },
+        None => Advice::new(NONE_FOUND.to_owned(), Vec::new(), Vec::new()),
     };
     let and = if after_healing {
         "and is back"
