@@ -110,3 +110,17 @@ fn a_master_without_masterauth_is_a_mistake_in_the_settings_and_no_bug() {
         []
     );
 }
+
+#[test]
+fn a_second_cluster_does_not_hide_a_dead_end_of_the_first_one() {
+    let lost = "[[step]]\nat = '3s'\nrun = 'CLUSTER RESET'\non = 'r1'\n\
+                [[step]]\nat = '4s'\ncrash = 'm1'\ndisk = 'empty'\n";
+    let text = format!("exam = true\nworkload.clients = []\n{SECOND_CLUSTER}{lost}");
+    let outcome = Drill::parse(&text).unwrap().run_with(|_| ()).unwrap();
+    let (run, first_lines) = (&outcome.summary.runs[0], &outcome.summary.explanations);
+    assert_eq!(run.violations, []);
+    assert!(
+        first_lines[0].contains("does not recover"),
+        "{first_lines:?}"
+    );
+}
