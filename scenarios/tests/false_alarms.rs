@@ -50,7 +50,7 @@ fn a_cache_still_loses_what_its_cut_off_master_took() {
     );
 }
 
-/// s1 has met nobody, and gets all slots.
+/// An operator gives all slots to s1, which never joins the cluster.
 const SECOND_CLUSTER: &str = "duration = '10s'\ncluster.spares = 2\nconfig.cluster-node-timeout = 1000\n\
     [[step]]\nat = '1s'\nrun = 'CLUSTER SET-CONFIG-EPOCH 1'\non = 's1'\n\
     [[step]]\nat = '2s'\nrun = 'CLUSTER ADDSLOTSRANGE 0 16383'\non = 's1'\n";

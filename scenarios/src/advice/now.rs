@@ -118,7 +118,7 @@ impl AsItIs {
         master.map(|it| layout.name(it))
     }
 
-    /// The cluster after it has settled, for example after a failover that was under way.
+    /// The cluster after it has settled, for example after a running failover has finished.
     pub(crate) fn settled(&self) -> Option<Layout> {
         Some(
             self.idle

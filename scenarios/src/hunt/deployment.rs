@@ -23,7 +23,7 @@ pub(super) enum Trait {
     HostNames,
     /// The same, and `CLUSTER NODES` shows an address at which no node listens, as behind a load balancer.
     ClientAddress,
-    /// A node that has met nobody gets this config epoch and all slots.
+    /// An operator gives this config epoch and all slots to a spare node that never joins the cluster.
     SecondCluster(u8),
 }
 

@@ -69,7 +69,7 @@ pub(super) struct Filter {
 }
 
 impl Filter {
-    /// Without the shim, nobody could report a call, so it only fails.
+    /// Only the shim can report a forbidden call. In a process without it, the call just returns an error.
     pub(super) fn new(role: Role, has_shim: bool) -> Self {
         let is_strict = role == Role::Server && has_shim;
         let for_network = if is_strict { TRAP } else { NO_ACCESS };

@@ -1,6 +1,6 @@
 //! What a server has sent, and the network must not get yet.
 //!
-//! A server runs through all its events while the network's clock stands still, and only its own clock advances. After a
+//! While a server handles a batch of events, its own clock advances, but the clock of the network does not. After a
 //! pause that is about a millisecond of reads and accepts, with the pings at the end. If they left at once, the pongs would
 //! be there when the server looks for events again, and would overtake older packets in the connections that it has just
 //! accepted. So what a server sends waits here, in order, until the network has reached the time of the call.
