@@ -82,6 +82,11 @@ pub struct Header {
 }
 
 impl Header {
+    /// The value of a directive with which a node starts; `None` if the drill does not set it.
+    pub(crate) fn setting_of<'a>(&'a self, node: &'a NodeInfo, name: &str) -> Option<&'a String> {
+        node.config.get(name).or_else(|| self.config.get(name))
+    }
+
     /// See [`crate::scenario::Scenario::nodes_in_words`].
     #[must_use]
     pub fn nodes_in_words(&self) -> String {

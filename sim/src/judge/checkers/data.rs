@@ -185,8 +185,8 @@ fn source_of_data(cluster: &ClusterModel<'_>, node: NodeNumber) -> Option<NodeNu
 /// Such a replica may have fewer keys than its master.
 fn evicts_by_itself(cluster: &ClusterModel<'_>, replica: NodeNumber) -> bool {
     let header = cluster.header();
-    let own = header.nodes.get(usize::from(replica)).map(|it| &it.config);
-    let get = |name| own?.get(name).or_else(|| header.config.get(name));
+    let node = header.nodes.get(usize::from(replica));
+    let get = |name| header.setting_of(node?, name);
     get("maxmemory").is_some_and(|it| it != "0")
         && get("replica-ignore-maxmemory").is_some_and(|it| it == "no")
 }

@@ -3,10 +3,9 @@
 //! The log does not name evicted keys. But the version of the data shows whether the final master had the last write of a
 //! key. If it had, and nothing else removed the key, a cache has evicted it.
 
-use std::collections::BTreeMap;
-
 use crate::judge::checkers::ClusterModel;
 use crate::log::evidence::Evidence;
+use crate::log::trace::NodeInfo;
 
 /// What a missing key can mean.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -21,14 +20,14 @@ impl Evictions {
     pub(super) fn of(cluster: &ClusterModel<'_>) -> Self {
         let header = cluster.header();
         // The other policies evict only keys that expire, and no audit reads those.
-        let evicts = |own: &BTreeMap<String, String>| {
-            let get = |name| own.get(name).or_else(|| header.config.get(name));
+        let evicts = |node: &NodeInfo| {
+            let get = |name| header.setting_of(node, name);
             get("maxmemory").is_some_and(|it| it != "0")
                 && get("maxmemory-policy")
                     .is_some_and(|it| it.to_ascii_lowercase().starts_with("allkeys"))
         };
-        let is_cache = header.nodes.iter().any(|it| evicts(&it.config))
-            || cluster.operator_commands.maxmemory_us.is_some();
+        let is_cache =
+            header.nodes.iter().any(evicts) || cluster.operator_commands.maxmemory_us.is_some();
         match (is_cache, header.has(Evidence::DataVersions)) {
             (false, _) => Self::Impossible,
             (true, false) => Self::Indistinguishable,
