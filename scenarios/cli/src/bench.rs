@@ -13,6 +13,7 @@ use redrill::{BenchDrill, Drill};
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Format, memory, output};
+use crate::exit::OrExit;
 
 /// Measure how fast drills run on this machine.
 ///
@@ -153,18 +154,15 @@ struct SeedRate {
     seeds_per_s: f64,
 }
 
-pub(crate) fn bench(arguments: &BenchArguments) -> Exit {
+pub(crate) fn bench(arguments: &BenchArguments) -> Result<Exit, Exit> {
     if arguments.in_process {
-        return in_process(arguments);
+        return Ok(in_process(arguments));
     }
-    let report = match measure_all(arguments) {
-        Ok(report) => report,
-        Err(why) => {
-            output::error(&why);
-            return Exit::NothingRan;
-        }
-    };
-    output::print_result(printed(arguments.format, &report), Exit::Usage)
+    let report = measure_all(arguments).or_exit(Exit::NothingRan)?;
+    Ok(output::print_result(
+        printed(arguments.format, &report),
+        Exit::Usage,
+    ))
 }
 
 fn measure_all(arguments: &BenchArguments) -> Result<Report, String> {

@@ -9,6 +9,7 @@ use redrill::reports::calibration::{Comparison, terminal};
 use redrill::reports::summary::DrillOutcome;
 
 use super::{Exit, files, interrupt, output};
+use crate::exit::OrExit;
 use crate::servers::ServerArguments;
 
 /// Compare the simulation with failovers measured on real servers.
@@ -34,22 +35,12 @@ pub(crate) struct CalibrateArguments {
     jobs: Option<NonZeroUsize>,
 }
 
-pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Exit {
-    let cells = match files::measured(&arguments.measured) {
-        Ok(cells) => cells,
-        Err(error) => {
-            output::error(&error);
-            return Exit::InvalidDrill;
-        }
-    };
+pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
+    let cells = files::measured(&arguments.measured).or_exit(Exit::InvalidDrill)?;
     if cells.is_empty() {
-        output::error("these files contain no measured trials");
-        return Exit::NothingRan;
+        return Err(Exit::NothingRan.because("these files contain no measured trials"));
     }
-    let servers = match arguments.servers.find() {
-        Ok(servers) => servers,
-        Err(exit) => return exit,
-    };
+    let servers = arguments.servers.find()?;
     let jobs = super::threads(arguments.jobs);
     let mut comparisons = Vec::new();
     let mut all_ran = true;
@@ -75,18 +66,15 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Exit {
         output::result(&terminal::overview(&comparisons));
     }
     let _lock = arguments.out.as_deref().and_then(files::lock_folder);
-    if let Some(folder) = &arguments.out
-        && let Err(error) = files::write_calibration(&comparisons, folder)
-    {
-        output::error(&error);
-        return Exit::Usage;
+    if let Some(folder) = &arguments.out {
+        files::write_calibration(&comparisons, folder).or_exit(Exit::Usage)?;
     }
     if !all_ran {
-        return Exit::Failed(DrillOutcome::Inconclusive);
+        return Ok(Exit::Failed(DrillOutcome::Inconclusive));
     }
     let is_inside = |comparison: &Comparison| comparison.outside().is_empty();
-    match comparisons.iter().all(is_inside) {
+    Ok(match comparisons.iter().all(is_inside) {
         true => Exit::Pass,
         false => Exit::Failed(DrillOutcome::ExpectationMissed),
-    }
+    })
 }

@@ -1,14 +1,15 @@
 //! `redrill check`: validates drills and describes what a run will do.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use redrill::import::ZoneRule;
 use redrill::sim::RunError;
-use redrill::{Drill, RunDrillError};
+use redrill::{Drill, RealServers, RunDrillError};
 use redrill_node::ServerVersion;
 
 use super::{Exit, changes, files, output};
 use crate::completions::DrillPath;
+use crate::exit::OrExit;
 use crate::servers::ServerArguments;
 
 /// Validate drills, and describe what a run will do.
@@ -38,50 +39,44 @@ pub(crate) struct CheckArguments {
     quiet: bool,
 }
 
-pub(crate) fn check(arguments: &CheckArguments) -> Exit {
-    let (mut exit, changes) = (
-        Exit::Pass,
-        changes(
-            arguments.cluster.as_deref(),
-            arguments.engine,
-            &arguments.set,
-        ),
+pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
+    let mut exit = Exit::Pass;
+    let changes = changes(
+        arguments.cluster.as_deref(),
+        arguments.engine,
+        &arguments.set,
     );
-    let servers = match arguments.servers.find() {
-        Ok(servers) => servers,
-        Err(exit) => return exit,
-    };
+    let servers = arguments.servers.find()?;
     for (index, path) in arguments.drills.iter().enumerate() {
-        match files::checked(Drill::from_file_on(path, &changes, servers.clone())) {
-            Ok(drill) => {
-                files::warn_without_fault(&drill);
-                if let Err(error) = drill.check_formation() {
-                    let not_formed =
-                        matches!(error, RunDrillError::Run(RunError::NotFormed { .. }));
-                    let help = if not_formed { "; check [config]" } else { "" };
-                    output::error(&format!("{}: {error}{help}", path.display()));
-                    exit = Exit::InvalidDrill;
-                    continue;
-                }
-                // Its runs take time, so a quiet check only has them to check `--host`.
-                let survival = match (!arguments.quiet || !arguments.host.is_empty())
-                    .then(|| drill.survival(&arguments.host))
-                    .transpose()
-                {
-                    Ok(survival) => survival,
-                    Err(error) => {
-                        output::error(&error);
-                        exit = Exit::Usage;
-                        continue;
-                    }
-                };
-                if let Some(survival) = survival.filter(|_| !arguments.quiet) {
-                    let gap = if index > 0 { "\n" } else { "" };
-                    output::result(&format!("{gap}{}{survival}", drill.describe()));
-                }
+        match check_one(arguments, path, &changes, &servers) {
+            Ok(None) => {}
+            Ok(Some(text)) => {
+                output::result(&format!("{}{text}", if index > 0 { "\n" } else { "" }))
             }
-            Err(invalid) => exit = invalid,
+            Err(failed) => exit = failed,
         }
     }
-    exit
+    Ok(exit)
+}
+
+/// Returns the description of the drill, unless the check is quiet.
+fn check_one(
+    arguments: &CheckArguments,
+    path: &Path,
+    changes: &[String],
+    servers: &RealServers,
+) -> Result<Option<String>, Exit> {
+    let drill = files::checked(Drill::from_file_on(path, changes, servers.clone()))?;
+    files::warn_without_fault(&drill);
+    if let Err(error) = drill.check_formation() {
+        let not_formed = matches!(error, RunDrillError::Run(RunError::NotFormed { .. }));
+        let help = if not_formed { "; check [config]" } else { "" };
+        return Err(Exit::InvalidDrill.because(format!("{}: {error}{help}", path.display())));
+    }
+    // Its runs take time, so a quiet check only has them to check `--host`.
+    if arguments.quiet && arguments.host.is_empty() {
+        return Ok(None);
+    }
+    let survival = drill.survival(&arguments.host).or_exit(Exit::Usage)?;
+    Ok((!arguments.quiet).then(|| format!("{}{survival}", drill.describe())))
 }

@@ -6,6 +6,7 @@ use redrill::reports::rehearsal::{self, Rehearsal};
 use redrill::reports::sweep::compare::{Comparison, Results, render};
 
 use super::{Exit, Format, output, saved};
+use crate::exit::OrExit;
 
 /// Compare two results: two sweeps, two rehearsals, or two outputs of run --format json.
 ///
@@ -25,42 +26,31 @@ pub(crate) struct CompareArguments {
     format: Format,
 }
 
-pub(crate) fn compare(arguments: &CompareArguments) -> Exit {
+pub(crate) fn compare(arguments: &CompareArguments) -> Result<Exit, Exit> {
     match [&arguments.first, &arguments.second].map(|it| rehearsal(it)) {
         [None, None] => {}
         [Some(Ok(first)), Some(Ok(second))] => {
             let comparison = rehearsal::compare::Comparison::of(&first, &second);
-            return output::print_as(arguments.format, &comparison, || comparison.text());
+            return Ok(output::print_as(arguments.format, &comparison, || {
+                comparison.text()
+            }));
         }
-        both => {
-            let error = both.into_iter().flatten().find_map(Result::err);
-            output::error(error.as_deref().unwrap_or(
-                "only one of the two is a rehearsal, and it can be compared only with another one",
-            ));
-            return if error.is_some() {
-                Exit::InvalidDrill
-            } else {
-                Exit::Usage
-            };
+        [Some(Err(error)), _] | [_, Some(Err(error))] => {
+            return Err(Exit::InvalidDrill.because(error));
+        }
+        _ => {
+            let error =
+                "only one of the two is a rehearsal, and it can be compared only with another one";
+            return Err(Exit::Usage.because(error));
         }
     }
-    let (first, second) = match (read(&arguments.first), read(&arguments.second)) {
-        (Ok(first), Ok(second)) => (first, second),
-        (first, second) => {
-            for error in [first.err(), second.err()].into_iter().flatten() {
-                output::error(&error);
-            }
-            return Exit::InvalidDrill;
-        }
-    };
-    let comparison = match Comparison::of(&first, &second) {
-        Ok(comparison) => comparison,
-        Err(error) => {
-            output::error(&error.to_string());
-            return Exit::Usage;
-        }
-    };
-    output::print_result(printed(arguments.format, &comparison), Exit::Usage)
+    let [first, second] =
+        [&arguments.first, &arguments.second].map(|it| read(it).or_exit(Exit::InvalidDrill));
+    let comparison = Comparison::of(&first?, &second?).or_exit(Exit::Usage)?;
+    Ok(output::print_result(
+        printed(arguments.format, &comparison),
+        Exit::Usage,
+    ))
 }
 
 /// `None` if the path is not that of a rehearsal.

@@ -63,10 +63,7 @@ fn print(name: &str) -> Exit {
             output::result(drill.text());
             Exit::Pass
         }
-        Err(unknown) => {
-            output::invalid_drill(&unknown);
-            Exit::InvalidDrill
-        }
+        Err(unknown) => unknown.into(),
     }
 }
 

@@ -1,7 +1,9 @@
 //! Exit codes.
 
+use std::fmt::Display;
 use std::process::{ExitCode, Termination};
 
+use redrill::InvalidDrill;
 use redrill::reports::summary::DrillOutcome;
 
 /// Printed at the end of `redrill --help`.
@@ -39,6 +41,12 @@ impl Exit {
         }
     }
 
+    /// Prints the error with which the command ends in this way.
+    pub(crate) fn because(self, error: impl Display) -> Self {
+        crate::output::error(&error.to_string());
+        self
+    }
+
     const fn code(self) -> u8 {
         match self {
             Self::Pass => 0,
@@ -47,6 +55,25 @@ impl Exit {
             Self::NothingRan => 4,
             Self::Failed(outcome) => outcome.exit_code(),
         }
+    }
+}
+
+/// Prints the mistakes of the drill.
+impl From<InvalidDrill> for Exit {
+    fn from(bad: InvalidDrill) -> Self {
+        crate::output::invalid_drill(&bad);
+        Self::InvalidDrill
+    }
+}
+
+pub(crate) trait OrExit<T> {
+    /// Prints the error, and replaces it with the exit code.
+    fn or_exit(self, exit: Exit) -> Result<T, Exit>;
+}
+
+impl<T, E: Display> OrExit<T> for Result<T, E> {
+    fn or_exit(self, exit: Exit) -> Result<T, Exit> {
+        self.map_err(|error| exit.because(error))
     }
 }
 

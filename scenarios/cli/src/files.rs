@@ -36,10 +36,7 @@ pub(crate) fn read_drill(
 
 /// Prints the errors or the warnings of a drill that was read.
 pub(crate) fn checked(read: Result<Drill, redrill::InvalidDrill>) -> Result<Drill, Exit> {
-    let drill = read.map_err(|bad| {
-        output::invalid_drill(&bad);
-        Exit::InvalidDrill
-    })?;
+    let drill = read?;
     output::warnings(drill.warnings());
     Ok(drill)
 }
@@ -147,10 +144,7 @@ pub(crate) fn write_runs(
 /// A message that names the file.
 pub(crate) fn write_summary(summary: &Summary, folder: &Path) -> Result<(), String> {
     create_folder(folder)?;
-    let path = folder.join("summary.json");
-    let json = serde_json::to_vec_pretty(summary);
-    let json = json.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-    write(&path, &json)
+    write_json(&folder.join("summary.json"), summary)
 }
 
 /// Writes `calibration.md`, `calibration.json`, and a chart of each cell as SVG and PNG.
@@ -177,10 +171,7 @@ pub(crate) fn write_calibration(cells: &[Comparison], folder: &Path) -> Result<(
         let png = picture::png(cell).map_err(draw)?;
         write(&folder.join(format!("{name}.png")), &png)?;
     }
-    let path = folder.join("calibration.json");
-    let json = serde_json::to_vec_pretty(cells);
-    let json = json.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-    write(&path, &json)
+    write_json(&folder.join("calibration.json"), cells)
 }
 
 /// Reads files of trials that were measured on real servers.
@@ -228,10 +219,7 @@ pub(crate) fn write_charts(
 /// A message that names the file.
 pub(crate) fn write_sweep(sweep: &Sweep, folder: &Path) -> Result<(), String> {
     create_folder(folder)?;
-    let path = folder.join("sweep.json");
-    let json = serde_json::to_vec_pretty(sweep);
-    let json = json.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-    write(&path, &json)?;
+    write_json(&folder.join("sweep.json"), sweep)?;
     write(&folder.join("runs.csv"), sweep::csv(sweep).as_bytes())
 }
 
@@ -287,6 +275,12 @@ pub(crate) fn lock_folder(folder: &Path) -> Option<File> {
         lock.lock().ok()?;
     }
     Some(lock)
+}
+
+fn write_json(path: &Path, value: &(impl serde::Serialize + ?Sized)) -> Result<(), String> {
+    let json =
+        serde_json::to_vec_pretty(value).map_err(|error| cannot_write(path, &error.into()))?;
+    write(path, &json)
 }
 
 fn write(path: &Path, bytes: &[u8]) -> Result<(), String> {

@@ -13,6 +13,7 @@ use redrill::sim::scenario::servers::{Build, Server};
 use redrill_tools::findings::{self, FINDINGS, Finding, Share};
 use serde::Serialize;
 
+use crate::exit::OrExit;
 use crate::sweep::Seeds;
 use crate::{Exit, Format, drills, files, interrupt, output};
 
@@ -63,22 +64,20 @@ struct Row {
     shares: Vec<Option<Share>>,
 }
 
-pub(crate) fn findings(arguments: &FindingsArguments) -> Exit {
+pub(crate) fn findings(arguments: &FindingsArguments) -> Result<Exit, Exit> {
     let findings = match &arguments.names[..] {
         [] => FINDINGS,
         named => named,
     };
     if arguments.server.is_empty() {
-        return drills::print_list(findings.iter().map(|it| it.drill), arguments.format);
+        return Ok(drills::print_list(
+            findings.iter().map(|it| it.drill),
+            arguments.format,
+        ));
     }
     let servers = arguments.server.iter().map(|path| find_server(path));
-    let servers: Vec<Server> = match servers.collect() {
-        Ok(servers) => servers,
-        Err(error) => {
-            output::error(&error.to_string());
-            return Exit::Usage;
-        }
-    };
+    let servers: Result<Vec<Server>, _> = servers.collect();
+    let servers = servers.or_exit(Exit::Usage)?;
     let stop = interrupt::flag();
     let progress = ProgressBar::new(findings.len() as u64);
     let rows = progress.wrap_iter(findings.iter());
@@ -94,10 +93,12 @@ pub(crate) fn findings(arguments: &FindingsArguments) -> Exit {
         exit = exit.max(output::print_result(written, Exit::Usage));
     }
     let mut shares = results.findings.iter().flat_map(|it| &it.shares).flatten();
-    match stop.load(Ordering::Relaxed) || shares.any(|it| it.runs == 0) {
-        true => exit.max(Exit::of(DrillOutcome::Inconclusive)),
-        false => exit,
-    }
+    Ok(
+        match stop.load(Ordering::Relaxed) || shares.any(|it| it.runs == 0) {
+            true => exit.max(Exit::of(DrillOutcome::Inconclusive)),
+            false => exit,
+        },
+    )
 }
 
 fn row(

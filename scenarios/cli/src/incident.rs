@@ -14,6 +14,7 @@ use redrill_tools::incident::{
 
 use super::{Exit, files, import, init, output};
 use crate::completions::DrillPath;
+use crate::exit::OrExit;
 use crate::runbook::PredictionArguments;
 
 /// Explain a real outage from the logs of the servers.
@@ -68,14 +69,12 @@ const MOST_REMARKS: usize = 9;
 /// A statement with more lines shows the first ones. The page has all of them.
 const MOST_PLACES: usize = 2;
 
-pub(crate) fn incident(arguments: &IncidentArguments) -> Exit {
-    let mut known = match knowledge(arguments) {
-        Ok(known) => known,
-        Err(exit) => return exit,
-    };
+pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
+    let mut known = knowledge(arguments)?;
     if arguments.against.is_none() && arguments.prediction.are_given() {
-        output::error("--cluster, --set and --seeds are for the drill of --against");
-        return Exit::Usage;
+        return Err(
+            Exit::Usage.because("--cluster, --set and --seeds are for the drill of --against")
+        );
     }
     // The logs are explained even if the drill is invalid.
     let drill = (arguments.against.as_ref()).map(|path| arguments.prediction.read(path));
@@ -97,7 +96,7 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Exit {
             prediction.as_ref(),
         )))
     });
-    explained.unwrap_or_else(|error| refuse(&error))
+    explained.map_err(|error| refuse(&error))
 }
 
 fn refuse(error: &IncidentError) -> Exit {
@@ -114,10 +113,6 @@ fn refuse(error: &IncidentError) -> Exit {
 
 /// Reads the files of `--nodes` and `--config`.
 fn knowledge(arguments: &IncidentArguments) -> Result<Knowledge, Exit> {
-    let refuse = |bad| {
-        output::invalid_drill(&bad);
-        Exit::InvalidDrill
-    };
     let mut known = Knowledge {
         hides_addresses: arguments.hide_addresses,
         node_field: arguments.node_field.clone(),
@@ -125,25 +120,22 @@ fn knowledge(arguments: &IncidentArguments) -> Result<Knowledge, Exit> {
     };
     if let Some(path) = &arguments.nodes {
         let shown = path.display().to_string();
-        let text = redrill::read_text(path).map_err(refuse)?;
-        let cluster = nodes(&text, &shown).map_err(|error| refuse(error.explain(&shown, &text)))?;
+        let text = redrill::read_text(path)?;
+        let cluster = nodes(&text, &shown).map_err(|error| error.explain(&shown, &text))?;
         known.nodes = Some(cluster);
     }
     for path in &arguments.config {
         let shown = path.display().to_string();
-        let text = import::configuration(path).map_err(refuse)?;
+        let text = import::configuration(path)?;
         let added = known.add_settings(&text);
-        added.map_err(|error| refuse(error.explain(&shown, &text)))?;
+        added.map_err(|error| error.explain(&shown, &text))?;
     }
     Ok(known)
 }
 
 /// `--against`
 fn compare(drill: &Drill, incidents: &Incidents, at: Option<&str>) -> Result<Prediction, Exit> {
-    let outcome = drill.run_with(|_| ()).map_err(|error| {
-        output::error(&error.to_string());
-        Exit::NothingRan
-    })?;
+    let outcome = drill.run_with(|_| ()).or_exit(Exit::NothingRan)?;
     let prediction = incidents.against(drill, &outcome.summary, at);
     let prediction = prediction.map_err(|error| refuse(&error))?;
     output::result(&(prediction.text() + "\n"));
@@ -334,16 +326,9 @@ fn write_page(
         PathBuf::from("redrill-out").join(format!("incident-{}", incident.name))
     });
     let _lock = files::lock_folder(&folder);
-    match page(arguments, incident, prediction, &folder) {
-        Ok(path) => {
-            output::result(&format!("\nreport  {}\n", path.display()));
-            Exit::Pass
-        }
-        Err(error) => {
-            output::error(&error);
-            Exit::Usage
-        }
-    }
+    let path = page(arguments, incident, prediction, &folder);
+    let text = path.map(|path| format!("\nreport  {}\n", path.display()));
+    output::print_result(text, Exit::Usage)
 }
 
 fn page(
@@ -397,13 +382,11 @@ fn write_drill(incidents: &Incidents, incident: &Incident, path: &Path) -> Exit 
     let repetition = match incidents.repeat(incident) {
         Ok(repetition) => repetition,
         Err(error) => {
-            output::error(&format!("cannot repeat this incident: {error}"));
-            return Exit::InvalidDrill;
+            return Exit::InvalidDrill.because(format!("cannot repeat this incident: {error}"));
         }
     };
     if let Err(error) = init::write_new(path, &repetition.text) {
-        output::error(&error);
-        return Exit::Usage;
+        return Exit::Usage.because(error);
     }
     let mut text = format!("drill   {}\n", path.display());
     for sentence in &repetition.agreement {

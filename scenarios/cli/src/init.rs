@@ -9,6 +9,7 @@ use redrill::reports::summary::command_line;
 
 use super::{Exit, files, output};
 use crate::completions::DrillPath;
+use crate::exit::OrExit;
 
 /// Write a commented drill to start from.
 #[derive(Debug, clap::Args)]
@@ -21,22 +22,12 @@ pub(crate) struct InitArguments {
     from: Option<PathBuf>,
 }
 
-pub(crate) fn init(arguments: &InitArguments) -> Exit {
-    let Ok((path, text)) = drill(arguments) else {
-        return Exit::InvalidDrill;
-    };
-    match write_new(&path, &text) {
-        Ok(()) => {
-            let shown = path.display();
-            let command = in_shell("run", &path);
-            output::message(&format!("wrote {shown}; run it with: {command}"));
-            Exit::Pass
-        }
-        Err(error) => {
-            output::error(&error);
-            Exit::Usage
-        }
-    }
+pub(crate) fn init(arguments: &InitArguments) -> Result<Exit, Exit> {
+    let (path, text) = drill(arguments).map_err(|_| Exit::InvalidDrill)?;
+    write_new(&path, &text).or_exit(Exit::Usage)?;
+    let (shown, command) = (path.display(), in_shell("run", &path));
+    output::message(&format!("wrote {shown}; run it with: {command}"));
+    Ok(Exit::Pass)
 }
 
 /// The path of the new drill, and its text.

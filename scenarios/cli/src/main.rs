@@ -141,32 +141,37 @@ fn main() -> Exit {
             return Exit::Pass;
         }
     };
-    match cli.command {
-        Command::Rehearse(arguments) => rehearse::rehearse(&arguments),
+    execute(cli.command).unwrap_or_else(|exit| exit)
+}
+
+/// An error has been printed already.
+fn execute(command: Command) -> Result<Exit, Exit> {
+    Ok(match command {
+        Command::Rehearse(arguments) => rehearse::rehearse(&arguments)?,
         Command::Runbook(arguments) => runbook::runbook(&arguments),
         Command::Run(arguments) => run::run(&arguments),
         Command::Serve(arguments) => serve::serve(&arguments),
         Command::Sweep(arguments) => sweep::sweep(&arguments),
         Command::Record(arguments) => record::record(&arguments),
         Command::Hunt(arguments) => hunt::hunt(&arguments),
-        Command::Merge(arguments) => merge::merge(&arguments),
-        Command::Findings(arguments) => findings::findings(&arguments),
-        Command::Museum(arguments) => museum::museum(&arguments),
+        Command::Merge(arguments) => merge::merge(&arguments)?,
+        Command::Findings(arguments) => findings::findings(&arguments)?,
+        Command::Museum(arguments) => museum::museum(&arguments)?,
         Command::Explain(arguments) => explain::explain(&arguments),
-        Command::Compare(arguments) => compare::compare(&arguments),
-        Command::Replay(arguments) => replay::replay(&arguments),
-        Command::Bench(arguments) => bench::bench(&arguments),
-        Command::Check(arguments) => check::check(&arguments),
-        Command::Init(arguments) => init::init(&arguments),
-        Command::Import(arguments) => import::import(&arguments),
-        Command::Incident(arguments) => incident::incident(&arguments),
-        Command::Calibrate(arguments) => calibrate::calibrate(&arguments),
+        Command::Compare(arguments) => compare::compare(&arguments)?,
+        Command::Replay(arguments) => replay::replay(&arguments)?,
+        Command::Bench(arguments) => bench::bench(&arguments)?,
+        Command::Check(arguments) => check::check(&arguments)?,
+        Command::Init(arguments) => init::init(&arguments)?,
+        Command::Import(arguments) => import::import(&arguments)?,
+        Command::Incident(arguments) => incident::incident(&arguments)?,
+        Command::Calibrate(arguments) => calibrate::calibrate(&arguments)?,
         Command::Verify(arguments) => verify::verify(&arguments),
-        Command::Upgrade(arguments) => upgrade::upgrade(&arguments),
+        Command::Upgrade(arguments) => upgrade::upgrade(&arguments)?,
         Command::Drills(arguments) => drills::drills(&arguments),
         Command::Completions(arguments) => {
             output::result(&completions::script(arguments.shell, Cli::command()));
             Exit::Pass
         }
-    }
+    })
 }

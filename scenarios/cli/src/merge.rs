@@ -9,6 +9,7 @@ use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::sweep::{Sweep, SweepData};
 
 use super::{Exit, files, hunt, output, saved};
+use crate::exit::OrExit;
 
 /// Combine the parts of a sweep or a hunt that several machines have run.
 ///
@@ -33,28 +34,20 @@ enum Part {
     Hunt(Box<HuntReport>),
 }
 
-pub(crate) fn merge(arguments: &MergeArguments) -> Exit {
+pub(crate) fn merge(arguments: &MergeArguments) -> Result<Exit, Exit> {
     let mut sweeps = Vec::new();
     let mut hunts = Vec::new();
     for folder in &arguments.parts {
-        match read(folder) {
-            Ok(Part::Sweep(data)) => sweeps.push(*data),
-            Ok(Part::Hunt(report)) => hunts.push(*report),
-            Err(error) => {
-                output::error(&error);
-                return Exit::InvalidDrill;
-            }
+        match read(folder).or_exit(Exit::InvalidDrill)? {
+            Part::Sweep(data) => sweeps.push(*data),
+            Part::Hunt(report) => hunts.push(*report),
         }
     }
     match (sweeps.is_empty(), hunts.is_empty()) {
         (false, true) => merge_sweeps(arguments, sweeps),
         (true, false) => merge_hunts(arguments, hunts),
-        _ => {
-            output::error(
-                "these are parts of a sweep and of a hunt; merge only one kind at a time",
-            );
-            Exit::Usage
-        }
+        _ => Err(Exit::Usage
+            .because("these are parts of a sweep and of a hunt; merge only one kind at a time")),
     }
 }
 
@@ -68,27 +61,21 @@ fn read(folder: &Path) -> Result<Part, String> {
     part.map_err(|error| format!("cannot read {}: {error}", path.display()))
 }
 
-fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Exit {
-    let data = match SweepData::merged(parts) {
-        Ok(data) => data,
-        Err(error) => {
-            output::error(&error.to_string());
-            return Exit::Usage;
-        }
-    };
+fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Result<Exit, Exit> {
+    let data = SweepData::merged(parts).or_exit(Exit::Usage)?;
     let sweep = Sweep::new(data);
     let folder = &arguments.out;
     let _lock = files::lock_folder(folder);
     let written = files::write_sweep(&sweep, folder)
         .and_then(|()| files::write_charts(&sweep, &[], &command(arguments), folder));
     super::sweep::print_tables(&sweep, arguments.details, Some(folder));
-    Exit::of(sweep.outcome()).max(end(written, sweep.data.missing_parts()))
+    Ok(Exit::of(sweep.outcome()).max(end(written, sweep.data.missing_parts())))
 }
 
-fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Exit {
+fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Result<Exit, Exit> {
     if !parts.windows(2).all(|it| it[0].has_same_servers(&it[1])) {
-        output::error("these parts searched in different servers; merge only those of one build");
-        return Exit::Usage;
+        return Err(Exit::Usage
+            .because("these parts searched in different servers; merge only those of one build"));
     }
     let mut whole = HuntReport::default();
     let mut digests = BTreeSet::new();
@@ -96,10 +83,9 @@ fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Exit {
         let folder = folder.display();
         let is_known = part.parts.iter().any(|it| whole.parts.contains(it));
         if is_known || part.hunted.runs > 0 && !digests.insert(part.hunted.digest) {
-            output::error(&format!(
+            return Err(Exit::Usage.because(format!(
                 "{folder} contains runs that another part contains too"
-            ));
-            return Exit::Usage;
+            )));
         }
         if part.interrupted {
             output::message(&format!("{folder} was interrupted"));
@@ -113,7 +99,7 @@ fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Exit {
     output::result(&hunt::merged_page(&whole, &arguments.parts));
     let has_news = whole.hunted.has_news() || whole.released.has_news();
     let _lock = files::lock_folder(&arguments.out);
-    hunt::exit(&whole, has_news).max(end(hunt::save_report(&whole, &arguments.out), missing))
+    Ok(hunt::exit(&whole, has_news).max(end(hunt::save_report(&whole, &arguments.out), missing)))
 }
 
 /// Reports the problems of the merge itself.

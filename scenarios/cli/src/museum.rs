@@ -12,6 +12,7 @@ use redrill::reports::text::TERMINAL_WIDTH;
 use redrill::sim::in_parallel;
 
 use super::{Exit, files, interrupt, output};
+use crate::exit::OrExit;
 use crate::hunt::Time;
 
 /// Measure how fast random drills find bugs that servers once had.
@@ -50,7 +51,7 @@ struct Searched {
     baseline: Option<u64>,
 }
 
-pub(crate) fn museum(arguments: &MuseumArguments) -> Exit {
+pub(crate) fn museum(arguments: &MuseumArguments) -> Result<Exit, Exit> {
     let known: Vec<Exhibit> = Exhibit::all().collect();
     let wanted = |exhibit: &&Exhibit| {
         arguments.bugs.is_empty() || arguments.bugs.iter().any(|name| name == exhibit.bug.name())
@@ -61,38 +62,26 @@ pub(crate) fn museum(arguments: &MuseumArguments) -> Exit {
         .iter()
         .find(|name| known.iter().all(|known| known.bug.name() != **name))
     {
-        output::error(&format!(
+        return Err(Exit::Usage.because(format!(
             "unknown bug {unknown}; `redrill explain` lists them"
-        ));
-        return Exit::Usage;
+        )));
     }
     let jobs = super::threads(arguments.jobs);
     let stop = interrupt::flag();
     let searched = in_parallel(exhibits.len(), jobs, |index| {
         search(exhibits[index], arguments, &stop)
     });
-    let searched: Vec<Searched> = match searched {
-        Ok(searched) => searched.into_iter().flatten().collect(),
-        Err(error) => {
-            output::error(&error.to_string());
-            return Exit::NothingRan;
-        }
-    };
+    let searched = Vec::from_iter(searched.or_exit(Exit::NothingRan)?.into_iter().flatten());
     output::result(&page(&searched));
-    match save(&searched, arguments.out.as_deref()) {
-        Ok(()) if searched.len() < exhibits.len() => {
-            let (done, all) = (searched.len(), exhibits.len());
-            output::message(&format!(
-                "interrupted: these are the results of {done} of {all} bugs"
-            ));
-            Exit::of(DrillOutcome::Inconclusive)
-        }
-        Ok(()) => Exit::Pass,
-        Err(error) => {
-            output::error(&error);
-            Exit::Usage
-        }
+    save(&searched, arguments.out.as_deref()).or_exit(Exit::Usage)?;
+    let (done, all) = (searched.len(), exhibits.len());
+    if done < all {
+        output::message(&format!(
+            "interrupted: these are the results of {done} of {all} bugs"
+        ));
+        return Ok(Exit::of(DrillOutcome::Inconclusive));
     }
+    Ok(Exit::Pass)
 }
 
 /// `None` if it was interrupted.

@@ -81,10 +81,7 @@ pub(crate) fn print_result(text: Result<String, impl Display>, failed: Exit) -> 
             result(&text);
             Exit::Pass
         }
-        Err(error) => {
-            self::error(&error.to_string());
-            failed
-        }
+        Err(error) => failed.because(error),
     }
 }
 

@@ -18,6 +18,7 @@ use redrill::sim::words::list;
 use super::import::{self, SourceArguments};
 use super::servers::ServerArguments;
 use super::{Exit, Format, files, interrupt, output};
+use crate::exit::OrExit;
 
 const IMPORTED: &str = "cluster.toml";
 const SCRIPT: &str = "plan.sh";
@@ -76,38 +77,30 @@ enum RehearsalFormat {
     Prometheus,
 }
 
-pub(crate) fn rehearse(arguments: &RehearseArguments) -> Exit {
+pub(crate) fn rehearse(arguments: &RehearseArguments) -> Result<Exit, Exit> {
     let _lock = files::lock_folder(&arguments.out);
     let Finished {
         mut rehearsal,
         files,
-    } = match run(arguments) {
-        Ok(finished) => finished,
-        Err(exit) => return exit,
-    };
+    } = run(arguments)?;
     let limits = arguments.require.iter().flat_map(|it| it.0.iter().cloned());
     rehearsal.limits = limits.map(|it| it.judge(&rehearsal)).collect();
     let now_s = SystemTime::UNIX_EPOCH
         .elapsed()
         .map_or(0, |it| it.as_secs());
     let written = write(arguments, &rehearsal, &files, now_s)
-        .map_or_else(|error| failed(&error), |()| Exit::Pass);
+        .map_or_else(|error| Exit::Usage.because(error), |()| Exit::Pass);
     let printed = print(arguments, &rehearsal, now_s);
     if rehearsal.is_interrupted {
         output::message("interrupted: these are the results so far");
     }
-    written.max(printed).max(Exit::of(rehearsal.outcome()))
-}
-
-fn failed(error: &str) -> Exit {
-    output::error(error);
-    Exit::Usage
+    Ok(written.max(printed).max(Exit::of(rehearsal.outcome())))
 }
 
 fn run(arguments: &RehearseArguments) -> Result<Finished, Exit> {
     if let Some(other) = arguments.set.iter().find(|it| !is_about_cluster(it)) {
         let other = shown_override(other);
-        return Err(failed(&format!(
+        return Err(Exit::Usage.because(format!(
             "--set {other}: a rehearsal has its own steps and clients. Set config, engine, data, network, disk or cluster"
         )));
     }
@@ -115,12 +108,9 @@ fn run(arguments: &RehearseArguments) -> Result<Finished, Exit> {
     let file = source.map_or_else(|| arguments.out.join(IMPORTED), PathBuf::from);
     if source.is_none() {
         let text = import::drill_text(&arguments.source, "imported", false)?;
-        files::write_text(&file, &text).map_err(|error| failed(&error))?;
+        files::write_text(&file, &text).or_exit(Exit::Usage)?;
     }
-    let cluster = Drill::from_file_on(&file, &arguments.set, servers).map_err(|bad| {
-        output::invalid_drill(&bad);
-        Exit::InvalidDrill
-    })?;
+    let cluster = Drill::from_file_on(&file, &arguments.set, servers)?;
     let style = ProgressStyle::with_template("{spinner} {pos} runs, {elapsed}  {msg}");
     let bar = ProgressBar::no_length()
         .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
@@ -139,7 +129,7 @@ fn run(arguments: &RehearseArguments) -> Result<Finished, Exit> {
     };
     let finished = cluster.rehearse(&options);
     bar.finish_and_clear();
-    let mut finished = finished.map_err(|error| failed(&error))?;
+    let mut finished = finished.or_exit(Exit::Usage)?;
     finished.rehearsal.what_if = arguments
         .set
         .iter()

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 
 use redrill::reports::summary::command_line;
-use redrill::sim::trace::Trace;
 
 use super::output::Styled;
-use super::{Exit, files, human, output, saved};
+use super::{Exit, files, human, saved};
+use crate::exit::OrExit;
 
 /// Check and draw a saved event log again.
 #[derive(Debug, clap::Args)]
@@ -23,23 +23,14 @@ pub(crate) struct ReplayArguments {
     timeline: bool,
 }
 
-pub(crate) fn replay(arguments: &ReplayArguments) -> Exit {
-    match saved::log(&arguments.log) {
-        Ok(trace) => judge(&trace, arguments),
-        Err(error) => {
-            output::error(&error);
-            Exit::InvalidDrill
-        }
-    }
-}
-
-fn judge(trace: &Trace, arguments: &ReplayArguments) -> Exit {
+pub(crate) fn replay(arguments: &ReplayArguments) -> Result<Exit, Exit> {
+    let trace = saved::log(&arguments.log).or_exit(Exit::InvalidDrill)?;
     let shown = arguments.log.display().to_string();
     let command = command_line(&["redrill".into(), "replay".into(), shown]);
     let folder = arguments.out.as_deref();
     let _lock = folder.and_then(files::lock_folder);
     let written = Mutex::new(Ok(()));
-    let outcome = redrill::replay(trace, &command, &|run| {
+    let outcome = redrill::replay(&trace, &command, &|run| {
         if let (Some(folder), Ok(mut written)) = (folder, written.lock()) {
             *written = files::write_run(run, folder);
         }
@@ -52,12 +43,11 @@ fn judge(trace: &Trace, arguments: &ReplayArguments) -> Exit {
         None => Ok(()),
     });
     if let Err(error) = written {
-        output::error(&error);
-        exit = exit.max(Exit::Usage);
+        exit = exit.max(Exit::Usage.because(error));
     }
     if arguments.timeline {
-        files::timeline(trace).print();
+        files::timeline(&trace).print();
     }
     Styled::new(|style| human::summary(summary, folder, &[], style)).print();
-    exit
+    Ok(exit)
 }

@@ -78,35 +78,26 @@ struct Report<'a> {
     differences: &'a Differences,
 }
 
-pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Exit {
-    let before = match files::read_drill(&arguments.drill, arguments.from, &arguments.set) {
-        Ok(drill) => drill,
-        Err(exit) => return exit,
-    };
-    let after = match before
+pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<Exit, Exit> {
+    let before = files::read_drill(&arguments.drill, arguments.from, &arguments.set)?;
+    let to = arguments.to.name();
+    let after = before
         .clone()
-        .set(&format!("engine={}", arguments.to.name()))
-    {
-        Ok(drill) => drill,
-        Err(bad) => {
-            output::invalid_drill(&bad);
-            output::message(&format!(
-                "{} does not start with this configuration. Correct it here and on the servers first.",
-                arguments.to.name()
-            ));
-            return Exit::InvalidDrill;
-        }
-    };
+        .set(&format!("engine={to}"))
+        .map_err(Exit::from);
+    let after = after.inspect_err(|_| {
+        output::message(&format!(
+            "{to} does not start with this configuration. Correct it here and on the servers first."
+        ));
+    })?;
     let engines = [before.scenario().engine, arguments.to];
     if engines[0] == engines[1] {
-        output::error(&format!(
-            "the drill already uses {}; choose another version with --from or --to",
-            engines[1].name()
-        ));
-        return Exit::Usage;
+        let error =
+            format!("the drill already uses {to}; choose another version with --from or --to");
+        return Err(Exit::Usage.because(error));
     }
     let compared = compare(arguments, &before, &after, engines);
-    output::print_result(compared, Exit::NothingRan)
+    Ok(output::print_result(compared, Exit::NothingRan))
 }
 
 fn compare(

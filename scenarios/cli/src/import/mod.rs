@@ -17,6 +17,7 @@ use redrill::sim::limits::TEXT_MB;
 use redrill_node::ServerVersion;
 
 use super::{Exit, engines, init, output};
+use crate::exit::OrExit;
 use access::AccessArguments;
 use target::Target;
 
@@ -85,12 +86,17 @@ impl SourceArguments {
     }
 }
 
-pub(crate) fn import(arguments: &ImportArguments) -> Exit {
+pub(crate) fn import(arguments: &ImportArguments) -> Result<Exit, Exit> {
     let name = arguments.name.as_deref().unwrap_or("imported");
-    match drill_text(&arguments.source, name, true) {
-        Ok(text) => write(arguments, &text),
-        Err(exit) => exit,
+    let text = drill_text(&arguments.source, name, true)?;
+    match &arguments.out {
+        Some(path) => {
+            init::write_new(path, &text).or_exit(Exit::Usage)?;
+            output::message(&format!("wrote {}", path.display()));
+        }
+        None => output::result(&text),
     }
+    Ok(Exit::Pass)
 }
 
 /// Prints all errors and warnings, and with `prints_repairs` the way out for a cluster that is down.
@@ -99,31 +105,8 @@ pub(crate) fn drill_text(
     name: &str,
     prints_repairs: bool,
 ) -> Result<String, Exit> {
-    let target = running_node(arguments).map_err(|why| {
-        output::error(&why);
-        Exit::Usage
-    })?;
-    imported(arguments, target.as_ref(), name, prints_repairs).map_err(|bad| {
-        output::invalid_drill(&bad);
-        Exit::InvalidDrill
-    })
-}
-
-fn write(arguments: &ImportArguments, text: &str) -> Exit {
-    let Some(path) = &arguments.out else {
-        output::result(text);
-        return Exit::Pass;
-    };
-    match init::write_new(path, text) {
-        Ok(()) => {
-            output::message(&format!("wrote {}", path.display()));
-            Exit::Pass
-        }
-        Err(error) => {
-            output::error(&error);
-            Exit::Usage
-        }
-    }
+    let target = running_node(arguments).or_exit(Exit::Usage)?;
+    Ok(imported(arguments, target.as_ref(), name, prints_repairs)?)
 }
 
 fn imported(
