@@ -287,16 +287,11 @@ fn add_plan(
         .map(|it| it.failure.name().to_owned())
         .collect();
     rehearsal.on_the_day = search.otherwise;
-    let mut changes = Vec::from_iter(
-        search
-            .accepted
-            .into_iter()
-            .map(|it| it.explained(&before.1)),
-    );
-    if let [only] = &mut changes[..] {
-        // Its cost is that of the plan.
-        only.notes.pop();
-    }
+    let is_only = search.accepted.len() == 1;
+    let accepted = search.accepted.into_iter();
+    let changes = accepted
+        .map(|it| it.explained(&before.1, is_only))
+        .collect();
     rehearsal.plan = Some(Plan {
         changes,
         cost: applied.cost.sentences(),

@@ -21,6 +21,7 @@ const MOST_NAMED: usize = 3;
 pub(super) struct Accepted {
     pub(super) change: Change,
     pub(super) advice: Advice,
+    cost: String,
     helps: Vec<Subject>,
 }
 
@@ -100,11 +101,13 @@ impl<'a> Search<'a> {
 
     /// `results` are those of the cluster after it, if they are known.
     fn accept(&mut self, remedy: Remedy, helps: Vec<Subject>, results: Option<Vec<Tested>>) {
-        let advice = remedy.advice();
+        let advice = remedy.application.layout.shell().advice(&remedy.change, []);
+        let cost = remedy.applied.cost.sentences();
         (self.layout, self.results) = (remedy.applied.after, results);
         self.accepted.push(Accepted {
             change: remedy.change,
             advice,
+            cost,
             helps,
         });
     }
@@ -251,8 +254,9 @@ impl Accepted {
         self.helps.iter().any(|it| tested.stands_for(it))
     }
 
-    /// `results` are those of the cluster as it is, whose names the reader has seen.
-    pub(super) fn explained(mut self, results: &[Tested]) -> Advice {
+    /// `results` are those of the cluster as it is, whose names the reader has seen. The cost of the only change is that of
+    /// the plan, and is not repeated.
+    pub(super) fn explained(mut self, results: &[Tested], is_only: bool) -> Advice {
         let helped = results
             .iter()
             .filter(|it| it.effect.is_serious() && self.helps_with(it));
@@ -267,6 +271,7 @@ impl Accepted {
         self.advice
             .notes
             .splice(..0, (!names.is_empty()).then_some(sentence));
+        self.advice.notes.extend((!is_only).then_some(self.cost));
         self.advice
     }
 }
