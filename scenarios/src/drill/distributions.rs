@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use redrill_sim::scenario::{Keys, Latency};
 
+use super::expectations::number;
 use super::suggest::nearest;
 use super::units::{FromText, ParseError, duration_us};
 
@@ -37,19 +38,15 @@ impl FromText for Latency {
                     deviation_us,
                 })
             }
-            "lognormal" => {
+            "lognormal" | "pareto" => {
                 let [p50_us, p99_us] = call.durations(&["p50", "p99"])?;
                 if p50_us <= 0.0 || p99_us <= p50_us {
                     return error("p99 must be greater than p50, and p50 greater than zero");
                 }
-                Ok(Self::Lognormal { p50_us, p99_us })
-            }
-            "pareto" => {
-                let [p50_us, p99_us] = call.durations(&["p50", "p99"])?;
-                if p50_us <= 0.0 || p99_us <= p50_us {
-                    return error("p99 must be greater than p50, and p50 greater than zero");
-                }
-                Ok(Self::Pareto { p50_us, p99_us })
+                Ok(match call.name {
+                    "pareto" => Self::Pareto { p50_us, p99_us },
+                    _ => Self::Lognormal { p50_us, p99_us },
+                })
             }
             "exponential" => {
                 let [mean_us] = call.durations(&["mean"])?;
@@ -180,14 +177,7 @@ impl<'a> Call<'a> {
     }
 
     fn numbers<const N: usize>(&self, names: &[&str; N]) -> Result<[f64; N], ParseError> {
-        self.take(names, |text| {
-            let number = text.replace('_', "").parse::<f64>().ok();
-            number
-                .filter(|number| number.is_finite() && *number >= 0.0)
-                .ok_or_else(|| {
-                    ParseError::new(format!("`{text}` is not a number"), "expected a number")
-                })
-        })
+        self.take(names, |text| number(text, "expected a number"))
     }
 
     fn take<const N: usize>(

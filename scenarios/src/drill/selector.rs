@@ -9,6 +9,7 @@ use redrill_sim::scenario::{ClientSpec, Cluster, NodeSpec, Selector};
 use super::diagnostic::{Diagnostics, Draft};
 use super::source::{Span, Spanned};
 use super::suggest::{did_you_mean, nearest};
+use super::units::ParseError;
 
 /// What a selector may choose, depending on the key it is used in.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -95,12 +96,9 @@ pub(crate) fn read(
     match found {
         Ok(selector) => Some(selector),
         Err(SelectorError::ClusterInvalid) => None,
-        Err(SelectorError::Invalid {
-            message,
-            label,
-            help,
-        }) => {
-            diagnostics.add(Draft::error(message, text.span, label).help_if(help));
+        Err(SelectorError::Invalid(error)) => {
+            diagnostics
+                .add(Draft::error(error.message, text.span, error.label).help_if(error.help));
             None
         }
     }
@@ -269,25 +267,17 @@ impl Names<'_> {
 enum SelectorError {
     /// The name is unknown, but the cluster definition has errors, which have been reported.
     ClusterInvalid,
-    Invalid {
-        message: String,
-        label: String,
-        help: Option<String>,
-    },
+    Invalid(ParseError),
 }
 
 fn invalid(message: impl Into<String>, label: impl Into<String>) -> SelectorError {
-    SelectorError::Invalid {
-        message: message.into(),
-        label: label.into(),
-        help: None,
-    }
+    SelectorError::Invalid(ParseError::new(message, label))
 }
 
 impl SelectorError {
     fn help(mut self, text: Option<String>) -> Self {
-        if let Self::Invalid { help, .. } = &mut self {
-            *help = text;
+        if let Self::Invalid(error) = &mut self {
+            error.help = text;
         }
         self
     }
@@ -336,25 +326,13 @@ impl Reader<'_> {
             "master-of" => match rest.split_once(':') {
                 Some(("slot", slot)) => slot_number(slot).map(Selector::MasterOfSlot),
                 Some(("key", key)) => Ok(Selector::MasterOfSlot(key_slot(key.as_bytes()))),
-                Some(_) | None => {
-                    let of = Box::new(self.selector(rest)?);
-                    Ok(Selector::MasterOf(of))
-                }
+                Some(_) | None => Ok(Selector::MasterOf(Box::new(self.selector(rest)?))),
             },
-            "replica-of" => match rest.split_once(':') {
-                Some(("slot" | "key", _)) => {
-                    let master = self.prefixed("master-of", rest)?;
-                    Ok(Selector::ReplicaOf(Box::new(master)))
-                }
-                Some(_) | None => {
-                    let of = Box::new(self.selector(rest)?);
-                    Ok(Selector::ReplicaOf(of))
-                }
-            },
-            "one" => {
-                let of = Box::new(self.selector(rest)?);
-                Ok(Selector::One(of))
-            }
+            "replica-of" => Ok(Selector::ReplicaOf(Box::new(match rest.split_once(':') {
+                Some(("slot" | "key", _)) => self.prefixed("master-of", rest)?,
+                Some(_) | None => self.selector(rest)?,
+            }))),
+            "one" => Ok(Selector::One(Box::new(self.selector(rest)?))),
             share if share.contains('/') => self.share(share, rest),
             other => {
                 let help = nearest(other, PREFIXES.iter().copied()).map_or_else(

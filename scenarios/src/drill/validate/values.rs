@@ -260,12 +260,7 @@ impl KeyReader<'_> {
             let name = piece.split('}').next().unwrap_or_default();
             let node = self.names.find(name);
             if self.names.complete && !matches!(node, Some(selector::Member::Node(_))) {
-                let nodes = self
-                    .names
-                    .cluster
-                    .nodes
-                    .iter()
-                    .map(|node| node.name.as_str());
+                let nodes = self.names.node_names();
                 checker.add(
                     Draft::error(
                         format!("there is no node `{name}`"),
