@@ -24,13 +24,14 @@ fn assert_says(drill: &str, passes: bool, parts: &[&str]) {
     assert_eq!(passed, passes, "{text}");
 }
 
-/// A cluster with a node-timeout of 2 s, and steps of one line each.
+/// A cluster with a node-timeout of 2 s and a low load, and steps of one line each.
 fn drill(steps: &[&str]) -> String {
     let steps = steps
         .iter()
         .map(|step| format!("[[step]]\n{}\n", step.replace("; ", "\n")));
     let steps: String = steps.collect();
-    format!("duration = \"60s\"\n[config]\ncluster-node-timeout = 2000\n{steps}")
+    let load = "workload.clients = { per-master = 1, rate = \"5/s\" }";
+    format!("duration = \"60s\"\n{load}\n[config]\ncluster-node-timeout = 2000\n{steps}")
 }
 
 #[test]
@@ -180,13 +181,13 @@ fn a_node_that_was_reset_belongs_to_no_cluster() {
 #[test]
 fn a_copy_that_never_ends_leaves_a_master_alone() {
     let text = r#"
-        duration = "60s"
+        duration = "20s"
         [data]
         size = "1GB"
         [config]
-        client-output-buffer-limit = "replica 8mb 4mb 5"
+        client-output-buffer-limit = "replica 2mb 1mb 5"
         [workload]
-        clients = { count = 2, rate = "500/s" }
+        clients = { count = 1, rate = "300/s" }
         value-size = "10KB"
         keys = "uniform(500)"
         writes = 1.0

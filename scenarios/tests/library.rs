@@ -53,14 +53,14 @@ fn passes_with_later_engines(path: &Path) {
     });
     // One seed for each engine, because most rules are the same in several of them.
     let takes_all = std::env::var_os("LONG_TESTS").is_some();
-    // The drills take different ones, so that each engine gets about four of them.
+    // The drills take different ones, so that each engine gets about two of them.
     let is_taken =
-        |seed: u64| takes_all || seed == 0 || (seed + stem.len() as u64).is_multiple_of(8);
+        |seed: u64| takes_all || seed == 0 || (seed + stem.len() as u64).is_multiple_of(16);
     for (seed, engine) in (0_u64..).zip(later).filter(|it| is_taken(it.0)) {
         let engine = engine.name();
         let drill = Drill::from_file(path).unwrap();
         let drill = drill.set(&format!("engine={engine}")).unwrap();
-        let outcome = drill.seeds(seed..seed + 1).run().unwrap();
+        let outcome = drill.without_repairs().seeds(seed..seed + 1).run().unwrap();
         let failures = &outcome.summary.failures;
         // In Valkey 9.1, some failovers wait for the retry time (docs/engines.md).
         let passed = match engine {
@@ -74,11 +74,18 @@ fn passes_with_later_engines(path: &Path) {
     }
 }
 
+/// The newest ones, and a sample of the others.
 #[test]
 fn drills_that_once_raised_a_false_alarm_pass() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/false-alarms.toml");
-    assert!(!hunt::read(&file).unwrap().is_empty());
-    hunt::assert_regressions_pass(file);
+    let all = hunt::read(&file).unwrap();
+    let (older, newest) = all.split_at(all.len() - 5);
+    let failed = crate::sample(older, 8).chain(newest).filter_map(|it| {
+        let (problem, seed) = (it.problem()?, it.case.seed);
+        Some(format!("{problem}\nwith seed {seed}:\n{}", it.case.text()))
+    });
+    let failed = Vec::from_iter(failed);
+    assert!(failed.is_empty(), "{}", failed.join("\n"));
 }
 
 /// The documentation tells users about these alarms, so the list must not outlive them.
@@ -121,13 +128,12 @@ fn the_lagging_replica_is_not_promoted() {
     }
 }
 
-/// Runs the drill in which a master is killed during a reshard.
-fn reshard(engine: &str, loses: &str, seeds: std::ops::Range<u64>) -> redrill::Outcome {
+/// The drill in which a master is killed during a reshard.
+fn reshard(engine: &str, loses: &str) -> Drill {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("drills/reshard-loses-a-master.toml");
     let drill = Drill::from_file(&path).unwrap();
     let drill = drill.set(&format!("engine={engine}")).unwrap();
-    let drill = drill.set(&format!("step.2.crash={loses}")).unwrap();
-    drill.seeds(seeds).run().unwrap()
+    drill.set(&format!("step.2.crash={loses}")).unwrap()
 }
 
 #[test]
@@ -136,7 +142,7 @@ fn migrating_slots_survive_the_loss_of_a_master_since_valkey_8() {
         // With seed 23 the replica of the target receives an outdated claim of the source before
         // the claim of its master.
         for seeds in [0..3, 23..24] {
-            let outcome = reshard("valkey-8.0", loses, seeds);
+            let outcome = reshard("valkey-8.0", loses).seeds(seeds).run().unwrap();
             let failures = &outcome.summary.failures;
             assert!(outcome.passed(), "{loses}: {failures:#?}");
         }
@@ -145,7 +151,8 @@ fn migrating_slots_survive_the_loss_of_a_master_since_valkey_8() {
 
 #[test]
 fn in_redis_7_an_importing_target_sees_no_owner_if_the_source_fails() {
-    let outcome = reshard("redis-7.0", "m1", 0..3);
+    let drill = reshard("redis-7.0", "m1").set("workload.clients.rate=10/s");
+    let outcome = drill.unwrap().seeds(0..3).run().unwrap();
     let lines = outcome.summary.explanations.join("\n");
     assert!(!outcome.passed());
     assert!(

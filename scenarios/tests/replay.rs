@@ -36,7 +36,7 @@ fn assert_same(drill: &Drill, seed: u64) -> Summary {
 #[test]
 fn drills_of_the_library_have_the_same_result_when_they_are_replayed() {
     // Drills with a [sweep] take too long for this test.
-    let drills = Vec::from_iter(crate::sample(LIBRARY, 3));
+    let drills = Vec::from_iter(crate::sample(LIBRARY, 9));
     let drills = drills
         .par_iter()
         .filter(|it| !it.text.contains("\n[sweep]"));

@@ -415,7 +415,7 @@ fn extreme_value() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
+    #![proptest_config(ProptestConfig::with_cases(std::env::var_os("LONG_TESTS").map_or(16, |_| 48)))]
     #[test]
     fn every_sweep_can_be_drawn(
         first in prop::collection::vec(extreme_value(), 1..8),

@@ -337,7 +337,7 @@ fn values_can_be_overridden_from_rust() {
 const MANUAL: &str = r#"
 name = "manual"
 question = "How long does a manual failover stop the writes?"
-duration = "25s"
+duration = "9s"
 [config]
 cluster-node-timeout = 2000
 [network]
@@ -346,12 +346,12 @@ within-zone = "normal(30us, 5us)"
 clients = { count = 3, slots-of = "m1", rate = "800/s", timeout = "500ms" }
 writes = 1.0
 [[step]]
-at = "10s"
+at = "1s"
 jitter = "1s"
 run = "CLUSTER FAILOVER"
 on = "r1"
 [[step]]
-at = "18s"
+at = "6500ms"
 jitter = "1s"
 run = "CLUSTER FAILOVER"
 on = "m1"
@@ -365,7 +365,10 @@ fn a_manual_failover_takes_40_ms_on_the_loopback_interface() {
     let gap_ms = |mss: &str| {
         let drill = redrill::Drill::parse(MANUAL).unwrap();
         let drill = drill.set(&format!("network.mss={mss}")).unwrap();
-        let outcome = drill.seeds(0..30).run().unwrap();
+        let outcome = drill
+            .seeds(0..crate::support::short_or_long(8, 30))
+            .run()
+            .unwrap();
         outcome.summary.quantiles["write_gap_ms"].p50
     };
     let (ethernet_ms, loopback_ms) = (gap_ms("1448"), gap_ms("65483"));

@@ -6,7 +6,7 @@ use crate::drill;
 #[test]
 fn every_random_drill_is_valid() {
     let hunt = Hunt::new(Engine::ALL);
-    for seed in 0..3000 {
+    for seed in 0..std::env::var_os("LONG_TESTS").map_or(500, |_| 3000) {
         let text = hunt.case(seed).text();
         if let Err(invalid) = drill::parse("drill.toml", "drill", &text, &[]) {
             unreachable!("seed {seed}: {invalid}\n{text}");

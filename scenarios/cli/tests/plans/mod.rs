@@ -74,7 +74,8 @@ fn in_words(rehearsal: &Rehearsal) -> String {
 
 #[test]
 fn a_plan_runs_from_its_files_and_loses_no_key() {
-    for_each_cluster("a_plan_runs_from", &[0, 1, 2], |cluster| {
+    let seeds = &[0, 1, 2][..crate::support::short_or_long(1, 3)];
+    for_each_cluster("a_plan_runs_from", seeds, |cluster| {
         let (rehearsal, out, folder) = planned(cluster);
         assert!(
             out.lines()

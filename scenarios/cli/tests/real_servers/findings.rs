@@ -48,7 +48,7 @@ fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
         .flatten()
         .map(|it| find_server(Path::new(it)).unwrap());
     let servers: Vec<Server> = servers.collect();
-    let nth = std::env::var_os("LONG_TESTS").map_or(5, |_| 1);
+    let nth = crate::support::short_or_long(5, 1);
     for &finding in FINDINGS.iter().step_by(nth) {
         let name = finding.drill.name;
         let mut have_it = servers.iter().filter(|it| listed(finding, it) > 0.3);

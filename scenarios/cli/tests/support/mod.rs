@@ -26,3 +26,8 @@ pub(crate) fn redrill(folder: &Path, arguments: &[&str]) -> Done {
         err: String::from_utf8(output.stderr).unwrap(),
     }
 }
+
+/// The size of a long comparison: `long` with `LONG_TESTS`, as in `.ci/long`.
+pub(crate) fn short_or_long<T>(short: T, long: T) -> T {
+    std::env::var_os("LONG_TESTS").map_or(short, |_| long)
+}
