@@ -27,15 +27,9 @@ pub fn wrapped(line: &str, width: usize) -> String {
 
 /// Formats a duration in µs: `2.11 s`, `41 ms`, `0.3 ms`, `0 s`.
 pub(crate) fn length(length_us: u64) -> String {
-    let ms = length_us as f64 / 1000.0;
-    if length_us == 0 {
-        "0 s".to_owned()
-    } else if ms >= 1000.0 {
-        format!("{:.2} s", ms / 1000.0)
-    } else if ms >= 10.0 {
-        format!("{ms:.0} ms")
-    } else {
-        format!("{ms:.1} ms")
+    match length_us {
+        0 => "0 s".to_owned(),
+        _ => time(length_us as f64 / 1000.0),
     }
 }
 

@@ -110,50 +110,28 @@ impl Quantity {
 
     #[must_use]
     pub const fn kind(self) -> Kind {
-        match self {
-            Self::FirstPfail
-            | Self::ObserverPfail
-            | Self::Fail
-            | Self::FailAll
-            | Self::ElectionScheduled
-            | Self::ElectionDelay
-            | Self::ElectionStart
-            | Self::FirstVote
-            | Self::Won
-            | Self::StateOk
-            | Self::WriteGap
-            | Self::OtherWritersGap
-            | Self::MinorityLastAck
-            | Self::LostWrites => Kind::Judged,
+        let explains = matches!(
+            self,
             Self::PfailToFail
-            | Self::FailToScheduled
-            | Self::DelayOverrun
-            | Self::TickPeriod
-            | Self::WonToStateOk => Kind::Shown,
-        }
+                | Self::FailToScheduled
+                | Self::DelayOverrun
+                | Self::TickPeriod
+                | Self::WonToStateOk
+        );
+        if explains { Kind::Shown } else { Kind::Judged }
     }
 
     /// Measurement error, ms. It is 0 for times from the servers' logs.
     #[must_use]
     pub const fn error_ms(self) -> f64 {
-        match self {
-            Self::WriteGap | Self::OtherWritersGap | Self::MinorityLastAck => CLIENT_ERROR_MS,
-            Self::FirstPfail
-            | Self::ObserverPfail
-            | Self::Fail
-            | Self::FailAll
-            | Self::ElectionScheduled
-            | Self::ElectionDelay
-            | Self::ElectionStart
-            | Self::FirstVote
-            | Self::Won
-            | Self::StateOk
-            | Self::LostWrites
-            | Self::PfailToFail
-            | Self::FailToScheduled
-            | Self::DelayOverrun
-            | Self::TickPeriod
-            | Self::WonToStateOk => 0.0,
+        let is_from_clients = matches!(
+            self,
+            Self::WriteGap | Self::OtherWritersGap | Self::MinorityLastAck
+        );
+        if is_from_clients {
+            CLIENT_ERROR_MS
+        } else {
+            0.0
         }
     }
 

@@ -19,7 +19,7 @@ pub fn cell(comparison: &Comparison) -> String {
         "",
     ]);
     for row in &comparison.rows {
-        table.add_row(row_cells(row));
+        table.add_row(row_cells(row, verdict));
     }
     for row in &comparison.shares {
         let (measured, simulated) = (row.measured, row.simulated);
@@ -104,7 +104,8 @@ pub fn overview(comparisons: &[Comparison]) -> String {
     format!("{table}\n")
 }
 
-fn row_cells(row: &Row) -> [String; 7] {
+/// `verdict` gets the words for what is outside.
+pub(super) fn row_cells(row: &Row, verdict: fn(&str) -> String) -> [String; 7] {
     let is_count = row.quantity.is_count();
     let number = |value: f64| number(value, is_count);
     let spread = |side: &Side| {
@@ -138,7 +139,7 @@ fn row_cells(row: &Row) -> [String; 7] {
 }
 
 /// For example `median, distribution`; empty if nothing is outside.
-pub(super) fn outside_words(outside: &[Outside]) -> String {
+fn outside_words(outside: &[Outside]) -> String {
     let words = outside.iter().map(|what| match what {
         Outside::Median => "median",
         Outside::Distribution => "distribution",

@@ -1,7 +1,7 @@
 //! Comparisons as text for the terminal, in at most 80 columns. [`super::table`] has more columns.
 
-use super::table::{number, outside_words};
-use super::{Comparison, Count, Kind, Quantity, Row, Side as Sample};
+use super::table::{number, row_cells};
+use super::{Comparison, Count, Quantity, Row, Side as Sample};
 use crate::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, wrapped};
 
@@ -16,27 +16,8 @@ pub fn cell(comparison: &Comparison) -> String {
         ("outside", Side::Left),
     ]);
     for row in &comparison.rows {
-        let number = |value: f64| number(value, row.quantity.is_count());
-        let name = row.quantity.name();
-        let (low, high) = (row.median_interval.low, row.median_interval.high);
-        table.row(vec![
-            match row.quantity.kind() {
-                Kind::Judged => name.to_owned(),
-                Kind::Shown => format!("  ({name})"),
-            },
-            format!(
-                "{} [{}, {}]",
-                number(row.measured.quantiles.p50),
-                number(low),
-                number(high)
-            ),
-            number(row.simulated.quantiles.p50),
-            format!("{:.3}", row.p_value),
-            match row.is_judged || row.quantity.kind() == Kind::Shown {
-                true => outside_words(&row.outside),
-                false => "too few".to_owned(),
-            },
-        ]);
+        let [name, measured, _, simulated, _, p_value, outside] = row_cells(row, str::to_owned);
+        table.row(vec![name, measured, simulated, p_value, outside]);
     }
     for row in &comparison.shares {
         let (low, high) = (100.0 * row.interval.low, 100.0 * row.interval.high);

@@ -84,7 +84,7 @@ pub fn report(run: &RunReport<'_>) -> String {
             (head(&title, POLICY, ""))
             body {
                 a.skip href="#timeline" { "To the timeline" }
-                (sections::head(&model, run))
+                (sections::head(&model.header.drill, model.header.question.as_deref(), &crate::timeline::facts(&model), run.command))
                 main {
                     (lead::lead(&lead_of(run)))
                     (advice::repair(run.measures.aftermath.as_ref().and_then(|it| it.repair.as_ref())))

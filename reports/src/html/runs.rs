@@ -100,22 +100,9 @@ fn page_head(summary: &Summary, command: &str) -> Markup {
         [seed] => format!("seed {seed}"),
         [] => "no seeds".to_owned(),
     };
-    html! {
-        header.page {
-            div {
-                h1 { (summary.drill) }
-                @if let Some(question) = &summary.question {
-                    p.question { (question) }
-                }
-                p.facts { (summary.engine) " · " (crate::text::world(&summary.world)) " · " (seeds) }
-            }
-            div.theme { button #theme type="button" { "Theme" } }
-            div.command {
-                code #again { (command) }
-                button type="button" data-copy="again" { "Copy" }
-            }
-        }
-    }
+    let world = crate::text::world(&summary.world);
+    let facts = format!("{} · {world} · {seeds}", summary.engine);
+    super::sections::head(&summary.drill, summary.question.as_deref(), &facts, command)
 }
 
 /// What happened, the verdict over all seeds, and the number of runs with each verdict.

@@ -24,20 +24,20 @@ const MAX_CARDS: usize = 8;
 /// If there are more lost writes, the others are only counted.
 const MAX_LOST: usize = 200;
 
-/// Title, question, parameters, and the command that reproduces the run.
-pub(super) fn head(model: &Model, run: &RunReport<'_>) -> Markup {
+/// Title, question, parameters, and the command that reproduces the runs.
+pub(super) fn head(drill: &str, question: Option<&str>, facts: &str, command: &str) -> Markup {
     html! {
         header.page {
             div {
-                h1 { (model.header.drill) }
-                @if let Some(question) = &model.header.question {
+                h1 { (drill) }
+                @if let Some(question) = question {
                     p.question { (question) }
                 }
-                p.facts { (crate::timeline::facts(model)) }
+                p.facts { (facts) }
             }
             div.theme { button #theme type="button" { "Theme" } }
             div.command {
-                code #again { (run.command) }
+                code #again { (command) }
                 button type="button" data-copy="again" { "Copy" }
             }
         }

@@ -34,79 +34,46 @@ impl Symbol {
     }
 
     pub(super) const fn character(self) -> char {
-        match self {
-            Self::Master => '┃',
-            Self::Replica => '│',
-            Self::EmptyMaster => '╎',
-            Self::Stalled => '▒',
-            Self::Crashed => '·',
-            Self::Isolated => '╱',
-            Self::PartlyIsolated => '┊',
-            Self::Event(kind) => match kind {
-                EventKind::Pfail => '?',
-                EventKind::Fail => '!',
-                EventKind::Recovered => '+',
-                EventKind::Crash => '×',
-                EventKind::Stall => '‖',
-                EventKind::Start => '▶',
-                EventKind::Operator => '»',
-                EventKind::ElectionScheduled => 'e',
-                EventKind::Election => '▲',
-                EventKind::Vote => '■',
-                EventKind::VoteRefused => '□',
-                EventKind::Won => '★',
-                EventKind::FailoverBlocked => '~',
-                EventKind::ManualFailover => 'm',
-                EventKind::Role => '◆',
-                EventKind::StateOk => '✓',
-                EventKind::StateFail => '✗',
-                EventKind::Fault => '*',
-                EventKind::FaultEnded => 'o',
-                EventKind::StateFile | EventKind::InvalidMessage | EventKind::FaultMissed => '#',
-                EventKind::Phase
-                | EventKind::Report
-                | EventKind::VoteReceived
-                | EventKind::Epoch
-                | EventKind::Slots
-                | EventKind::Replication
-                | EventKind::Membership
-                | EventKind::Clients
-                | EventKind::Remark => '-',
-            },
-        }
+        self.look().0
     }
 
     pub(super) const fn words(self) -> &'static str {
+        self.look().1
+    }
+
+    /// The character, its words in the legend, and the parameters of its ANSI escape sequence (SGR), which are empty for the
+    /// default colour.
+    const fn look(self) -> (char, &'static str, &'static str) {
         match self {
-            Self::Master => "master",
-            Self::Replica => "replica",
-            Self::EmptyMaster => "master without slots",
-            Self::Stalled => "paused",
-            Self::Crashed => "crashed",
-            Self::Isolated => "isolated",
-            Self::PartlyIsolated => "partly isolated",
+            Self::Master => ('┃', "master", "1;34"),
+            Self::Replica => ('│', "replica", "36"),
+            Self::EmptyMaster => ('╎', "master without slots", "2"),
+            Self::Stalled => ('▒', "paused", "33"),
+            Self::Crashed => ('·', "crashed", "2"),
+            Self::Isolated => ('╱', "isolated", "33"),
+            Self::PartlyIsolated => ('┊', "partly isolated", "33"),
             Self::Event(kind) => match kind {
-                EventKind::Pfail => "suspects a peer (PFAIL)",
-                EventKind::Fail => "FAIL",
-                EventKind::Recovered => "peer reachable again",
-                EventKind::Crash => "crashes",
-                EventKind::Stall => "pause starts",
-                EventKind::Start => "starts or resumes",
-                EventKind::Operator => "operator command",
-                EventKind::ElectionScheduled => "election scheduled",
-                EventKind::Election => "asks for votes",
-                EventKind::Vote => "grants vote",
-                EventKind::VoteRefused => "refuses vote",
-                EventKind::Won => "promoted",
-                EventKind::FailoverBlocked => "cannot fail over",
-                EventKind::ManualFailover => "manual failover",
-                EventKind::Role => "changes role",
-                EventKind::StateOk => "state ok",
-                EventKind::StateFail => "state fail",
-                EventKind::Fault => "fault",
-                EventKind::FaultEnded => "fault ended",
+                EventKind::Pfail => ('?', "suspects a peer (PFAIL)", "1;33"),
+                EventKind::Fail => ('!', "FAIL", "1;31"),
+                EventKind::Recovered => ('+', "peer reachable again", "32"),
+                EventKind::Crash => ('×', "crashes", "1;31"),
+                EventKind::Stall => ('‖', "pause starts", "1;31"),
+                EventKind::Start => ('▶', "starts or resumes", "32"),
+                EventKind::Operator => ('»', "operator command", "1;34"),
+                EventKind::ElectionScheduled => ('e', "election scheduled", "1;35"),
+                EventKind::Election => ('▲', "asks for votes", "1;35"),
+                EventKind::Vote => ('■', "grants vote", "35"),
+                EventKind::VoteRefused => ('□', "refuses vote", "35"),
+                EventKind::Won => ('★', "promoted", "1;32"),
+                EventKind::FailoverBlocked => ('~', "cannot fail over", "33"),
+                EventKind::ManualFailover => ('m', "manual failover", "1;34"),
+                EventKind::Role => ('◆', "changes role", "1;34"),
+                EventKind::StateOk => ('✓', "state ok", "32"),
+                EventKind::StateFail => ('✗', "state fail", "1;31"),
+                EventKind::Fault => ('*', "fault", "1;31"),
+                EventKind::FaultEnded => ('o', "fault ended", "32"),
                 EventKind::StateFile | EventKind::InvalidMessage | EventKind::FaultMissed => {
-                    "problem"
+                    ('#', "problem", "1;31")
                 }
                 EventKind::Phase
                 | EventKind::Report
@@ -116,46 +83,7 @@ impl Symbol {
                 | EventKind::Replication
                 | EventKind::Membership
                 | EventKind::Clients
-                | EventKind::Remark => "other",
-            },
-        }
-    }
-
-    /// The parameters of the ANSI escape sequence (SGR); empty for the default colour.
-    const fn sgr(self) -> &'static str {
-        match self {
-            Self::Master => "1;34",
-            Self::Replica => "36",
-            Self::EmptyMaster | Self::Crashed => "2",
-            Self::Stalled | Self::Isolated | Self::PartlyIsolated => "33",
-            Self::Event(kind) => match kind {
-                EventKind::Pfail => "1;33",
-                EventKind::Fail
-                | EventKind::StateFail
-                | EventKind::Crash
-                | EventKind::Stall
-                | EventKind::Fault
-                | EventKind::FaultMissed
-                | EventKind::StateFile
-                | EventKind::InvalidMessage => "1;31",
-                EventKind::FailoverBlocked => "33",
-                EventKind::Recovered
-                | EventKind::StateOk
-                | EventKind::Start
-                | EventKind::FaultEnded => "32",
-                EventKind::ElectionScheduled | EventKind::Election => "1;35",
-                EventKind::Vote | EventKind::VoteRefused => "35",
-                EventKind::Won => "1;32",
-                EventKind::Role | EventKind::ManualFailover | EventKind::Operator => "1;34",
-                EventKind::Phase
-                | EventKind::Report
-                | EventKind::VoteReceived
-                | EventKind::Epoch
-                | EventKind::Slots
-                | EventKind::Replication
-                | EventKind::Membership
-                | EventKind::Clients
-                | EventKind::Remark => "",
+                | EventKind::Remark => ('-', "other", ""),
             },
         }
     }
@@ -170,7 +98,7 @@ pub(super) struct Paint {
 impl Paint {
     /// Colours a text like a symbol.
     pub(super) fn coloured_like(self, text: &str, symbol: Symbol) -> String {
-        self.sgr(text, symbol.sgr())
+        self.sgr(text, symbol.look().2)
     }
 
     /// Makes a text less prominent.

@@ -135,6 +135,7 @@ fn kind_of(fact: &Fact) -> Option<(EventKind, Importance)> {
 }
 
 /// The other node that a fact is about.
+#[expect(clippy::wildcard_enum_match_arm, reason = "`kind_of` lists all facts")]
 const fn subject(fact: &Fact) -> Option<NodeId> {
     Some(match fact {
         Fact::PossiblyFailing { node, .. }
@@ -166,118 +167,45 @@ const fn subject(fact: &Fact) -> Option<NodeId> {
         } => *master,
         Fact::UpdateSent { to, .. } => *to,
         Fact::MigrationJob { job, .. } => return job.other,
-        Fact::Started { .. }
-        | Fact::KnownNodes { .. }
-        | Fact::Role {
-            replica_of: None, ..
-        }
-        | Fact::ClusterState { .. }
-        | Fact::RankUpdated { .. }
-        | Fact::MasterRankUpdated { .. }
-        | Fact::ElectionReset { .. }
-        | Fact::FailoverUnable { .. }
-        | Fact::ManualFailoverAccepted { .. }
-        | Fact::ManualFailoverOffset { .. }
-        | Fact::ManualFailoverReady
-        | Fact::ManualFailoverTimedOut
-        | Fact::CurrentEpoch { .. }
-        | Fact::ConfigEpoch { .. }
-        | Fact::SlotsOwned { .. }
-        | Fact::SlotMigration { .. }
-        | Fact::DirtySlotsDeleted { .. }
-        | Fact::MasterLinkLost
-        | Fact::SyncStarted { .. }
-        | Fact::DeletingOldData { .. }
-        | Fact::LoadingStarted { .. }
-        | Fact::LoadingDone { .. }
-        | Fact::ReplicaTooFarBehind { .. }
-        | Fact::SnapshotRefused { .. }
-        | Fact::FullResyncDone { .. }
-        | Fact::PartialResyncDone { .. }
-        | Fact::ReplicaAttached { .. }
-        | Fact::ReplicationIdChanged { .. }
-        | Fact::Stream { .. }
-        | Fact::ScriptBlocks
-        | Fact::ScriptEnded
-        | Fact::Wrote { .. }
-        | Fact::Keyspace { .. }
-        | Fact::Service { .. }
-        | Fact::PacketRead { .. }
-        | Fact::PacketSent { .. }
-        | Fact::WaitAnswered { .. }
-        | Fact::GoodReplicas { .. }
-        | Fact::WritesPaused
-        | Fact::WritesResumed
-        | Fact::Flushed { .. }
-        | Fact::DiskFailed { .. }
-        | Fact::DiskRecovered
-        | Fact::Fatal { .. }
-        | Fact::BadPacket { .. }
-        | Fact::BadCommand { .. } => return None,
+        _ => return None,
     })
 }
 
 /// A short label for facts that are drawn with one.
+#[expect(clippy::wildcard_enum_match_arm, reason = "`kind_of` lists all facts")]
 fn short(fact: &Fact, name: &dyn Fn(NodeId) -> String) -> Option<String> {
-    if let Fact::PossiblyFailing { node, .. } = fact {
-        return Some(format!("PFAIL {}", name(*node)));
-    }
-    if let Fact::MarkedFailing { node, .. } | Fact::FailReceived { node, .. } = fact {
-        return Some(format!("FAIL {}", name(*node)));
-    }
-    if let Fact::NoLongerPossiblyFailing { node } | Fact::FailCleared { node, .. } = fact {
-        return Some(format!("{} reachable again", name(*node)));
-    }
-    if let Fact::ElectionScheduled { delay_ms, rank, .. } = fact {
-        return Some(format!("election in {delay_ms} ms, rank {rank}"));
-    }
-    if let Fact::RankUpdated { rank, added_ms } = fact {
-        return Some(format!("rank {rank}, {added_ms} ms later"));
-    }
-    if let Fact::MasterRankUpdated { rank, added_ms } = fact {
-        return Some(format!("failed master rank {rank}, {added_ms:+} ms"));
-    }
-    if let Fact::ElectionReset { .. } = fact {
-        return Some("election restarted".to_owned());
-    }
-    if let Fact::ElectionStarted { epoch, .. } = fact {
-        return Some(format!("asks for votes, epoch {epoch}"));
-    }
-    if let Fact::VoteGranted { to, epoch, .. } = fact {
-        return Some(format!("votes for {}, epoch {epoch}", name(*to)));
-    }
-    if let Fact::VoteRefused { to, .. } = fact {
-        return Some(format!("refuses vote for {}", name(*to)));
-    }
-    if let Fact::ElectionWon { epoch, .. } = fact {
-        return Some(format!("promoted, epoch {epoch}"));
-    }
-    if let Fact::ClusterState { ok, .. } = fact {
-        return Some(if *ok { "state ok" } else { "state fail" }.to_owned());
-    }
-    if let Fact::Role {
-        replica_of: Some(master),
-        ..
-    } = fact
-    {
-        return Some(format!("replica of {}", name(*master)));
-    }
-    if let Fact::FailoverUnable { .. } = fact {
-        return Some("cannot fail over".to_owned());
-    }
-    if let Fact::ManualFailoverAccepted { .. } = fact {
-        return Some("failover requested".to_owned());
-    }
-    if let Fact::ManualFailoverRequested { by } = fact {
-        return Some(format!("pauses writes for {}", name(*by)));
-    }
-    if let Fact::MigrationJob { job, state } = fact {
-        return migration(job, *state, name);
-    }
-    if let Fact::ManualFailoverReady = fact {
-        return Some("offset reached".to_owned());
-    }
-    None
+    Some(match fact {
+        Fact::PossiblyFailing { node, .. } => format!("PFAIL {}", name(*node)),
+        Fact::MarkedFailing { node, .. } | Fact::FailReceived { node, .. } => {
+            format!("FAIL {}", name(*node))
+        }
+        Fact::NoLongerPossiblyFailing { node } | Fact::FailCleared { node, .. } => {
+            format!("{} reachable again", name(*node))
+        }
+        Fact::ElectionScheduled { delay_ms, rank, .. } => {
+            format!("election in {delay_ms} ms, rank {rank}")
+        }
+        Fact::RankUpdated { rank, added_ms } => format!("rank {rank}, {added_ms} ms later"),
+        Fact::MasterRankUpdated { rank, added_ms } => {
+            format!("failed master rank {rank}, {added_ms:+} ms")
+        }
+        Fact::ElectionReset { .. } => "election restarted".to_owned(),
+        Fact::ElectionStarted { epoch, .. } => format!("asks for votes, epoch {epoch}"),
+        Fact::VoteGranted { to, epoch, .. } => format!("votes for {}, epoch {epoch}", name(*to)),
+        Fact::VoteRefused { to, .. } => format!("refuses vote for {}", name(*to)),
+        Fact::ElectionWon { epoch, .. } => format!("promoted, epoch {epoch}"),
+        Fact::ClusterState { ok, .. } => if *ok { "state ok" } else { "state fail" }.to_owned(),
+        Fact::Role {
+            replica_of: Some(master),
+            ..
+        } => format!("replica of {}", name(*master)),
+        Fact::FailoverUnable { .. } => "cannot fail over".to_owned(),
+        Fact::ManualFailoverAccepted { .. } => "failover requested".to_owned(),
+        Fact::ManualFailoverRequested { by } => format!("pauses writes for {}", name(*by)),
+        Fact::MigrationJob { job, state } => return migration(job, *state, name),
+        Fact::ManualFailoverReady => "offset reached".to_owned(),
+        _ => return None,
+    })
 }
 
 fn migration(
