@@ -4,72 +4,38 @@ use sha2::{Digest, Sha256};
 
 use super::call::Call;
 use super::error::{CommandError, Outcome, text};
-use super::spec::{Flags, Spec, command, container};
+use super::shapes::ANYTIME;
+use super::spec::{Flags, Group, Spec, command, container};
 use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::clients::ClientFlags;
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
 const ANYONE: Flags = ANYTIME.union(Flags::NOSCRIPT);
 const OPERATOR: Flags = ANYONE.union(Flags::ADMIN);
 
-const fn about(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("server", since, summary)
-}
+pub(super) const COMMANDS: &[Spec] = &[container("acl", SUBCOMMANDS)
+    .about("6.0.0", "Holds the commands about users.")
+    .group(Group::SERVER)];
 
-pub(super) const COMMANDS: &[Spec] = &[about(
-    container("acl", SUBCOMMANDS),
-    "6.0.0",
-    "Holds the commands about users.",
-)];
-
-const SUBCOMMANDS: &[Spec] = &[
-    about(
-        command("acl|cat", -2, ANYONE, categories),
+const SUBCOMMANDS: &[Spec] = &Group::SERVER.of([
+    command("acl|cat", -2, ANYONE, categories).about(
         "6.0.0",
         "Names the categories of commands, or the commands of one.",
     ),
-    about(
-        command("acl|deluser", -3, OPERATOR, one_user),
-        "6.0.0",
-        "Deletes users; the only one stays.",
-    ),
-    about(
-        command("acl|getuser", 3, OPERATOR, getuser),
-        "6.0.0",
-        "Describes a user.",
-    ),
-    about(
-        command("acl|help", 2, ANYTIME, help),
-        "6.0.0",
-        "Lists the subcommands.",
-    ),
-    about(
-        command("acl|list", 2, OPERATOR, list),
-        "6.0.0",
-        "Describes the users as a file does.",
-    ),
-    about(
-        command("acl|log", -2, OPERATOR, log),
-        "6.0.0",
-        "Tells of refused commands; nobody is refused any.",
-    ),
-    about(
-        command("acl|setuser", -3, OPERATOR, setuser),
+    command("acl|deluser", -3, OPERATOR, one_user)
+        .about("6.0.0", "Deletes users; the only one stays."),
+    command("acl|getuser", 3, OPERATOR, getuser).about("6.0.0", "Describes a user."),
+    command("acl|help", 2, ANYTIME, help).about("6.0.0", "Lists the subcommands."),
+    command("acl|list", 2, OPERATOR, list).about("6.0.0", "Describes the users as a file does."),
+    command("acl|log", -2, OPERATOR, log)
+        .about("6.0.0", "Tells of refused commands; nobody is refused any."),
+    command("acl|setuser", -3, OPERATOR, setuser).about(
         "6.0.0",
         "Changes users; the only one is changed by requirepass.",
     ),
-    about(
-        command("acl|users", 2, OPERATOR, users),
-        "6.0.0",
-        "Names the users.",
-    ),
-    about(
-        command("acl|whoami", 2, ANYONE, whoami),
-        "6.0.0",
-        "Tells the client's user.",
-    ),
-];
+    command("acl|users", 2, OPERATOR, users).about("6.0.0", "Names the users."),
+    command("acl|whoami", 2, ANYONE, whoami).about("6.0.0", "Tells the client's user."),
+]);
 
 fn help(call: &mut Call<'_>) -> Outcome {
     call.help(&[

@@ -2,29 +2,23 @@
 
 use std::ops::Range;
 
-use super::bits::{bit, bit_offset, bitmap};
+use super::bits::{bit, bit_offset};
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::shapes::{FAST_READ, READ_KEY, WRITE};
-use super::spec::{Flags, Spec, command, key};
+use super::spec::{Flags, Group, Spec, command, key};
 use crate::contract::reply::Reply;
 use crate::data::store::Made;
 use crate::formats::resp::string_to_i64;
 
-pub(super) const COMMANDS: &[Spec] = &[
-    bitmap(
-        command("bitfield", -2, WRITE, bitfield),
-        "3.2.0",
-        "Reads and changes integers within a string.",
-    )
-    .keys(&[key(1, &["RW", "access", "update", "variable_flags"])]),
-    bitmap(
-        command("bitfield_ro", -2, FAST_READ, bitfield),
-        "6.0.0",
-        "Reads integers within a string.",
-    )
-    .keys(READ_KEY),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::BITMAP.of([
+    command("bitfield", -2, WRITE, bitfield)
+        .about("3.2.0", "Reads and changes integers within a string.")
+        .keys(&[key(1, &["RW", "access", "update", "variable_flags"])]),
+    command("bitfield_ro", -2, FAST_READ, bitfield)
+        .about("6.0.0", "Reads integers within a string.")
+        .keys(READ_KEY),
+]);
 
 /// An integer in a string, the most significant bit first.
 struct Field {

@@ -5,49 +5,32 @@ use redrill_cluster::Engine;
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::shapes::{FAST_READ, READ, READ_KEY, SINCE_7_4, UPDATE_KEY, WRITE};
-use super::spec::{Categories, Spec, command, key, keys};
+use super::spec::{Group, Spec, command, key, keys};
 use crate::contract::reply::Reply;
 use crate::data::store::{Made, Value};
 use crate::formats::resp::string_to_i64;
 use crate::word::Word;
 
-pub(super) const fn bitmap(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("bitmap", since, summary)
-        .categories(Categories::BITMAP)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    bitmap(
-        command("setbit", 4, WRITE, setbit),
-        "2.2.0",
-        "Sets a bit of a string.",
-    )
-    .keys(UPDATE_KEY),
-    bitmap(
-        command("getbit", 3, FAST_READ, getbit),
-        "2.2.0",
-        "Reads a bit of a string.",
-    )
-    .keys(READ_KEY),
-    bitmap(
-        command("bitcount", -2, READ, bitcount),
-        "2.6.0",
-        "Counts the bits of a string that are set.",
-    )
-    .keys(READ_KEY),
-    bitmap(
-        command("bitpos", -3, READ, bitpos),
-        "2.8.7",
-        "Finds the first bit of a string that is set, or is not.",
-    )
-    .keys(READ_KEY),
-    bitmap(
-        command("bitop", -4, WRITE, bitop),
-        "2.6.0",
-        "Combines strings bit by bit.",
-    )
-    .keys(&[key(2, &["OW", "update"]), keys(3, -1, 1, &["RO", "access"])]),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::BITMAP.of([
+    command("setbit", 4, WRITE, setbit)
+        .about("2.2.0", "Sets a bit of a string.")
+        .keys(UPDATE_KEY),
+    command("getbit", 3, FAST_READ, getbit)
+        .about("2.2.0", "Reads a bit of a string.")
+        .keys(READ_KEY),
+    command("bitcount", -2, READ, bitcount)
+        .about("2.6.0", "Counts the bits of a string that are set.")
+        .keys(READ_KEY),
+    command("bitpos", -3, READ, bitpos)
+        .about(
+            "2.8.7",
+            "Finds the first bit of a string that is set, or is not.",
+        )
+        .keys(READ_KEY),
+    command("bitop", -4, WRITE, bitop)
+        .about("2.6.0", "Combines strings bit by bit.")
+        .keys(&[key(2, &["OW", "update"]), keys(3, -1, 1, &["RO", "access"])]),
+]);
 
 /// Parses a bit offset. Returns the index of its byte, and of the bit in that byte, where 0 is the
 /// least significant.

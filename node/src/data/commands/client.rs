@@ -11,7 +11,8 @@ use super::call::Call;
 use super::connection::change_flags;
 use super::error::{CommandError, Outcome, text};
 use super::master_client;
-use super::spec::{Categories, Flags, Spec, command, container, quiet_command};
+use super::shapes::ANYTIME;
+use super::spec::{Flags, Group, Spec, command, container, quiet_command};
 use crate::config::ClientClass;
 use crate::contract::reply::Reply;
 use crate::data::Data;
@@ -20,110 +21,40 @@ use crate::data::replication;
 use crate::formats::resp::string_to_i64;
 use crate::node::Node;
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
 const ANYONE: Flags = ANYTIME.union(Flags::NOSCRIPT);
 const OPERATOR: Flags = ANYONE.union(Flags::ADMIN);
 
-const fn connection(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("connection", since, summary)
-        .categories(Categories::CONNECTION)
-}
+pub(super) const COMMANDS: &[Spec] = &[container("client", SUBCOMMANDS)
+    .about("2.4.0", "Holds the commands about clients.")
+    .group(Group::CONNECTION)];
 
-pub(super) const COMMANDS: &[Spec] = &[container("client", SUBCOMMANDS).about(
-    "connection",
-    "2.4.0",
-    "Holds the commands about clients.",
-)];
-
-const SUBCOMMANDS: &[Spec] = &[
-    connection(
-        command("client|help", 2, ANYTIME, help),
-        "5.0.0",
-        "Lists the subcommands.",
-    ),
-    connection(
-        command("client|id", 2, ANYONE, id),
-        "5.0.0",
-        "Tells the client's id.",
-    ),
-    connection(
-        command("client|info", 2, ANYONE, info),
-        "6.2.0",
-        "Describes the client.",
-    )
-    .tips(&["nondeterministic_output"]),
-    connection(
-        command("client|list", -2, OPERATOR, list),
-        "2.4.0",
-        "Describes clients.",
-    )
-    .tips(&["nondeterministic_output"]),
-    connection(
-        command("client|getname", 2, ANYONE, getname),
-        "2.6.9",
-        "Tells the client's name.",
-    ),
-    connection(
-        command("client|setname", 3, ANYONE, setname),
-        "2.6.9",
-        "Names the client.",
-    ),
-    connection(
-        command("client|setinfo", 4, ANYONE, setinfo),
-        "7.2.0",
-        "Names the client's library.",
-    ),
-    connection(
-        command("client|getredir", 2, ANYONE, getredir),
-        "6.0.0",
-        "Tells where invalidations go.",
-    ),
-    connection(
-        command("client|caching", 3, ANYONE, caching),
-        "6.0.0",
-        "Has the keys of the next command tracked or not.",
-    ),
-    connection(
-        command("client|tracking", -3, ANYONE, tracking),
-        "6.0.0",
-        "Tells the client of keys that change; not here.",
-    ),
-    connection(
-        command("client|trackinginfo", 2, ANYONE, trackinginfo),
-        "6.2.0",
-        "Tells what is tracked for the client.",
-    ),
-    connection(
-        command("client|no-evict", 3, OPERATOR, no_evict),
-        "7.0.0",
-        "Protects the client from eviction.",
-    ),
-    connection(
-        quiet_command("client|reply", 3, ANYONE, reply),
-        "3.2.0",
-        "Turns replies on or off.",
-    ),
-    connection(
-        command("client|pause", -3, OPERATOR, pause),
-        "2.9.50",
-        "Holds commands back for a time.",
-    ),
-    connection(
-        command("client|unpause", 2, OPERATOR, unpause),
-        "6.2.0",
-        "Lets commands flow again.",
-    ),
-    connection(
-        command("client|unblock", -3, OPERATOR, unblock),
-        "5.0.0",
-        "Ends a client's wait.",
-    ),
-    connection(
-        quiet_command("client|kill", -3, OPERATOR, kill),
-        "2.4.0",
-        "Closes connections.",
-    ),
-];
+const SUBCOMMANDS: &[Spec] = &Group::CONNECTION.of([
+    command("client|help", 2, ANYTIME, help).about("5.0.0", "Lists the subcommands."),
+    command("client|id", 2, ANYONE, id).about("5.0.0", "Tells the client's id."),
+    command("client|info", 2, ANYONE, info)
+        .about("6.2.0", "Describes the client.")
+        .tips(&["nondeterministic_output"]),
+    command("client|list", -2, OPERATOR, list)
+        .about("2.4.0", "Describes clients.")
+        .tips(&["nondeterministic_output"]),
+    command("client|getname", 2, ANYONE, getname).about("2.6.9", "Tells the client's name."),
+    command("client|setname", 3, ANYONE, setname).about("2.6.9", "Names the client."),
+    command("client|setinfo", 4, ANYONE, setinfo).about("7.2.0", "Names the client's library."),
+    command("client|getredir", 2, ANYONE, getredir).about("6.0.0", "Tells where invalidations go."),
+    command("client|caching", 3, ANYONE, caching)
+        .about("6.0.0", "Has the keys of the next command tracked or not."),
+    command("client|tracking", -3, ANYONE, tracking)
+        .about("6.0.0", "Tells the client of keys that change; not here."),
+    command("client|trackinginfo", 2, ANYONE, trackinginfo)
+        .about("6.2.0", "Tells what is tracked for the client."),
+    command("client|no-evict", 3, OPERATOR, no_evict)
+        .about("7.0.0", "Protects the client from eviction."),
+    quiet_command("client|reply", 3, ANYONE, reply).about("3.2.0", "Turns replies on or off."),
+    command("client|pause", -3, OPERATOR, pause).about("2.9.50", "Holds commands back for a time."),
+    command("client|unpause", 2, OPERATOR, unpause).about("6.2.0", "Lets commands flow again."),
+    command("client|unblock", -3, OPERATOR, unblock).about("5.0.0", "Ends a client's wait."),
+    quiet_command("client|kill", -3, OPERATOR, kill).about("2.4.0", "Closes connections."),
+]);
 
 fn help(call: &mut Call<'_>) -> Outcome {
     call.help(&[

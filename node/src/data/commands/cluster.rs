@@ -12,9 +12,10 @@ use super::cluster_slots::{
 };
 use super::cluster_text as text_of;
 use super::error::{CommandError, Outcome, text};
+use super::shapes::VARIES;
 use super::slot_handover;
 use super::slot_import;
-use super::spec::{Flags, Spec, command, container, quiet_command};
+use super::spec::{Flags, Group, Spec, command, container, quiet_command};
 use crate::contract::reply::Reply;
 use crate::data::replication;
 use crate::formats::resp::string_to_i64;
@@ -27,171 +28,96 @@ const OPERATOR: Flags = READER.union(Flags::NO_ASYNC_LOADING);
 /// The default bus port is the client port plus this (`CLUSTER_PORT_INCR`).
 const BUS_PORT_OFFSET: i64 = 10_000;
 
-const fn v3(spec: Spec, summary: &'static str) -> Spec {
-    spec.about("cluster", "3.0.0", summary)
-}
+pub(super) const COMMANDS: &[Spec] = &[container("cluster", SUBCOMMANDS)
+    .about("3.0.0", "Holds the commands about the cluster.")
+    .group(Group::CLUSTER)];
 
-const fn v9(spec: Spec, summary: &'static str) -> Spec {
-    spec.about("cluster", "9.0.0", summary)
-}
-
-const fn v7(spec: Spec, summary: &'static str) -> Spec {
-    spec.about("cluster", "7.0.0", summary)
-}
-
-/// For commands whose reply differs between nodes and over time.
-const fn varies(spec: Spec) -> Spec {
-    spec.tips(&["nondeterministic_output"])
-}
-
-pub(super) const COMMANDS: &[Spec] = &[v3(
-    container("cluster", SUBCOMMANDS),
-    "Holds the commands about the cluster.",
-)];
-
-const SUBCOMMANDS: &[Spec] = &[
-    v3(
-        command("cluster|addslots", -3, OPERATOR, add_slots),
-        "Takes slots that nobody has.",
-    ),
-    v7(
-        command("cluster|addslotsrange", -4, OPERATOR, add_ranges),
-        "Takes ranges of slots that nobody has.",
-    ),
-    varies(v3(
-        command("cluster|bumpepoch", 2, OPERATOR, bump_epoch),
-        "Takes the greatest config epoch.",
-    )),
-    v9(
-        command(
-            "cluster|cancelslotmigrations",
-            2,
-            OPERATOR,
-            slot_handover::cancel,
-        ),
+const SUBCOMMANDS: &[Spec] = &Group::CLUSTER.of([
+    command("cluster|addslots", -3, OPERATOR, add_slots)
+        .about("3.0.0", "Takes slots that nobody has."),
+    command("cluster|addslotsrange", -4, OPERATOR, add_ranges)
+        .about("7.0.0", "Takes ranges of slots that nobody has."),
+    command("cluster|bumpepoch", 2, OPERATOR, bump_epoch)
+        .about("3.0.0", "Takes the greatest config epoch.")
+        .tips(VARIES),
+    command(
+        "cluster|cancelslotmigrations",
+        2,
+        OPERATOR,
+        slot_handover::cancel,
+    )
+    .about(
+        "9.0.0",
         "Cancels the atomic slot migrations from this node.",
     ),
-    varies(v3(
-        command("cluster|count-failure-reports", 3, READER, count_reports),
-        "Counts who reports a node as failing.",
-    )),
-    v3(
-        command("cluster|countkeysinslot", 3, ANYONE, count_keys),
-        "Counts the keys of a slot.",
-    ),
-    v3(
-        command("cluster|delslots", -3, OPERATOR, delete_slots),
-        "Gives slots up.",
-    ),
-    v7(
-        command("cluster|delslotsrange", -4, OPERATOR, delete_ranges),
-        "Gives ranges of slots up.",
-    ),
-    v3(
-        command("cluster|failover", -2, OPERATOR, failover),
-        "Has this replica take its master's place.",
-    ),
-    v3(
-        command("cluster|flushslots", 2, OPERATOR, flush_slots),
-        "Gives all slots up.",
-    ),
-    v3(
-        command("cluster|forget", 3, OPERATOR, forget),
-        "Removes a node from the table.",
-    ),
-    varies(v3(
-        command("cluster|getkeysinslot", 4, ANYONE, get_keys),
-        "Lists keys of a slot.",
-    )),
-    varies(v9(
-        command("cluster|getslotmigrations", 2, ANYONE, slot_handover::list),
-        "Lists the atomic slot migrations from and to this node.",
-    )),
-    command("cluster|help", 2, Flags::STALE.union(Flags::LOADING), help).about(
-        "cluster",
-        "5.0.0",
-        "Lists the subcommands.",
-    ),
-    varies(v3(
-        command("cluster|info", 2, ANYONE, info),
-        "Tells the state of the cluster.",
-    )),
-    v3(
-        command("cluster|keyslot", 3, ANYONE, keyslot),
-        "Tells the slot of a key.",
-    ),
-    varies(v7(
-        command("cluster|links", 2, ANYONE, links),
-        "Lists the bus connections.",
-    )),
-    v3(
-        command("cluster|meet", -4, OPERATOR, meet),
-        "Joins another node.",
-    ),
-    v9(
-        command("cluster|migrateslots", -7, OPERATOR, slot_handover::migrate),
-        "Moves slots with their keys to another master.",
-    ),
-    v3(
-        command("cluster|myid", 2, ANYONE, my_id),
-        "Tells the node's id.",
-    ),
+    command("cluster|count-failure-reports", 3, READER, count_reports)
+        .about("3.0.0", "Counts who reports a node as failing.")
+        .tips(VARIES),
+    command("cluster|countkeysinslot", 3, ANYONE, count_keys)
+        .about("3.0.0", "Counts the keys of a slot."),
+    command("cluster|delslots", -3, OPERATOR, delete_slots).about("3.0.0", "Gives slots up."),
+    command("cluster|delslotsrange", -4, OPERATOR, delete_ranges)
+        .about("7.0.0", "Gives ranges of slots up."),
+    command("cluster|failover", -2, OPERATOR, failover)
+        .about("3.0.0", "Has this replica take its master's place."),
+    command("cluster|flushslots", 2, OPERATOR, flush_slots).about("3.0.0", "Gives all slots up."),
+    command("cluster|forget", 3, OPERATOR, forget).about("3.0.0", "Removes a node from the table."),
+    command("cluster|getkeysinslot", 4, ANYONE, get_keys)
+        .about("3.0.0", "Lists keys of a slot.")
+        .tips(VARIES),
+    command("cluster|getslotmigrations", 2, ANYONE, slot_handover::list)
+        .about(
+            "9.0.0",
+            "Lists the atomic slot migrations from and to this node.",
+        )
+        .tips(VARIES),
+    command("cluster|help", 2, Flags::STALE.union(Flags::LOADING), help)
+        .about("5.0.0", "Lists the subcommands."),
+    command("cluster|info", 2, ANYONE, info)
+        .about("3.0.0", "Tells the state of the cluster.")
+        .tips(VARIES),
+    command("cluster|keyslot", 3, ANYONE, keyslot).about("3.0.0", "Tells the slot of a key."),
+    command("cluster|links", 2, ANYONE, links)
+        .about("7.0.0", "Lists the bus connections.")
+        .tips(VARIES),
+    command("cluster|meet", -4, OPERATOR, meet).about("3.0.0", "Joins another node."),
+    command("cluster|migrateslots", -7, OPERATOR, slot_handover::migrate)
+        .about("9.0.0", "Moves slots with their keys to another master."),
+    command("cluster|myid", 2, ANYONE, my_id).about("3.0.0", "Tells the node's id."),
     command("cluster|migration", -4, OPERATOR, slot_import::migration).about(
-        "cluster",
         "8.4.0",
         "Imports slots with their keys from another master.",
     ),
-    command("cluster|myshardid", 2, ANYONE, my_shard_id).about(
-        "cluster",
-        "7.2.0",
-        "Tells the id of the node's shard.",
-    ),
-    varies(v3(
-        command("cluster|nodes", 2, ANYONE, nodes),
-        "Lists the nodes.",
-    )),
-    varies(command("cluster|replicas", 3, READER, replicas).about(
-        "cluster",
-        "5.0.0",
-        "Lists the replicas of a master.",
-    )),
-    v3(
-        command("cluster|replicate", 3, OPERATOR, replicate),
-        "Makes the node a replica of a master.",
-    ),
-    v3(
-        command("cluster|reset", -2, READER.union(Flags::NOSCRIPT), reset),
-        "Makes the node forget the cluster.",
-    ),
-    v3(
-        command("cluster|saveconfig", 2, OPERATOR, save_config),
-        "Writes the state file.",
-    ),
-    v3(
-        command("cluster|set-config-epoch", 3, OPERATOR, set_config_epoch),
-        "Sets a new node's config epoch.",
-    ),
-    v3(
-        quiet_command("cluster|setslot", -4, OPERATOR, set_slot),
-        "Moves a slot, step by step.",
-    ),
-    varies(v7(
-        command("cluster|shards", 2, ANYONE, shards),
-        "Lists the shards with their slots and nodes.",
-    )),
-    varies(v3(
-        command("cluster|slaves", 3, READER, replicas),
-        "Lists the replicas of a master.",
-    )),
-    varies(v3(
-        command("cluster|slots", 2, ANYONE, slot_map),
-        "Lists the slots with their nodes.",
-    )),
-    v9(
-        quiet_command("cluster|syncslots", -3, OPERATOR, slot_handover::sync),
-        "Used between masters for atomic slot migration.",
-    ),
-];
+    command("cluster|myshardid", 2, ANYONE, my_shard_id)
+        .about("7.2.0", "Tells the id of the node's shard."),
+    command("cluster|nodes", 2, ANYONE, nodes)
+        .about("3.0.0", "Lists the nodes.")
+        .tips(VARIES),
+    command("cluster|replicas", 3, READER, replicas)
+        .about("5.0.0", "Lists the replicas of a master.")
+        .tips(VARIES),
+    command("cluster|replicate", 3, OPERATOR, replicate)
+        .about("3.0.0", "Makes the node a replica of a master."),
+    command("cluster|reset", -2, READER.union(Flags::NOSCRIPT), reset)
+        .about("3.0.0", "Makes the node forget the cluster."),
+    command("cluster|saveconfig", 2, OPERATOR, save_config)
+        .about("3.0.0", "Writes the state file."),
+    command("cluster|set-config-epoch", 3, OPERATOR, set_config_epoch)
+        .about("3.0.0", "Sets a new node's config epoch."),
+    quiet_command("cluster|setslot", -4, OPERATOR, set_slot)
+        .about("3.0.0", "Moves a slot, step by step."),
+    command("cluster|shards", 2, ANYONE, shards)
+        .about("7.0.0", "Lists the shards with their slots and nodes.")
+        .tips(VARIES),
+    command("cluster|slaves", 3, READER, replicas)
+        .about("3.0.0", "Lists the replicas of a master.")
+        .tips(VARIES),
+    command("cluster|slots", 2, ANYONE, slot_map)
+        .about("3.0.0", "Lists the slots with their nodes.")
+        .tips(VARIES),
+    quiet_command("cluster|syncslots", -3, OPERATOR, slot_handover::sync)
+        .about("9.0.0", "Used between masters for atomic slot migration."),
+]);
 
 fn help(call: &mut Call<'_>) -> Outcome {
     call.help(&[

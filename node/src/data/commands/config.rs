@@ -10,7 +10,8 @@ use super::call::Call;
 use super::config_apply as apply;
 use super::error::{CommandError, Outcome, text};
 use super::glob;
-use super::spec::{Flags, Spec, command, container, quiet_command};
+use super::shapes::ANYTIME;
+use super::spec::{Flags, Group, Spec, command, container, quiet_command};
 use crate::config::{Config, Directive};
 use crate::contract::action::Action;
 use crate::contract::input::ConfigRewrite;
@@ -20,32 +21,23 @@ use crate::data::clients;
 use crate::data::eviction;
 use crate::data::persistence;
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
 const OPERATOR: Flags = ANYTIME.union(Flags::ADMIN).union(Flags::NOSCRIPT);
 
-pub(super) const COMMANDS: &[Spec] = &[container("config", SUBCOMMANDS).about(
-    "server",
-    "2.0.0",
-    "Holds the commands about the configuration.",
-)];
+pub(super) const COMMANDS: &[Spec] = &[container("config", SUBCOMMANDS)
+    .about("2.0.0", "Holds the commands about the configuration.")
+    .group(Group::SERVER)];
 
-const SUBCOMMANDS: &[Spec] = &[
-    command("config|get", -3, OPERATOR, get).about("server", "2.0.0", "Tells parameters."),
-    command("config|help", 2, ANYTIME, help).about("server", "5.0.0", "Lists the subcommands."),
-    command("config|resetstat", 2, OPERATOR, resetstat).about(
-        "server",
-        "2.0.0",
-        "Sets the counters of INFO to zero.",
-    ),
-    quiet_command("config|rewrite", 2, OPERATOR, rewrite).about(
-        "server",
-        "2.8.0",
-        "Writes the configuration file anew.",
-    ),
+const SUBCOMMANDS: &[Spec] = &Group::SERVER.of([
+    command("config|get", -3, OPERATOR, get).about("2.0.0", "Tells parameters."),
+    command("config|help", 2, ANYTIME, help).about("5.0.0", "Lists the subcommands."),
+    command("config|resetstat", 2, OPERATOR, resetstat)
+        .about("2.0.0", "Sets the counters of INFO to zero."),
+    quiet_command("config|rewrite", 2, OPERATOR, rewrite)
+        .about("2.8.0", "Writes the configuration file anew."),
     command("config|set", -4, OPERATOR, set)
-        .about("server", "2.0.0", "Changes parameters.")
+        .about("2.0.0", "Changes parameters.")
         .tips(&["request_policy:all_nodes", "response_policy:all_succeeded"]),
-];
+]);
 
 fn help(call: &mut Call<'_>) -> Outcome {
     call.help(&[

@@ -7,75 +7,47 @@ use super::call::Call;
 use super::client::set_name;
 use super::error::{CommandError, Outcome, text};
 use super::follows_master;
-use super::spec::{Categories, Flags, Spec, command, quiet_command};
+use super::shapes::FAST_ANYTIME;
+use super::spec::{Categories, Flags, Group, Spec, command, quiet_command};
 use super::transaction;
 use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::clients::{self, Client, ClientFlags};
 use crate::formats::resp::string_to_i64;
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE).union(Flags::FAST);
-const UNAUTHENTICATED: Flags = ANYTIME
+const UNAUTHENTICATED: Flags = FAST_ANYTIME
     .union(Flags::NOSCRIPT)
     .union(Flags::NO_AUTH)
     .union(Flags::ALLOW_BUSY);
 
-const fn connection(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("connection", since, summary)
-        .categories(Categories::CONNECTION)
-}
-
-const fn cluster(spec: Spec, summary: &'static str) -> Spec {
-    spec.about("cluster", "3.0.0", summary)
-        .categories(Categories::CONNECTION)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    connection(command("ping", -1, Flags::FAST, ping), "1.0.0", "Answers.")
+pub(super) const COMMANDS: &[Spec] = &Group::CONNECTION.of([
+    command("ping", -1, Flags::FAST, ping)
+        .about("1.0.0", "Answers.")
         .tips(&["request_policy:all_shards", "response_policy:all_succeeded"]),
-    connection(
-        command("echo", 2, ANYTIME, echo),
-        "1.0.0",
-        "Answers with what it was sent.",
-    ),
-    connection(
-        command("hello", -1, UNAUTHENTICATED, hello),
-        "6.0.0",
-        "Introduces the client and chooses the protocol.",
-    ),
-    connection(
-        command("auth", -2, UNAUTHENTICATED.union(Flags::FAST), auth),
-        "1.0.0",
-        "Authenticates the client.",
-    ),
-    connection(
-        command("select", 2, ANYTIME, select),
-        "1.0.0",
-        "Chooses a database.",
-    ),
-    connection(
-        quiet_command("quit", -1, UNAUTHENTICATED, quit),
-        "1.0.0",
-        "Closes the connection.",
-    ),
-    connection(
-        command("reset", 1, UNAUTHENTICATED, reset),
-        "6.2.0",
-        "Makes the connection as new.",
-    ),
-    cluster(
-        command("asking", 1, Flags::FAST, asking),
-        "Lets the next command through to a slot that is being imported.",
-    ),
-    cluster(
-        command("readonly", 1, ANYTIME, readonly),
-        "Lets the client read from this replica.",
-    ),
-    cluster(
-        command("readwrite", 1, ANYTIME, readwrite),
-        "Takes READONLY back.",
-    ),
-];
+    command("echo", 2, FAST_ANYTIME, echo).about("1.0.0", "Answers with what it was sent."),
+    command("hello", -1, UNAUTHENTICATED, hello)
+        .about("6.0.0", "Introduces the client and chooses the protocol."),
+    command("auth", -2, UNAUTHENTICATED.union(Flags::FAST), auth)
+        .about("1.0.0", "Authenticates the client."),
+    command("select", 2, FAST_ANYTIME, select).about("1.0.0", "Chooses a database."),
+    quiet_command("quit", -1, UNAUTHENTICATED, quit).about("1.0.0", "Closes the connection."),
+    command("reset", 1, UNAUTHENTICATED, reset).about("6.2.0", "Makes the connection as new."),
+    command("asking", 1, Flags::FAST, asking)
+        .about(
+            "3.0.0",
+            "Lets the next command through to a slot that is being imported.",
+        )
+        .categories(Categories::CONNECTION)
+        .group(Group::CLUSTER),
+    command("readonly", 1, FAST_ANYTIME, readonly)
+        .about("3.0.0", "Lets the client read from this replica.")
+        .categories(Categories::CONNECTION)
+        .group(Group::CLUSTER),
+    command("readwrite", 1, FAST_ANYTIME, readwrite)
+        .about("3.0.0", "Takes READONLY back.")
+        .categories(Categories::CONNECTION)
+        .group(Group::CLUSTER),
+]);
 
 fn ping(call: &mut Call<'_>) -> Outcome {
     let client = call.client();

@@ -9,7 +9,7 @@ use super::call::Call;
 use super::digest;
 use super::error::{CommandError, Outcome, text};
 use super::objects::shared_by;
-use super::spec::{Flags, Spec, command};
+use super::spec::{Flags, Group, Spec, command};
 use super::transfer::payload;
 use crate::config::ProtectedAction;
 use crate::contract::action::{Action, SleepReason};
@@ -29,11 +29,9 @@ const OPERATOR: Flags = Flags::ADMIN
     .union(Flags::STALE)
     .union(Flags::PROTECTED);
 
-pub(super) const COMMANDS: &[Spec] = &[command("debug", -2, OPERATOR, debug).about(
-    "server",
-    "1.0.0",
-    "Holds the commands for tests.",
-)];
+pub(super) const COMMANDS: &[Spec] = &[command("debug", -2, OPERATOR, debug)
+    .about("1.0.0", "Holds the commands for tests.")
+    .group(Group::SERVER)];
 
 /// Checks that the configuration allows this command for a client at this address.
 pub(super) const fn check_allowed(

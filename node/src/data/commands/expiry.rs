@@ -2,78 +2,47 @@
 
 use super::call::{Call, decimal, fixed};
 use super::error::{CommandError, Outcome, text};
-use super::spec::{Categories, Flags, KeySpec, Spec, command, key};
+use super::shapes::{CHANGE_KEY, READ_KEY, VARIES};
+use super::spec::{Flags, Group, Spec, command};
 use crate::contract::reply::Reply;
 
 const FAST_WRITE: Flags = Flags::WRITE.union(Flags::FAST);
 const FAST_READ: Flags = Flags::READONLY.union(Flags::FAST);
-const UPDATE_KEY: &[KeySpec] = &[key(1, &["RW", "update"])];
-const READ_KEY: &[KeySpec] = &[key(1, &["RO", "access"])];
-const CHANGES: &[&str] = &["nondeterministic_output"];
 
-const fn generic(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("generic", since, summary)
-        .categories(Categories::KEYSPACE)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    generic(
-        command("expire", -3, FAST_WRITE, expire),
-        "1.0.0",
-        "Lets a key live for some seconds.",
-    )
-    .keys(UPDATE_KEY),
-    generic(
-        command("pexpire", -3, FAST_WRITE, pexpire),
-        "2.6.0",
-        "Lets a key live for some milliseconds.",
-    )
-    .keys(UPDATE_KEY),
-    generic(
-        command("expireat", -3, FAST_WRITE, expireat),
-        "1.2.0",
-        "Lets a key live until a Unix second.",
-    )
-    .keys(UPDATE_KEY),
-    generic(
-        command("pexpireat", -3, FAST_WRITE, pexpireat),
-        "2.6.0",
-        "Lets a key live until a Unix millisecond.",
-    )
-    .keys(UPDATE_KEY),
-    generic(
-        command("persist", 2, FAST_WRITE, persist),
-        "2.2.0",
-        "Lets a key live for ever.",
-    )
-    .keys(UPDATE_KEY),
-    generic(
-        command("ttl", 2, FAST_READ, ttl),
-        "1.0.0",
-        "Tells how long a key has to live, in seconds.",
-    )
-    .keys(READ_KEY)
-    .tips(CHANGES),
-    generic(
-        command("pttl", 2, FAST_READ, pttl),
-        "2.6.0",
-        "Tells how long a key has to live, in milliseconds.",
-    )
-    .keys(READ_KEY)
-    .tips(CHANGES),
-    generic(
-        command("expiretime", 2, FAST_READ, expiretime),
-        "7.0.0",
-        "Tells the Unix second a key lives until.",
-    )
-    .keys(READ_KEY),
-    generic(
-        command("pexpiretime", 2, FAST_READ, pexpiretime),
-        "7.0.0",
-        "Tells the Unix millisecond a key lives until.",
-    )
-    .keys(READ_KEY),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::GENERIC.of([
+    command("expire", -3, FAST_WRITE, expire)
+        .about("1.0.0", "Lets a key live for some seconds.")
+        .keys(CHANGE_KEY),
+    command("pexpire", -3, FAST_WRITE, pexpire)
+        .about("2.6.0", "Lets a key live for some milliseconds.")
+        .keys(CHANGE_KEY),
+    command("expireat", -3, FAST_WRITE, expireat)
+        .about("1.2.0", "Lets a key live until a Unix second.")
+        .keys(CHANGE_KEY),
+    command("pexpireat", -3, FAST_WRITE, pexpireat)
+        .about("2.6.0", "Lets a key live until a Unix millisecond.")
+        .keys(CHANGE_KEY),
+    command("persist", 2, FAST_WRITE, persist)
+        .about("2.2.0", "Lets a key live for ever.")
+        .keys(CHANGE_KEY),
+    command("ttl", 2, FAST_READ, ttl)
+        .about("1.0.0", "Tells how long a key has to live, in seconds.")
+        .keys(READ_KEY)
+        .tips(VARIES),
+    command("pttl", 2, FAST_READ, pttl)
+        .about(
+            "2.6.0",
+            "Tells how long a key has to live, in milliseconds.",
+        )
+        .keys(READ_KEY)
+        .tips(VARIES),
+    command("expiretime", 2, FAST_READ, expiretime)
+        .about("7.0.0", "Tells the Unix second a key lives until.")
+        .keys(READ_KEY),
+    command("pexpiretime", 2, FAST_READ, pexpiretime)
+        .about("7.0.0", "Tells the Unix millisecond a key lives until.")
+        .keys(READ_KEY),
+]);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Unit {

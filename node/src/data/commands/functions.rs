@@ -3,8 +3,8 @@
 use super::call::Call;
 use super::error::{CommandError, Outcome, text};
 use super::glob;
-use super::scripts::{ON_ANY_SHARD, WHILE_BUSY, about, is_valid_flush, slow};
-use super::spec::{Flags, Spec, command, container};
+use super::scripts::{ON_ANY_SHARD, WHILE_BUSY, is_valid_flush, slow};
+use super::spec::{Flags, Group, Spec, command, container};
 use crate::contract::reply::Reply;
 use crate::data::scripts::{Libraries, Library};
 use crate::formats::rdb::{self, Decoder, Encoder, Version};
@@ -14,65 +14,40 @@ const REMOVES: Flags = Flags::WRITE.union(Flags::NOSCRIPT);
 const ADDS: Flags = REMOVES.union(Flags::DENYOOM);
 const ON_ALL_SHARDS: &[&str] = &["request_policy:all_shards", "response_policy:all_succeeded"];
 
-pub(super) const COMMANDS: &[Spec] = &[container("function", SUBCOMMANDS).about(
-    "scripting",
-    "7.0.0",
-    "Holds the commands about functions.",
-)];
+pub(super) const COMMANDS: &[Spec] = &[container("function", SUBCOMMANDS)
+    .about("7.0.0", "Holds the commands about functions.")
+    .group(Group::SCRIPTING)];
 
-const SUBCOMMANDS: &[Spec] = &[
-    about(
-        command("function|delete", 3, REMOVES, delete).tips(ON_ALL_SHARDS),
-        "7.0.0",
-        "Deletes a library.",
-    ),
-    about(
-        command("function|dump", 2, Flags::NOSCRIPT, dump),
-        "7.0.0",
-        "Serializes all libraries.",
-    ),
-    about(
-        command("function|flush", -2, REMOVES, flush).tips(ON_ALL_SHARDS),
-        "7.0.0",
-        "Deletes all functions.",
-    ),
-    about(
-        command("function|help", 2, Flags::LOADING.union(Flags::STALE), help),
-        "7.0.0",
-        "Lists the subcommands.",
-    ),
-    about(
-        command("function|kill", 2, WHILE_BUSY, kill).tips(ON_ANY_SHARD),
-        "7.0.0",
-        "Ends the running function.",
-    ),
-    about(
-        command("function|list", -2, Flags::NOSCRIPT, list),
-        "7.0.0",
-        "Lists the libraries.",
-    )
-    .tips(&["nondeterministic_output_order"]),
-    about(
-        command("function|load", -3, ADDS, load).tips(ON_ALL_SHARDS),
-        "7.0.0",
-        "Adds a library.",
-    ),
-    about(
-        command("function|restore", -3, ADDS, restore).tips(ON_ALL_SHARDS),
-        "7.0.0",
-        "Adds serialized libraries.",
-    ),
-    about(
-        command("function|stats", 2, WHILE_BUSY, stats),
-        "7.0.0",
-        "Describes the running function.",
-    )
-    .tips(&[
-        "nondeterministic_output",
-        "request_policy:all_shards",
-        "response_policy:special",
-    ]),
-];
+const SUBCOMMANDS: &[Spec] = &Group::SCRIPTING.of([
+    command("function|delete", 3, REMOVES, delete)
+        .tips(ON_ALL_SHARDS)
+        .about("7.0.0", "Deletes a library."),
+    command("function|dump", 2, Flags::NOSCRIPT, dump).about("7.0.0", "Serializes all libraries."),
+    command("function|flush", -2, REMOVES, flush)
+        .tips(ON_ALL_SHARDS)
+        .about("7.0.0", "Deletes all functions."),
+    command("function|help", 2, Flags::LOADING.union(Flags::STALE), help)
+        .about("7.0.0", "Lists the subcommands."),
+    command("function|kill", 2, WHILE_BUSY, kill)
+        .tips(ON_ANY_SHARD)
+        .about("7.0.0", "Ends the running function."),
+    command("function|list", -2, Flags::NOSCRIPT, list)
+        .about("7.0.0", "Lists the libraries.")
+        .tips(&["nondeterministic_output_order"]),
+    command("function|load", -3, ADDS, load)
+        .tips(ON_ALL_SHARDS)
+        .about("7.0.0", "Adds a library."),
+    command("function|restore", -3, ADDS, restore)
+        .tips(ON_ALL_SHARDS)
+        .about("7.0.0", "Adds serialized libraries."),
+    command("function|stats", 2, WHILE_BUSY, stats)
+        .about("7.0.0", "Describes the running function.")
+        .tips(&[
+            "nondeterministic_output",
+            "request_policy:all_shards",
+            "response_policy:special",
+        ]),
+]);
 
 /// Commands work on a copy of the libraries, so that an error changes nothing.
 fn commit(call: &mut Call<'_>, libraries: Libraries) -> Outcome {

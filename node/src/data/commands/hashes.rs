@@ -9,120 +9,67 @@ use super::shapes::{
     ADD_TO_KEY, CHANGE_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ, READ_KEY,
     REMOVE_FROM_KEY, SINCE_7_2, UPDATE_KEY,
 };
-use super::spec::{Categories, Spec, command};
+use super::spec::{Group, Spec, command};
 use crate::contract::reply::Reply;
 use crate::data::store::{Hash, KeyIndex};
 use crate::formats::resp::string_to_i64;
 use crate::word::Word;
 
-const fn hash(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("hash", since, summary)
-        .categories(Categories::HASH)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    hash(
-        command("hset", -4, FAST_WRITE, hset),
-        "2.0.0",
-        "Gives fields of a hash values.",
-    )
-    .keys(CHANGE_KEY),
-    hash(
-        command("hmset", -4, FAST_WRITE, hmset),
-        "2.0.0",
-        "Gives fields of a hash values.",
-    )
-    .keys(CHANGE_KEY),
-    hash(
-        command("hsetnx", 4, FAST_WRITE, hsetnx),
-        "2.0.0",
-        "Gives a field of a hash a value if it has none.",
-    )
-    .keys(ADD_TO_KEY),
-    hash(
-        command("hget", 3, FAST_READ, hget),
-        "2.0.0",
-        "Reads a field of a hash.",
-    )
-    .keys(READ_KEY),
-    hash(
-        command("hmget", -3, FAST_READ, hmget),
-        "2.0.0",
-        "Reads fields of a hash.",
-    )
-    .keys(READ_KEY),
-    hash(
-        command("hdel", -3, FAST_REMOVE, hdel),
-        "2.0.0",
-        "Removes fields of a hash.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    hash(
-        command("hlen", 2, FAST_READ, hlen),
-        "2.0.0",
-        "Counts the fields of a hash.",
-    )
-    .keys(LOOK_AT_KEY),
-    hash(
-        command("hstrlen", 3, FAST_READ, hstrlen),
-        "3.2.0",
-        "Tells the length of a field's value.",
-    )
-    .keys(LOOK_AT_KEY),
-    hash(
-        command("hkeys", 2, READ, hkeys),
-        "2.0.0",
-        "Names the fields of a hash.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output_order"]),
-    hash(
-        command("hvals", 2, READ, hvals),
-        "2.0.0",
-        "Reads all values of a hash.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output_order"]),
-    hash(
-        command("hgetall", 2, READ, hgetall),
-        "2.0.0",
-        "Reads all fields of a hash.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output_order"]),
-    hash(
-        command("hexists", 3, FAST_READ, hexists),
-        "2.0.0",
-        "Tells whether a hash has a field.",
-    )
-    .keys(LOOK_AT_KEY),
-    hash(
-        command("hincrby", 4, FAST_WRITE, hincrby),
-        "2.0.0",
-        "Adds to a number in a hash.",
-    )
-    .keys(UPDATE_KEY),
-    hash(
-        command("hincrbyfloat", 4, FAST_WRITE, hincrbyfloat),
-        "2.6.0",
-        "Adds to a number with decimals in a hash.",
-    )
-    .keys(UPDATE_KEY),
-    hash(
-        command("hrandfield", -2, READ, hrandfield),
-        "6.2.0",
-        "Names some fields of a hash.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output"]),
-    hash(
-        command("hscan", -3, READ, hscan),
-        "2.8.0",
-        "Lists the fields of a hash, some at a time.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output"]),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::HASH.of([
+    command("hset", -4, FAST_WRITE, hset)
+        .about("2.0.0", "Gives fields of a hash values.")
+        .keys(CHANGE_KEY),
+    command("hmset", -4, FAST_WRITE, hmset)
+        .about("2.0.0", "Gives fields of a hash values.")
+        .keys(CHANGE_KEY),
+    command("hsetnx", 4, FAST_WRITE, hsetnx)
+        .about("2.0.0", "Gives a field of a hash a value if it has none.")
+        .keys(ADD_TO_KEY),
+    command("hget", 3, FAST_READ, hget)
+        .about("2.0.0", "Reads a field of a hash.")
+        .keys(READ_KEY),
+    command("hmget", -3, FAST_READ, hmget)
+        .about("2.0.0", "Reads fields of a hash.")
+        .keys(READ_KEY),
+    command("hdel", -3, FAST_REMOVE, hdel)
+        .about("2.0.0", "Removes fields of a hash.")
+        .keys(REMOVE_FROM_KEY),
+    command("hlen", 2, FAST_READ, hlen)
+        .about("2.0.0", "Counts the fields of a hash.")
+        .keys(LOOK_AT_KEY),
+    command("hstrlen", 3, FAST_READ, hstrlen)
+        .about("3.2.0", "Tells the length of a field's value.")
+        .keys(LOOK_AT_KEY),
+    command("hkeys", 2, READ, hkeys)
+        .about("2.0.0", "Names the fields of a hash.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output_order"]),
+    command("hvals", 2, READ, hvals)
+        .about("2.0.0", "Reads all values of a hash.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output_order"]),
+    command("hgetall", 2, READ, hgetall)
+        .about("2.0.0", "Reads all fields of a hash.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output_order"]),
+    command("hexists", 3, FAST_READ, hexists)
+        .about("2.0.0", "Tells whether a hash has a field.")
+        .keys(LOOK_AT_KEY),
+    command("hincrby", 4, FAST_WRITE, hincrby)
+        .about("2.0.0", "Adds to a number in a hash.")
+        .keys(UPDATE_KEY),
+    command("hincrbyfloat", 4, FAST_WRITE, hincrbyfloat)
+        .about("2.6.0", "Adds to a number with decimals in a hash.")
+        .keys(UPDATE_KEY),
+    command("hrandfield", -2, READ, hrandfield)
+        .about("6.2.0", "Names some fields of a hash.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output"]),
+    command("hscan", -3, READ, hscan)
+        .about("2.8.0", "Lists the fields of a hash, some at a time.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output"]),
+]);
 
 fn hset(call: &mut Call<'_>) -> Outcome {
     put_pairs(call).map(|added| Reply::Integer(added as i64))

@@ -7,7 +7,7 @@ use super::call::Call;
 use super::error::Outcome;
 use super::follows_master;
 use super::server::replica_host;
-use super::spec::{Categories, Flags, Spec, command, numbered};
+use super::spec::{Categories, Flags, Group, Spec, command, numbered};
 use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::clients::Topic;
@@ -18,13 +18,14 @@ use crate::node::Node;
 pub(super) const COMMANDS: &[Spec] =
     &[
         command("info", -1, Flags::LOADING.union(Flags::STALE), info)
-            .about("server", "1.0.0", "Tells what the node knows of itself.")
+            .about("1.0.0", "Tells what the node knows of itself.")
             .categories(Categories::DANGEROUS)
             .tips(&[
                 "nondeterministic_output",
                 "request_policy:all_shards",
                 "response_policy:special",
-            ]),
+            ])
+            .group(Group::SERVER),
     ];
 
 /// A section of the reply. `by_default`: whether a plain `INFO` shows it.

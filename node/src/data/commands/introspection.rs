@@ -4,70 +4,52 @@ use redrill_cluster::Engine;
 
 use super::call::Call;
 use super::error::{CommandError, Outcome};
+use super::shapes::ANYTIME;
 use super::spec::{
-    Categories, FindKeys, Flags, KeySpec, Spec, by_full_name, command, commands, lookup,
+    Categories, FindKeys, Flags, Group, KeySpec, Spec, by_full_name, command, commands, lookup,
 };
 use super::syntax;
 use super::{glob, missing};
 use crate::contract::reply::Reply;
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
-
-const fn about(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("server", since, summary)
-        .categories(Categories::CONNECTION)
-}
-
 const UNORDERED: &[&str] = &["nondeterministic_output_order"];
 
-pub(super) const COMMANDS: &[Spec] = &[about(
-    command("command", -1, ANYTIME, all_infos),
-    "2.8.13",
-    "Describes every command.",
-)
-.tips(UNORDERED)
-.subcommands(SUBCOMMANDS)];
+pub(super) const COMMANDS: &[Spec] = &[command("command", -1, ANYTIME, all_infos)
+    .about("2.8.13", "Describes every command.")
+    .tips(UNORDERED)
+    .subcommands(SUBCOMMANDS)
+    .categories(Categories::CONNECTION)
+    .group(Group::SERVER)];
 
-const SUBCOMMANDS: &[Spec] = &[
-    about(
-        command("command|count", 2, ANYTIME, count),
-        "2.8.13",
-        "Counts the commands.",
-    ),
-    about(
-        command("command|docs", -2, ANYTIME, docs),
-        "7.0.0",
-        "Documents commands.",
-    )
-    .tips(UNORDERED),
-    about(
-        command("command|getkeys", -4, ANYTIME, get_keys),
-        "2.8.13",
-        "Finds the keys in a command.",
-    ),
-    about(
-        command("command|getkeysandflags", -4, ANYTIME, get_keys_and_flags),
-        "7.0.0",
-        "Finds the keys in a command and what it does to them.",
-    ),
-    about(
-        command("command|help", 2, ANYTIME, help),
-        "5.0.0",
-        "Lists the subcommands.",
-    ),
-    about(
-        command("command|info", -2, ANYTIME, infos),
-        "2.8.13",
-        "Describes commands.",
-    )
-    .tips(UNORDERED),
-    about(
-        command("command|list", -2, ANYTIME, list),
-        "7.0.0",
-        "Names the commands.",
-    )
-    .tips(UNORDERED),
-];
+const SUBCOMMANDS: &[Spec] = &Group::SERVER.of([
+    command("command|count", 2, ANYTIME, count)
+        .about("2.8.13", "Counts the commands.")
+        .categories(Categories::CONNECTION),
+    command("command|docs", -2, ANYTIME, docs)
+        .about("7.0.0", "Documents commands.")
+        .tips(UNORDERED)
+        .categories(Categories::CONNECTION),
+    command("command|getkeys", -4, ANYTIME, get_keys)
+        .about("2.8.13", "Finds the keys in a command.")
+        .categories(Categories::CONNECTION),
+    command("command|getkeysandflags", -4, ANYTIME, get_keys_and_flags)
+        .about(
+            "7.0.0",
+            "Finds the keys in a command and what it does to them.",
+        )
+        .categories(Categories::CONNECTION),
+    command("command|help", 2, ANYTIME, help)
+        .about("5.0.0", "Lists the subcommands.")
+        .categories(Categories::CONNECTION),
+    command("command|info", -2, ANYTIME, infos)
+        .about("2.8.13", "Describes commands.")
+        .tips(UNORDERED)
+        .categories(Categories::CONNECTION),
+    command("command|list", -2, ANYTIME, list)
+        .about("7.0.0", "Names the commands.")
+        .tips(UNORDERED)
+        .categories(Categories::CONNECTION),
+]);
 
 fn help(call: &mut Call<'_>) -> Outcome {
     call.help(&[

@@ -7,7 +7,7 @@ use super::error::{CommandError, Outcome};
 use super::glob;
 use super::scanning::{self, Scan};
 use super::shapes::{FAST_READ, WRITE};
-use super::spec::{Categories, Flags, Spec, command, key, keys};
+use super::spec::{Categories, Flags, Group, Spec, command, key, keys};
 use crate::contract::reply::Reply;
 use crate::data::persistence;
 use crate::data::slot_migration;
@@ -16,102 +16,67 @@ use crate::data::store::KeyIndex;
 const MULTI_SHARD: &[&str] = &["request_policy:multi_shard", "response_policy:agg_sum"];
 const ALL_SHARDS: &str = "request_policy:all_shards";
 
-const fn generic(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("generic", since, summary)
-        .categories(Categories::KEYSPACE)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    generic(
-        command("del", -2, Flags::WRITE, del),
-        "1.0.0",
-        "Removes keys.",
-    )
-    .keys(&[keys(1, -1, 1, &["RM", "delete"])])
-    .tips(MULTI_SHARD),
-    generic(
-        command("unlink", -2, Flags::WRITE.union(Flags::FAST), del),
-        "4.0.0",
-        "Removes keys.",
-    )
-    .keys(&[keys(1, -1, 1, &["RM", "delete"])])
-    .tips(MULTI_SHARD),
-    generic(
-        command("exists", -2, FAST_READ, exists),
-        "1.0.0",
-        "Counts those of some keys that are there.",
-    )
-    .keys(&[keys(1, -1, 1, &["RO"])])
-    .tips(MULTI_SHARD),
-    generic(
-        command("touch", -2, FAST_READ, touch),
-        "3.2.1",
-        "Counts those of some keys that are there.",
-    )
-    .keys(&[keys(1, -1, 1, &["RO"])])
-    .tips(MULTI_SHARD),
-    generic(
-        command("type", 2, FAST_READ, type_of),
-        "1.0.0",
-        "Tells the type of a key's value.",
-    )
-    .keys(&[key(1, &["RO"])]),
-    generic(
-        command("keys", 2, Flags::READONLY, keys_like),
-        "1.0.0",
-        "Lists the keys that match a pattern.",
-    )
-    .categories(Categories::KEYSPACE.union(Categories::DANGEROUS))
-    .tips(&[ALL_SHARDS, "nondeterministic_output_order"]),
-    generic(
-        command("scan", -2, Flags::READONLY, scan),
-        "2.8.0",
-        "Lists the keys, some at a time.",
-    )
-    .tips(&["nondeterministic_output", "request_policy:special"]),
-    generic(
-        command("randomkey", 1, Flags::READONLY, randomkey),
-        "1.0.0",
-        "Names some key.",
-    )
-    .tips(&[ALL_SHARDS, "nondeterministic_output"]),
-    generic(
-        command("rename", 3, Flags::WRITE, rename),
-        "1.0.0",
-        "Moves a value to another key.",
-    )
-    .keys(&[
-        key(1, &["RW", "access", "delete"]),
-        key(2, &["OW", "update"]),
-    ]),
-    generic(
-        command("renamenx", 3, Flags::WRITE.union(Flags::FAST), renamenx),
-        "1.0.0",
-        "Moves a value to a key that is free.",
-    )
-    .keys(&[
-        key(1, &["RW", "access", "delete"]),
-        key(2, &["OW", "insert"]),
-    ]),
-    generic(
-        command("copy", -3, WRITE, copy),
-        "6.2.0",
-        "Copies a value to another key.",
-    )
-    .keys(&[key(1, &["RO", "access"]), key(2, &["OW", "update"])]),
+pub(super) const COMMANDS: &[Spec] = &Group::GENERIC.of([
+    command("del", -2, Flags::WRITE, del)
+        .about("1.0.0", "Removes keys.")
+        .keys(&[keys(1, -1, 1, &["RM", "delete"])])
+        .tips(MULTI_SHARD),
+    command("unlink", -2, Flags::WRITE.union(Flags::FAST), del)
+        .about("4.0.0", "Removes keys.")
+        .keys(&[keys(1, -1, 1, &["RM", "delete"])])
+        .tips(MULTI_SHARD),
+    command("exists", -2, FAST_READ, exists)
+        .about("1.0.0", "Counts those of some keys that are there.")
+        .keys(&[keys(1, -1, 1, &["RO"])])
+        .tips(MULTI_SHARD),
+    command("touch", -2, FAST_READ, touch)
+        .about("3.2.1", "Counts those of some keys that are there.")
+        .keys(&[keys(1, -1, 1, &["RO"])])
+        .tips(MULTI_SHARD),
+    command("type", 2, FAST_READ, type_of)
+        .about("1.0.0", "Tells the type of a key's value.")
+        .keys(&[key(1, &["RO"])]),
+    command("keys", 2, Flags::READONLY, keys_like)
+        .about("1.0.0", "Lists the keys that match a pattern.")
+        .categories(Categories::KEYSPACE.union(Categories::DANGEROUS))
+        .tips(&[ALL_SHARDS, "nondeterministic_output_order"]),
+    command("scan", -2, Flags::READONLY, scan)
+        .about("2.8.0", "Lists the keys, some at a time.")
+        .tips(&["nondeterministic_output", "request_policy:special"]),
+    command("randomkey", 1, Flags::READONLY, randomkey)
+        .about("1.0.0", "Names some key.")
+        .tips(&[ALL_SHARDS, "nondeterministic_output"]),
+    command("rename", 3, Flags::WRITE, rename)
+        .about("1.0.0", "Moves a value to another key.")
+        .keys(&[
+            key(1, &["RW", "access", "delete"]),
+            key(2, &["OW", "update"]),
+        ]),
+    command("renamenx", 3, Flags::WRITE.union(Flags::FAST), renamenx)
+        .about("1.0.0", "Moves a value to a key that is free.")
+        .keys(&[
+            key(1, &["RW", "access", "delete"]),
+            key(2, &["OW", "insert"]),
+        ]),
+    command("copy", -3, WRITE, copy)
+        .about("6.2.0", "Copies a value to another key.")
+        .keys(&[key(1, &["RO", "access"]), key(2, &["OW", "update"])]),
     command("dbsize", 1, FAST_READ, dbsize)
-        .about("server", "1.0.0", "Counts the keys.")
+        .about("1.0.0", "Counts the keys.")
         .categories(Categories::KEYSPACE)
-        .tips(&[ALL_SHARDS, "response_policy:agg_sum"]),
+        .tips(&[ALL_SHARDS, "response_policy:agg_sum"])
+        .group(Group::SERVER),
     command("flushall", -1, Flags::WRITE, flush)
-        .about("server", "1.0.0", "Removes every key.")
+        .about("1.0.0", "Removes every key.")
         .categories(Categories::KEYSPACE.union(Categories::DANGEROUS))
-        .tips(&[ALL_SHARDS, "response_policy:all_succeeded"]),
+        .tips(&[ALL_SHARDS, "response_policy:all_succeeded"])
+        .group(Group::SERVER),
     command("flushdb", -1, Flags::WRITE, flush)
-        .about("server", "1.0.0", "Removes every key.")
+        .about("1.0.0", "Removes every key.")
         .categories(Categories::KEYSPACE.union(Categories::DANGEROUS))
-        .tips(&[ALL_SHARDS, "response_policy:all_succeeded"]),
-];
+        .tips(&[ALL_SHARDS, "response_policy:all_succeeded"])
+        .group(Group::SERVER),
+]);
 
 fn del(call: &mut Call<'_>) -> Outcome {
     let mut removed = 0;

@@ -3,18 +3,17 @@
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::shapes::READ;
-use super::spec::{Categories, Spec, command, keys};
+use super::spec::{Group, Spec, command, keys};
 use crate::contract::reply::Reply;
 use crate::word::Word;
 
 pub(super) const COMMANDS: &[Spec] = &[command("lcs", -3, READ, lcs)
     .about(
-        "string",
         "7.0.0",
         "Finds the longest common subsequence of two strings.",
     )
-    .categories(Categories::STRING)
-    .keys(&[keys(1, 1, 1, &["RO", "access"])])];
+    .keys(&[keys(1, 1, 1, &["RO", "access"])])
+    .group(Group::STRING)];
 
 /// The options of `LCS`.
 #[derive(Default)]

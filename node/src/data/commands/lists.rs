@@ -10,162 +10,115 @@ use super::shapes::{
     ADD_TO_KEY, BLOCKING, CHANGE_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ,
     READ_KEY, REMOVE, REMOVE_FROM_KEY, SINCE_7_2, SINCE_7_4, Since, TAKE_FROM_KEY, WRITE,
 };
-use super::spec::{Categories, Flags, Spec, command, counted_keys, key, keys, quiet_command};
+use super::spec::{Flags, Group, Spec, command, counted_keys, key, keys, quiet_command};
 use crate::contract::reply::Reply;
 use crate::data::store::{KeyIndex, List};
 use crate::word::Word;
 
-const fn list(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("list", since, summary)
-        .categories(Categories::LIST)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    list(
-        command("lpush", -3, FAST_WRITE, lpush),
-        "1.0.0",
-        "Adds elements at the head of a list.",
-    )
-    .keys(ADD_TO_KEY),
-    list(
-        command("rpush", -3, FAST_WRITE, rpush),
-        "1.0.0",
-        "Adds elements at the tail of a list.",
-    )
-    .keys(ADD_TO_KEY),
-    list(
-        command("lpushx", -3, FAST_WRITE, lpushx),
-        "2.2.0",
-        "Adds elements at the head of a list that is there.",
-    )
-    .keys(ADD_TO_KEY),
-    list(
-        command("rpushx", -3, FAST_WRITE, rpushx),
-        "2.2.0",
-        "Adds elements at the tail of a list that is there.",
-    )
-    .keys(ADD_TO_KEY),
-    list(
-        command("lpop", -2, FAST_REMOVE, lpop),
-        "1.0.0",
-        "Takes elements from the head of a list.",
-    )
-    .keys(TAKE_FROM_KEY),
-    list(
-        command("rpop", -2, FAST_REMOVE, rpop),
-        "1.0.0",
-        "Takes elements from the tail of a list.",
-    )
-    .keys(TAKE_FROM_KEY),
-    list(
-        command("llen", 2, FAST_READ, llen),
-        "1.0.0",
-        "Counts the elements of a list.",
-    )
-    .keys(LOOK_AT_KEY),
-    list(
-        command("lindex", 3, READ, lindex),
-        "1.0.0",
-        "Reads an element of a list.",
-    )
-    .keys(READ_KEY),
-    list(
-        command("lset", 4, WRITE, lset),
-        "1.0.0",
-        "Replaces an element of a list.",
-    )
-    .keys(CHANGE_KEY),
-    list(
-        command("lrange", 4, READ, lrange),
-        "1.0.0",
-        "Reads a part of a list.",
-    )
-    .keys(READ_KEY),
-    list(
-        command("ltrim", 4, REMOVE, ltrim),
-        "1.0.0",
-        "Keeps a part of a list.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    list(
-        command("lrem", 4, REMOVE, lrem),
-        "1.0.0",
-        "Removes elements that equal one from a list.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    list(
-        command("linsert", 5, WRITE, linsert),
-        "2.2.0",
-        "Puts an element beside another of a list.",
-    )
-    .keys(ADD_TO_KEY),
-    list(
-        command("lpos", -3, READ, lpos),
-        "6.0.6",
-        "Finds elements that equal one in a list.",
-    )
-    .keys(READ_KEY),
-    list(
-        command("lmove", 5, WRITE, lmove),
-        "6.2.0",
-        "Moves an element from an end of a list to an end of another.",
-    )
-    .keys(&[
-        key(1, &["RW", "access", "delete"]),
-        key(2, &["RW", "insert"]),
-    ]),
-    list(
-        command("rpoplpush", 3, WRITE, rpoplpush),
-        "1.2.0",
-        "Moves an element from the tail of a list to the head of another.",
-    )
-    .keys(&[
-        key(1, &["RW", "access", "delete"]),
-        key(2, &["RW", "insert"]),
-    ]),
-    list(
-        command("lmpop", -4, REMOVE, lmpop),
-        "7.0.0",
-        "Takes elements from the first of some lists that has any.",
-    )
-    .keys(&[counted_keys(1, &["RW", "access", "delete"])]),
-    list(
-        quiet_command("blpop", -3, REMOVE.union(BLOCKING), blpop),
-        "2.0.0",
-        "Takes an element from the head of a list, waiting for one.",
-    )
-    .keys(&[keys(1, -2, 1, &["RW", "access", "delete"])]),
-    list(
-        quiet_command("brpop", -3, REMOVE.union(BLOCKING), brpop),
-        "2.0.0",
-        "Takes an element from the tail of a list, waiting for one.",
-    )
-    .keys(&[keys(1, -2, 1, &["RW", "access", "delete"])]),
-    list(
-        quiet_command("blmove", 6, WRITE.union(BLOCKING), blmove),
-        "6.2.0",
-        "Moves an element between lists, waiting for one.",
-    )
-    .keys(&[
-        key(1, &["RW", "access", "delete"]),
-        key(2, &["RW", "insert"]),
-    ]),
-    list(
-        quiet_command("brpoplpush", 4, WRITE.union(BLOCKING), brpoplpush),
-        "2.2.0",
-        "Moves an element between lists, waiting for one.",
-    )
-    .keys(&[
-        key(1, &["RW", "access", "delete"]),
-        key(2, &["RW", "insert"]),
-    ]),
-    list(
-        quiet_command("blmpop", -5, REMOVE.union(Flags::BLOCKING), blmpop),
-        "7.0.0",
-        "Takes elements from the first of some lists that has any, waiting for one.",
-    )
-    .keys(&[counted_keys(2, &["RW", "access", "delete"])]),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::LIST.of([
+    command("lpush", -3, FAST_WRITE, lpush)
+        .about("1.0.0", "Adds elements at the head of a list.")
+        .keys(ADD_TO_KEY),
+    command("rpush", -3, FAST_WRITE, rpush)
+        .about("1.0.0", "Adds elements at the tail of a list.")
+        .keys(ADD_TO_KEY),
+    command("lpushx", -3, FAST_WRITE, lpushx)
+        .about(
+            "2.2.0",
+            "Adds elements at the head of a list that is there.",
+        )
+        .keys(ADD_TO_KEY),
+    command("rpushx", -3, FAST_WRITE, rpushx)
+        .about(
+            "2.2.0",
+            "Adds elements at the tail of a list that is there.",
+        )
+        .keys(ADD_TO_KEY),
+    command("lpop", -2, FAST_REMOVE, lpop)
+        .about("1.0.0", "Takes elements from the head of a list.")
+        .keys(TAKE_FROM_KEY),
+    command("rpop", -2, FAST_REMOVE, rpop)
+        .about("1.0.0", "Takes elements from the tail of a list.")
+        .keys(TAKE_FROM_KEY),
+    command("llen", 2, FAST_READ, llen)
+        .about("1.0.0", "Counts the elements of a list.")
+        .keys(LOOK_AT_KEY),
+    command("lindex", 3, READ, lindex)
+        .about("1.0.0", "Reads an element of a list.")
+        .keys(READ_KEY),
+    command("lset", 4, WRITE, lset)
+        .about("1.0.0", "Replaces an element of a list.")
+        .keys(CHANGE_KEY),
+    command("lrange", 4, READ, lrange)
+        .about("1.0.0", "Reads a part of a list.")
+        .keys(READ_KEY),
+    command("ltrim", 4, REMOVE, ltrim)
+        .about("1.0.0", "Keeps a part of a list.")
+        .keys(REMOVE_FROM_KEY),
+    command("lrem", 4, REMOVE, lrem)
+        .about("1.0.0", "Removes elements that equal one from a list.")
+        .keys(REMOVE_FROM_KEY),
+    command("linsert", 5, WRITE, linsert)
+        .about("2.2.0", "Puts an element beside another of a list.")
+        .keys(ADD_TO_KEY),
+    command("lpos", -3, READ, lpos)
+        .about("6.0.6", "Finds elements that equal one in a list.")
+        .keys(READ_KEY),
+    command("lmove", 5, WRITE, lmove)
+        .about(
+            "6.2.0",
+            "Moves an element from an end of a list to an end of another.",
+        )
+        .keys(&[
+            key(1, &["RW", "access", "delete"]),
+            key(2, &["RW", "insert"]),
+        ]),
+    command("rpoplpush", 3, WRITE, rpoplpush)
+        .about(
+            "1.2.0",
+            "Moves an element from the tail of a list to the head of another.",
+        )
+        .keys(&[
+            key(1, &["RW", "access", "delete"]),
+            key(2, &["RW", "insert"]),
+        ]),
+    command("lmpop", -4, REMOVE, lmpop)
+        .about(
+            "7.0.0",
+            "Takes elements from the first of some lists that has any.",
+        )
+        .keys(&[counted_keys(1, &["RW", "access", "delete"])]),
+    quiet_command("blpop", -3, REMOVE.union(BLOCKING), blpop)
+        .about(
+            "2.0.0",
+            "Takes an element from the head of a list, waiting for one.",
+        )
+        .keys(&[keys(1, -2, 1, &["RW", "access", "delete"])]),
+    quiet_command("brpop", -3, REMOVE.union(BLOCKING), brpop)
+        .about(
+            "2.0.0",
+            "Takes an element from the tail of a list, waiting for one.",
+        )
+        .keys(&[keys(1, -2, 1, &["RW", "access", "delete"])]),
+    quiet_command("blmove", 6, WRITE.union(BLOCKING), blmove)
+        .about("6.2.0", "Moves an element between lists, waiting for one.")
+        .keys(&[
+            key(1, &["RW", "access", "delete"]),
+            key(2, &["RW", "insert"]),
+        ]),
+    quiet_command("brpoplpush", 4, WRITE.union(BLOCKING), brpoplpush)
+        .about("2.2.0", "Moves an element between lists, waiting for one.")
+        .keys(&[
+            key(1, &["RW", "access", "delete"]),
+            key(2, &["RW", "insert"]),
+        ]),
+    quiet_command("blmpop", -5, REMOVE.union(Flags::BLOCKING), blmpop)
+        .about(
+            "7.0.0",
+            "Takes elements from the first of some lists that has any, waiting for one.",
+        )
+        .keys(&[counted_keys(2, &["RW", "access", "delete"])]),
+]);
 
 fn lpush(call: &mut Call<'_>) -> Outcome {
     push_all(call, End::Left, true)

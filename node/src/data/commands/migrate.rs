@@ -7,7 +7,7 @@ use redrill_cluster::ClientId;
 
 use super::call::{Call, Done, Effect, fixed};
 use super::error::{CommandError, text};
-use super::spec::{Categories, FindKeys, Flags, Spec, found_by, quiet_command};
+use super::spec::{Categories, FindKeys, Flags, Group, Spec, found_by, quiet_command};
 use super::transfer;
 use crate::contract::action::Action;
 use crate::contract::exchange::{Exchange, ExchangeFailure, Exchanged};
@@ -28,14 +28,15 @@ pub(super) const COMMANDS: &[Spec] = &[quiet_command(
     Flags::WRITE.union(Flags::NO_MULTI),
     migrate,
 )
-.about("generic", "2.6.0", "Moves keys to another server.")
+.about("2.6.0", "Moves keys to another server.")
 .keys(&[found_by(
     3,
     FindKeys::FirstOrKeyword,
     &["RW", "access", "delete"],
 )])
 .categories(Categories::KEYSPACE.union(Categories::DANGEROUS))
-.tips(&["nondeterministic_output"])];
+.tips(&["nondeterministic_output"])
+.group(Group::GENERIC)];
 
 /// Keys that are being sent to another server.
 #[derive(Debug)]

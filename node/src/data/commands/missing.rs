@@ -17,7 +17,7 @@ use redrill_cluster::Engine::{
 
 use super::error::CommandError;
 use super::shapes::{CHANGE_KEY, READ_KEY, SINCE_7_2, Since};
-use super::spec::{FindKeys, Flags, KeySpec, Spec, command, found_by, key, lookup};
+use super::spec::{FindKeys, Flags, Group, KeySpec, Spec, command, found_by, key, lookup};
 use crate::word::Word;
 
 const ALL: Since = &[Redis62, Valkey72];
@@ -101,6 +101,7 @@ static SPECS: LazyLock<Vec<(Since, Spec)>> = LazyLock::new(|| {
             let spec = command(name, arity, flags, |call| {
                 Err(CommandError::unknown_command(call.words))
             });
+            let spec = spec.group(Group::SERVER);
             let summary = "redrill does not support this command.";
 
             specs.push((

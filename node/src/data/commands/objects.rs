@@ -4,101 +4,63 @@ use redrill_cluster::Engine::{Redis82, Valkey81, Valkey91};
 
 use super::call::Call;
 use super::error::{CommandError, Outcome};
-use super::shapes::{READ, SINCE_7_2};
-use super::spec::{Categories, Flags, Spec, command, container, key};
+use super::shapes::{ANYTIME, READ, SINCE_7_2, VARIES};
+use super::spec::{Flags, Group, Spec, command, container, key};
 use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::store::{EMBEDDED_BYTES, Encoding, KeyIndex, Made, Value};
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
-const VARYING: &[&str] = &["nondeterministic_output"];
 const ALL_SHARDS: &[&str] = &[
     "nondeterministic_output",
     "request_policy:all_shards",
     "response_policy:special",
 ];
 
-const fn object(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("generic", since, summary)
-        .categories(Categories::KEYSPACE)
-}
+pub(super) const COMMANDS: &[Spec] = &Group::GENERIC.of([
+    container("object", OBJECT).about("2.2.3", "Tells how a value is kept."),
+    container("memory", MEMORY)
+        .about("4.0.0", "Tells what takes memory.")
+        .group(Group::SERVER),
+]);
 
-const fn memory(spec: Spec, summary: &'static str) -> Spec {
-    spec.about("server", "4.0.0", summary)
-}
+const OBJECT: &[Spec] = &Group::GENERIC.of([
+    command("object|encoding", 3, READ, encoding)
+        .about("2.2.3", "Tells the form a value is kept in.")
+        .keys(&[key(2, &["RO"])])
+        .tips(VARIES),
+    command("object|freq", 3, READ, freq)
+        .about("4.0.0", "Tells how often a value is used.")
+        .keys(&[key(2, &["RO"])])
+        .tips(VARIES),
+    command("object|help", 2, ANYTIME, object_help).about("6.2.0", "Describes the subcommands."),
+    command("object|idletime", 3, READ, idletime)
+        .about("2.2.3", "Tells how long a value was not used.")
+        .keys(&[key(2, &["RO"])])
+        .tips(VARIES),
+    command("object|refcount", 3, READ, refcount)
+        .about("2.2.3", "Tells how many hold a value.")
+        .keys(&[key(2, &["RO"])])
+        .tips(VARIES),
+]);
 
-pub(super) const COMMANDS: &[Spec] = &[
-    container("object", OBJECT).about("generic", "2.2.3", "Tells how a value is kept."),
-    container("memory", MEMORY).about("server", "4.0.0", "Tells what takes memory."),
-];
-
-const OBJECT: &[Spec] = &[
-    object(
-        command("object|encoding", 3, READ, encoding),
-        "2.2.3",
-        "Tells the form a value is kept in.",
-    )
-    .keys(&[key(2, &["RO"])])
-    .tips(VARYING),
-    object(
-        command("object|freq", 3, READ, freq),
-        "4.0.0",
-        "Tells how often a value is used.",
-    )
-    .keys(&[key(2, &["RO"])])
-    .tips(VARYING),
-    object(
-        command("object|help", 2, ANYTIME, object_help),
-        "6.2.0",
-        "Describes the subcommands.",
-    ),
-    object(
-        command("object|idletime", 3, READ, idletime),
-        "2.2.3",
-        "Tells how long a value was not used.",
-    )
-    .keys(&[key(2, &["RO"])])
-    .tips(VARYING),
-    object(
-        command("object|refcount", 3, READ, refcount),
-        "2.2.3",
-        "Tells how many hold a value.",
-    )
-    .keys(&[key(2, &["RO"])])
-    .tips(VARYING),
-];
-
-const MEMORY: &[Spec] = &[
-    memory(
-        command("memory|doctor", 2, Flags::empty(), doctor),
-        "Tells what is wrong with the memory.",
-    )
-    .tips(ALL_SHARDS),
-    memory(
-        command("memory|help", 2, ANYTIME, memory_help),
-        "Describes the subcommands.",
-    ),
-    memory(
-        command("memory|malloc-stats", 2, Flags::empty(), malloc_stats),
-        "Tells what the allocator knows.",
-    )
-    .tips(ALL_SHARDS),
-    memory(
-        command("memory|purge", 2, Flags::empty(), purge),
-        "Has the allocator give memory back.",
-    )
-    .tips(&["request_policy:all_shards", "response_policy:all_succeeded"]),
-    memory(
-        command("memory|stats", 2, Flags::empty(), stats),
-        "Tells what takes how much memory.",
-    )
-    .tips(ALL_SHARDS),
-    memory(
-        command("memory|usage", -3, READ, usage),
-        "Tells how much memory a key takes.",
-    )
-    .keys(&[key(2, &["RO"])]),
-];
+const MEMORY: &[Spec] = &Group::SERVER.of([
+    command("memory|doctor", 2, Flags::empty(), doctor)
+        .about("4.0.0", "Tells what is wrong with the memory.")
+        .tips(ALL_SHARDS),
+    command("memory|help", 2, ANYTIME, memory_help).about("4.0.0", "Describes the subcommands."),
+    command("memory|malloc-stats", 2, Flags::empty(), malloc_stats)
+        .about("4.0.0", "Tells what the allocator knows.")
+        .tips(ALL_SHARDS),
+    command("memory|purge", 2, Flags::empty(), purge)
+        .about("4.0.0", "Has the allocator give memory back.")
+        .tips(&["request_policy:all_shards", "response_policy:all_succeeded"]),
+    command("memory|stats", 2, Flags::empty(), stats)
+        .about("4.0.0", "Tells what takes how much memory.")
+        .tips(ALL_SHARDS),
+    command("memory|usage", -3, READ, usage)
+        .about("4.0.0", "Tells how much memory a key takes.")
+        .keys(&[key(2, &["RO"])]),
+]);
 
 fn object_help(call: &mut Call<'_>) -> Outcome {
     call.help(&[

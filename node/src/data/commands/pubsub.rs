@@ -3,7 +3,7 @@
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::glob;
-use super::spec::{Flags, Spec, command, container, key, keys, quiet_command};
+use super::spec::{Flags, Group, Spec, command, container, key, keys, quiet_command};
 use crate::contract::reply::Reply;
 use crate::data::clients::{self, Topic};
 use crate::word::Word;
@@ -15,93 +15,45 @@ const SUBSCRIBES: Flags = ANYTIME.union(Flags::NOSCRIPT);
 const PUBLISHES: Flags = ANYTIME.union(Flags::FAST).union(Flags::MAY_REPLICATE);
 const NO_KEYS: &[&str] = &["not_key"];
 
-const fn about(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("pubsub", since, summary)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    about(
-        quiet_command("subscribe", -2, SUBSCRIBES, subscribe),
-        "2.0.0",
-        "Listens for messages published to channels.",
-    ),
-    about(
-        quiet_command("unsubscribe", -1, SUBSCRIBES, unsubscribe),
-        "2.0.0",
-        "Stops listening for messages posted to channels.",
-    ),
-    about(
-        quiet_command("psubscribe", -2, SUBSCRIBES, psubscribe),
+pub(super) const COMMANDS: &[Spec] = &Group::PUBSUB.of([
+    quiet_command("subscribe", -2, SUBSCRIBES, subscribe)
+        .about("2.0.0", "Listens for messages published to channels."),
+    quiet_command("unsubscribe", -1, SUBSCRIBES, unsubscribe)
+        .about("2.0.0", "Stops listening for messages posted to channels."),
+    quiet_command("psubscribe", -2, SUBSCRIBES, psubscribe).about(
         "2.0.0",
         "Listens for messages published to channels that match patterns.",
     ),
-    about(
-        quiet_command("punsubscribe", -1, SUBSCRIBES, punsubscribe),
+    quiet_command("punsubscribe", -1, SUBSCRIBES, punsubscribe).about(
         "2.0.0",
         "Stops listening for messages of channels that match patterns.",
     ),
-    about(
-        quiet_command("ssubscribe", -2, SUBSCRIBES, ssubscribe),
-        "7.0.0",
-        "Listens for messages published to shard channels.",
-    )
-    .keys(&[keys(1, -1, 1, NO_KEYS)]),
-    about(
-        quiet_command("sunsubscribe", -1, SUBSCRIBES, sunsubscribe),
-        "7.0.0",
-        "Stops listening for messages of shard channels.",
-    )
-    .keys(&[keys(1, -1, 1, NO_KEYS)]),
-    about(
-        command("publish", 3, PUBLISHES, publish),
-        "2.0.0",
-        "Posts a message to a channel.",
-    ),
-    about(
-        command("spublish", 3, PUBLISHES, spublish),
-        "7.0.0",
-        "Posts a message to a shard channel.",
-    )
-    .keys(&[key(1, NO_KEYS)]),
-    about(
-        container("pubsub", SUBCOMMANDS),
-        "2.8.0",
-        "Holds the commands about channels.",
-    ),
-];
+    quiet_command("ssubscribe", -2, SUBSCRIBES, ssubscribe)
+        .about("7.0.0", "Listens for messages published to shard channels.")
+        .keys(&[keys(1, -1, 1, NO_KEYS)]),
+    quiet_command("sunsubscribe", -1, SUBSCRIBES, sunsubscribe)
+        .about("7.0.0", "Stops listening for messages of shard channels.")
+        .keys(&[keys(1, -1, 1, NO_KEYS)]),
+    command("publish", 3, PUBLISHES, publish).about("2.0.0", "Posts a message to a channel."),
+    command("spublish", 3, PUBLISHES, spublish)
+        .about("7.0.0", "Posts a message to a shard channel.")
+        .keys(&[key(1, NO_KEYS)]),
+    container("pubsub", SUBCOMMANDS).about("2.8.0", "Holds the commands about channels."),
+]);
 
-const SUBCOMMANDS: &[Spec] = &[
-    about(
-        command("pubsub|channels", -2, ANYTIME, channels),
-        "2.8.0",
-        "Names the channels somebody listens to.",
-    ),
-    about(
-        command("pubsub|help", 2, Flags::LOADING.union(Flags::STALE), help),
-        "6.2.0",
-        "Lists the subcommands.",
-    ),
-    about(
-        command("pubsub|numpat", 2, ANYTIME, numpat),
-        "2.8.0",
-        "Counts the patterns somebody listens to.",
-    ),
-    about(
-        command("pubsub|numsub", -2, ANYTIME, numsub),
-        "2.8.0",
-        "Counts who listens to channels.",
-    ),
-    about(
-        command("pubsub|shardchannels", -2, ANYTIME, shardchannels),
-        "7.0.0",
-        "Names the shard channels somebody listens to.",
-    ),
-    about(
-        command("pubsub|shardnumsub", -2, ANYTIME, shardnumsub),
-        "7.0.0",
-        "Counts who listens to shard channels.",
-    ),
-];
+const SUBCOMMANDS: &[Spec] = &Group::PUBSUB.of([
+    command("pubsub|channels", -2, ANYTIME, channels)
+        .about("2.8.0", "Names the channels somebody listens to."),
+    command("pubsub|help", 2, Flags::LOADING.union(Flags::STALE), help)
+        .about("6.2.0", "Lists the subcommands."),
+    command("pubsub|numpat", 2, ANYTIME, numpat)
+        .about("2.8.0", "Counts the patterns somebody listens to."),
+    command("pubsub|numsub", -2, ANYTIME, numsub).about("2.8.0", "Counts who listens to channels."),
+    command("pubsub|shardchannels", -2, ANYTIME, shardchannels)
+        .about("7.0.0", "Names the shard channels somebody listens to."),
+    command("pubsub|shardnumsub", -2, ANYTIME, shardnumsub)
+        .about("7.0.0", "Counts who listens to shard channels."),
+]);
 
 fn help(call: &mut Call<'_>) -> Outcome {
     call.help(&[

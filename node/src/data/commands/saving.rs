@@ -2,36 +2,26 @@
 
 use super::call::Call;
 use super::error::{CommandError, Outcome};
-use super::spec::{Categories, Flags, Spec, command, quiet_command};
+use super::shapes::FAST_ANYTIME;
+use super::spec::{Categories, Flags, Group, Spec, command, quiet_command};
 use crate::contract::reply::Reply;
 use crate::data::persistence;
 
 const OPERATOR: Flags = Flags::ADMIN
     .union(Flags::NOSCRIPT)
     .union(Flags::NO_ASYNC_LOADING);
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE).union(Flags::FAST);
 
-pub(super) const COMMANDS: &[Spec] = &[
-    quiet_command("bgrewriteaof", 1, OPERATOR, bgrewriteaof).about(
-        "server",
-        "1.0.0",
-        "Rewrites the append-only file beside the loop.",
-    ),
-    command("bgsave", -1, OPERATOR, bgsave).about(
-        "server",
-        "1.0.0",
-        "Saves the keyspace beside the loop.",
-    ),
-    command("lastsave", 1, ANYTIME, lastsave)
-        .about("server", "1.0.0", "Tells when the keyspace was last saved.")
+pub(super) const COMMANDS: &[Spec] = &Group::SERVER.of([
+    quiet_command("bgrewriteaof", 1, OPERATOR, bgrewriteaof)
+        .about("1.0.0", "Rewrites the append-only file beside the loop."),
+    command("bgsave", -1, OPERATOR, bgsave).about("1.0.0", "Saves the keyspace beside the loop."),
+    command("lastsave", 1, FAST_ANYTIME, lastsave)
+        .about("1.0.0", "Tells when the keyspace was last saved.")
         .categories(Categories::ADMIN.union(Categories::DANGEROUS))
         .tips(&["nondeterministic_output"]),
-    quiet_command("save", 1, OPERATOR.union(Flags::NO_MULTI), save).about(
-        "server",
-        "1.0.0",
-        "Saves the keyspace while everybody waits.",
-    ),
-];
+    quiet_command("save", 1, OPERATOR.union(Flags::NO_MULTI), save)
+        .about("1.0.0", "Saves the keyspace while everybody waits."),
+]);
 
 fn bgrewriteaof(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
     let client = call.client();

@@ -4,13 +4,13 @@ use super::call::Call;
 use super::client::timeout;
 use super::error::{CommandError, Outcome};
 use super::follows_master;
-use super::spec::{Categories, Flags, Spec, command, key, quiet_command};
+use super::shapes::FAST_ANYTIME;
+use super::spec::{Categories, Flags, Group, Spec, command, key, quiet_command};
 use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::clients::{self, Wait};
 use crate::data::replication::{self, LinkState, Replica, ReplicaState};
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE).union(Flags::FAST);
 const OPERATOR: Flags = Flags::ADMIN.union(Flags::NOSCRIPT);
 const SYNC: Flags = OPERATOR
     .union(Flags::NO_ASYNC_LOADING)
@@ -21,59 +21,39 @@ const REPLCONF: Flags = OPERATOR
     .union(Flags::STALE)
     .union(Flags::ALLOW_BUSY);
 
-pub(super) const COMMANDS: &[Spec] = &[
-    command("time", 1, ANYTIME, time)
-        .about("server", "2.6.0", "Tells the time.")
+pub(super) const COMMANDS: &[Spec] = &Group::SERVER.of([
+    command("time", 1, FAST_ANYTIME, time)
+        .about("2.6.0", "Tells the time.")
         .tips(&["nondeterministic_output"]),
-    command("role", 1, ANYTIME.union(Flags::NOSCRIPT), role)
-        .about("server", "2.8.12", "Tells the role in replication.")
+    command("role", 1, FAST_ANYTIME.union(Flags::NOSCRIPT), role)
+        .about("2.8.12", "Tells the role in replication.")
         .categories(Categories::ADMIN.union(Categories::DANGEROUS)),
     quiet_command("wait", 3, Flags::NOSCRIPT, wait)
-        .about(
-            "generic",
-            "3.0.0",
-            "Waits until replicas have what the client wrote.",
-        )
+        .about("3.0.0", "Waits until replicas have what the client wrote.")
         .categories(Categories::CONNECTION)
-        .tips(&["request_policy:all_shards", "response_policy:agg_min"]),
-    command("replicaof", 3, REPLICAOF, replicaof).about(
-        "server",
-        "5.0.0",
-        "Changes the master; not in a cluster.",
-    ),
-    command("slaveof", 3, REPLICAOF, replicaof).about(
-        "server",
-        "1.0.0",
-        "Changes the master; not in a cluster.",
-    ),
+        .tips(&["request_policy:all_shards", "response_policy:agg_min"])
+        .group(Group::GENERIC),
+    command("replicaof", 3, REPLICAOF, replicaof)
+        .about("5.0.0", "Changes the master; not in a cluster."),
+    command("slaveof", 3, REPLICAOF, replicaof)
+        .about("1.0.0", "Changes the master; not in a cluster."),
     command("swapdb", 3, Flags::WRITE.union(Flags::FAST), swapdb)
-        .about("server", "4.0.0", "Swaps two databases; not in a cluster.")
+        .about("4.0.0", "Swaps two databases; not in a cluster.")
         .categories(Categories::KEYSPACE.union(Categories::DANGEROUS)),
     command("move", 3, Flags::WRITE.union(Flags::FAST), move_key)
         .about(
-            "generic",
             "1.0.0",
             "Moves a key to another database; not in a cluster.",
         )
-        .categories(Categories::KEYSPACE)
-        .keys(&[key(1, &["RW", "access", "update"])]),
-    command("lolwut", -1, Flags::READONLY.union(Flags::FAST), lolwut).about(
-        "server",
-        "5.0.0",
-        "Tells the version.",
-    ),
-    quiet_command("psync", -3, SYNC, psync).about(
-        "server",
-        "2.8.0",
-        "Begins or resumes replication.",
-    ),
-    quiet_command("sync", 1, SYNC, psync).about("server", "1.0.0", "Begins replication."),
-    quiet_command("replconf", -1, REPLCONF, replconf).about(
-        "server",
-        "3.0.0",
-        "Holds what replicas tell their master.",
-    ),
-];
+        .keys(&[key(1, &["RW", "access", "update"])])
+        .group(Group::GENERIC),
+    command("lolwut", -1, Flags::READONLY.union(Flags::FAST), lolwut)
+        .about("5.0.0", "Tells the version."),
+    quiet_command("psync", -3, SYNC, psync).about("2.8.0", "Begins or resumes replication."),
+    quiet_command("sync", 1, SYNC, psync).about("1.0.0", "Begins replication."),
+    quiet_command("replconf", -1, REPLCONF, replconf)
+        .about("3.0.0", "Holds what replicas tell their master."),
+]);
 
 fn time(call: &mut Call<'_>) -> Outcome {
     let now_ms = call.node.data.wall().0;

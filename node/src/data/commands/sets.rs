@@ -10,126 +10,74 @@ use super::shapes::{
     ADD_TO_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ, READ_KEY, REMOVE_FROM_KEY,
     SINCE_7_2, TAKE_FROM_KEY, WRITE,
 };
-use super::spec::{Categories, Spec, command, counted_keys, key, keys};
+use super::spec::{Group, Spec, command, counted_keys, key, keys};
 use crate::contract::reply::Reply;
 use crate::data::store::{Limits, Set, Value};
 use crate::word::Word;
 
-const fn set(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("set", since, summary)
-        .categories(Categories::SET)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    set(
-        command("sadd", -3, FAST_WRITE, sadd),
-        "1.0.0",
-        "Adds members to a set.",
-    )
-    .keys(ADD_TO_KEY),
-    set(
-        command("srem", -3, FAST_REMOVE, srem),
-        "1.0.0",
-        "Removes members from a set.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    set(
-        command("sismember", 3, FAST_READ, sismember),
-        "1.0.0",
-        "Tells whether a word is a member of a set.",
-    )
-    .keys(LOOK_AT_KEY),
-    set(
-        command("smismember", -3, FAST_READ, smismember),
-        "6.2.0",
-        "Tells which words are members of a set.",
-    )
-    .keys(READ_KEY),
-    set(
-        command("smembers", 2, READ, smembers),
-        "1.0.0",
-        "Reads a set.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output_order"]),
-    set(
-        command("scard", 2, FAST_READ, scard),
-        "1.0.0",
-        "Counts the members of a set.",
-    )
-    .keys(LOOK_AT_KEY),
-    set(
-        command("spop", -2, FAST_REMOVE, spop),
-        "1.0.0",
-        "Takes members, drawn at random, from a set.",
-    )
-    .keys(TAKE_FROM_KEY)
-    .tips(&["nondeterministic_output"]),
-    set(
-        command("srandmember", -2, READ, srandmember),
-        "1.0.0",
-        "Draws members of a set at random.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output"]),
-    set(
-        command("smove", 4, FAST_REMOVE, smove),
-        "1.0.0",
-        "Moves a member from a set to another.",
-    )
-    .keys(&[
-        key(1, &["RW", "access", "delete"]),
-        key(2, &["RW", "insert"]),
-    ]),
-    set(
-        command("sinter", -2, READ, sinter),
-        "1.0.0",
-        "Intersects sets.",
-    )
-    .keys(&[keys(1, -1, 1, &["RO", "access"])])
-    .tips(&["nondeterministic_output_order"]),
-    set(
-        command("sintercard", -3, READ, sintercard),
-        "7.0.0",
-        "Counts what sets have in common.",
-    )
-    .keys(&[counted_keys(1, &["RO", "access"])]),
-    set(
-        command("sinterstore", -3, WRITE, sinterstore),
-        "1.0.0",
-        "Keeps what sets have in common.",
-    )
-    .keys(&[key(1, &["RW", "update"]), keys(2, -1, 1, &["RO", "access"])]),
-    set(command("sunion", -2, READ, sunion), "1.0.0", "Unites sets.")
+pub(super) const COMMANDS: &[Spec] = &Group::SET.of([
+    command("sadd", -3, FAST_WRITE, sadd)
+        .about("1.0.0", "Adds members to a set.")
+        .keys(ADD_TO_KEY),
+    command("srem", -3, FAST_REMOVE, srem)
+        .about("1.0.0", "Removes members from a set.")
+        .keys(REMOVE_FROM_KEY),
+    command("sismember", 3, FAST_READ, sismember)
+        .about("1.0.0", "Tells whether a word is a member of a set.")
+        .keys(LOOK_AT_KEY),
+    command("smismember", -3, FAST_READ, smismember)
+        .about("6.2.0", "Tells which words are members of a set.")
+        .keys(READ_KEY),
+    command("smembers", 2, READ, smembers)
+        .about("1.0.0", "Reads a set.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output_order"]),
+    command("scard", 2, FAST_READ, scard)
+        .about("1.0.0", "Counts the members of a set.")
+        .keys(LOOK_AT_KEY),
+    command("spop", -2, FAST_REMOVE, spop)
+        .about("1.0.0", "Takes members, drawn at random, from a set.")
+        .keys(TAKE_FROM_KEY)
+        .tips(&["nondeterministic_output"]),
+    command("srandmember", -2, READ, srandmember)
+        .about("1.0.0", "Draws members of a set at random.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output"]),
+    command("smove", 4, FAST_REMOVE, smove)
+        .about("1.0.0", "Moves a member from a set to another.")
+        .keys(&[
+            key(1, &["RW", "access", "delete"]),
+            key(2, &["RW", "insert"]),
+        ]),
+    command("sinter", -2, READ, sinter)
+        .about("1.0.0", "Intersects sets.")
         .keys(&[keys(1, -1, 1, &["RO", "access"])])
         .tips(&["nondeterministic_output_order"]),
-    set(
-        command("sunionstore", -3, WRITE, sunionstore),
-        "1.0.0",
-        "Keeps the union of sets.",
-    )
-    .keys(&[key(1, &["OW", "update"]), keys(2, -1, 1, &["RO", "access"])]),
-    set(
-        command("sdiff", -2, READ, sdiff),
-        "1.0.0",
-        "Subtracts sets from the first.",
-    )
-    .keys(&[keys(1, -1, 1, &["RO", "access"])])
-    .tips(&["nondeterministic_output_order"]),
-    set(
-        command("sdiffstore", -3, WRITE, sdiffstore),
-        "1.0.0",
-        "Keeps the difference of sets.",
-    )
-    .keys(&[key(1, &["OW", "update"]), keys(2, -1, 1, &["RO", "access"])]),
-    set(
-        command("sscan", -3, READ, sscan),
-        "2.8.0",
-        "Lists the members of a set, some at a time.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output"]),
-];
+    command("sintercard", -3, READ, sintercard)
+        .about("7.0.0", "Counts what sets have in common.")
+        .keys(&[counted_keys(1, &["RO", "access"])]),
+    command("sinterstore", -3, WRITE, sinterstore)
+        .about("1.0.0", "Keeps what sets have in common.")
+        .keys(&[key(1, &["RW", "update"]), keys(2, -1, 1, &["RO", "access"])]),
+    command("sunion", -2, READ, sunion)
+        .about("1.0.0", "Unites sets.")
+        .keys(&[keys(1, -1, 1, &["RO", "access"])])
+        .tips(&["nondeterministic_output_order"]),
+    command("sunionstore", -3, WRITE, sunionstore)
+        .about("1.0.0", "Keeps the union of sets.")
+        .keys(&[key(1, &["OW", "update"]), keys(2, -1, 1, &["RO", "access"])]),
+    command("sdiff", -2, READ, sdiff)
+        .about("1.0.0", "Subtracts sets from the first.")
+        .keys(&[keys(1, -1, 1, &["RO", "access"])])
+        .tips(&["nondeterministic_output_order"]),
+    command("sdiffstore", -3, WRITE, sdiffstore)
+        .about("1.0.0", "Keeps the difference of sets.")
+        .keys(&[key(1, &["OW", "update"]), keys(2, -1, 1, &["RO", "access"])]),
+    command("sscan", -3, READ, sscan)
+        .about("2.8.0", "Lists the members of a set, some at a time.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output"]),
+]);
 
 fn sadd(call: &mut Call<'_>) -> Outcome {
     let (key, members) = (call.word(1), &call.words[2..]);

@@ -1,4 +1,4 @@
-//! Flags, key specs and releases that many commands share.
+//! Flags, tips, key specs and releases that many commands share.
 
 use redrill_cluster::Engine;
 
@@ -17,6 +17,13 @@ pub(super) const REMOVE: Flags = Flags::WRITE;
 pub(super) const FAST_REMOVE: Flags = REMOVE.union(Flags::FAST);
 
 pub(super) const BLOCKING: Flags = Flags::BLOCKING.union(Flags::NOSCRIPT);
+
+/// Allowed while the node loads its data, and on a stale replica.
+pub(super) const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
+pub(super) const FAST_ANYTIME: Flags = ANYTIME.union(Flags::FAST);
+
+/// The tip for commands whose reply differs between nodes and over time.
+pub(super) const VARIES: &[&str] = &["nondeterministic_output"];
 
 pub(super) const READ_KEY: &[KeySpec] = &[key(1, &["RO", "access"])];
 /// Reads metadata of the key, but not its value.

@@ -6,7 +6,7 @@ use redrill_cluster::{LogLevel, NodeId, Peer, Quirk, WallMillis};
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::server::replica_host;
-use super::spec::{Flags, Spec, quiet_command};
+use super::spec::{Flags, Group, Spec, quiet_command};
 use crate::contract::input::CommandLine;
 use crate::contract::reply::Reply;
 use crate::data::Data;
@@ -23,11 +23,12 @@ const FLAGS: Flags = Flags::ADMIN
     .union(Flags::NO_MULTI)
     .union(Flags::ALLOW_BUSY);
 
-pub(super) const COMMANDS: &[Spec] = &[quiet_command("shutdown", -1, FLAGS, shutdown).about(
-    "server",
-    "1.0.0",
-    "Synchronously saves the keyspace and ends the server.",
-)];
+pub(super) const COMMANDS: &[Spec] = &[quiet_command("shutdown", -1, FLAGS, shutdown)
+    .about(
+        "1.0.0",
+        "Synchronously saves the keyspace and ends the server.",
+    )
+    .group(Group::SERVER)];
 
 /// A shutdown that is waiting for replicas.
 #[derive(Debug)]

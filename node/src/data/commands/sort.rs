@@ -4,7 +4,7 @@ use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::number::float;
 use super::shapes::{READ, WRITE};
-use super::spec::{Categories, FindKeys, Spec, command, found_by, key};
+use super::spec::{Categories, FindKeys, Group, Spec, command, found_by, key};
 use crate::contract::reply::Reply;
 use crate::data::store::{List, Value};
 use crate::word::Word;
@@ -14,9 +14,9 @@ const ABOUT: Categories = Categories::SET
     .union(Categories::LIST)
     .union(Categories::DANGEROUS);
 
-pub(super) const COMMANDS: &[Spec] = &[
+pub(super) const COMMANDS: &[Spec] = &Group::GENERIC.of([
     command("sort", -2, WRITE, sort)
-        .about("generic", "1.0.0", "Sorts a list, a set or a sorted set.")
+        .about("1.0.0", "Sorts a list, a set or a sorted set.")
         .categories(ABOUT)
         .keys(&[
             key(1, &["RO", "access"]),
@@ -24,13 +24,13 @@ pub(super) const COMMANDS: &[Spec] = &[
             found_by(0, FindKeys::AfterStore, &["OW", "update"]),
         ]),
     command("sort_ro", -2, READ, sort_ro)
-        .about("generic", "7.0.0", "Sorts a list, a set or a sorted set.")
+        .about("7.0.0", "Sorts a list, a set or a sorted set.")
         .categories(ABOUT)
         .keys(&[
             key(1, &["RO", "access"]),
             found_by(0, FindKeys::Unknown, &["RO", "access"]),
         ]),
-];
+]);
 
 /// The options of `SORT`.
 struct Wanted<'a> {

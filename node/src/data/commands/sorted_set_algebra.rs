@@ -11,65 +11,44 @@ use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::number::float_of;
 use super::shapes::{READ, WRITE};
-use super::sorted_sets::{members_reply, sorted_set};
-use super::spec::{Spec, command, counted_keys, key};
+use super::sorted_sets::members_reply;
+use super::spec::{Group, Spec, command, counted_keys, key};
 use crate::contract::reply::Reply;
 use crate::data::store::{Set, SortedSet, Value};
 use crate::word::Word;
 
-pub(super) const COMMANDS: &[Spec] = &[
-    sorted_set(
-        command("zunion", -3, READ, zunion),
-        "6.2.0",
-        "Unites sorted sets.",
-    )
-    .keys(&[counted_keys(1, &["RO", "access"])]),
-    sorted_set(
-        command("zinter", -3, READ, zinter),
-        "6.2.0",
-        "Intersects sorted sets.",
-    )
-    .keys(&[counted_keys(1, &["RO", "access"])]),
-    sorted_set(
-        command("zdiff", -3, READ, zdiff),
-        "6.2.0",
-        "Subtracts sorted sets from the first.",
-    )
-    .keys(&[counted_keys(1, &["RO", "access"])]),
-    sorted_set(
-        command("zunionstore", -4, WRITE, zunionstore),
-        "2.0.0",
-        "Keeps the union of sorted sets.",
-    )
-    .keys(&[
-        key(1, &["OW", "update"]),
-        counted_keys(2, &["RO", "access"]),
-    ]),
-    sorted_set(
-        command("zinterstore", -4, WRITE, zinterstore),
-        "2.0.0",
-        "Keeps what sorted sets have in common.",
-    )
-    .keys(&[
-        key(1, &["OW", "update"]),
-        counted_keys(2, &["RO", "access"]),
-    ]),
-    sorted_set(
-        command("zdiffstore", -4, WRITE, zdiffstore),
-        "6.2.0",
-        "Keeps the difference of sorted sets.",
-    )
-    .keys(&[
-        key(1, &["OW", "update"]),
-        counted_keys(2, &["RO", "access"]),
-    ]),
-    sorted_set(
-        command("zintercard", -3, READ, zintercard),
-        "7.0.0",
-        "Counts what sorted sets have in common.",
-    )
-    .keys(&[counted_keys(1, &["RO", "access"])]),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::SORTED_SET.of([
+    command("zunion", -3, READ, zunion)
+        .about("6.2.0", "Unites sorted sets.")
+        .keys(&[counted_keys(1, &["RO", "access"])]),
+    command("zinter", -3, READ, zinter)
+        .about("6.2.0", "Intersects sorted sets.")
+        .keys(&[counted_keys(1, &["RO", "access"])]),
+    command("zdiff", -3, READ, zdiff)
+        .about("6.2.0", "Subtracts sorted sets from the first.")
+        .keys(&[counted_keys(1, &["RO", "access"])]),
+    command("zunionstore", -4, WRITE, zunionstore)
+        .about("2.0.0", "Keeps the union of sorted sets.")
+        .keys(&[
+            key(1, &["OW", "update"]),
+            counted_keys(2, &["RO", "access"]),
+        ]),
+    command("zinterstore", -4, WRITE, zinterstore)
+        .about("2.0.0", "Keeps what sorted sets have in common.")
+        .keys(&[
+            key(1, &["OW", "update"]),
+            counted_keys(2, &["RO", "access"]),
+        ]),
+    command("zdiffstore", -4, WRITE, zdiffstore)
+        .about("6.2.0", "Keeps the difference of sorted sets.")
+        .keys(&[
+            key(1, &["OW", "update"]),
+            counted_keys(2, &["RO", "access"]),
+        ]),
+    command("zintercard", -3, READ, zintercard)
+        .about("7.0.0", "Counts what sorted sets have in common.")
+        .keys(&[counted_keys(1, &["RO", "access"])]),
+]);
 
 /// How sorted sets are combined.
 #[derive(Clone, Copy, PartialEq, Eq)]

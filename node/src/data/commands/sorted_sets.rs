@@ -16,189 +16,115 @@ use super::sorted_set_ranges::{
     zcount, zlexcount, zrange, zrangebylex, zrangebyscore, zrangestore, zremrangebylex,
     zremrangebyrank, zremrangebyscore, zrevrange, zrevrangebylex, zrevrangebyscore,
 };
-use super::spec::{Categories, Flags, Spec, command, counted_keys, key, keys, quiet_command};
+use super::spec::{Flags, Group, Spec, command, counted_keys, key, keys, quiet_command};
 use crate::contract::reply::Reply;
 use crate::data::store::{Encoding, KeyIndex, Limits, SortedSet};
 use crate::formats::resp::{double_text, short_double_text};
 use crate::word::Word;
 
-pub(super) const fn sorted_set(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("sorted-set", since, summary)
-        .categories(Categories::SORTED_SET)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    sorted_set(
-        command("zadd", -4, FAST_WRITE, zadd),
-        "1.2.0",
-        "Gives members of a sorted set scores.",
-    )
-    .keys(CHANGE_KEY),
-    sorted_set(
-        command("zincrby", 4, FAST_WRITE, zincrby),
-        "1.2.0",
-        "Adds to a member's score.",
-    )
-    .keys(UPDATE_KEY),
-    sorted_set(
-        command("zrem", -3, FAST_REMOVE, zrem),
-        "1.2.0",
-        "Removes members from a sorted set.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    sorted_set(
-        command("zcard", 2, FAST_READ, zcard),
-        "1.2.0",
-        "Counts the members of a sorted set.",
-    )
-    .keys(LOOK_AT_KEY),
-    sorted_set(
-        command("zcount", 4, FAST_READ, zcount),
-        "2.0.0",
-        "Counts the members in a range of scores.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zlexcount", 4, FAST_READ, zlexcount),
-        "2.8.9",
-        "Counts the members in a range of names.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zscore", 3, FAST_READ, zscore),
-        "1.2.0",
-        "Reads a member's score.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zmscore", -3, FAST_READ, zmscore),
-        "6.2.0",
-        "Reads the scores of members.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zrank", -3, FAST_READ, zrank),
-        "2.0.0",
-        "Tells how many members come before one.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zrevrank", -3, FAST_READ, zrank),
-        "2.0.0",
-        "Tells how many members come after one.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zrange", -4, READ, zrange),
-        "1.2.0",
-        "Reads a range of a sorted set.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zrangestore", -5, WRITE, zrangestore),
-        "6.2.0",
-        "Keeps a range of a sorted set.",
-    )
-    .keys(&[key(1, &["OW", "update"]), key(2, &["RO", "access"])]),
-    sorted_set(
-        command("zrevrange", -4, READ, zrevrange),
-        "1.2.0",
-        "Reads a range of a sorted set backwards.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zrangebyscore", -4, READ, zrangebyscore),
-        "1.0.5",
-        "Reads a range of scores.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zrevrangebyscore", -4, READ, zrevrangebyscore),
-        "2.2.0",
-        "Reads a range of scores backwards.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zrangebylex", -4, READ, zrangebylex),
-        "2.8.9",
-        "Reads a range of names.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zrevrangebylex", -4, READ, zrevrangebylex),
-        "2.8.9",
-        "Reads a range of names backwards.",
-    )
-    .keys(READ_KEY),
-    sorted_set(
-        command("zremrangebyrank", 4, REMOVE, zremrangebyrank),
-        "2.0.0",
-        "Removes a range of ranks.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    sorted_set(
-        command("zremrangebyscore", 4, REMOVE, zremrangebyscore),
-        "1.2.0",
-        "Removes a range of scores.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    sorted_set(
-        command("zremrangebylex", 4, REMOVE, zremrangebylex),
-        "2.8.9",
-        "Removes a range of names.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    sorted_set(
-        command("zpopmin", -2, FAST_REMOVE, zpopmin),
-        "5.0.0",
-        "Takes the members with the lowest scores.",
-    )
-    .keys(TAKE_FROM_KEY),
-    sorted_set(
-        command("zpopmax", -2, FAST_REMOVE, zpopmax),
-        "5.0.0",
-        "Takes the members with the highest scores.",
-    )
-    .keys(TAKE_FROM_KEY),
-    sorted_set(
-        quiet_command("bzpopmin", -3, FAST_REMOVE.union(BLOCKING), bzpopmin),
-        "5.0.0",
-        "Takes the member with the lowest score, waiting for one.",
-    )
-    .keys(&[keys(1, -2, 1, &["RW", "access", "delete"])]),
-    sorted_set(
-        quiet_command("bzpopmax", -3, FAST_REMOVE.union(BLOCKING), bzpopmax),
-        "5.0.0",
-        "Takes the member with the highest score, waiting for one.",
-    )
-    .keys(&[keys(1, -2, 1, &["RW", "access", "delete"])]),
-    sorted_set(
-        command("zmpop", -4, REMOVE, zmpop),
-        "7.0.0",
-        "Takes members from the first of some sorted sets that has any.",
-    )
-    .keys(&[counted_keys(1, &["RW", "access", "delete"])]),
-    sorted_set(
-        quiet_command("bzmpop", -5, REMOVE.union(Flags::BLOCKING), bzmpop),
-        "7.0.0",
-        "Takes members from the first of some sorted sets that has any, waiting for one.",
-    )
-    .keys(&[counted_keys(2, &["RW", "access", "delete"])]),
-    sorted_set(
-        command("zrandmember", -2, READ, zrandmember),
-        "6.2.0",
-        "Draws members of a sorted set at random.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output"]),
-    sorted_set(
-        command("zscan", -3, READ, zscan),
-        "2.8.0",
-        "Lists the members of a sorted set, some at a time.",
-    )
-    .keys(READ_KEY)
-    .tips(&["nondeterministic_output"]),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::SORTED_SET.of([
+    command("zadd", -4, FAST_WRITE, zadd)
+        .about("1.2.0", "Gives members of a sorted set scores.")
+        .keys(CHANGE_KEY),
+    command("zincrby", 4, FAST_WRITE, zincrby)
+        .about("1.2.0", "Adds to a member's score.")
+        .keys(UPDATE_KEY),
+    command("zrem", -3, FAST_REMOVE, zrem)
+        .about("1.2.0", "Removes members from a sorted set.")
+        .keys(REMOVE_FROM_KEY),
+    command("zcard", 2, FAST_READ, zcard)
+        .about("1.2.0", "Counts the members of a sorted set.")
+        .keys(LOOK_AT_KEY),
+    command("zcount", 4, FAST_READ, zcount)
+        .about("2.0.0", "Counts the members in a range of scores.")
+        .keys(READ_KEY),
+    command("zlexcount", 4, FAST_READ, zlexcount)
+        .about("2.8.9", "Counts the members in a range of names.")
+        .keys(READ_KEY),
+    command("zscore", 3, FAST_READ, zscore)
+        .about("1.2.0", "Reads a member's score.")
+        .keys(READ_KEY),
+    command("zmscore", -3, FAST_READ, zmscore)
+        .about("6.2.0", "Reads the scores of members.")
+        .keys(READ_KEY),
+    command("zrank", -3, FAST_READ, zrank)
+        .about("2.0.0", "Tells how many members come before one.")
+        .keys(READ_KEY),
+    command("zrevrank", -3, FAST_READ, zrank)
+        .about("2.0.0", "Tells how many members come after one.")
+        .keys(READ_KEY),
+    command("zrange", -4, READ, zrange)
+        .about("1.2.0", "Reads a range of a sorted set.")
+        .keys(READ_KEY),
+    command("zrangestore", -5, WRITE, zrangestore)
+        .about("6.2.0", "Keeps a range of a sorted set.")
+        .keys(&[key(1, &["OW", "update"]), key(2, &["RO", "access"])]),
+    command("zrevrange", -4, READ, zrevrange)
+        .about("1.2.0", "Reads a range of a sorted set backwards.")
+        .keys(READ_KEY),
+    command("zrangebyscore", -4, READ, zrangebyscore)
+        .about("1.0.5", "Reads a range of scores.")
+        .keys(READ_KEY),
+    command("zrevrangebyscore", -4, READ, zrevrangebyscore)
+        .about("2.2.0", "Reads a range of scores backwards.")
+        .keys(READ_KEY),
+    command("zrangebylex", -4, READ, zrangebylex)
+        .about("2.8.9", "Reads a range of names.")
+        .keys(READ_KEY),
+    command("zrevrangebylex", -4, READ, zrevrangebylex)
+        .about("2.8.9", "Reads a range of names backwards.")
+        .keys(READ_KEY),
+    command("zremrangebyrank", 4, REMOVE, zremrangebyrank)
+        .about("2.0.0", "Removes a range of ranks.")
+        .keys(REMOVE_FROM_KEY),
+    command("zremrangebyscore", 4, REMOVE, zremrangebyscore)
+        .about("1.2.0", "Removes a range of scores.")
+        .keys(REMOVE_FROM_KEY),
+    command("zremrangebylex", 4, REMOVE, zremrangebylex)
+        .about("2.8.9", "Removes a range of names.")
+        .keys(REMOVE_FROM_KEY),
+    command("zpopmin", -2, FAST_REMOVE, zpopmin)
+        .about("5.0.0", "Takes the members with the lowest scores.")
+        .keys(TAKE_FROM_KEY),
+    command("zpopmax", -2, FAST_REMOVE, zpopmax)
+        .about("5.0.0", "Takes the members with the highest scores.")
+        .keys(TAKE_FROM_KEY),
+    quiet_command("bzpopmin", -3, FAST_REMOVE.union(BLOCKING), bzpopmin)
+        .about(
+            "5.0.0",
+            "Takes the member with the lowest score, waiting for one.",
+        )
+        .keys(&[keys(1, -2, 1, &["RW", "access", "delete"])]),
+    quiet_command("bzpopmax", -3, FAST_REMOVE.union(BLOCKING), bzpopmax)
+        .about(
+            "5.0.0",
+            "Takes the member with the highest score, waiting for one.",
+        )
+        .keys(&[keys(1, -2, 1, &["RW", "access", "delete"])]),
+    command("zmpop", -4, REMOVE, zmpop)
+        .about(
+            "7.0.0",
+            "Takes members from the first of some sorted sets that has any.",
+        )
+        .keys(&[counted_keys(1, &["RW", "access", "delete"])]),
+    quiet_command("bzmpop", -5, REMOVE.union(Flags::BLOCKING), bzmpop)
+        .about(
+            "7.0.0",
+            "Takes members from the first of some sorted sets that has any, waiting for one.",
+        )
+        .keys(&[counted_keys(2, &["RW", "access", "delete"])]),
+    command("zrandmember", -2, READ, zrandmember)
+        .about("6.2.0", "Draws members of a sorted set at random.")
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output"]),
+    command("zscan", -3, READ, zscan)
+        .about(
+            "2.8.0",
+            "Lists the members of a sorted set, some at a time.",
+        )
+        .keys(READ_KEY)
+        .tips(&["nondeterministic_output"]),
+]);
 
 bitflags::bitflags! {
     /// The options of `ZADD` (`ZADD_IN_*`).

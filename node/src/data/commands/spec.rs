@@ -81,8 +81,43 @@ bitflags::bitflags! {
     }
 }
 
+/// A group of commands in the documentation, with their usual ACL category.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Group(&'static str, Categories);
+
+impl Group {
+    pub(super) const STRING: Self = Self("string", Categories::STRING);
+    pub(super) const LIST: Self = Self("list", Categories::LIST);
+    pub(super) const SET: Self = Self("set", Categories::SET);
+    pub(super) const SORTED_SET: Self = Self("sorted-set", Categories::SORTED_SET);
+    pub(super) const HASH: Self = Self("hash", Categories::HASH);
+    pub(super) const BITMAP: Self = Self("bitmap", Categories::BITMAP);
+    pub(super) const HYPERLOGLOG: Self = Self("hyperloglog", Categories::HYPERLOGLOG);
+    pub(super) const GEO: Self = Self("geo", Categories::GEO);
+    pub(super) const STREAM: Self = Self("stream", Categories::STREAM);
+    pub(super) const GENERIC: Self = Self("generic", Categories::KEYSPACE);
+    pub(super) const CONNECTION: Self = Self("connection", Categories::CONNECTION);
+    pub(super) const TRANSACTIONS: Self = Self("transactions", Categories::TRANSACTION);
+    pub(super) const SCRIPTING: Self = Self("scripting", Categories::SCRIPTING);
+    pub(super) const SERVER: Self = Self("server", Categories::empty());
+    pub(super) const CLUSTER: Self = Self("cluster", Categories::empty());
+    pub(super) const PUBSUB: Self = Self("pubsub", Categories::empty());
+
+    /// Puts the commands into this group, except for those that name another one.
+    pub(super) const fn of<const N: usize>(self, mut specs: [Spec; N]) -> [Spec; N] {
+        let mut index = 0;
+        while index < N {
+            if specs[index].group.is_empty() {
+                specs[index] = specs[index].group(self);
+            }
+            index += 1;
+        }
+        specs
+    }
+}
+
 /// One command, or one subcommand of a container.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Spec {
     /// Full name in lower case: `get`, `cluster|nodes`.
     pub(crate) name: &'static str,
@@ -175,7 +210,7 @@ const fn spec(name: &'static str, arity: i32, flags: Flags, run: Run) -> Spec {
         flags,
         categories: Categories::empty(),
         keys: &[],
-        group: "server",
+        group: "",
         since: "1.0.0",
         summary: "",
         tips: &[],
@@ -214,13 +249,16 @@ pub(super) const fn container(name: &'static str, subcommands: &'static [Spec]) 
 }
 
 impl Spec {
-    pub(super) const fn about(
-        mut self,
-        group: &'static str,
-        since: &'static str,
-        summary: &'static str,
-    ) -> Self {
-        self.group = group;
+    /// Also gives it the category of the group, unless it has its own. A container has none, because only its subcommands run.
+    pub(super) const fn group(mut self, Group(name, categories): Group) -> Self {
+        self.group = name;
+        if self.subcommands.is_empty() && self.categories.is_empty() {
+            self.categories = categories;
+        }
+        self
+    }
+
+    pub(super) const fn about(mut self, since: &'static str, summary: &'static str) -> Self {
         self.since = since;
         self.summary = summary;
         self

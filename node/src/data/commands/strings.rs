@@ -6,7 +6,7 @@ use super::call::{Call, decimal, fixed};
 use super::error::{CommandError, Outcome};
 use super::number::Extended;
 use super::shapes::{FAST_READ, FAST_WRITE, READ_KEY, UPDATE_KEY, WRITE};
-use super::spec::{Categories, Flags, KeySpec, Spec, command, key, keys};
+use super::spec::{Flags, Group, KeySpec, Spec, command, key, keys};
 use crate::contract::input::CommandLine;
 use crate::contract::reply::Reply;
 use crate::data::store::{KeyIndex, Made, Value};
@@ -16,142 +16,74 @@ const OVERWRITE_KEY: &[KeySpec] = &[key(1, &["OW", "update"])];
 
 const MULTI_SHARD: &str = "request_policy:multi_shard";
 
-const fn string(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("string", since, summary)
-        .categories(Categories::STRING)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    string(
-        command("get", 2, FAST_READ, get),
-        "1.0.0",
-        "Reads a string.",
-    )
-    .keys(READ_KEY),
-    string(
-        command("set", -3, WRITE, set),
-        "1.0.0",
-        "Writes a string, on conditions, for a time.",
-    )
-    .keys(&[key(1, &["RW", "access", "update", "variable_flags"])]),
-    string(
-        command("setnx", 3, FAST_WRITE, setnx),
-        "1.0.0",
-        "Writes a string if the key is free.",
-    )
-    .keys(&[key(1, &["OW", "insert"])]),
-    string(
-        command("setex", 4, WRITE, setex),
-        "2.0.0",
-        "Writes a string for some seconds.",
-    )
-    .keys(OVERWRITE_KEY),
-    string(
-        command("psetex", 4, WRITE, psetex),
-        "2.6.0",
-        "Writes a string for some milliseconds.",
-    )
-    .keys(OVERWRITE_KEY),
-    string(
-        command("getset", 3, FAST_WRITE, getset),
-        "1.0.0",
-        "Replaces a string, telling the old one.",
-    )
-    .keys(UPDATE_KEY),
-    string(
-        command("getdel", 2, Flags::WRITE.union(Flags::FAST), getdel),
-        "6.2.0",
-        "Reads a string and removes it.",
-    )
-    .keys(&[key(1, &["RW", "access", "delete"])]),
-    string(
-        command("getex", -2, Flags::WRITE.union(Flags::FAST), getex),
-        "6.2.0",
-        "Reads a string and changes its time to live.",
-    )
-    .keys(UPDATE_KEY),
-    string(
-        command("append", 3, FAST_WRITE, append),
-        "2.0.0",
-        "Makes a string longer.",
-    )
-    .keys(&[key(1, &["RW", "insert"])]),
-    string(
-        command("strlen", 2, FAST_READ, strlen),
-        "2.2.0",
-        "Tells the length of a string.",
-    )
-    .keys(&[key(1, &["RO"])]),
-    string(
-        command("setrange", 4, WRITE, setrange),
-        "2.2.0",
-        "Overwrites a part of a string.",
-    )
-    .keys(&[key(1, &["RW", "update"])]),
-    string(
-        command("getrange", 4, Flags::READONLY, getrange),
-        "2.4.0",
-        "Reads a part of a string.",
-    )
-    .keys(READ_KEY),
-    string(
-        command("substr", 4, Flags::READONLY, getrange),
-        "1.0.0",
-        "Reads a part of a string.",
-    )
-    .keys(READ_KEY),
-    string(
-        command("incr", 2, FAST_WRITE, incr),
-        "1.0.0",
-        "Adds one to a number.",
-    )
-    .keys(UPDATE_KEY),
-    string(
-        command("decr", 2, FAST_WRITE, decr),
-        "1.0.0",
-        "Takes one from a number.",
-    )
-    .keys(UPDATE_KEY),
-    string(
-        command("incrby", 3, FAST_WRITE, incrby),
-        "1.0.0",
-        "Adds to a number.",
-    )
-    .keys(UPDATE_KEY),
-    string(
-        command("decrby", 3, FAST_WRITE, decrby),
-        "1.0.0",
-        "Takes from a number.",
-    )
-    .keys(UPDATE_KEY),
-    string(
-        command("incrbyfloat", 3, FAST_WRITE, incrbyfloat),
-        "2.6.0",
-        "Adds to a number with decimals.",
-    )
-    .keys(UPDATE_KEY),
-    string(
-        command("mget", -2, FAST_READ, mget),
-        "1.0.0",
-        "Reads several strings.",
-    )
-    .keys(&[keys(1, -1, 1, &["RO", "access"])])
-    .tips(&[MULTI_SHARD]),
-    string(
-        command("mset", -3, WRITE, mset),
-        "1.0.1",
-        "Writes several strings.",
-    )
-    .keys(&[keys(1, -1, 2, &["OW", "update"])])
-    .tips(&[MULTI_SHARD, "response_policy:all_succeeded"]),
-    string(
-        command("msetnx", -3, WRITE, msetnx),
-        "1.0.1",
-        "Writes several strings if all keys are free.",
-    )
-    .keys(&[keys(1, -1, 2, &["OW", "insert"])])
-    .tips(&[MULTI_SHARD, "response_policy:agg_min"]),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::STRING.of([
+    command("get", 2, FAST_READ, get)
+        .about("1.0.0", "Reads a string.")
+        .keys(READ_KEY),
+    command("set", -3, WRITE, set)
+        .about("1.0.0", "Writes a string, on conditions, for a time.")
+        .keys(&[key(1, &["RW", "access", "update", "variable_flags"])]),
+    command("setnx", 3, FAST_WRITE, setnx)
+        .about("1.0.0", "Writes a string if the key is free.")
+        .keys(&[key(1, &["OW", "insert"])]),
+    command("setex", 4, WRITE, setex)
+        .about("2.0.0", "Writes a string for some seconds.")
+        .keys(OVERWRITE_KEY),
+    command("psetex", 4, WRITE, psetex)
+        .about("2.6.0", "Writes a string for some milliseconds.")
+        .keys(OVERWRITE_KEY),
+    command("getset", 3, FAST_WRITE, getset)
+        .about("1.0.0", "Replaces a string, telling the old one.")
+        .keys(UPDATE_KEY),
+    command("getdel", 2, Flags::WRITE.union(Flags::FAST), getdel)
+        .about("6.2.0", "Reads a string and removes it.")
+        .keys(&[key(1, &["RW", "access", "delete"])]),
+    command("getex", -2, Flags::WRITE.union(Flags::FAST), getex)
+        .about("6.2.0", "Reads a string and changes its time to live.")
+        .keys(UPDATE_KEY),
+    command("append", 3, FAST_WRITE, append)
+        .about("2.0.0", "Makes a string longer.")
+        .keys(&[key(1, &["RW", "insert"])]),
+    command("strlen", 2, FAST_READ, strlen)
+        .about("2.2.0", "Tells the length of a string.")
+        .keys(&[key(1, &["RO"])]),
+    command("setrange", 4, WRITE, setrange)
+        .about("2.2.0", "Overwrites a part of a string.")
+        .keys(&[key(1, &["RW", "update"])]),
+    command("getrange", 4, Flags::READONLY, getrange)
+        .about("2.4.0", "Reads a part of a string.")
+        .keys(READ_KEY),
+    command("substr", 4, Flags::READONLY, getrange)
+        .about("1.0.0", "Reads a part of a string.")
+        .keys(READ_KEY),
+    command("incr", 2, FAST_WRITE, incr)
+        .about("1.0.0", "Adds one to a number.")
+        .keys(UPDATE_KEY),
+    command("decr", 2, FAST_WRITE, decr)
+        .about("1.0.0", "Takes one from a number.")
+        .keys(UPDATE_KEY),
+    command("incrby", 3, FAST_WRITE, incrby)
+        .about("1.0.0", "Adds to a number.")
+        .keys(UPDATE_KEY),
+    command("decrby", 3, FAST_WRITE, decrby)
+        .about("1.0.0", "Takes from a number.")
+        .keys(UPDATE_KEY),
+    command("incrbyfloat", 3, FAST_WRITE, incrbyfloat)
+        .about("2.6.0", "Adds to a number with decimals.")
+        .keys(UPDATE_KEY),
+    command("mget", -2, FAST_READ, mget)
+        .about("1.0.0", "Reads several strings.")
+        .keys(&[keys(1, -1, 1, &["RO", "access"])])
+        .tips(&[MULTI_SHARD]),
+    command("mset", -3, WRITE, mset)
+        .about("1.0.1", "Writes several strings.")
+        .keys(&[keys(1, -1, 2, &["OW", "update"])])
+        .tips(&[MULTI_SHARD, "response_policy:all_succeeded"]),
+    command("msetnx", -3, WRITE, msetnx)
+        .about("1.0.1", "Writes several strings if all keys are free.")
+        .keys(&[keys(1, -1, 2, &["OW", "insert"])])
+        .tips(&[MULTI_SHARD, "response_policy:agg_min"]),
+]);
 
 fn get(call: &mut Call<'_>) -> Outcome {
     Ok(or_nil(call.read_string(call.word(1))?))

@@ -4,7 +4,7 @@ use redrill_cluster::ClientId;
 
 use super::call::{Call, Origin};
 use super::error::{CommandError, Outcome};
-use super::spec::{Categories, CommandNumber, Flags, Spec, command, keys, quiet_command};
+use super::spec::{CommandNumber, Flags, Group, Spec, command, keys, quiet_command};
 use super::{Refusal, perform, scripts};
 use crate::contract::input::CommandLine;
 use crate::contract::reply::Reply;
@@ -16,39 +16,16 @@ use crate::node::Node;
 const ANYTIME: Flags = Flags::NOSCRIPT.union(Flags::LOADING).union(Flags::STALE);
 const ALWAYS: Flags = ANYTIME.union(Flags::FAST).union(Flags::ALLOW_BUSY);
 
-const fn about(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("transactions", since, summary)
-        .categories(Categories::TRANSACTION)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    about(
-        command("multi", 1, ALWAYS, multi),
-        "1.2.0",
-        "Starts a transaction.",
-    ),
-    about(
-        quiet_command("exec", 1, ANYTIME.union(Flags::SKIP_SLOWLOG), exec),
-        "1.2.0",
-        "Executes all commands in a transaction.",
-    ),
-    about(
-        command("discard", 1, ALWAYS, discard),
-        "2.0.0",
-        "Discards a transaction.",
-    ),
-    about(
-        command("watch", -2, ALWAYS, watch),
-        "2.2.0",
-        "Has a transaction fail if keys change before it.",
-    )
-    .keys(&[keys(1, -1, 1, &["RO"])]),
-    about(
-        command("unwatch", 1, ALWAYS, unwatch),
-        "2.2.0",
-        "Forgets about watched keys.",
-    ),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::TRANSACTIONS.of([
+    command("multi", 1, ALWAYS, multi).about("1.2.0", "Starts a transaction."),
+    quiet_command("exec", 1, ANYTIME.union(Flags::SKIP_SLOWLOG), exec)
+        .about("1.2.0", "Executes all commands in a transaction."),
+    command("discard", 1, ALWAYS, discard).about("2.0.0", "Discards a transaction."),
+    command("watch", -2, ALWAYS, watch)
+        .about("2.2.0", "Has a transaction fail if keys change before it.")
+        .keys(&[keys(1, -1, 1, &["RO"])]),
+    command("unwatch", 1, ALWAYS, unwatch).about("2.2.0", "Forgets about watched keys."),
+]);
 
 /// Commands that are not queued in a transaction, but run at once.
 const NOT_QUEUED: [&str; 6] = ["exec", "discard", "multi", "watch", "quit", "reset"];

@@ -2,7 +2,8 @@
 
 use super::call::{Call, decimal, fixed};
 use super::error::{CommandError, Outcome};
-use super::spec::{Categories, Flags, Spec, command, key};
+use super::shapes::WRITE;
+use super::spec::{Categories, Flags, Group, Spec, command, key};
 use crate::contract::input::CommandLine;
 use crate::contract::reply::Reply;
 use crate::data::Data;
@@ -10,33 +11,23 @@ use crate::data::store::{Encoding, Value};
 use crate::formats::rdb;
 use crate::word::Word;
 
-const GROWS: Flags = Flags::WRITE.union(Flags::DENYOOM);
-
 const DANGEROUS: Categories = Categories::KEYSPACE.union(Categories::DANGEROUS);
 
-pub(super) const COMMANDS: &[Spec] = &[
+pub(super) const COMMANDS: &[Spec] = &Group::GENERIC.of([
     command("dump", 2, Flags::READONLY, dump)
-        .about(
-            "generic",
-            "2.6.0",
-            "Gives a key's value as bytes that RESTORE takes.",
-        )
+        .about("2.6.0", "Gives a key's value as bytes that RESTORE takes.")
         .keys(&[key(1, &["RO", "access"])])
-        .categories(Categories::KEYSPACE)
         .tips(&["nondeterministic_output"]),
-    command("restore", -4, GROWS, restore)
-        .about("generic", "2.6.0", "Makes a key of what DUMP gave.")
+    command("restore", -4, WRITE, restore)
+        .about("2.6.0", "Makes a key of what DUMP gave.")
         .keys(&[key(1, &["OW", "update"])])
         .categories(DANGEROUS),
-    command("restore-asking", -4, GROWS.union(Flags::ASKING), restore)
-        .about(
-            "server",
-            "3.0.0",
-            "Makes a key of a slot that is being imported.",
-        )
+    command("restore-asking", -4, WRITE.union(Flags::ASKING), restore)
+        .about("3.0.0", "Makes a key of a slot that is being imported.")
         .keys(&[key(1, &["OW", "update"])])
-        .categories(DANGEROUS),
-];
+        .categories(DANGEROUS)
+        .group(Group::SERVER),
+]);
 
 fn dump(call: &mut Call<'_>) -> Outcome {
     let Some(index) = call.read(call.word(1)) else {

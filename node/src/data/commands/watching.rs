@@ -3,11 +3,11 @@
 use super::call::Call;
 use super::connection::change_flags;
 use super::error::{CommandError, Outcome};
-use super::spec::{Flags, Spec, command, container};
+use super::shapes::ANYTIME;
+use super::spec::{Flags, Group, Spec, command, container};
 use crate::contract::reply::Reply;
 use crate::data::clients::{ClientFlags, SlowCommand};
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
 const OPERATOR: Flags = ANYTIME.union(Flags::ADMIN);
 const MONITOR: Flags = OPERATOR.union(Flags::NOSCRIPT);
 const EVERYWHERE: &[&str] = &[
@@ -19,95 +19,47 @@ const EVERYWHERE: &[&str] = &[
 /// Default number of entries that `SLOWLOG GET` returns.
 const SHOWN: usize = 10;
 
-const fn about(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("server", since, summary)
-}
+pub(super) const COMMANDS: &[Spec] = &Group::SERVER.of([
+    command("monitor", 1, MONITOR, monitor).about("1.0.0", "Shows every command in real time."),
+    container("slowlog", SLOWLOG).about("2.2.12", "Holds the commands about slow commands."),
+    container("latency", LATENCY).about("2.8.13", "Holds the commands about delays."),
+]);
 
-pub(super) const COMMANDS: &[Spec] = &[
-    about(
-        command("monitor", 1, MONITOR, monitor),
-        "1.0.0",
-        "Shows every command in real time.",
-    ),
-    about(
-        container("slowlog", SLOWLOG),
-        "2.2.12",
-        "Holds the commands about slow commands.",
-    ),
-    about(
-        container("latency", LATENCY),
-        "2.8.13",
-        "Holds the commands about delays.",
-    ),
-];
+const SLOWLOG: &[Spec] = &Group::SERVER.of([
+    command("slowlog|get", -2, OPERATOR, slowlog_get)
+        .about("2.2.12", "Shows slow commands.")
+        .tips(&["request_policy:all_nodes", "nondeterministic_output"]),
+    command("slowlog|help", 2, ANYTIME, slowlog_help).about("6.2.0", "Lists the subcommands."),
+    command("slowlog|len", 2, OPERATOR, slowlog_len)
+        .about("2.2.12", "Counts slow commands.")
+        .tips(&[
+            "request_policy:all_nodes",
+            "response_policy:agg_sum",
+            "nondeterministic_output",
+        ]),
+    command("slowlog|reset", 2, OPERATOR, slowlog_reset)
+        .about("2.2.12", "Forgets slow commands.")
+        .tips(&["request_policy:all_nodes", "response_policy:all_succeeded"]),
+]);
 
-const SLOWLOG: &[Spec] = &[
-    about(
-        command("slowlog|get", -2, OPERATOR, slowlog_get),
-        "2.2.12",
-        "Shows slow commands.",
-    )
-    .tips(&["request_policy:all_nodes", "nondeterministic_output"]),
-    about(
-        command("slowlog|help", 2, ANYTIME, slowlog_help),
-        "6.2.0",
-        "Lists the subcommands.",
-    ),
-    about(
-        command("slowlog|len", 2, OPERATOR, slowlog_len),
-        "2.2.12",
-        "Counts slow commands.",
-    )
-    .tips(&[
-        "request_policy:all_nodes",
-        "response_policy:agg_sum",
-        "nondeterministic_output",
-    ]),
-    about(
-        command("slowlog|reset", 2, OPERATOR, slowlog_reset),
-        "2.2.12",
-        "Forgets slow commands.",
-    )
-    .tips(&["request_policy:all_nodes", "response_policy:all_succeeded"]),
-];
-
-const LATENCY: &[Spec] = &[
-    about(
-        command("latency|doctor", 2, MONITOR, latency_doctor),
-        "2.8.13",
-        "Explains delays.",
-    )
-    .tips(EVERYWHERE),
-    about(
-        command("latency|help", 2, ANYTIME, latency_help),
-        "2.8.13",
-        "Lists the subcommands.",
-    ),
-    about(
-        command("latency|histogram", -2, MONITOR, nothing_mapped),
-        "7.0.0",
-        "Shows how long commands took.",
-    )
-    .tips(EVERYWHERE),
-    about(
-        command("latency|history", 3, MONITOR, nothing),
-        "2.8.13",
-        "Shows the delays of an event.",
-    )
-    .tips(EVERYWHERE),
-    about(
-        command("latency|latest", 2, MONITOR, nothing),
-        "2.8.13",
-        "Shows the latest delays.",
-    )
-    .tips(EVERYWHERE),
-    about(
-        command("latency|reset", -2, MONITOR, |_| Ok(Reply::Integer(0))),
-        "2.8.13",
-        "Forgets delays.",
-    )
-    .tips(&["request_policy:all_nodes", "response_policy:all_succeeded"]),
-];
+const LATENCY: &[Spec] = &Group::SERVER.of([
+    command("latency|doctor", 2, MONITOR, latency_doctor)
+        .about("2.8.13", "Explains delays.")
+        .tips(EVERYWHERE),
+    command("latency|help", 2, ANYTIME, latency_help).about("2.8.13", "Lists the subcommands."),
+    command("latency|histogram", -2, MONITOR, nothing_mapped)
+        .about("7.0.0", "Shows how long commands took.")
+        .tips(EVERYWHERE),
+    command("latency|history", 3, MONITOR, nothing)
+        .about("2.8.13", "Shows the delays of an event.")
+        .tips(EVERYWHERE),
+    command("latency|latest", 2, MONITOR, nothing)
+        .about("2.8.13", "Shows the latest delays.")
+        .tips(EVERYWHERE),
+    command("latency|reset", -2, MONITOR, |_| Ok(Reply::Integer(0)))
+        .about("2.8.13", "Forgets delays.")
+        .tips(&["request_policy:all_nodes", "response_policy:all_succeeded"]),
+]);
 
 fn monitor(call: &mut Call<'_>) -> Outcome {
     if call.node.data.clients.is_collecting() {

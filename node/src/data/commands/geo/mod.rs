@@ -13,18 +13,13 @@ use super::call::{Call, decimal, fixed};
 use super::error::{CommandError, Outcome};
 use super::shapes::{CHANGE_KEY, READ, READ_KEY, Since, WRITE};
 use super::sorted_sets::{self, score};
-use super::spec::{Categories, FindKeys, KeySpec, Spec, command, found_by, key};
+use super::spec::{FindKeys, Group, KeySpec, Spec, command, found_by, key};
 use crate::contract::reply::Reply;
 use crate::data::store::SortedSet;
 use crate::word::Word;
 
 /// Coordinates have as few digits as needed, instead of 17 decimals (redis#13494).
 const SHORT_COORDINATES: Since = &[Engine::Redis80];
-
-const fn geo(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("geo", since, summary)
-        .categories(Categories::GEO)
-}
 
 /// The keys of a command whose options begin at `first`.
 const fn may_store(first: usize) -> [KeySpec; 3] {
@@ -35,68 +30,38 @@ const fn may_store(first: usize) -> [KeySpec; 3] {
     ]
 }
 
-pub(super) const COMMANDS: &[Spec] = &[
-    geo(
-        command("geoadd", -5, WRITE, geoadd),
-        "3.2.0",
-        "Adds members with their coordinates.",
-    )
-    .keys(CHANGE_KEY),
-    geo(
-        command("geopos", -2, READ, geopos),
-        "3.2.0",
-        "Reads the coordinates of members.",
-    )
-    .keys(READ_KEY),
-    geo(
-        command("geohash", -2, READ, geohash),
-        "3.2.0",
-        "Reads the geohashes of members.",
-    )
-    .keys(READ_KEY),
-    geo(
-        command("geodist", -4, READ, geodist),
-        "3.2.0",
-        "Measures the distance between two members.",
-    )
-    .keys(READ_KEY),
-    geo(
-        command("geosearch", -7, READ, search),
-        "6.2.0",
-        "Finds the members in a circle or a rectangle.",
-    )
-    .keys(READ_KEY),
-    geo(
-        command("geosearchstore", -8, WRITE, search),
-        "6.2.0",
-        "Stores the members in a circle or a rectangle.",
-    )
-    .keys(&[key(1, &["OW", "update"]), key(2, &["RO", "access"])]),
-    geo(
-        command("georadius", -6, WRITE, search),
-        "3.2.0",
-        "Finds or stores the members near a point.",
-    )
-    .keys(&may_store(6)),
-    geo(
-        command("georadius_ro", -6, READ, search),
-        "3.2.10",
-        "Finds the members near a point.",
-    )
-    .keys(READ_KEY),
-    geo(
-        command("georadiusbymember", -5, WRITE, search),
-        "3.2.0",
-        "Finds or stores the members near another one.",
-    )
-    .keys(&may_store(5)),
-    geo(
-        command("georadiusbymember_ro", -5, READ, search),
-        "3.2.10",
-        "Finds the members near another one.",
-    )
-    .keys(READ_KEY),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::GEO.of([
+    command("geoadd", -5, WRITE, geoadd)
+        .about("3.2.0", "Adds members with their coordinates.")
+        .keys(CHANGE_KEY),
+    command("geopos", -2, READ, geopos)
+        .about("3.2.0", "Reads the coordinates of members.")
+        .keys(READ_KEY),
+    command("geohash", -2, READ, geohash)
+        .about("3.2.0", "Reads the geohashes of members.")
+        .keys(READ_KEY),
+    command("geodist", -4, READ, geodist)
+        .about("3.2.0", "Measures the distance between two members.")
+        .keys(READ_KEY),
+    command("geosearch", -7, READ, search)
+        .about("6.2.0", "Finds the members in a circle or a rectangle.")
+        .keys(READ_KEY),
+    command("geosearchstore", -8, WRITE, search)
+        .about("6.2.0", "Stores the members in a circle or a rectangle.")
+        .keys(&[key(1, &["OW", "update"]), key(2, &["RO", "access"])]),
+    command("georadius", -6, WRITE, search)
+        .about("3.2.0", "Finds or stores the members near a point.")
+        .keys(&may_store(6)),
+    command("georadius_ro", -6, READ, search)
+        .about("3.2.10", "Finds the members near a point.")
+        .keys(READ_KEY),
+    command("georadiusbymember", -5, WRITE, search)
+        .about("3.2.0", "Finds or stores the members near another one.")
+        .keys(&may_store(5)),
+    command("georadiusbymember_ro", -5, READ, search)
+        .about("3.2.10", "Finds the members near another one.")
+        .keys(READ_KEY),
+]);
 
 fn geoadd(call: &mut Call<'_>) -> Outcome {
     let is_option = |&index: &usize| ["nx", "xx", "ch"].iter().any(|name| call.says(index, name));

@@ -8,36 +8,25 @@ use self::sketch::Sketch;
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::shapes::{ADD_TO_KEY, FAST_WRITE, READ, WRITE};
-use super::spec::{Categories, Flags, Spec, command, key, keys};
+use super::spec::{Flags, Group, Spec, command, key, keys};
 use crate::contract::reply::Reply;
 use crate::data::clients;
 use crate::data::store::{KeyIndex, Made};
 
-const fn about(spec: Spec, summary: &'static str) -> Spec {
-    spec.about("hyperloglog", "2.8.9", summary)
-        .categories(Categories::HYPERLOGLOG)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    about(
-        command("pfadd", -2, FAST_WRITE, pfadd),
-        "Adds elements to a HyperLogLog.",
-    )
-    .keys(ADD_TO_KEY),
-    about(
-        command("pfcount", -2, READ.union(Flags::MAY_REPLICATE), pfcount),
-        "Estimates the number of different elements.",
-    )
-    .keys(&[keys(1, -1, 1, &["RW", "access"])]),
-    about(
-        command("pfmerge", -2, WRITE, pfmerge),
-        "Adds HyperLogLogs to another one.",
-    )
-    .keys(&[
-        key(1, &["RW", "access", "insert"]),
-        keys(2, -1, 1, &["RO", "access"]),
-    ]),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::HYPERLOGLOG.of([
+    command("pfadd", -2, FAST_WRITE, pfadd)
+        .about("2.8.9", "Adds elements to a HyperLogLog.")
+        .keys(ADD_TO_KEY),
+    command("pfcount", -2, READ.union(Flags::MAY_REPLICATE), pfcount)
+        .about("2.8.9", "Estimates the number of different elements.")
+        .keys(&[keys(1, -1, 1, &["RW", "access"])]),
+    command("pfmerge", -2, WRITE, pfmerge)
+        .about("2.8.9", "Adds HyperLogLogs to another one.")
+        .keys(&[
+            key(1, &["RW", "access", "insert"]),
+            keys(2, -1, 1, &["RO", "access"]),
+        ]),
+]);
 
 /// A key that does not exist is an empty sketch.
 fn load(call: &Call<'_>, index: Option<KeyIndex>) -> Result<Sketch, CommandError> {

@@ -8,20 +8,13 @@ use redrill_cluster::Engine;
 
 use super::call::Call;
 use super::error::{CommandError, Outcome};
-use super::spec::{
-    Categories, Flags, KeySpec, Spec, command, container, counted_keys, quiet_command,
-};
+use super::spec::{Flags, Group, KeySpec, Spec, command, container, counted_keys, quiet_command};
 use crate::contract::reply::Reply;
 use crate::lua::Kind;
 
 pub(super) use self::rules::flags_of;
 
 type Answer = Result<Option<Reply>, CommandError>;
-
-pub(super) const fn about(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("scripting", since, summary)
-        .categories(Categories::SCRIPTING)
-}
 
 const RUNS: Flags = Flags::NOSCRIPT
     .union(Flags::SKIP_MONITOR)
@@ -37,77 +30,41 @@ const fn reading(name: &'static str, run: fn(&mut Call<'_>) -> Answer) -> Spec {
     quiet_command(name, -3, RUNS.union(Flags::READONLY), run).keys(KEYS)
 }
 
-pub(super) const COMMANDS: &[Spec] = &[
-    about(writing("eval", eval), "2.6.0", "Runs a Lua script."),
-    about(
-        reading("eval_ro", eval),
-        "7.0.0",
-        "Runs a Lua script that only reads.",
-    ),
-    about(
-        writing("evalsha", eval_sha),
-        "2.6.0",
-        "Runs a cached script.",
-    ),
-    about(
-        reading("evalsha_ro", eval_sha),
-        "7.0.0",
-        "Runs a cached script that only reads.",
-    ),
-    about(writing("fcall", fcall), "7.0.0", "Calls a function."),
-    about(
-        reading("fcall_ro", fcall),
-        "7.0.0",
-        "Calls a function that only reads.",
-    ),
-    container("script", SUBCOMMANDS).about(
-        "scripting",
-        "2.6.0",
-        "Holds the commands about scripts.",
-    ),
-];
+pub(super) const COMMANDS: &[Spec] = &Group::SCRIPTING.of([
+    writing("eval", eval).about("2.6.0", "Runs a Lua script."),
+    reading("eval_ro", eval).about("7.0.0", "Runs a Lua script that only reads."),
+    writing("evalsha", eval_sha).about("2.6.0", "Runs a cached script."),
+    reading("evalsha_ro", eval_sha).about("7.0.0", "Runs a cached script that only reads."),
+    writing("fcall", fcall).about("7.0.0", "Calls a function."),
+    reading("fcall_ro", fcall).about("7.0.0", "Calls a function that only reads."),
+    container("script", SUBCOMMANDS).about("2.6.0", "Holds the commands about scripts."),
+]);
 
 pub(super) const WHILE_BUSY: Flags = Flags::NOSCRIPT.union(Flags::ALLOW_BUSY);
 pub(super) const ON_ANY_SHARD: &[&str] =
     &["request_policy:all_shards", "response_policy:one_succeeded"];
 const ON_ALL_NODES: &[&str] = &["request_policy:all_nodes", "response_policy:all_succeeded"];
 
-const SUBCOMMANDS: &[Spec] = &[
-    about(
-        command("script|debug", 3, Flags::NOSCRIPT, debug),
-        "3.2.0",
-        "Switches the debugger off.",
-    ),
-    about(
-        command("script|exists", -3, Flags::NOSCRIPT, exists),
-        "2.6.0",
-        "Returns whether scripts are cached.",
-    )
-    .tips(&[
-        "request_policy:all_shards",
-        "response_policy:agg_logical_and",
-    ]),
-    about(
-        command("script|flush", -2, Flags::NOSCRIPT, flush).tips(ON_ALL_NODES),
-        "2.6.0",
-        "Empties the cache of scripts.",
-    ),
-    about(
-        command("script|help", 2, Flags::LOADING.union(Flags::STALE), help),
-        "5.0.0",
-        "Lists the subcommands.",
-    ),
-    about(
-        command("script|kill", 2, WHILE_BUSY, kill).tips(ON_ANY_SHARD),
-        "2.6.0",
-        "Ends the running script.",
-    ),
-    about(
-        command("script|load", 3, Flags::NOSCRIPT.union(Flags::STALE), load).tips(ON_ALL_NODES),
-        "2.6.0",
-        "Adds a script to the cache.",
-    ),
-];
+const SUBCOMMANDS: &[Spec] = &Group::SCRIPTING.of([
+    command("script|debug", 3, Flags::NOSCRIPT, debug).about("3.2.0", "Switches the debugger off."),
+    command("script|exists", -3, Flags::NOSCRIPT, exists)
+        .about("2.6.0", "Returns whether scripts are cached.")
+        .tips(&[
+            "request_policy:all_shards",
+            "response_policy:agg_logical_and",
+        ]),
+    command("script|flush", -2, Flags::NOSCRIPT, flush)
+        .tips(ON_ALL_NODES)
+        .about("2.6.0", "Empties the cache of scripts."),
+    command("script|help", 2, Flags::LOADING.union(Flags::STALE), help)
+        .about("5.0.0", "Lists the subcommands."),
+    command("script|kill", 2, WHILE_BUSY, kill)
+        .tips(ON_ANY_SHARD)
+        .about("2.6.0", "Ends the running script."),
+    command("script|load", 3, Flags::NOSCRIPT.union(Flags::STALE), load)
+        .tips(ON_ALL_NODES)
+        .about("2.6.0", "Adds a script to the cache."),
+]);
 
 fn eval(call: &mut Call<'_>) -> Answer {
     let key_count = key_count(call, CommandError::NOT_AN_INTEGER)?;

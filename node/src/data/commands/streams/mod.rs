@@ -18,11 +18,11 @@ use super::call::Call;
 use super::error::{CommandError, text};
 use super::notifications;
 use super::shapes::{
-    CHANGE_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ, READ_KEY, REMOVE,
-    REMOVE_FROM_KEY, WRITE,
+    ANYTIME, CHANGE_KEY, FAST_READ, FAST_REMOVE, FAST_WRITE, LOOK_AT_KEY, READ, READ_KEY, REMOVE,
+    REMOVE_FROM_KEY, VARIES, WRITE,
 };
 use super::spec::{
-    Categories, FindKeys, Flags, KeySpec, Spec, command, container, found_by, key, quiet_command,
+    self, FindKeys, Flags, KeySpec, Spec, command, container, found_by, key, quiet_command,
 };
 use crate::config::KeyEvents;
 use crate::contract::reply::Reply;
@@ -31,174 +31,111 @@ use crate::data::store::KeyIndex;
 use crate::data::store::stream::{Group, Log, Stream, StreamEntry};
 use crate::word::Word;
 
-const ANYTIME: Flags = Flags::LOADING.union(Flags::STALE);
-const VARYING: &[&str] = &["nondeterministic_output"];
 const ADD_TO_SECOND: &[KeySpec] = &[key(2, &["RW", "insert"])];
 const REMOVE_FROM_SECOND: &[KeySpec] = &[key(2, &["RW", "delete"])];
 const READ_SECOND: &[KeySpec] = &[key(2, &["RO", "access"])];
 
-const fn stream(spec: Spec, since: &'static str, summary: &'static str) -> Spec {
-    spec.about("stream", since, summary)
-        .categories(Categories::STREAM)
-}
-
-pub(super) const COMMANDS: &[Spec] = &[
-    stream(
-        command("xadd", -5, FAST_WRITE, entries::xadd),
-        "5.0.0",
-        "Appends an entry to a stream.",
+pub(super) const COMMANDS: &[Spec] = &spec::Group::STREAM.of([
+    command("xadd", -5, FAST_WRITE, entries::xadd)
+        .about("5.0.0", "Appends an entry to a stream.")
+        .keys(CHANGE_KEY)
+        .tips(VARIES),
+    command("xlen", 2, FAST_READ, entries::xlen)
+        .about("5.0.0", "Counts the entries of a stream.")
+        .keys(LOOK_AT_KEY),
+    command("xrange", -4, READ, entries::xrange)
+        .about("5.0.0", "Reads the entries between two ids.")
+        .keys(READ_KEY),
+    command("xrevrange", -4, READ, entries::xrange)
+        .about(
+            "5.0.0",
+            "Reads the entries between two ids, the newest first.",
+        )
+        .keys(READ_KEY),
+    command("xdel", -3, FAST_REMOVE, entries::xdel)
+        .about("5.0.0", "Deletes entries of a stream.")
+        .keys(REMOVE_FROM_KEY),
+    command("xtrim", -4, REMOVE, entries::xtrim)
+        .about("5.0.0", "Deletes the oldest entries of a stream.")
+        .keys(REMOVE_FROM_KEY)
+        .tips(VARIES),
+    command("xsetid", -3, FAST_WRITE, entries::xsetid)
+        .about("5.0.0", "Sets the last id and the counters of a stream.")
+        .keys(CHANGE_KEY),
+    quiet_command("xread", -4, READ.union(Flags::BLOCKING), reading::xread)
+        .about("5.0.0", "Reads new entries of streams, or waits for them.")
+        .keys(&[found_by(1, FindKeys::Streams, &["RO", "access"])]),
+    quiet_command(
+        "xreadgroup",
+        -7,
+        REMOVE.union(Flags::BLOCKING),
+        reading::xread,
     )
-    .keys(CHANGE_KEY)
-    .tips(VARYING),
-    stream(
-        command("xlen", 2, FAST_READ, entries::xlen),
-        "5.0.0",
-        "Counts the entries of a stream.",
-    )
-    .keys(LOOK_AT_KEY),
-    stream(
-        command("xrange", -4, READ, entries::xrange),
-        "5.0.0",
-        "Reads the entries between two ids.",
-    )
-    .keys(READ_KEY),
-    stream(
-        command("xrevrange", -4, READ, entries::xrange),
-        "5.0.0",
-        "Reads the entries between two ids, the newest first.",
-    )
-    .keys(READ_KEY),
-    stream(
-        command("xdel", -3, FAST_REMOVE, entries::xdel),
-        "5.0.0",
-        "Deletes entries of a stream.",
-    )
-    .keys(REMOVE_FROM_KEY),
-    stream(
-        command("xtrim", -4, REMOVE, entries::xtrim),
-        "5.0.0",
-        "Deletes the oldest entries of a stream.",
-    )
-    .keys(REMOVE_FROM_KEY)
-    .tips(VARYING),
-    stream(
-        command("xsetid", -3, FAST_WRITE, entries::xsetid),
-        "5.0.0",
-        "Sets the last id and the counters of a stream.",
-    )
-    .keys(CHANGE_KEY),
-    stream(
-        quiet_command("xread", -4, READ.union(Flags::BLOCKING), reading::xread),
-        "5.0.0",
-        "Reads new entries of streams, or waits for them.",
-    )
-    .keys(&[found_by(1, FindKeys::Streams, &["RO", "access"])]),
-    stream(
-        quiet_command(
-            "xreadgroup",
-            -7,
-            REMOVE.union(Flags::BLOCKING),
-            reading::xread,
-        ),
+    .about(
         "5.0.0",
         "Delivers entries to a consumer of a group, or waits for them.",
     )
     .keys(&[found_by(4, FindKeys::Streams, &["RO", "access"])]),
-    stream(
-        command("xack", -4, FAST_REMOVE, groups::xack),
-        "5.0.0",
-        "Acknowledges pending entries.",
-    )
-    .keys(CHANGE_KEY),
-    stream(
-        command("xpending", -3, READ, groups::xpending),
-        "5.0.0",
-        "Lists the entries that a group has not acknowledged.",
-    )
-    .keys(READ_KEY)
-    .tips(VARYING),
-    stream(
-        command("xclaim", -6, FAST_REMOVE, claims::xclaim),
-        "5.0.0",
-        "Gives pending entries to another consumer.",
-    )
-    .keys(CHANGE_KEY)
-    .tips(VARYING),
-    stream(
-        command("xautoclaim", -6, FAST_REMOVE, claims::xautoclaim),
-        "6.2.0",
-        "Finds idle pending entries and gives them to a consumer.",
-    )
-    .keys(REMOVE_FROM_KEY)
-    .tips(VARYING),
-    container("xgroup", XGROUP).about("stream", "5.0.0", "Manages consumer groups."),
-    container("xinfo", XINFO).about("stream", "5.0.0", "Describes streams and their groups."),
-];
+    command("xack", -4, FAST_REMOVE, groups::xack)
+        .about("5.0.0", "Acknowledges pending entries.")
+        .keys(CHANGE_KEY),
+    command("xpending", -3, READ, groups::xpending)
+        .about(
+            "5.0.0",
+            "Lists the entries that a group has not acknowledged.",
+        )
+        .keys(READ_KEY)
+        .tips(VARIES),
+    command("xclaim", -6, FAST_REMOVE, claims::xclaim)
+        .about("5.0.0", "Gives pending entries to another consumer.")
+        .keys(CHANGE_KEY)
+        .tips(VARIES),
+    command("xautoclaim", -6, FAST_REMOVE, claims::xautoclaim)
+        .about(
+            "6.2.0",
+            "Finds idle pending entries and gives them to a consumer.",
+        )
+        .keys(REMOVE_FROM_KEY)
+        .tips(VARIES),
+    container("xgroup", XGROUP).about("5.0.0", "Manages consumer groups."),
+    container("xinfo", XINFO).about("5.0.0", "Describes streams and their groups."),
+]);
 
-const XGROUP: &[Spec] = &[
-    stream(
-        command("xgroup|create", -5, WRITE, groups::create),
-        "5.0.0",
-        "Creates a consumer group.",
-    )
-    .keys(ADD_TO_SECOND),
-    stream(
-        command("xgroup|setid", -5, REMOVE, groups::set_id),
-        "5.0.0",
-        "Sets the id after which a group reads.",
-    )
-    .keys(&[key(2, &["RW", "update"])]),
-    stream(
-        command("xgroup|destroy", 4, REMOVE, groups::destroy),
-        "5.0.0",
-        "Deletes a consumer group.",
-    )
-    .keys(REMOVE_FROM_SECOND),
-    stream(
-        command("xgroup|createconsumer", 5, WRITE, groups::create_consumer),
-        "6.2.0",
-        "Adds a consumer to a group.",
-    )
-    .keys(ADD_TO_SECOND),
-    stream(
-        command("xgroup|delconsumer", 5, REMOVE, groups::delete_consumer),
-        "5.0.0",
-        "Deletes a consumer and forgets its pending entries.",
-    )
-    .keys(REMOVE_FROM_SECOND),
-    stream(
-        command("xgroup|help", 2, ANYTIME, groups::help),
-        "5.0.0",
-        "Lists the subcommands.",
-    ),
-];
+const XGROUP: &[Spec] = &spec::Group::STREAM.of([
+    command("xgroup|create", -5, WRITE, groups::create)
+        .about("5.0.0", "Creates a consumer group.")
+        .keys(ADD_TO_SECOND),
+    command("xgroup|setid", -5, REMOVE, groups::set_id)
+        .about("5.0.0", "Sets the id after which a group reads.")
+        .keys(&[key(2, &["RW", "update"])]),
+    command("xgroup|destroy", 4, REMOVE, groups::destroy)
+        .about("5.0.0", "Deletes a consumer group.")
+        .keys(REMOVE_FROM_SECOND),
+    command("xgroup|createconsumer", 5, WRITE, groups::create_consumer)
+        .about("6.2.0", "Adds a consumer to a group.")
+        .keys(ADD_TO_SECOND),
+    command("xgroup|delconsumer", 5, REMOVE, groups::delete_consumer)
+        .about(
+            "5.0.0",
+            "Deletes a consumer and forgets its pending entries.",
+        )
+        .keys(REMOVE_FROM_SECOND),
+    command("xgroup|help", 2, ANYTIME, groups::help).about("5.0.0", "Lists the subcommands."),
+]);
 
-const XINFO: &[Spec] = &[
-    stream(
-        command("xinfo|stream", -3, READ, info::stream),
-        "5.0.0",
-        "Describes a stream.",
-    )
-    .keys(READ_SECOND),
-    stream(
-        command("xinfo|groups", 3, READ, info::groups),
-        "5.0.0",
-        "Describes the groups of a stream.",
-    )
-    .keys(READ_SECOND),
-    stream(
-        command("xinfo|consumers", 4, READ, info::consumers),
-        "5.0.0",
-        "Describes the consumers of a group.",
-    )
-    .keys(READ_SECOND)
-    .tips(VARYING),
-    stream(
-        command("xinfo|help", 2, ANYTIME, info::help),
-        "5.0.0",
-        "Lists the subcommands.",
-    ),
-];
+const XINFO: &[Spec] = &spec::Group::STREAM.of([
+    command("xinfo|stream", -3, READ, info::stream)
+        .about("5.0.0", "Describes a stream.")
+        .keys(READ_SECOND),
+    command("xinfo|groups", 3, READ, info::groups)
+        .about("5.0.0", "Describes the groups of a stream.")
+        .keys(READ_SECOND),
+    command("xinfo|consumers", 4, READ, info::consumers)
+        .about("5.0.0", "Describes the consumers of a group.")
+        .keys(READ_SECOND)
+        .tips(VARIES),
+    command("xinfo|help", 2, ANYTIME, info::help).about("5.0.0", "Lists the subcommands."),
+]);
 
 /// A consumer group that exists.
 #[derive(Clone, Copy)]

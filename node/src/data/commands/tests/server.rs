@@ -291,8 +291,15 @@ fn every_command_is_found_by_its_name() {
             let expected = spec.name;
             assert_eq!(found, Some(expected));
             assert!(!spec.summary.is_empty(), "{} has a summary", spec.name);
+            assert!(!spec.group.is_empty(), "{} has a group", spec.name);
         }
     }
+}
+
+#[test]
+fn a_command_that_we_lack_is_documented_in_the_group_of_the_server() {
+    let docs = serving().ask("COMMAND DOCS failover");
+    assert!(docs.contains(r#""server""#), "{docs}");
 }
 
 #[test]
