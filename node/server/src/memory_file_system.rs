@@ -23,7 +23,6 @@ struct Inner {
     last_inode: Inode,
     /// Bytes that can still be written. `None` means no limit.
     free_bytes: Option<usize>,
-    sync_error: Option<io::ErrorKind>,
 }
 
 type Inode = u64;
@@ -60,11 +59,6 @@ impl MemoryFileSystem {
     /// Limits how many bytes can still be written. `None` removes the limit.
     pub fn set_free_bytes(&self, bytes: Option<usize>) {
         self.inner().free_bytes = bytes;
-    }
-
-    /// Makes all syncs fail with this error. `None` lets them succeed again.
-    pub fn set_sync_error(&self, error: Option<io::ErrorKind>) {
-        self.inner().sync_error = error;
     }
 
     /// Creates or replaces a file, durably.
@@ -235,9 +229,6 @@ impl DataFile for MemoryDataFile {
 
     fn sync(&mut self) -> io::Result<()> {
         let mut inner = self.files.inner();
-        if let Some(error) = inner.sync_error {
-            return Err(error.into());
-        }
         let content = inner.content(self.inode);
         content.synced_len = content.bytes.len();
         Ok(())

@@ -310,7 +310,7 @@ fn port(setting: &Setting) -> u16 {
     u16::try_from(number(setting)).unwrap_or(u16::MAX)
 }
 
-fn words(setting: &Setting) -> &[Box<str>] {
+pub(super) fn words(setting: &Setting) -> &[Box<str>] {
     match setting {
         Setting::Words(words) => words,
         Setting::Flag(_) | Setting::Bytes(_) | Setting::Text(_) | Setting::Number(_) => &[],

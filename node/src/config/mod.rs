@@ -541,6 +541,12 @@ impl Config {
         Ok(())
     }
 
+    #[doc(hidden)]
+    #[must_use]
+    pub fn node_timeout_us(&self) -> u64 {
+        self.cluster_node_timeout_ms.max(0).unsigned_abs() * 1000
+    }
+
     /// Whether the node has a bug.
     #[must_use]
     pub fn has_bug(&self, bug: Bug) -> bool {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use redrill_cluster::Engine;
 
 use super::directive::{Directive, Setting, Values};
+use super::fields::words;
 use super::{Config, OutputLimits};
 use crate::formats::resp::split_args;
 
@@ -181,13 +182,6 @@ fn written(directive: &Directive, setting: &Setting) -> Option<String> {
         },
         Setting::Words(words) if words.is_empty() => Some("\"\"".to_owned()),
         Setting::Flag(_) | Setting::Number(_) | Setting::Words(_) => Some(setting.to_string()),
-    }
-}
-
-fn words(setting: &Setting) -> &[Box<str>] {
-    match setting {
-        Setting::Words(words) => words,
-        Setting::Flag(_) | Setting::Number(_) | Setting::Bytes(_) | Setting::Text(_) => &[],
     }
 }
 

@@ -98,23 +98,11 @@ impl Exchanged {
         failure: Option<ExchangeFailure>,
     ) -> Self {
         let own = replies.split_off(preface_len.min(replies.len()));
-        let refused = replies.into_iter().find_map(|reply| match reply {
-            Reply::Error(text) => Some(Box::from(&*text)),
-            Reply::Simple(_)
-            | Reply::Integer(_)
-            | Reply::Bulk(_)
-            | Reply::Verbatim(_)
-            | Reply::Formatted(..)
-            | Reply::BigNumber(_)
-            | Reply::Nil
-            | Reply::NilArray
-            | Reply::Array(_)
-            | Reply::Map(_)
-            | Reply::Set(_)
-            | Reply::Double(_)
-            | Reply::ShortDouble(_)
-            | Reply::Boolean(_)
-            | Reply::Push(_) => None,
+        let refused = replies.into_iter().find_map(|reply| {
+            let Reply::Error(text) = reply else {
+                return None;
+            };
+            Some(Box::from(&*text))
         });
         Self {
             refused,

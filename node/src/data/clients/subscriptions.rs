@@ -56,22 +56,21 @@ impl Topic {
 impl Subscriptions {
     /// The channels or patterns of one kind, each with its number of subscribers.
     pub(crate) fn of(&self, topic: Topic) -> impl Iterator<Item = (&Word, usize)> {
-        let names = match topic {
-            Topic::Channel => &self.channels,
-            Topic::Pattern => &self.patterns,
-            Topic::ShardChannel => &self.shard_channels,
-        };
+        let names = self.names(topic);
         names.iter().map(|(name, clients)| (name, clients.len()))
     }
 
     /// Number of subscribers of a channel or pattern.
     pub(crate) fn count(&self, topic: Topic, name: &[u8]) -> usize {
-        let names = match topic {
+        self.names(topic).get(name).map_or(0, IndexSet::len)
+    }
+
+    const fn names(&self, topic: Topic) -> &Subscribers {
+        match topic {
             Topic::Channel => &self.channels,
             Topic::Pattern => &self.patterns,
             Topic::ShardChannel => &self.shard_channels,
-        };
-        names.get(name).map_or(0, IndexSet::len)
+        }
     }
 
     fn of_mut(&mut self, topic: Topic) -> &mut Subscribers {

@@ -131,8 +131,7 @@ fn getuser(call: &mut Call<'_>) -> Outcome {
         ("channels", Reply::bulk("&*")),
         ("selectors", Reply::Array(Vec::new())),
     ];
-    let pairs = pairs.map(|(name, value)| (Reply::bulk(name), value));
-    Ok(Reply::Map(pairs.into()))
+    Ok(Reply::fields(pairs))
 }
 
 fn log(_: &mut Call<'_>) -> Outcome {

@@ -109,19 +109,8 @@ fn counts_bits(call: &Call<'_>, index: usize) -> Result<bool, CommandError> {
 /// Converts an inclusive range, whose ends are negative if they count from the end of the string,
 /// to a range of bits. `len`: bytes of the string; `unit`: bits in a unit of `start` and `end`.
 fn bit_range(start: i64, end: i64, len: usize, unit: usize) -> std::ops::Range<usize> {
-    let len = (len * 8 / unit) as i64;
-    let from_start = |index: i64| {
-        if index < 0 {
-            index.saturating_add(len).max(0)
-        } else {
-            index
-        }
-    };
-    let (start, end) = (from_start(start), from_start(end).min(len - 1));
-    if start > end {
-        return 0..0;
-    }
-    start as usize * unit..(end as usize + 1) * unit
+    let units = super::strings::inclusive_range(start, end, len * 8 / unit);
+    units.start * unit..units.end * unit
 }
 
 pub(super) fn bit(text: &[u8], index: usize) -> bool {

@@ -121,6 +121,49 @@ pub(super) fn deadline_in(
     Ok((millis > 0).then(|| WallMillis(now_ms.saturating_add(millis))))
 }
 
+/// Parses what a pop takes. The word at the index names the end, and the options follow it.
+pub(super) type ReadAwaited = fn(&Call<'_>, usize) -> Result<Awaited, CommandError>;
+
+/// Parses the arguments of `LMPOP`, `ZMPOP` and their blocking forms, starting with the number of keys.
+fn pop_arguments<'a>(
+    call: &Call<'a>,
+    index: usize,
+    read: ReadAwaited,
+) -> Result<(&'a [Word], Awaited), CommandError> {
+    let count = call.number_from(index, 1, "ERR numkeys should be greater than 0")?;
+    let end = count.saturating_add(index + 1);
+    if end >= call.words.len() {
+        return Err(CommandError::SYNTAX);
+    }
+    Ok((&call.words[index + 1..end], read(call, end)?))
+}
+
+/// `LMPOP` and `ZMPOP`
+pub(super) fn pop_many(call: &mut Call<'_>, read: ReadAwaited) -> Outcome {
+    let (keys, awaited) = pop_arguments(call, 1, read)?;
+    Ok(take_first(call, keys, &awaited)?.unwrap_or(Reply::NilArray))
+}
+
+/// `BLMPOP` and `BZMPOP`
+pub(super) fn wait_for_many(
+    call: &mut Call<'_>,
+    read: ReadAwaited,
+) -> Result<Option<Reply>, CommandError> {
+    let (keys, awaited) = pop_arguments(call, 2, read)?;
+    let deadline = deadline(call, 1)?;
+    take_or_wait(call, keys, awaited, deadline)
+}
+
+/// `BLPOP`, `BZPOPMIN` and their like: keys, and then the timeout.
+pub(super) fn wait_for_one(
+    call: &mut Call<'_>,
+    awaited: Awaited,
+) -> Result<Option<Reply>, CommandError> {
+    let last = call.words.len() - 1;
+    let deadline = deadline(call, last)?;
+    take_or_wait(call, &call.words[1..last], awaited, deadline)
+}
+
 /// Parses the optional `COUNT` of `LMPOP` and `ZMPOP`, which begins at the word `start`. It is 1 by
 /// default.
 pub(super) fn count_option(call: &Call<'_>, start: usize) -> Result<usize, CommandError> {

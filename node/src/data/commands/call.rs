@@ -115,6 +115,19 @@ fn run_watched(node: &mut Node, origin: Origin, spec: &'static Spec, words: &[Wo
 }
 
 fn run_unwatched(node: &mut Node, origin: Origin, spec: &'static Spec, words: &[Word]) -> Done {
+    run_call(node, origin, spec, words, |call| match spec.run {
+        Run::Answer(run) => run(call).map(Some),
+        Run::Maybe(run) => run(call),
+    })
+}
+
+fn run_call(
+    node: &mut Node,
+    origin: Origin,
+    spec: &'static Spec,
+    words: &[Word],
+    run: impl FnOnce(&mut Call<'_>) -> Result<Option<Reply>, CommandError>,
+) -> Done {
     let mut call = Call {
         node,
         spec,
@@ -125,12 +138,8 @@ fn run_unwatched(node: &mut Node, origin: Origin, spec: &'static Spec, words: &[
         redacted: Vec::new(),
         unchanged: None,
     };
-    let answer = match spec.run {
-        Run::Answer(run) => run(&mut call).map(Some),
-        Run::Maybe(run) => run(&mut call),
-    };
     Done {
-        answer,
+        answer: run(&mut call),
         effect: call.effect,
         written: call.written,
         redacted: call.redacted,
@@ -145,24 +154,8 @@ pub(super) fn run_as(
     spec: &'static Spec,
     what: impl FnOnce(&mut Call<'_>) -> Outcome,
 ) -> Done {
-    let mut call = Call {
-        node,
-        spec,
-        words: &[],
-        origin: Origin::Client(client),
-        effect: Effect::None,
-        written: None,
-        redacted: Vec::new(),
-        unchanged: None,
-    };
-    let answer = what(&mut call).map(Some);
-    let done = Done {
-        answer,
-        effect: call.effect,
-        written: call.written,
-        redacted: call.redacted,
-        unchanged: call.unchanged,
-    };
+    let run = |call: &mut Call<'_>| what(call).map(Some);
+    let done = run_call(node, Origin::Client(client), spec, &[], run);
     notifications::after(&mut node.data, Vec::new(), spec, &[], &done.effect);
     done
 }
@@ -354,6 +347,24 @@ impl<'a> Call<'a> {
             Some(index) => self.collection(index).map(Some),
             None => Ok(None),
         }
+    }
+
+    /// Removes the members or fields that follow the key, and replies with how many there were.
+    pub(crate) fn remove_each<T: Collection>(
+        &mut self,
+        remove: fn(&mut T, &Word) -> bool,
+    ) -> Outcome {
+        let (key, members) = (self.word(1), &self.words[2..]);
+        let Some(index) = self.find_as::<T>(key)? else {
+            return Ok(Reply::Integer(0));
+        };
+        let removed = self.change(key, Some(index), |held: &mut T, _| {
+            members.iter().filter(|member| remove(held, member)).count()
+        });
+        if removed > 0 {
+            self.changed();
+        }
+        Ok(Reply::Integer(removed as i64))
     }
 
     /// Looks up a key to change its collection.

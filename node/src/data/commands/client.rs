@@ -180,8 +180,7 @@ fn trackinginfo(_: &mut Call<'_>) -> Outcome {
         ("redirect", Reply::Integer(-1)),
         ("prefixes", Reply::Array(Vec::new())),
     ];
-    let pairs = pairs.map(|(name, value)| (Reply::bulk(name), value));
-    Ok(Reply::Map(pairs.into()))
+    Ok(Reply::fields(pairs))
 }
 
 fn no_evict(call: &mut Call<'_>) -> Outcome {

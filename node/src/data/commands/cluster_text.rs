@@ -124,7 +124,7 @@ fn contact(data: &Data, peer: &Peer) -> Reply {
         endpoint,
         Reply::Integer(i64::from(peer.address.port)),
         Reply::bulk(peer.id.to_string()),
-        named(metadata),
+        Reply::fields(metadata),
     ])
 }
 
@@ -153,16 +153,9 @@ pub(super) fn shards(node: &Node) -> Reply {
         let ranges = master.slots.ranges();
         let bounds = ranges.iter().flat_map(|range| [range.first, range.last]);
         let members = std::iter::once(index).chain(master.replicas.iter().copied());
-        Reply::Map(vec![
-            (
-                Reply::bulk("slots"),
-                Reply::Array(bounds.map(|slot| Reply::Integer(i64::from(slot))).collect()),
-            ),
-            (
-                Reply::bulk("nodes"),
-                Reply::Array(members.map(|member| shard_node(node, member)).collect()),
-            ),
-        ])
+        let slots = Reply::Array(bounds.map(|slot| Reply::Integer(i64::from(slot))).collect());
+        let nodes = Reply::Array(members.map(|member| shard_node(node, member)).collect());
+        Reply::fields([("slots", slots), ("nodes", nodes)])
     });
     Reply::Array(shards.collect())
 }
@@ -198,7 +191,7 @@ fn shard_node(node: &Node, index: PeerIndex) -> Reply {
     pairs.push(("role", Reply::bulk(role)));
     pairs.push(("replication-offset", Reply::Integer(offset as i64)));
     pairs.push(("health", Reply::bulk(health)));
-    named(pairs)
+    Reply::fields(pairs)
 }
 
 /// `CLUSTER LINKS` (`addReplyClusterLinkDescription`). The shell has the send buffers, so their
@@ -225,7 +218,7 @@ fn describe_link(link: &Link, peer: &Peer) -> Reply {
     let direction = if link.inbound { "from" } else { "to" };
     // While a link connects, the event loop waits until it is writable.
     let events = if link.inbound || link.up { "r" } else { "w" };
-    named(vec![
+    Reply::fields(vec![
         ("direction", Reply::bulk(direction)),
         ("node", Reply::bulk(peer.id.to_string())),
         ("create-time", Reply::Integer(link.created.0)),
@@ -233,11 +226,4 @@ fn describe_link(link: &Link, peer: &Peer) -> Reply {
         ("send-buffer-allocated", Reply::Integer(0)),
         ("send-buffer-used", Reply::Integer(0)),
     ])
-}
-
-fn named(pairs: Vec<(&'static str, Reply)>) -> Reply {
-    let pairs = pairs
-        .into_iter()
-        .map(|(name, value)| (Reply::bulk(name), value));
-    Reply::Map(pairs.collect())
 }

@@ -143,7 +143,7 @@ fn introduction(data: &Data, client: ClientId) -> Reply {
         ("role", Reply::bulk(role)),
         ("modules", Reply::Array(Vec::new())),
     ];
-    Reply::Map(pairs.map(|(name, value)| (Reply::bulk(name), value)).into())
+    Reply::fields(pairs)
 }
 
 fn auth(call: &mut Call<'_>) -> Outcome {

@@ -142,17 +142,7 @@ fn hmget(call: &mut Call<'_>) -> Outcome {
 }
 
 fn hdel(call: &mut Call<'_>) -> Outcome {
-    let (key, fields) = (call.word(1), &call.words[2..]);
-    let Some(index) = call.find_as::<Hash>(key)? else {
-        return Ok(Reply::Integer(0));
-    };
-    let removed = call.change(key, Some(index), |hash: &mut Hash, _| {
-        fields.iter().filter(|field| hash.remove(field)).count()
-    });
-    if removed > 0 {
-        call.changed();
-    }
-    Ok(Reply::Integer(removed as i64))
+    call.remove_each(|hash: &mut Hash, field| hash.remove(field))
 }
 
 fn hlen(call: &mut Call<'_>) -> Outcome {
@@ -167,24 +157,19 @@ fn hstrlen(call: &mut Call<'_>) -> Outcome {
     Ok(Reply::Integer(value.map_or(0, |value| value.len()) as i64))
 }
 
-fn hkeys(call: &mut Call<'_>) -> Outcome {
+fn one_side(call: &mut Call<'_>, side: for<'a> fn(&'a Word, &'a Word) -> &'a Word) -> Outcome {
     let hash = call.read_as::<Hash>(call.word(1))?;
-    let fields = hash.into_iter().flat_map(Hash::iter);
-    Ok(Reply::Array(
-        fields
-            .map(|(field, _)| Reply::Bulk(field.clone()))
-            .collect(),
-    ))
+    let pairs = hash.into_iter().flat_map(Hash::iter);
+    let words = pairs.map(|(field, value)| Reply::Bulk(side(field, value).clone()));
+    Ok(Reply::Array(words.collect()))
+}
+
+fn hkeys(call: &mut Call<'_>) -> Outcome {
+    one_side(call, |field, _| field)
 }
 
 fn hvals(call: &mut Call<'_>) -> Outcome {
-    let hash = call.read_as::<Hash>(call.word(1))?;
-    let fields = hash.into_iter().flat_map(Hash::iter);
-    Ok(Reply::Array(
-        fields
-            .map(|(_, value)| Reply::Bulk(value.clone()))
-            .collect(),
-    ))
+    one_side(call, |_, value| value)
 }
 
 fn hgetall(call: &mut Call<'_>) -> Outcome {
@@ -265,14 +250,7 @@ fn hrandfield(call: &mut Call<'_>) -> Outcome {
         let index = pick(call, len);
         return Ok(fields(call, &[index], false)?.pop().unwrap_or(Reply::Nil));
     }
-    let sample = Sample::read(call, 2)?;
-    let with_values = call.says(3, "withvalues");
-    if call.words.len() > 4 || (call.words.len() == 4 && !with_values) {
-        return Err(CommandError::SYNTAX);
-    }
-    if with_values {
-        sample.check_doubled()?;
-    }
+    let (sample, with_values) = Sample::read_with(call, "withvalues")?;
     let Some(len) = call.read_as::<Hash>(key)?.map(Hash::len) else {
         return Ok(Reply::Array(Vec::new()));
     };

@@ -77,10 +77,8 @@ fn lcs(call: &mut Call<'_>) -> Outcome {
         .into_iter()
         .filter(|found| found.len() as i64 >= wanted.min_match_length);
     let replies = long_enough.map(|found| found.reply(wanted.with_match_length));
-    Ok(Reply::Map(vec![
-        (Reply::bulk("matches"), Reply::Array(replies.collect())),
-        (Reply::bulk("len"), len),
-    ]))
+    let matches = Reply::Array(replies.collect());
+    Ok(Reply::fields([("matches", matches), ("len", len)]))
 }
 
 /// For each pair of prefixes of two strings, the length of their longest common subsequence.

@@ -492,31 +492,19 @@ fn move_between(
     Ok(Reply::Bulk(item))
 }
 
-/// Parses the arguments of `LMPOP` and `BLMPOP`, starting with the number of keys.
-fn multiple_pop<'a>(call: &Call<'a>, index: usize) -> Result<(&'a [Word], Awaited), CommandError> {
-    let count = call.number_from(index, 1, "ERR numkeys should be greater than 0")?;
-    let end_index = count.saturating_add(index + 1);
-    if end_index >= call.words.len() {
-        return Err(CommandError::SYNTAX);
-    }
-    let end = end(call, end_index)?;
-    let count = blocking::count_option(call, end_index + 1)?;
-    let awaited = Awaited::Elements {
-        end,
-        count: Some(count),
-    };
-    Ok((&call.words[index + 1..end_index], awaited))
+/// Parses `LEFT|RIGHT [COUNT count]`.
+fn awaited(call: &Call<'_>, index: usize) -> Result<Awaited, CommandError> {
+    let end = end(call, index)?;
+    let count = Some(blocking::count_option(call, index + 1)?);
+    Ok(Awaited::Elements { end, count })
 }
 
 fn lmpop(call: &mut Call<'_>) -> Outcome {
-    let (keys, awaited) = multiple_pop(call, 1)?;
-    Ok(blocking::take_first(call, keys, &awaited)?.unwrap_or(Reply::NilArray))
+    blocking::pop_many(call, awaited)
 }
 
 fn blmpop(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
-    let (keys, awaited) = multiple_pop(call, 2)?;
-    let deadline = blocking::deadline(call, 1)?;
-    blocking::take_or_wait(call, keys, awaited, deadline)
+    blocking::wait_for_many(call, awaited)
 }
 
 fn blpop(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
@@ -528,10 +516,7 @@ fn brpop(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
 }
 
 fn blocking_pop(call: &mut Call<'_>, end: End) -> Result<Option<Reply>, CommandError> {
-    let last = call.words.len() - 1;
-    let deadline = blocking::deadline(call, last)?;
-    let awaited = Awaited::Elements { end, count: None };
-    blocking::take_or_wait(call, &call.words[1..last], awaited, deadline)
+    blocking::wait_for_one(call, Awaited::Elements { end, count: None })
 }
 
 fn blmove(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {

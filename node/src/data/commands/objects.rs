@@ -284,6 +284,5 @@ fn stats(call: &mut Call<'_>) -> Outcome {
         ("dataset.bytes", number(dataset)),
         ("dataset.percentage", Reply::Double(percentage)),
     ]);
-    let named = |(name, value): (&'static str, Reply)| (Reply::bulk(name), value);
-    Ok(Reply::Map(pairs.into_iter().map(named).collect()))
+    Ok(Reply::fields(pairs))
 }

@@ -34,14 +34,18 @@ impl Sample {
         })
     }
 
-    /// Refuses a count that would overflow because each element has two parts in the reply, as with
-    /// `WITHSCORES`.
-    pub(super) fn check_doubled(self) -> Result<(), CommandError> {
-        let (Self::Distinct(count) | Self::Any(count)) = self;
-        if count > (i64::MAX / 2) as usize {
+    /// Parses the count after the key, and whether `option`, such as `WITHSCORES`, follows it. Then each element has two
+    /// parts in the reply, so a count is refused if its double would overflow.
+    pub(super) fn read_with(call: &Call<'_>, option: &str) -> Result<(Self, bool), CommandError> {
+        let (sample, has_option) = (Self::read(call, 2)?, call.says(3, option));
+        if call.words.len() > 3 + usize::from(has_option) {
+            return Err(CommandError::SYNTAX);
+        }
+        let (Self::Distinct(count) | Self::Any(count)) = sample;
+        if has_option && count > (i64::MAX / 2) as usize {
             return Err(CommandError::fixed("ERR value is out of range"));
         }
-        Ok(())
+        Ok((sample, has_option))
     }
 
     /// Picks indexes of a collection with `len` elements. `len` must not be 0.

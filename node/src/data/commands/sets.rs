@@ -97,17 +97,7 @@ fn sadd(call: &mut Call<'_>) -> Outcome {
 }
 
 fn srem(call: &mut Call<'_>) -> Outcome {
-    let (key, members) = (call.word(1), &call.words[2..]);
-    let Some(index) = call.find_as::<Set>(key)? else {
-        return Ok(Reply::Integer(0));
-    };
-    let removed = call.change(key, Some(index), |set: &mut Set, _| {
-        members.iter().filter(|member| set.remove(member)).count()
-    });
-    if removed > 0 {
-        call.changed();
-    }
-    Ok(Reply::Integer(removed as i64))
+    call.remove_each(|set: &mut Set, member| set.remove(member))
 }
 
 fn smove(call: &mut Call<'_>) -> Outcome {
@@ -355,6 +345,18 @@ fn sdiffstore(call: &mut Call<'_>) -> Outcome {
     keep(call, Algebra::Difference)
 }
 
+/// Parses the optional `LIMIT` of `SINTERCARD` and `ZINTERCARD`, which begins at the word `start`. The last one counts.
+pub(super) fn limit_option(call: &Call<'_>, start: usize) -> Result<usize, CommandError> {
+    let mut limit = 0;
+    for index in (start..call.words.len()).step_by(2) {
+        if !call.says(index, "limit") || index + 1 == call.words.len() {
+            return Err(CommandError::SYNTAX);
+        }
+        limit = call.number_from(index + 1, 0, "ERR LIMIT can't be negative")?;
+    }
+    Ok(if limit == 0 { usize::MAX } else { limit })
+}
+
 fn sintercard(call: &mut Call<'_>) -> Outcome {
     let count = call.number_from(1, 1, "ERR numkeys should be greater than 0")?;
     if count > call.words.len() - 2 {
@@ -362,16 +364,7 @@ fn sintercard(call: &mut Call<'_>) -> Outcome {
             "ERR Number of keys can't be greater than number of args",
         ));
     }
-    let mut max = usize::MAX;
-    let mut index = 2 + count;
-    while index < call.words.len() {
-        if !call.says(index, "limit") || index + 1 == call.words.len() {
-            return Err(CommandError::SYNTAX);
-        }
-        let limit = call.number_from(index + 1, 0, "ERR LIMIT can't be negative")?;
-        max = if limit == 0 { usize::MAX } else { limit };
-        index += 2;
-    }
+    let max = limit_option(call, 2 + count)?;
     let sets = sets(call, &call.words[2..2 + count])?;
     Ok(Reply::Integer(intersection(sets, max).len() as i64))
 }

@@ -109,16 +109,6 @@ pub(super) fn ranges_text(job: &Job) -> String {
     ranges.join(" ")
 }
 
-/// A map of these fields.
-pub(super) fn map_of(fields: Vec<(&'static str, Reply)>) -> Reply {
-    let fields = fields.into_iter();
-    Reply::Map(
-        fields
-            .map(|(name, value)| (Reply::bulk(name), value))
-            .collect(),
-    )
-}
-
 fn described(job: &Job, myself: NodeId) -> Reply {
     let operation = if job.exports { "EXPORT" } else { "IMPORT" };
     let mut fields = vec![
@@ -143,7 +133,7 @@ fn described(job: &Job, myself: NodeId) -> Reply {
         ("message", Reply::bulk(message.to_owned())),
         ("cow_size", Reply::Integer(0)),
     ]);
-    map_of(fields)
+    Reply::fields(fields)
 }
 
 /// `CLUSTER SYNCSLOTS`. Except for the first command and the last one, only the source of a migration may send

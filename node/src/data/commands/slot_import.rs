@@ -5,7 +5,7 @@ use redrill_cluster::{MYSELF, NodeId};
 use super::call::Call;
 use super::cluster::find_node;
 use super::error::{CommandError, Outcome, text};
-use super::slot_handover::{map_of, ranges_at, ranges_text};
+use super::slot_handover::{ranges_at, ranges_text};
 use crate::contract::reply::Reply;
 use crate::data::slot_migration::{self, Job, slots_of, tasks};
 
@@ -76,7 +76,7 @@ fn status(job: &Job, myself: NodeId) -> Reply {
     } else {
         -1
     };
-    map_of(vec![
+    Reply::fields(vec![
         ("id", Reply::Bulk(job.name.clone())),
         ("slots", Reply::bulk(ranges_text(job))),
         ("source", Reply::bulk(source)),

@@ -10,6 +10,7 @@ use rustc_hash::FxBuildHasher;
 use super::call::Call;
 use super::error::{CommandError, Outcome};
 use super::number::float_of;
+use super::sets::limit_option;
 use super::shapes::{READ, WRITE};
 use super::sorted_sets::members_reply;
 use super::spec::{Group, Spec, command, counted_keys, key};
@@ -314,16 +315,8 @@ fn zdiffstore(call: &mut Call<'_>) -> Outcome {
 }
 
 fn zintercard(call: &mut Call<'_>) -> Outcome {
-    let (mut sources, mut index) = sources(call, 1)?;
-    let mut max = usize::MAX;
-    while index < call.words.len() {
-        if !call.says(index, "limit") || index + 1 == call.words.len() {
-            return Err(CommandError::SYNTAX);
-        }
-        let limit = call.number_from(index + 1, 0, "ERR LIMIT can't be negative")?;
-        max = if limit == 0 { usize::MAX } else { limit };
-        index += 2;
-    }
+    let (mut sources, index) = sources(call, 1)?;
+    let max = limit_option(call, index)?;
     sources.sort_by_key(Source::len);
     let wanted = Wanted {
         sources,

@@ -308,20 +308,7 @@ pub(super) fn score(call: &Call<'_>, word: &[u8]) -> Result<f64, CommandError> {
 }
 
 fn zrem(call: &mut Call<'_>) -> Outcome {
-    let (key, members) = (call.word(1), &call.words[2..]);
-    let Some(index) = call.find_as::<SortedSet>(key)? else {
-        return Ok(Reply::Integer(0));
-    };
-    let removed = call.change(key, Some(index), |set: &mut SortedSet, _| {
-        members
-            .iter()
-            .filter(|member| set.remove(member).is_some())
-            .count()
-    });
-    if removed > 0 {
-        call.changed();
-    }
-    Ok(Reply::Integer(removed as i64))
+    call.remove_each(|set: &mut SortedSet, member| set.remove(member).is_some())
 }
 
 fn zcard(call: &mut Call<'_>) -> Outcome {
@@ -469,33 +456,22 @@ pub(super) fn take(
     Ok(Reply::Array(reply))
 }
 
-/// Parses the arguments of `ZMPOP` and `BZMPOP`, starting with the number of keys.
-fn multiple_pop<'a>(call: &Call<'a>, index: usize) -> Result<(&'a [Word], Awaited), CommandError> {
-    let count = call.number_from(index, 1, "ERR numkeys should be greater than 0")?;
-    let end = count.saturating_add(index + 1);
-    if end >= call.words.len() {
+/// Parses `MIN|MAX [COUNT count]`.
+fn awaited(call: &Call<'_>, index: usize) -> Result<Awaited, CommandError> {
+    let highest = call.says(index, "max");
+    if !highest && !call.says(index, "min") {
         return Err(CommandError::SYNTAX);
     }
-    let highest = call.says(end, "max");
-    if !highest && !call.says(end, "min") {
-        return Err(CommandError::SYNTAX);
-    }
-    let count = Some(blocking::count_option(call, end + 1)?);
-    Ok((
-        &call.words[index + 1..end],
-        Awaited::Members { highest, count },
-    ))
+    let count = Some(blocking::count_option(call, index + 1)?);
+    Ok(Awaited::Members { highest, count })
 }
 
 fn zmpop(call: &mut Call<'_>) -> Outcome {
-    let (keys, awaited) = multiple_pop(call, 1)?;
-    Ok(blocking::take_first(call, keys, &awaited)?.unwrap_or(Reply::NilArray))
+    blocking::pop_many(call, awaited)
 }
 
 fn bzmpop(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
-    let (keys, awaited) = multiple_pop(call, 2)?;
-    let deadline = blocking::deadline(call, 1)?;
-    blocking::take_or_wait(call, keys, awaited, deadline)
+    blocking::wait_for_many(call, awaited)
 }
 
 fn bzpopmin(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
@@ -507,11 +483,8 @@ fn bzpopmax(call: &mut Call<'_>) -> Result<Option<Reply>, CommandError> {
 }
 
 fn blocking_pop(call: &mut Call<'_>, highest: bool) -> Result<Option<Reply>, CommandError> {
-    let last = call.words.len() - 1;
-    let deadline = blocking::deadline(call, last)?;
     let count = None;
-    let awaited = Awaited::Members { highest, count };
-    blocking::take_or_wait(call, &call.words[1..last], awaited, deadline)
+    blocking::wait_for_one(call, Awaited::Members { highest, count })
 }
 
 fn zrandmember(call: &mut Call<'_>) -> Outcome {
@@ -525,14 +498,7 @@ fn zrandmember(call: &mut Call<'_>) -> Outcome {
         let mut members = members.into_iter().map(|(member, _)| Reply::Bulk(member));
         return Ok(members.next().unwrap_or(Reply::Nil));
     }
-    let sample = Sample::read(call, 2)?;
-    let with_scores = call.says(3, "withscores");
-    if call.words.len() > 4 || (call.words.len() == 4 && !with_scores) {
-        return Err(CommandError::SYNTAX);
-    }
-    if with_scores {
-        sample.check_doubled()?;
-    }
+    let (sample, with_scores) = Sample::read_with(call, "withscores")?;
     let Some(len) = call.read_as::<SortedSet>(key)?.map(SortedSet::len) else {
         return Ok(Reply::Array(Vec::new()));
     };

@@ -409,10 +409,16 @@ fn setrange(call: &mut Call<'_>) -> Outcome {
 fn getrange(call: &mut Call<'_>) -> Outcome {
     let (start, end) = (call.integer(2)?, call.integer(3)?);
     let value = call.read_string(call.word(1))?.unwrap_or_default();
-    let len = value.len() as i64;
     if start < 0 && end < 0 && start > end {
         return Ok(Reply::Bulk(Word::new()));
     }
+    let bytes = &value[inclusive_range(start, end, value.len())];
+    Ok(Reply::Bulk(Word::copy_from_slice(bytes)))
+}
+
+/// The indexes of an inclusive range in a string of length `len`. Negative ends count from the end of the string.
+pub(super) fn inclusive_range(start: i64, end: i64, len: usize) -> std::ops::Range<usize> {
+    let len = len as i64;
     let from_start = |index: i64| {
         if index < 0 {
             index.saturating_add(len).max(0)
@@ -421,12 +427,10 @@ fn getrange(call: &mut Call<'_>) -> Outcome {
         }
     };
     let (start, end) = (from_start(start), from_start(end).min(len - 1));
-    if start > end || len == 0 {
-        return Ok(Reply::Bulk(Word::new()));
+    if start > end {
+        return 0..0;
     }
-    Ok(Reply::Bulk(Word::copy_from_slice(
-        &value[start as usize..=end as usize],
-    )))
+    start as usize..end as usize + 1
 }
 
 fn incr(call: &mut Call<'_>) -> Outcome {

@@ -157,8 +157,7 @@ impl Argument<'_> {
             let parts = self.parts.iter().map(Self::reply).collect();
             pairs.push(("arguments", Reply::Array(parts)));
         }
-        let named = |(name, value): (&'static str, Reply)| (Reply::bulk(name), value);
-        Reply::Map(pairs.into_iter().map(named).collect())
+        Reply::fields(pairs)
     }
 }
 
