@@ -59,12 +59,7 @@ pub(super) fn allows_failovers(scenario: &Scenario) -> bool {
 /// The obstacle to the failover after the first step, unless the drill expects none.
 pub(super) fn obstacle(scenario: &Scenario) -> Option<Obstacle> {
     let (index, step) = first_step(scenario)?;
-    let timeout_us = scenario
-        .config
-        .cluster_node_timeout_ms
-        .max(0)
-        .unsigned_abs()
-        * 1000;
+    let timeout_us = scenario.config.node_timeout_us();
     let brief_us = step.length_us().filter(|it| *it < timeout_us);
     let (sentence, rule) = match (step.expectation, brief_us) {
         (Some(StepExpectation::NoFailover), _) | (None, Some(_)) => return None,
@@ -92,12 +87,7 @@ pub(super) fn obstacle(scenario: &Scenario) -> Option<Obstacle> {
 
 /// Whether the first step ends or pauses a master for the node-timeout, so that its slots have no owner for that long.
 pub(super) fn stops_a_master(scenario: &Scenario) -> bool {
-    let timeout_us = scenario
-        .config
-        .cluster_node_timeout_ms
-        .max(0)
-        .unsigned_abs()
-        * 1000;
+    let timeout_us = scenario.config.node_timeout_us();
     first_step(scenario).is_some_and(|(_, step)| {
         let has_master =
             |lost: &BTreeSet<usize>| scenario.cluster.masters().any(|it| lost.contains(&it));
@@ -155,27 +145,11 @@ fn victims(scenario: &Scenario, step: &Step) -> Vec<BTreeSet<usize>> {
         BTreeSet::from_iter(found.nodes.into_iter().map(usize::from))
     };
     if let Selector::One(among) = &selector
-        && !is_random(among)
+        && !among.is_random(false)
     {
         return nodes(among).into_iter().map(|it| [it].into()).collect();
     }
-    Vec::from_iter((!is_random(&selector)).then(|| nodes(&selector)))
-}
-
-fn is_random(selector: &Selector) -> bool {
-    match selector {
-        Selector::One(_) | Selector::Minority => true,
-        Selector::ReplicaOf(inner) | Selector::MasterOf(inner) => is_random(inner),
-        Selector::Union(all) => all.iter().any(is_random),
-        Selector::Name(_)
-        | Selector::Zones(_)
-        | Selector::MasterOfSlot(_)
-        | Selector::Masters
-        | Selector::Replicas
-        | Selector::All
-        | Selector::Clients
-        | Selector::Rest => false,
-    }
+    Vec::from_iter((!selector.is_random(false)).then(|| nodes(&selector)))
 }
 
 /// Any id will do, if each node has another one.

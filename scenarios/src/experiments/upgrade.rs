@@ -194,7 +194,7 @@ fn scenario(drill: &Scenario, from: Engine, to: Engine, order: Order) -> Scenari
     scenario.weather = Weather::default();
     scenario.expectations.clear();
     let data_us = scenario.config.data_speed.copy_time_us(scenario.cold_bytes);
-    let timeout_us = scenario.config.cluster_node_timeout_ms.unsigned_abs() * 1000;
+    let timeout_us = scenario.config.node_timeout_us();
     let mut plan = Plan {
         steps: Vec::new(),
         at_us: CALM_US,

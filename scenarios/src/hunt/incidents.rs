@@ -143,9 +143,16 @@ fn failure(nodes: &[String], shape: &Shape) -> BoxedStrategy<Table> {
 
 /// Each step follows the one before within a short time.
 fn at_once(steps: impl Strategy<Value = Vec<Table>> + 'static) -> BoxedStrategy<Incident> {
+    spaced(steps, soon())
+}
+
+fn spaced(
+    steps: impl Strategy<Value = Vec<Table>> + 'static,
+    apart: impl Strategy<Value = Time> + Clone + 'static,
+) -> BoxedStrategy<Incident> {
     steps
-        .prop_flat_map(|steps| {
-            let times = vec![soon(); steps.len()];
+        .prop_flat_map(move |steps| {
+            let times = vec![apart.clone(); steps.len()];
             (Just(steps), times)
         })
         .prop_map(|(steps, times)| steps.into_iter().zip(times).collect())
@@ -206,13 +213,7 @@ pub(super) fn repeated_failovers(shape: &Shape) -> BoxedStrategy<Incident> {
     });
     // Less than a node-timeout, or enough time for the last election to expire.
     let apart = (-1.0..0.5_f64).prop_map(|power| Time::Soon(10_f64.powf(power)));
-    steps
-        .prop_flat_map(move |steps| {
-            let times = vec![apart.clone(); steps.len()];
-            (Just(steps), times)
-        })
-        .prop_map(|(steps, times)| steps.into_iter().zip(times).collect())
-        .boxed()
+    spaced(steps, apart)
 }
 
 /// A replica is cut off while its shard changes, and then its master fails. So the replica knows less than the voters.

@@ -129,6 +129,25 @@ impl Roles {
 }
 
 impl Selector {
+    /// Whether it chooses its members at random. `rest` is the answer for [`Self::Rest`], which depends on other groups.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_random(&self, rest: bool) -> bool {
+        match self {
+            Self::One(_) | Self::Minority => true,
+            Self::Rest => rest,
+            Self::ReplicaOf(of) | Self::MasterOf(of) => of.is_random(rest),
+            Self::Union(parts) => parts.iter().any(|it| it.is_random(rest)),
+            Self::Name(_)
+            | Self::Zones(_)
+            | Self::MasterOfSlot(_)
+            | Self::Masters
+            | Self::Replicas
+            | Self::All
+            | Self::Clients => false,
+        }
+    }
+
     /// Whether the result can change when roles change.
     #[must_use]
     pub fn depends_on_roles(&self) -> bool {
@@ -154,8 +173,8 @@ impl Selector {
             clients: BTreeSet::new(),
         };
         match self {
-            Self::Name(name) => by_name(scenario, name),
-            Self::Zones(zones) => by_zone(scenario, zones),
+            Self::Name(name) => hosts_with(scenario, |it, _| it == name),
+            Self::Zones(zones) => hosts_with(scenario, |_, zone| zones.contains(&zone)),
             Self::MasterOfSlot(slot) => of_nodes(roles.owner(*slot).into_iter().collect()),
             Self::ReplicaOf(masters) => {
                 let masters = masters.resolve(scenario, roles, choices).nodes;
@@ -277,25 +296,12 @@ impl Selection {
     }
 }
 
-fn by_name(scenario: &Scenario, name: &str) -> Selection {
-    let nodes = (0..)
-        .zip(&scenario.cluster.nodes)
-        .filter(|(_, node)| node.name == name);
-    let clients = (0..)
-        .zip(&scenario.workload.clients)
-        .filter(|(_, client)| client.name == name);
-    Selection {
-        nodes: nodes.map(|(number, _)| number).collect(),
-        clients: clients.map(|(number, _)| number).collect(),
-    }
-}
-
-fn by_zone(scenario: &Scenario, zones: &[usize]) -> Selection {
-    let nodes = (0..)
-        .zip(&scenario.cluster.nodes)
-        .filter(|(_, node)| zones.contains(&node.zone));
+/// The nodes and clients whose name and zone fit.
+fn hosts_with(scenario: &Scenario, fits: impl Fn(&str, usize) -> bool) -> Selection {
+    let nodes = (0..).zip(&scenario.cluster.nodes);
+    let nodes = nodes.filter(|(_, it)| fits(&it.name, it.zone));
     let clients = (0..).zip(&scenario.workload.clients);
-    let clients = clients.filter(|(_, client)| zones.contains(&client.zone));
+    let clients = clients.filter(|(_, it)| fits(&it.name, it.zone));
     Selection {
         nodes: nodes.map(|(number, _)| number).collect(),
         clients: clients.map(|(number, _)| number).collect(),

@@ -72,13 +72,7 @@ fn of_node(layout: &Layout, fault: Fault, node: &str) -> NewDrill {
 }
 
 fn timeout_us(layout: &Layout) -> u64 {
-    layout
-        .scenario
-        .config
-        .cluster_node_timeout_ms
-        .max(1)
-        .unsigned_abs()
-        * 1000
+    layout.scenario.config.node_timeout_us().max(1000)
 }
 
 /// The jitter covers all phases of the pings.

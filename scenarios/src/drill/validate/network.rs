@@ -6,7 +6,7 @@ use redrill_sim::scenario::{Cluster, Disk, Latency, Network};
 use super::Checker;
 use crate::drill::diagnostic::Draft;
 use crate::drill::schema;
-use crate::drill::source::Spanned;
+use crate::drill::source::{Span, Spanned};
 use crate::drill::suggest::did_you_mean;
 use crate::drill::units::{Bandwidth, Size};
 
@@ -166,16 +166,20 @@ pub(super) fn zone(
 ) -> Option<usize> {
     let text = name.value.trim();
     let text = text.strip_prefix("zone:").unwrap_or(text);
+    zone_named(text, name.span, cluster, checker)
+}
+
+pub(super) fn zone_named(
+    text: &str,
+    span: Span,
+    cluster: &Cluster,
+    checker: &mut Checker<'_, '_>,
+) -> Option<usize> {
     let found = cluster.zones.iter().position(|zone| zone == text);
     if found.is_none() && !checker.cluster_is_invalid {
         let help = did_you_mean(text, cluster.zones.iter().map(String::as_str));
         checker.add(
-            Draft::error(
-                format!("unknown zone `{text}`"),
-                name.span,
-                "not in `zones`",
-            )
-            .help_if(help),
+            Draft::error(format!("unknown zone `{text}`"), span, "not in `zones`").help_if(help),
         );
     }
     found

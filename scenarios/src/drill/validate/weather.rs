@@ -418,7 +418,7 @@ impl<'a> Reader<'a> {
             return None;
         };
         let target = set(written, Scope::Processes, self.names, checker)?;
-        if is_drawn(&target) {
+        if target.is_random(true) {
             checker.add(
                 Draft::error(
                     "weather applies to each host separately",
@@ -469,20 +469,4 @@ fn list<T>(written: Option<&Spanned<Vec<Spanned<T>>>>) -> &[Spanned<T>] {
 fn hosts(target: &Selector, names: &Names<'_>) -> usize {
     selector::fixed_members(target, names)
         .map_or(names.cluster.nodes.len(), |members| members.len())
-}
-
-/// Whether a selector chooses its members at random.
-fn is_drawn(target: &Selector) -> bool {
-    match target {
-        Selector::One(_) | Selector::Minority | Selector::Rest => true,
-        Selector::Union(parts) => parts.iter().any(is_drawn),
-        Selector::ReplicaOf(of) | Selector::MasterOf(of) => is_drawn(of),
-        Selector::Name(_)
-        | Selector::Zones(_)
-        | Selector::MasterOfSlot(_)
-        | Selector::Masters
-        | Selector::Replicas
-        | Selector::All
-        | Selector::Clients => false,
-    }
 }

@@ -175,10 +175,9 @@ fn placements(
     cluster: &Cluster,
     checker: &mut Checker<'_, '_>,
 ) -> Vec<Placement> {
-    let zone = group
-        .zone
-        .as_ref()
-        .map(|zone| zone_index(zone, cluster, checker));
+    let zone = group.zone.as_ref().map(|zone| {
+        super::network::zone_named(&zone.value, zone.span, cluster, checker).unwrap_or(0)
+    });
     let zones = 0..cluster.zones.len();
     let counts = [&group.count, &group.per_zone, &group.per_master];
     let mut given = counts.iter().filter_map(|count| count.as_ref());
@@ -270,22 +269,6 @@ fn slots_of(
         );
     }
     found.map(|(index, _)| index)
-}
-
-fn zone_index(zone: &Spanned<String>, cluster: &Cluster, checker: &mut Checker<'_, '_>) -> usize {
-    let found = cluster.zones.iter().position(|known| *known == zone.value);
-    if found.is_none() && !checker.cluster_is_invalid {
-        let help = did_you_mean(&zone.value, cluster.zones.iter().map(String::as_str));
-        checker.add(
-            Draft::error(
-                format!("unknown zone `{}`", zone.value),
-                zone.span,
-                "not in `zones`",
-            )
-            .help_if(help),
-        );
-    }
-    found.unwrap_or(0)
 }
 
 fn report_invalid_name(

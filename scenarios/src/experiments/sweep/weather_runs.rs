@@ -218,7 +218,7 @@ impl Risks {
         let mut scenario = scenario.clone();
         scenario.steps.clear();
         scenario.expectations.clear();
-        let timeout_us = scenario.config.cluster_node_timeout_ms.unsigned_abs() * 1000;
+        let timeout_us = scenario.config.node_timeout_us();
         let mut extra = Extra {
             faults: Vec::new(),
             starts_us: (timeout_us / 2).clamp(WARM_UP_US.0, WARM_UP_US.1),

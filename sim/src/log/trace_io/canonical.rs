@@ -201,6 +201,15 @@ impl Bytes {
     }
 }
 
+/// A number is written like the widest one of its kind.
+macro_rules! widened {
+    ($wide:ident: $($method:ident($type:ty)),*) => {$(
+        fn $method(self, value: $type) -> Result<(), Failed> {
+            self.$wide(value.into())
+        }
+    )*};
+}
+
 impl<'a> ser::Serializer for &'a mut Bytes {
     type Ok = ();
     type Error = Failed;
@@ -212,44 +221,20 @@ impl<'a> ser::Serializer for &'a mut Bytes {
     type SerializeStruct = Parts<'a>;
     type SerializeStructVariant = Parts<'a>;
 
+    widened!(serialize_i64: serialize_i8(i8), serialize_i16(i16), serialize_i32(i32));
+    widened!(serialize_u64: serialize_u8(u8), serialize_u16(u16), serialize_u32(u32));
+    widened!(serialize_f64: serialize_f32(f32));
+
     fn serialize_bool(self, value: bool) -> Result<(), Failed> {
         self.byte(u8::from(value))
-    }
-
-    fn serialize_i8(self, value: i8) -> Result<(), Failed> {
-        self.serialize_i64(value.into())
-    }
-
-    fn serialize_i16(self, value: i16) -> Result<(), Failed> {
-        self.serialize_i64(value.into())
-    }
-
-    fn serialize_i32(self, value: i32) -> Result<(), Failed> {
-        self.serialize_i64(value.into())
     }
 
     fn serialize_i64(self, value: i64) -> Result<(), Failed> {
         self.word(value.cast_unsigned())
     }
 
-    fn serialize_u8(self, value: u8) -> Result<(), Failed> {
-        self.word(value.into())
-    }
-
-    fn serialize_u16(self, value: u16) -> Result<(), Failed> {
-        self.word(value.into())
-    }
-
-    fn serialize_u32(self, value: u32) -> Result<(), Failed> {
-        self.word(value.into())
-    }
-
     fn serialize_u64(self, value: u64) -> Result<(), Failed> {
         self.word(value)
-    }
-
-    fn serialize_f32(self, value: f32) -> Result<(), Failed> {
-        self.serialize_f64(value.into())
     }
 
     fn serialize_f64(self, value: f64) -> Result<(), Failed> {
