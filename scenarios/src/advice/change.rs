@@ -1,6 +1,6 @@
 //! What an operator does, in order, and the steps of a drill that do the same.
 
-use redrill_node::{NodeId, SlotRange};
+use redrill_node::{NodeId, SlotRange, SlotSet};
 
 use crate::drill::written::NewStep;
 
@@ -208,5 +208,34 @@ impl Change {
             .set("on", any_running)
             .set("until", "PONG");
         (first, steps)
+    }
+
+    /// Ends the migration of the `open` slots of a target, from each of the `owners` that has some. A target that `is_down`
+    /// knows no owner of a slot and would refuse the keys, so it is told the owner first.
+    pub(crate) fn import<'a>(
+        &mut self,
+        (target, is_down): (&str, bool),
+        open: &[SlotRange],
+        owners: impl Iterator<Item = (&'a str, &'a [SlotRange])>,
+    ) {
+        let open: SlotSet = open.iter().collect();
+        for (source, owned) in owners {
+            let owned = owned.iter().flat_map(|it| it.first..=it.last);
+            let moving = Vec::from_iter(owned.filter(|it| open.contains(*it)));
+            if moving.is_empty() {
+                continue;
+            }
+            let slots = SlotSet::from_iter(moving).ranges();
+            if is_down {
+                let tell =
+                    |slot| Act::Run(format!("CLUSTER SETSLOT {slot} NODE {}", id_of(source)));
+                self.on(
+                    target,
+                    slots.iter().flat_map(|it| it.first..=it.last).map(tell),
+                );
+            }
+            let from = source.to_owned();
+            self.on(target, [Act::Import { slots, from }]);
+        }
     }
 }

@@ -11,7 +11,7 @@ use super::layout::Layout;
 use super::moves::gossip_s;
 use super::repair::Patient;
 use super::trial::Trial;
-use crate::drill::{Condition, owner};
+use crate::drill::Condition;
 
 /// The facts of the layout, as sentences. Masters come first.
 pub(crate) fn facts(layout: &Layout) -> Vec<String> {
@@ -272,21 +272,11 @@ pub(crate) fn close_slots(layout: &Layout) -> Option<Change> {
     change
         .cautions
         .push("Make sure first that no resharding runs.".to_owned());
-    for (target, trouble) in layout.troubles.iter().enumerate() {
-        let slots = || trouble.importing.iter().flat_map(|it| it.first..=it.last);
-        let source = |slot: &u16| owner(&layout.scenario.cluster, *slot);
-        for from in std::collections::BTreeSet::from_iter(slots().filter_map(|it| source(&it))) {
-            let slots =
-                redrill_node::SlotSet::from_iter(slots().filter(|it| source(it) == Some(from)))
-                    .ranges();
-            change.on(
-                layout.name(target),
-                [Act::Import {
-                    slots,
-                    from: layout.name(from).to_owned(),
-                }],
-            );
-        }
+    let troubles = layout.troubles.iter().enumerate();
+    for (target, trouble) in troubles.filter(|it| !it.1.importing.is_empty()) {
+        let nodes = layout.scenario.cluster.nodes.iter();
+        let owners = nodes.map(|it| (it.name.as_str(), &it.slots[..]));
+        change.import((layout.name(target), false), &trouble.importing, owners);
     }
     // Until a replica has heard of the new owner, it claims the slot for its master, and gets no votes for a failover.
     let (last, seconds) = (

@@ -8,7 +8,7 @@ use redrill_sim::succession::quorum;
 use redrill_sim::trace::NodeInfo;
 use redrill_sim::words::list;
 
-use super::change::{Act, Change, id_of, meet};
+use super::change::{Act, Change, meet};
 use super::layout::Layout;
 use super::moves::{self, Mover, Seat};
 use super::settings::set;
@@ -152,36 +152,9 @@ impl Situation<'_> {
     fn close_slots(&self) -> Option<Change> {
         let mut change = Change::new("Finish the migration of the open slots");
         for (target, node) in self.masters().filter(|it| !it.1.importing.is_empty()) {
-            let open: SlotSet = node.importing.iter().collect();
-            for (source, owner) in self.masters().filter(|it| it.0 != target) {
-                let owned = owner
-                    .slots
-                    .iter()
-                    .flat_map(|it| it.first..=it.last)
-                    .filter(|it| open.contains(*it));
-                let slots = SlotSet::from_iter(owned).ranges();
-                if !slots.is_empty() {
-                    // A target that knows no owner of a slot is down, and would refuse the keys.
-                    let each = slots
-                        .iter()
-                        .flat_map(|it| it.first..=it.last)
-                        .filter(|_| !node.state_ok);
-                    let owner = id_of(self.name(source));
-                    let tell = Vec::from_iter(
-                        each.map(|it| Act::Run(format!("CLUSTER SETSLOT {it} NODE {owner}"))),
-                    );
-                    if !tell.is_empty() {
-                        change.on(self.name(target), tell);
-                    }
-                    change.on(
-                        self.name(target),
-                        [Act::Import {
-                            slots,
-                            from: self.name(source).to_owned(),
-                        }],
-                    );
-                }
-            }
+            let others = self.masters().filter(|it| it.0 != target);
+            let owners = others.map(|(source, it)| (self.name(source), &it.slots[..]));
+            change.import((self.name(target), !node.state_ok), &node.importing, owners);
         }
         (!change.tasks.is_empty()).then_some(change)
     }

@@ -56,7 +56,7 @@ pub(crate) use sweep::{Arguments, Axis, SweepTable};
 use tree::Value;
 pub(crate) use tree::non_empty_range;
 pub(crate) use validate::ENDLESS_RECORDING_US;
-pub(crate) use validate::conditions::{Condition, Trouble, owner};
+pub(crate) use validate::conditions::{Condition, Trouble};
 pub use validate::even_slots;
 
 /// A valid drill.

@@ -152,7 +152,7 @@ fn trouble(
     }
 }
 
-pub(crate) fn owner(cluster: &Cluster, slot: u16) -> Option<usize> {
+fn owner(cluster: &Cluster, slot: u16) -> Option<usize> {
     cluster
         .nodes
         .iter()
