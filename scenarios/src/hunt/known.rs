@@ -87,11 +87,8 @@ impl Known {
         let shows_alone = |bug: &&Bug| shows(&with_bug(&fixed, **bug), 0..RACE_SEEDS, alarm);
         // If each of two bugs raises the alarm, neither is needed.
         let is_enough = |bug: &&Bug| !with_bug(&fixed, **bug).is_without(alarm.kind);
-        let bug = match needed[..] {
-            [] | [_] => None,
-            _ => needed.iter().copied().find(shows_alone),
-        };
-        let bug = bug.or_else(|| needed.first().copied());
+        let racing = (needed.iter().copied()).find(|bug| needed.len() > 1 && shows_alone(bug));
+        let bug = racing.or(needed.first().copied());
         let bug = bug.or_else(|| candidates.iter().find(is_enough));
         bug.copied().map(Self::of)
     }

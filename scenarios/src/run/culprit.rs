@@ -53,12 +53,14 @@ impl Suspects<'_> {
         let worst = long.max_by(|one, other| one.lasted_ms.total_cmp(&other.lasted_ms));
         let Some(worst) = worst.cloned() else { return };
         let is_same = |it: &&ShardOutage| (&it.shard, it.step) == (&worst.shard, worst.step);
-        let is_short = |_: &Findings, without: &Measures| {
+        let is_short = |without: &Measures| {
             let same = without.outages.iter().filter(is_same);
             same.map(|it| it.lasted_ms).fold(0.0, f64::max) < SHARE * worst.lasted_ms
         };
         // If several changes help, the outage was bad luck, such as a split vote, and any change would do.
-        let mut bugs = self.without_which(Invariant::L, is_short);
+        let slowing = self.bugs().filter(|bug| breaks(*bug, Invariant::L));
+        let mut bugs =
+            slowing.filter(|bug| self.run_without(*bug).is_some_and(|it| is_short(&it.1)));
         let (Some(bug), None) = (bugs.next(), bugs.next()) else {
             return;
         };
@@ -72,17 +74,13 @@ impl Suspects<'_> {
 
     /// Names a bug that a release brought, if it makes the longest outage of a lost master notably longer.
     fn of_longest_outage(&self, measures: &mut Measures) {
-        let engines = self.scenario.engines();
         let lost = measures.outages.iter_mut().filter(|it| {
             it.reason == OutageReason::MasterLost && it.deserved_failover && it.known_bug.is_none()
         });
         let longest = lost.max_by(|one, other| one.lasted_ms.total_cmp(&other.lasted_ms));
-        let brought = Bug::ALL.iter().filter(|bug| {
-            !bug.adds().is_empty() && engines.iter().any(|engine| bug.is_in(*engine))
-        });
         let Some(outage) = longest else { return };
-        for bug in brought {
-            let Some((_, without)) = self.run_without(*bug) else {
+        for bug in self.bugs().filter(|bug| !bug.adds().is_empty()) {
+            let Some((_, without)) = self.run_without(bug) else {
                 continue;
             };
             let same = (without.outages.iter())
@@ -101,23 +99,11 @@ impl Suspects<'_> {
         }
     }
 
-    /// The bugs of the drill's engines without which the result is good. Only those that can break a rule are tried.
-    pub(crate) fn without_which(
-        &self,
-        code: Invariant,
-        is_good: impl Fn(&Findings, &Measures) -> bool,
-    ) -> impl Iterator<Item = Bug> {
+    /// The known bugs of the drill's engines.
+    fn bugs(&self) -> impl Iterator<Item = Bug> {
         let engines = self.scenario.engines();
-        let can_break = move |bug: &Bug| {
-            let rules = bug.breaks().split(", ");
-            rules.into_iter().any(|it| it == code.name())
-                && engines.iter().any(|engine| bug.is_in(*engine))
-        };
-        let bugs = Bug::ALL.iter().copied().filter(can_break);
-        bugs.filter(move |bug| {
-            let without = self.run_without(*bug);
-            without.is_some_and(|(findings, measures)| is_good(&findings, &measures))
-        })
+        let all = Bug::ALL.iter().copied();
+        all.filter(move |bug| engines.iter().any(|engine| bug.is_in(*engine)))
     }
 
     /// The bugs of the drill's engines that are known to do what the checkers have seen of an invariant. If a bug has
@@ -125,17 +111,13 @@ impl Suspects<'_> {
     pub(crate) fn that_can_cause(&self, code: Invariant) -> Vec<Bug> {
         let run = run(self.scenario, self.seed, WorldKind::Event);
         let violations = run.map_or_else(|_| Vec::new(), |it| check(&it.trace).violations);
-        let engines = self.scenario.engines();
         let broken = || violations.iter().filter_map(|it| it.check);
         let own: Vec<Check> = broken().filter(|it| it.invariant() == code).collect();
         let can_cause = |bug: &Bug| {
             let explains = |it: &Check| is_symptom(*it, *bug) || CONSEQUENCES.contains(it);
-            engines.iter().any(|engine| bug.is_in(*engine))
-                && broken().any(|it| is_symptom(it, *bug))
-                && !own.is_empty()
-                && own.iter().all(explains)
+            broken().any(|it| is_symptom(it, *bug)) && !own.is_empty() && own.iter().all(explains)
         };
-        Bug::ALL.iter().copied().filter(can_cause).collect()
+        self.bugs().filter(can_cause).collect()
     }
 
     pub(crate) fn passes_without(&self, bug: Bug, code: Invariant) -> bool {
@@ -174,14 +156,17 @@ const CONSEQUENCES: &[Check] = &[
 fn is_symptom(check: Check, bug: Bug) -> bool {
     let invites = [Bug::MeetsUnheardNodes, Bug::GreetsNewOwner].contains(&bug);
     let crashes = [Bug::ReplicatesReset, Bug::ExitsWithoutMaster].contains(&bug);
-    let breaks = |code: &str| bug.breaks().split(", ").any(|it| it == code);
-    let is_listed = breaks(check.invariant().name());
+    let is_listed = breaks(bug, check.invariant());
     match check {
         Check::Invitation => invites,
         Check::NoCrash => crashes,
         Check::Successor => bug == Bug::PromotesItself,
         // What makes a failover slow, or the owner of a slot wrong, can also last for good.
-        Check::Recovery => (is_listed || breaks("L") || breaks("S")) && !invites && !crashes,
+        Check::Recovery => {
+            (is_listed || breaks(bug, Invariant::L) || breaks(bug, Invariant::S))
+                && !invites
+                && !crashes
+        }
         Check::Lineage | Check::SameKeys => {
             [Bug::HistoryOutlivesReset, Bug::KeepsLostKeys].contains(&bug)
         }
@@ -201,6 +186,10 @@ fn is_symptom(check: Check, bug: Bug) -> bool {
         | Check::LossCause => is_listed,
         _ => false,
     }
+}
+
+fn breaks(bug: Bug, invariant: Invariant) -> bool {
+    bug.breaks().split(", ").any(|it| it == invariant.name())
 }
 
 fn sentence(bug: Bug) -> String {
