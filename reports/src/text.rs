@@ -123,6 +123,15 @@ pub fn counted(number: u64, noun: &str) -> String {
     format!("{} {noun}{plural}", grouped(number))
 }
 
+/// Puts a text into an ANSI colour, if colours are wanted.
+#[must_use]
+pub fn paint(color: bool, code: &str, text: &str) -> String {
+    match color {
+        true => format!("\u{1b}[{code}m{text}\u{1b}[0m"),
+        false => text.to_owned(),
+    }
+}
+
 /// Groups digits by thousands: `12,345`.
 #[must_use]
 pub fn grouped(number: u64) -> String {

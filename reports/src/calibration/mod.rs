@@ -193,12 +193,8 @@ impl Comparison {
     #[must_use]
     pub fn judged(&self) -> Count {
         let rows = self.rows.iter().filter(|row| row.is_judged);
-        let shares = self.shares.iter();
-        Count {
-            hits: rows.clone().filter(|row| row.outside.is_empty()).count()
-                + shares.clone().filter(|row| !row.is_outside).count(),
-            of: rows.count() + shares.count(),
-        }
+        let shares = self.shares.iter().map(|row| !row.is_outside);
+        Count::among(rows.map(|row| row.outside.is_empty()).chain(shares))
     }
 
     /// The significant differences, in the format of the list of known differences: `fail: median`,
@@ -296,24 +292,15 @@ impl Share {
     }
 
     fn count(self, trials: &[Trial]) -> Count {
-        let happened = |victim: &Victim| match self {
-            Self::Pfail => !victim.pfail_by_observer_ms.is_empty(),
-            Self::Fail => victim.fail_ms.is_some(),
-            Self::Failover => victim.failover,
-            Self::OthersStopped => false,
-        };
-        if self == Self::OthersStopped {
-            let stopped = |trial: &&Trial| trial.other_writers_gap_ms > OUTAGE_MS;
-            return Count {
-                hits: trials.iter().filter(stopped).count(),
-                of: trials.len(),
-            };
-        }
         let knows = |trial: &&Trial| self != Self::Pfail || !trial.hides_pfail;
         let victims = trials.iter().filter(knows).flat_map(|it| &it.victims);
-        Count {
-            hits: victims.clone().filter(|victim| happened(victim)).count(),
-            of: victims.count(),
+        match self {
+            Self::Pfail => Count::among(victims.map(|it| !it.pfail_by_observer_ms.is_empty())),
+            Self::Fail => Count::among(victims.map(|it| it.fail_ms.is_some())),
+            Self::Failover => Count::among(victims.map(|it| it.failover)),
+            Self::OthersStopped => {
+                Count::among(trials.iter().map(|it| it.other_writers_gap_ms > OUTAGE_MS))
+            }
         }
     }
 }

@@ -168,12 +168,6 @@ impl BarKind {
     }
 }
 
-/// Creates the page as an HTML document, without [`IncidentDetails`].
-#[must_use]
-pub fn incident_report(incident: &IncidentReport<'_>) -> String {
-    incident_page(incident, &IncidentDetails::default())
-}
-
 /// Creates the page as an HTML document.
 #[must_use]
 pub fn incident_page(incident: &IncidentReport<'_>, details: &IncidentDetails<'_>) -> String {

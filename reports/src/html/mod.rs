@@ -27,7 +27,7 @@ use crate::timeline;
 use data::Data;
 pub use incident::{
     Bar, BarKind, ComparedRow, Comparison, IncidentDetails, IncidentReport, Lane, LogLine,
-    Statement, Timeline, incident_page, incident_report,
+    Statement, Timeline, incident_page,
 };
 pub use rehearsal::rehearsal_report;
 pub use runs::{RunsReport, runs_report, seed_folder};

@@ -68,6 +68,14 @@ pub struct Count {
 }
 
 impl Count {
+    /// One opportunity for each element, which says whether it is a hit.
+    #[doc(hidden)]
+    pub fn among(all: impl IntoIterator<Item = bool>) -> Self {
+        let (hits, of) =
+            (all.into_iter()).fold((0, 0), |(hits, of), it| (hits + usize::from(it), of + 1));
+        Self { hits, of }
+    }
+
     /// The share of hits; 0 without opportunities.
     #[must_use]
     pub fn share(self) -> f64 {

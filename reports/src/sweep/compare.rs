@@ -390,20 +390,17 @@ fn table(configuration: &ConfigurationComparison) -> String {
         .collect();
     same.dedup();
     let differing = configuration.measures.iter().any(|it| !is_same(&it));
-    let mut text = if differing {
-        table.render_within(TERMINAL_WIDTH, "  ", 2)
-    } else {
-        String::new()
-    };
+    let mut notes = Vec::new();
     if !same.is_empty() {
-        let line = format!("  the same: {}", same.join(", "));
-        text.push_str(&(wrapped(&line, TERMINAL_WIDTH) + "\n"));
+        notes.push(format!("  the same: {}", same.join(", ")));
     }
     for (measures, which) in configuration.only_in.iter().zip(["first", "second"]) {
         if !measures.is_empty() {
             let names: Vec<&str> = measures.iter().map(|it| it.name()).collect();
-            let line = format!("  only the {which} has values of {}", names.join(", "));
-            text.push_str(&(wrapped(&line, TERMINAL_WIDTH) + "\n"));
+            notes.push(format!(
+                "  only the {which} has values of {}",
+                names.join(", ")
+            ));
         }
     }
     if !configuration.incomplete.is_empty() {
@@ -412,19 +409,19 @@ fn table(configuration: &ConfigurationComparison) -> String {
             .iter()
             .map(|it| it.name())
             .collect();
-        let line = format!("  not measured completely: {}", names.join(", "));
-        text.push_str(&(wrapped(&line, TERMINAL_WIDTH) + "\n"));
+        notes.push(format!("  not measured completely: {}", names.join(", ")));
     }
     let unpaired = configuration.measures.iter().filter(|it| !is_same(it));
     let unpaired = unpaired.filter_map(|it| it.difference.unpaired_runs_as_sure);
     if let (true, Some(seeds)) = (configuration.paired, unpaired.max()) {
-        let line = format!(
+        notes.push(format!(
             "  Without pairing, it would take up to {} seeds to be as precise.",
             grouped(seeds)
-        );
-        text.push_str(&(wrapped(&line, TERMINAL_WIDTH) + "\n"));
+        ));
     }
-    text
+    let table = differing.then(|| table.render_within(TERMINAL_WIDTH, "  ", 2));
+    let notes = notes.iter().map(|it| wrapped(it, TERMINAL_WIDTH) + "\n");
+    table.into_iter().chain(notes).collect()
 }
 
 fn shown(value: f64, unit: Unit) -> String {
@@ -445,15 +442,19 @@ fn interval(low: f64, high: f64, unit: Unit) -> String {
     }
 }
 
+/// An infinite difference: only one side has an event that never happened.
+pub(super) fn endless(difference: f64) -> String {
+    String::from(if difference > 0.0 {
+        "never ends"
+    } else {
+        "now ends"
+    })
+}
+
 fn signed(value: f64, unit: Unit) -> String {
     let sign = if value > 0.0 { "+" } else { "" };
     if value.is_infinite() {
-        return if value > 0.0 {
-            "never ends"
-        } else {
-            "now ends"
-        }
-        .to_owned();
+        return endless(value);
     }
     match unit {
         Unit::Time => format!("{sign}{}", time(value)),

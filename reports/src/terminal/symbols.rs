@@ -107,10 +107,10 @@ impl Paint {
     }
 
     fn sgr(self, text: &str, sgr: &str) -> String {
-        if self.colour && !sgr.is_empty() && !text.is_empty() {
-            format!("\u{1b}[{sgr}m{text}\u{1b}[0m")
-        } else {
-            text.to_owned()
-        }
+        crate::text::paint(
+            self.colour && !sgr.is_empty() && !text.is_empty(),
+            sgr,
+            text,
+        )
     }
 }

@@ -369,15 +369,9 @@ fn timed(
 }
 
 fn printed(format: Format, report: &Report) -> Result<String, serde_json::Error> {
-    match format {
-        Format::Human => Ok(table(&report.rows) + &seed_rate_line(report.seeded.as_ref())),
-        Format::Json => Ok(serde_json::to_string_pretty(report)? + "\n"),
-        Format::Ndjson => {
-            let rows = report.rows.iter().map(serde_json::to_string);
-            let seeded = report.seeded.iter().map(serde_json::to_string);
-            rows.chain(seeded).map(|line| Ok(line? + "\n")).collect()
-        }
-    }
+    let lines = || Ok(output::json_lines(&report.rows)? + &output::json_lines(&report.seeded)?);
+    let page = || table(&report.rows) + &seed_rate_line(report.seeded.as_ref());
+    output::formatted(format, report, lines, page)
 }
 
 fn seed_rate_line(seeded: Option<&SeedRate>) -> String {

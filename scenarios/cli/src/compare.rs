@@ -76,12 +76,6 @@ fn read(path: &Path) -> Result<Results, String> {
 }
 
 fn printed(format: Format, comparison: &Comparison) -> Result<String, serde_json::Error> {
-    match format {
-        Format::Human => Ok(render(comparison)),
-        Format::Json => Ok(serde_json::to_string_pretty(comparison)? + "\n"),
-        Format::Ndjson => {
-            let lines = comparison.configurations.iter().map(serde_json::to_string);
-            lines.map(|line| Ok(line? + "\n")).collect()
-        }
-    }
+    let lines = || output::json_lines(&comparison.configurations);
+    output::formatted(format, comparison, lines, || render(comparison))
 }

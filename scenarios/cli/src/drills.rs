@@ -43,17 +43,9 @@ pub(crate) fn print_list(drills: impl Iterator<Item = LibraryDrill>, format: For
         question: drill.question(),
     });
     let entries: Vec<Entry> = entries.collect();
-    output::print_result(
-        match format {
-            Format::Human => Ok(list(&entries)),
-            Format::Json => serde_json::to_string_pretty(&entries).map(|text| text + "\n"),
-            Format::Ndjson => entries
-                .iter()
-                .map(|entry| Ok(serde_json::to_string(entry)? + "\n"))
-                .collect::<Result<String, serde_json::Error>>(),
-        },
-        Exit::Usage,
-    )
+    let lines = || output::json_lines(&entries);
+    let text = output::formatted(format, &entries, lines, || list(&entries));
+    output::print_result(text, Exit::Usage)
 }
 
 /// Prints the text of a drill.

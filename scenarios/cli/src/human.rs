@@ -327,10 +327,7 @@ impl Page {
     }
 
     fn paint(&self, code: &str, text: &str) -> String {
-        match self.style.color {
-            true => format!("\u{1b}[{code}m{text}\u{1b}[0m"),
-            false => text.to_owned(),
-        }
+        redrill::reports::text::paint(self.style.color, code, text)
     }
 }
 

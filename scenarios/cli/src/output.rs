@@ -87,12 +87,33 @@ pub(crate) fn print_result(text: Result<String, impl Display>, failed: Exit) -> 
 
 /// Prints a result that is one object in JSON.
 pub(crate) fn print_as(format: Format, result: &impl Serialize, page: impl Fn() -> String) -> Exit {
-    let text = match format {
-        Format::Human => Ok(page()),
-        Format::Json => serde_json::to_string_pretty(result).map(|text| text + "\n"),
-        Format::Ndjson => serde_json::to_string(result).map(|text| text + "\n"),
-    };
+    let text = formatted(format, result, || json_lines([result]), page);
     print_result(text, Exit::Usage)
+}
+
+/// The text of a result: all of it as JSON, its `lines` as NDJSON, or its `page` for people.
+pub(crate) fn formatted(
+    format: Format,
+    result: &impl Serialize,
+    lines: impl FnOnce() -> serde_json::Result<String>,
+    page: impl FnOnce() -> String,
+) -> serde_json::Result<String> {
+    match format {
+        Format::Human => Ok(page()),
+        Format::Json => json(result),
+        Format::Ndjson => lines(),
+    }
+}
+
+pub(crate) fn json(value: &impl Serialize) -> serde_json::Result<String> {
+    Ok(serde_json::to_string_pretty(value)? + "\n")
+}
+
+pub(crate) fn json_lines(
+    values: impl IntoIterator<Item = impl Serialize>,
+) -> serde_json::Result<String> {
+    let line = |value| Ok(serde_json::to_string(&value)? + "\n");
+    values.into_iter().map(line).collect()
 }
 
 pub(crate) fn message(text: &str) {

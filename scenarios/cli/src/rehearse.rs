@@ -181,10 +181,8 @@ fn write(
     drills
         .iter()
         .try_for_each(|(name, text)| write(name, text))?;
-    write(
-        "rehearsal.json",
-        &(serde_json::to_string_pretty(rehearsal).map_err(|it| it.to_string())? + "\n"),
-    )?;
+    let json = output::json(rehearsal).map_err(|it| it.to_string())?;
+    write("rehearsal.json", &json)?;
     write(
         "report.html",
         &rehearsal_report(rehearsal, &command, &date_text(now_s)),

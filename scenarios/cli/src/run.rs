@@ -310,7 +310,7 @@ fn report(
             Styled::new(|style| human::summary(summary, folder, &[], style)).print();
             Ok(())
         }
-        Format::Json => json(summary).map(|text| output::result(&text)),
+        Format::Json => output::json(summary).map(|text| output::result(&text)),
         Format::Ndjson => lines(summary).map(|text| output::result(&text)),
     };
     collected
@@ -337,22 +337,11 @@ fn write_for_ci(arguments: &RunArguments, summary: &Summary) -> Result<(), Strin
     }
 }
 
-fn json(summary: &Summary) -> Result<String, serde_json::Error> {
-    Ok(serde_json::to_string_pretty(summary)? + "\n")
-}
-
 /// One line per run, then a line with the summary of all runs.
 fn lines(summary: &Summary) -> Result<String, serde_json::Error> {
-    let mut text = String::new();
-    for run in &summary.runs {
-        text.push_str(&serde_json::to_string(run)?);
-        text.push('\n');
-    }
     let whole = Summary {
         runs: Vec::new(),
         ..summary.clone()
     };
-    text.push_str(&serde_json::to_string(&whole)?);
-    text.push('\n');
-    Ok(text)
+    Ok(output::json_lines(&summary.runs)? + &output::json_lines([whole])?)
 }

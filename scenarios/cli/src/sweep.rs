@@ -422,7 +422,7 @@ fn print(arguments: &SweepArguments, swept: &SweepResult, folder: Option<&Path>)
             print_tables(swept, arguments.details, folder);
             return Exit::of(swept.outcome());
         }
-        Format::Json => serde_json::to_string_pretty(swept).map(|text| text + "\n"),
+        Format::Json => output::json(swept),
         Format::Ndjson => lines(swept),
     };
     Exit::of(swept.outcome()).max(output::print_result(printed, Exit::Usage))
@@ -541,22 +541,18 @@ fn lines(swept: &SweepResult) -> Result<String, serde_json::Error> {
         #[serde(flatten)]
         run: R,
     }
-    let mut text = String::new();
-    for (index, configuration) in swept.data.configurations.iter().enumerate() {
-        for run in &configuration.runs {
-            text.push_str(&serde_json::to_string(&Line {
-                configuration: index,
-                label: &configuration.label,
-                run,
-            })?);
-            text.push('\n');
-        }
-    }
+    let configurations = swept.data.configurations.iter().enumerate();
+    let runs = configurations.flat_map(|(configuration, it)| {
+        let label = it.label.as_str();
+        it.runs.iter().map(move |run| Line {
+            configuration,
+            label,
+            run,
+        })
+    });
     let mut whole = swept.clone();
     without_runs(&mut whole.data);
-    text.push_str(&serde_json::to_string(&whole)?);
-    text.push('\n');
-    Ok(text)
+    Ok(output::json_lines(runs)? + &output::json_lines([whole])?)
 }
 
 fn without_runs(data: &mut SweepData) {

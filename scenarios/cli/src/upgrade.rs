@@ -136,11 +136,9 @@ fn compare(
             way_back: &way_back,
             differences: &differences,
         };
-        let text = match arguments.format {
-            Format::Ndjson => serde_json::to_string(&report),
-            Format::Human | Format::Json => serde_json::to_string_pretty(&report),
-        };
-        return text.map(|text| text + "\n").map_err(|why| why.to_string());
+        let lines = || output::json_lines([&report]);
+        let text = output::formatted(arguments.format, &report, lines, String::new);
+        return text.map_err(|why| why.to_string());
     }
     let mut text = format!(
         "{}: from {} to {}\n\n",

@@ -18,7 +18,7 @@ use super::{DAYS_PER_YEAR, Goal, GoalStatistic, MeasureDifference, Sweep};
 use crate::statistics::{Bound, Compared, Difference, Finding, runs_for_upper_bound};
 use crate::summary::RunSummary;
 use crate::table::{Side, Table};
-use crate::text::{TERMINAL_WIDTH, counted, gap, grouped, in_unit, percent, time, wrapped};
+use crate::text::{TERMINAL_WIDTH, counted, gap, grouped, in_unit, paint, percent, time, wrapped};
 
 pub use answer::{answer, forewarning};
 
@@ -671,13 +671,6 @@ fn problems(run: &RunSummary, wanted: Verdict) -> impl Iterator<Item = String> {
     runs.filter_map(|it| it.problem.clone())
 }
 
-fn paint(color: bool, code: &str, text: &str) -> String {
-    match color {
-        true => format!("\u{1b}[{code}m{text}\u{1b}[0m"),
-        false => text.to_owned(),
-    }
-}
-
 /// Formats a count; 0 gives an empty cell.
 fn count_or_dash(number: u64) -> String {
     match number {
@@ -777,14 +770,7 @@ fn difference(color: bool, it: &MeasureDifference) -> String {
     } = it.difference;
     let sign = if estimate > 0.0 { "+" } else { "" };
     let text = match it.measure.unit() {
-        Unit::Time if estimate.is_infinite() => {
-            return if estimate > 0.0 {
-                "never ends"
-            } else {
-                "now ends"
-            }
-            .to_owned();
-        }
+        Unit::Time if estimate.is_infinite() => return super::compare::endless(estimate),
         Unit::Time => format!(
             "{sign}{} [{}, {}]",
             time(estimate),

@@ -272,12 +272,6 @@ impl Incidents {
     pub fn overview(&self) -> Incident {
         self.analysis.explain(None)
     }
-
-    /// The time that the logs cover, and the number of nodes.
-    #[must_use]
-    pub fn covers(&self) -> (String, usize) {
-        (self.analysis.span(), self.analysis.nodes.logged().count())
-    }
 }
 
 /// Reads the output of `CLUSTER NODES`.

@@ -125,11 +125,7 @@ impl<'a> Samples<'a> {
 }
 
 fn count(runs: &[Observation], event: &str) -> Count {
-    let hits = runs.iter().filter(|run| run.events.contains(event)).count();
-    Count {
-        hits,
-        of: runs.len(),
-    }
+    Count::among(runs.iter().map(|run| run.events.contains(event)))
 }
 
 fn sample(runs: &[Observation], measure: Measure) -> Sample {
