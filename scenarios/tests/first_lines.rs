@@ -289,7 +289,7 @@ fn assert_library_says(name: &str, part: &str) {
 
 #[test]
 fn the_library_explains_itself() {
-    for (name, part) in [
+    let parts = [
         (
             "even-split",
             "3 of the 4 masters with slots must agree, and only 2 were left",
@@ -304,7 +304,8 @@ fn the_library_explains_itself() {
             "timeout-too-low",
             "no contact with a majority of the masters",
         ),
-    ] {
+    ];
+    for (name, part) in crate::sample(parts, 3) {
         assert_library_says(name, part);
     }
 }

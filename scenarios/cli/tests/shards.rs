@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::support::redrill;
+use crate::support::{redrill, short_or_long};
 
 const DRILL: &str = r#"
 duration = "6s"
@@ -53,8 +53,8 @@ fn the_parts_of_a_sweep_give_the_same_file_as_one_machine() {
 
 #[test]
 fn the_parts_of_a_hunt_give_the_same_file_as_one_machine() {
-    let command = "hunt --engine valkey-9.1 --seeds 0..12";
-    assert_parts_are_the_whole(command, "hunt.json", &["took_s"]);
+    let command = format!("hunt --engine valkey-9.1 --seeds {}", short_or_long(5, 12));
+    assert_parts_are_the_whole(&command, "hunt.json", &["took_s"]);
 }
 
 #[test]

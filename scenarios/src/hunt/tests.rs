@@ -87,7 +87,10 @@ fn every_saved_drill_of_the_museum_breaks_with_its_bug_and_passes_without() {
         let case = case.map(|case| exhibit.with_bug(case, true));
         case.and_then(|case| exhibit.alarm(&case)).is_some()
     };
-    let without = saved.iter().filter(|exhibit| !has_effect(exhibit));
+    let nth = std::env::var_os("LONG_TESTS").map_or(3, |_| 1);
+    let seed = std::env::var("PROPTEST_RNG_SEED").map_or(1, |it| it.parse().unwrap_or(1));
+    let sample = saved.iter().skip(seed % nth).step_by(nth);
+    let without = sample.filter(|exhibit| !has_effect(exhibit));
     let without: Vec<&str> = without.map(|exhibit| exhibit.bug.name()).collect();
     assert!(without.is_empty(), "no effect: {without:?}");
 }

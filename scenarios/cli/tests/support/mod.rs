@@ -31,3 +31,10 @@ pub(crate) fn redrill(folder: &Path, arguments: &[&str]) -> Done {
 pub(crate) fn short_or_long<T>(short: T, long: T) -> T {
     std::env::var_os("LONG_TESTS").map_or(short, |_| long)
 }
+
+/// Each `nth` of many slow cases, or all of them in `.ci/long`. `PROPTEST_RNG_SEED` chooses the sample.
+pub(crate) fn sample<T>(all: impl IntoIterator<Item = T>, nth: usize) -> impl Iterator<Item = T> {
+    let nth = short_or_long(nth, 1);
+    let seed = std::env::var("PROPTEST_RNG_SEED").map_or(1, |it| it.parse().unwrap_or(1));
+    all.into_iter().skip(seed % nth).step_by(nth)
+}
