@@ -74,6 +74,28 @@ fn a_master_disconnects_a_stopped_replica_at_its_output_buffer_limit() {
 }
 
 #[test]
+fn a_client_that_is_far_away_gets_a_new_connection_although_its_retries_time_out() {
+    for writes in ["0.9", "0.0"] {
+        let drill = format!(
+            "duration = '12s'\ncluster = {{ masters = 1, replicas-per-master = 0 }}\nnetwork.within-zone = '50ms'\n\
+             workload = {{ writes = {writes}, clients = {{ count = 3, rate = '20/s', timeout = '1s' }} }}\n\
+             step = [{{ at = '1s', crash = 'm1', restart-after = '1178ms', expect = 'no-failover' }}]"
+        );
+        let drill = Drill::parse(&drill).unwrap();
+        for seed in 0..3 {
+            let run = redrill::sim::run(drill.scenario(), seed, WorldKind::Event);
+            let trace = run.unwrap().trace;
+            let failed = trace.records.iter().filter(
+                |it| matches!(&it.event, Event::Operation(it) if it.outcome != Outcome::Ok),
+            );
+            let times = Vec::from_iter(failed.map(|it| it.at_us));
+            let lasted_us = times[times.len() - 1] - times[0];
+            assert!(lasted_us < 5_000_000, "{writes}: {lasted_us}");
+        }
+    }
+}
+
+#[test]
 fn clients_and_the_operator_authenticate_with_every_password() {
     let drill = "duration = '2s'\nworkload.value-size = '20KB'\ncluster.formation = 'meet'\n\
                  config.requirepass = 'one'\nconfig.masterauth = 'one'\n\

@@ -5,6 +5,9 @@ use redrill_node::CommandLine;
 use super::{ClientAction, ConnectionId};
 use crate::log::trace::NodeNumber;
 
+/// The longest round trip with which a client works: `CLUSTER SLOTS` on a new connection takes two, and has 500 ms.
+const LONGEST_ROUND_TRIP_US: u64 = 250_000;
+
 /// Connections by node. Commands wait here until their connection is established.
 #[derive(Debug, Default)]
 pub(super) struct Connections {
@@ -18,6 +21,9 @@ struct Connection {
     id: ConnectionId,
     up: bool,
     readonly: bool,
+    opened_us: u64,
+    /// Until then, even a healthy node may not have answered.
+    new_until_us: u64,
     waiting: Vec<CommandLine>,
 }
 
@@ -25,12 +31,18 @@ impl Connections {
     /// Sends a command to a node. Opens a connection first if there is none.
     pub(super) fn send(
         &mut self,
+        now_us: u64,
         node: NodeNumber,
         command: CommandLine,
         actions: &mut Vec<ClientAction>,
     ) {
         if self.by_node.len() <= usize::from(node) {
             self.by_node.resize_with(usize::from(node) + 1, || None);
+        }
+        // Nothing has waited for this attempt, so TCP may have backed off for long.
+        let is_stale = |it: &Connection| !it.up && it.waiting.is_empty();
+        if self.to_node(node).is_some_and(is_stale) && !self.is_new(now_us, node) {
+            self.close(node, actions);
         }
         match &mut self.by_node[usize::from(node)] {
             Some(Connection { id, up: true, .. }) => {
@@ -49,6 +61,8 @@ impl Connections {
                     id: connection,
                     up: false,
                     readonly: false,
+                    opened_us: now_us,
+                    new_until_us: now_us + LONGEST_ROUND_TRIP_US,
                     waiting: vec![command],
                 });
                 actions.push(ClientAction::Connect {
@@ -76,12 +90,14 @@ impl Connections {
     /// closed the connection meanwhile.
     pub(super) fn connected(
         &mut self,
+        now_us: u64,
         connection: ConnectionId,
         actions: &mut Vec<ClientAction>,
     ) -> Option<NodeNumber> {
         let node = self.node_of(connection)?;
         let entry = self.by_node[usize::from(node)].as_mut()?;
         entry.up = true;
+        entry.new_until_us = now_us + 2 * (now_us - entry.opened_us).min(LONGEST_ROUND_TRIP_US);
         let waiting = entry.waiting.drain(..);
         actions.extend(waiting.map(|command| ClientAction::Send {
             connection,
@@ -114,6 +130,20 @@ impl Connections {
     pub(super) fn set_readonly(&mut self, node: NodeNumber) {
         if let Some(Some(entry)) = self.by_node.get_mut(usize::from(node)) {
             entry.readonly = true;
+        }
+    }
+
+    /// Whether the connection to a node is so new that its silence says nothing about the node.
+    pub(super) fn is_new(&self, now_us: u64, node: NodeNumber) -> bool {
+        self.to_node(node)
+            .is_some_and(|it| now_us < it.new_until_us)
+    }
+
+    /// Drops the commands that wait for a connection, which is still being opened.
+    pub(super) fn take_back(&mut self, node: NodeNumber) {
+        if let Some(Some(entry)) = self.by_node.get_mut(usize::from(node)) {
+            entry.waiting.clear();
+            entry.readonly = false;
         }
     }
 

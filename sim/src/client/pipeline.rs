@@ -158,7 +158,7 @@ impl Pipeline {
         match input {
             ClientInput::Wake => (),
             ClientInput::Connected(connection) => {
-                self.connections.connected(connection, actions);
+                self.connections.connected(now_us, connection, actions);
             }
             ClientInput::Broken(connection) => {
                 if let Some((node, up)) = self.connections.broken(connection) {
@@ -225,13 +225,28 @@ impl Pipeline {
         let readonly = task.work.replica_choice.is_some();
         let command = self.operations.command(&mut task.work);
         if asking {
-            self.ask(node, words(&["ASKING"]), Asked::Ignored, readonly, actions);
+            self.ask(
+                now_us,
+                node,
+                words(&["ASKING"]),
+                Asked::Ignored,
+                readonly,
+                actions,
+            );
         }
-        self.ask(node, command, Asked::Task(number), readonly, actions);
+        self.ask(
+            now_us,
+            node,
+            command,
+            Asked::Task(number),
+            readonly,
+            actions,
+        );
     }
 
     fn ask(
         &mut self,
+        now_us: u64,
         node: NodeNumber,
         command: CommandLine,
         what: Asked,
@@ -241,11 +256,12 @@ impl Pipeline {
         let asked = &mut self.asked[usize::from(node)];
         if readonly && !self.connections.is_readonly(node) {
             asked.push_back(Asked::Ignored);
-            self.connections.send(node, words(&["READONLY"]), actions);
+            self.connections
+                .send(now_us, node, words(&["READONLY"]), actions);
             self.connections.set_readonly(node);
         }
         asked.push_back(what);
-        self.connections.send(node, command, actions);
+        self.connections.send(now_us, node, command, actions);
     }
 
     fn answered(
@@ -292,7 +308,7 @@ impl Pipeline {
                 let limits = limits.map(|limit| Word::from(limit.to_string()));
                 let command = [Word::from_static(b"WAIT")].into_iter().chain(limits);
                 let command = command.collect();
-                return self.ask(node, command, Asked::Wait(number), false, actions);
+                return self.ask(now_us, node, command, Asked::Wait(number), false, actions);
             }
             return self.finish(number, Outcome::Ok, actions);
         };
@@ -360,10 +376,7 @@ impl Pipeline {
                     let up = self.connections.is_up(node);
                     let outcome = if up { Outcome::Timeout } else { task.last };
                     self.finish(number, outcome, actions);
-                    // This node will not answer the other requests in time either. Use a new
-                    // connection.
-                    self.connections.close(node, actions);
-                    self.connection_lost(now_us, node, up, actions);
+                    self.gave_no_answer(now_us, node, up, actions);
                 }
                 (State::Asked, None) | (State::Waiting, _) => {
                     let last = task.last;
@@ -371,6 +384,23 @@ impl Pipeline {
                 }
             }
         }
+    }
+
+    /// An operation has timed out, so the node will not answer the other requests in time either. But a retry can have been sent
+    /// just before its deadline. If that closed a new connection, a client that is far away would never get one again.
+    fn gave_no_answer(
+        &mut self,
+        now_us: u64,
+        node: NodeNumber,
+        up: bool,
+        actions: &mut Vec<ClientAction>,
+    ) {
+        match (self.connections.is_new(now_us, node), up) {
+            (true, true) => return,
+            (true, false) => self.connections.take_back(node),
+            (false, _) => self.connections.close(node, actions),
+        }
+        self.connection_lost(now_us, node, up, actions);
     }
 
     fn connection_lost(
@@ -476,6 +506,7 @@ impl Pipeline {
             next_node: (node + 1) % self.node_count,
         };
         self.ask(
+            now_us,
             node,
             words(&["CLUSTER", "SLOTS"]),
             Asked::Slots,

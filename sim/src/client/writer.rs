@@ -123,7 +123,7 @@ impl Writer {
         match input {
             ClientInput::Wake => self.wake(now_us, actions),
             ClientInput::Connected(connection) => {
-                self.connections.connected(connection, actions);
+                self.connections.connected(now_us, connection, actions);
             }
             ClientInput::Broken(connection) => {
                 if let Some((node, up)) = self.connections.broken(connection) {
@@ -203,7 +203,7 @@ impl Writer {
         task.failed = None;
         task.early = None;
         let target = task.target;
-        self.ask(target, actions);
+        self.ask(now_us, target, actions);
         self.wait(now_us);
     }
 
@@ -215,12 +215,12 @@ impl Writer {
         }
     }
 
-    fn ask(&mut self, node: NodeNumber, actions: &mut Vec<ClientAction>) {
+    fn ask(&mut self, now_us: u64, node: NodeNumber, actions: &mut Vec<ClientAction>) {
         if let Some(task) = &mut self.task {
             task.requests = task.requests.saturating_add(1);
             task.asked_last = node;
             let command = self.operations.command(&mut task.work);
-            self.connections.send(node, command, actions);
+            self.connections.send(now_us, node, command, actions);
         }
     }
 
@@ -319,7 +319,7 @@ impl Writer {
             if node == target || suspect {
                 continue;
             }
-            self.ask(node, actions);
+            self.ask(now_us, node, actions);
             if let Some(task) = &mut self.task {
                 let deadline_us = now_us + PROBE_TIMEOUT_US;
                 task.probe = Some(Probe {
