@@ -51,6 +51,25 @@ fn a_replica_that_loads_a_snapshot_answers_its_peers_but_not_its_clients() {
     assert_eq!(cluster.count(suspected), 0, "{}", cluster.log());
 }
 
+/// Valkey 9.1.0 does the same with `maxmemory 5mb`, values of 50 KB, and a backlog of 10 MB (its default) or 1 MB.
+#[test]
+fn a_cache_whose_backlog_outgrows_maxmemory_ends_up_empty_and_refuses_writes() {
+    for (backlog, is_too_large) in [("1mb", true), ("20kb", false)] {
+        let mut cluster = Cluster::formed(3, 1, |config| {
+            set(config, "maxmemory", "100kb");
+            set(config, "maxmemory-policy", "allkeys-lru");
+            set(config, "repl-backlog-size", backlog);
+        });
+        cluster.settle();
+        let value = "x".repeat(5_000);
+        let replies = (0..40).map(|key| cluster.command(0, &format!("SET {{b}}{key} {value}")));
+        let last = Vec::from_iter(replies).pop();
+        let is_refused = matches!(last, Some(Reply::Error(text)) if text.starts_with("OOM "));
+        let is_empty = cluster.node(0).view().key_count() == 0;
+        assert_eq!([is_refused, is_empty], [is_too_large; 2], "{backlog}");
+    }
+}
+
 #[test]
 fn a_shard_has_no_failover_while_its_only_replica_loads() {
     let mut cluster = resyncing(|_| {});

@@ -8,6 +8,7 @@ duration = "10s"
 [config]
 cluster-node-timeout = 1000
 maxmemory = "200kb"
+repl-backlog-size = "16kb"
 maxmemory-policy = "allkeys-lru"
 [workload]
 keys = "unique"

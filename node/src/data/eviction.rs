@@ -133,7 +133,14 @@ pub(crate) fn is_out_of_memory(data: &Data) -> bool {
 
 fn is_full(data: &Data) -> bool {
     let limit_bytes = data.config.maxmemory_bytes;
-    limit_bytes > 0 && data.store.used_bytes() as u64 > limit_bytes
+    limit_bytes > 0 && used_bytes(data) > limit_bytes
+}
+
+/// The replication backlog counts too. So a node whose backlog may grow beyond `maxmemory` evicts all its keys, and then refuses
+/// writes.
+pub(crate) fn used_bytes(data: &Data) -> u64 {
+    let backlog_bytes = data.replication.backlog().map_or(0, |(_, len)| len);
+    data.store.used_bytes() as u64 + backlog_bytes
 }
 
 /// Whether this node may evict now. A replica leaves eviction to its master, and the data must not

@@ -57,6 +57,8 @@ impl Trait {
             Self::Eviction(policy) => {
                 // An empty real server needs up to 3 MB.
                 set("config", "maxmemory", "5mb".into());
+                // It counts too, and Valkey's default would leave no room for keys.
+                set("config", "repl-backlog-size", "1mb".into());
                 set("config", "maxmemory-policy", policy.into());
                 let clients = table([("per-master", 1.into()), ("rate", "10/s".into())]);
                 set("workload", "clients", clients.into());

@@ -163,14 +163,14 @@ fn clients(node: &Node, out: &mut Fields) {
 }
 
 fn memory(data: &Data, out: &mut Fields) {
-    let used = data.store.used_bytes() as u64;
+    let used = crate::data::eviction::used_bytes(data);
     out.put("used_memory", used);
     out.put("used_memory_human", human(used));
     let peak = used.max(data.clients.stats.peak_bytes as u64);
     out.put("used_memory_peak", peak);
     out.put("used_memory_peak_human", human(peak));
     out.put("used_memory_peak_perc", percentage(used, peak));
-    let overhead = data.store.overhead_bytes() as u64;
+    let overhead = used - (data.store.used_bytes() - data.store.overhead_bytes()) as u64;
     out.put("used_memory_overhead", overhead);
     out.put("used_memory_dataset", used - overhead);
     out.put(
