@@ -51,6 +51,30 @@ fn a_replica_that_loads_a_snapshot_answers_its_peers_but_not_its_clients() {
     assert_eq!(cluster.count(suspected), 0, "{}", cluster.log());
 }
 
+#[test]
+fn a_replica_of_valkey_9_loads_a_copy_only_at_its_next_cron_and_misses_no_write() {
+    for engine in Engine::ALL {
+        let mut cluster = Cluster::formed(3, 1, |config| {
+            config.engine = *engine;
+            config.repl_diskless_sync_delay_s = 0;
+        });
+        cluster.settle();
+        let is_in_sync = |it: &Cluster| it.node(3).view().master_link_up();
+        let mut waited = 0;
+        // Each copy ends at a cron, so the second one begins right after one.
+        for key in ["{b}1", "{b}2"] {
+            assert_eq!(cluster.command(3, "DEBUG RESYNC"), Reply::OK);
+            cluster.run_ms(200);
+            waited += u8::from(!is_in_sync(&cluster));
+            assert_eq!(cluster.command(0, &format!("SET {key} 1")), Reply::OK);
+            cluster.run_until(1_100, "the replica is in sync", is_in_sync);
+        }
+        cluster.run_ms(200);
+        assert_eq!(waited > 0, engine.has(Quirk::LoadsCopyAtCron), "{engine:?}");
+        assert_eq!(cluster.node(3).view().key_count(), 2, "{engine:?}");
+    }
+}
+
 /// Valkey 9.1.0 does the same with `maxmemory 5mb`, values of 50 KB, and a backlog of 10 MB (its default) or 1 MB.
 #[test]
 fn a_cache_whose_backlog_outgrows_maxmemory_ends_up_empty_and_refuses_writes() {

@@ -208,6 +208,8 @@ quirks! {
     ResetLeavesShard = "reset-leaves-shard", since Valkey90, "valkey#2283, clusterReset";
     /// A master that shuts down can hand its slots over to a replica first (`shutdown-on-sigterm failover`).
     FailsOverOnShutdown = "fails-over-on-shutdown", since Valkey90, "valkey#2292, clusterHandleServerShutdown";
+    /// A thread writes a full copy to the disk of the replica, which loads it only at its next `replicationCron`.
+    LoadsCopyAtCron = "loads-copy-at-cron", since Valkey90, "valkey#1784, handleBioThreadFinishedRDBDownload";
     /// `CLUSTER MIGRATESLOTS` copies slots to another master, which then takes all of them at once.
     MigratesSlotsAtOnce = "migrates-slots-at-once", since Valkey90, "valkey#1949, proceedWithSlotMigration";
     /// `CLUSTER MIGRATION IMPORT` copies slots from another master and takes all of them at once. If that fails,

@@ -10,7 +10,7 @@ use super::backlog::Backlog;
 use super::copies;
 use super::source;
 use crate::contract::action::{Action, ToMaster};
-use crate::contract::input::{CommandLine, FromMaster, Snapshot};
+use crate::contract::input::{CommandLine, FromMaster, Input, Snapshot};
 use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::clients;
@@ -42,6 +42,10 @@ pub(super) struct Follower {
     incoming: Option<(ReplicationId, u64)>,
     /// The stream that came before the snapshot was complete, with lengths in bytes.
     early: Vec<(CommandLine, usize)>,
+    /// A snapshot that waits for the cron, and what has happened on the connection since.
+    downloaded: Option<(Box<Snapshot>, Vec<FromMaster>)>,
+    /// Whether the master has refused the last attempt because of the password.
+    pub(super) is_refused: bool,
 }
 
 /// The progress of the link to the master (`repl_state`).
@@ -80,6 +84,8 @@ pub(super) fn follow(data: &mut Data, to: SocketAddr) {
         transaction: None,
         incoming: None,
         early: Vec::new(),
+        downloaded: None,
+        is_refused: false,
     });
     connect(data);
 }
@@ -92,6 +98,7 @@ fn connect(data: &mut Data) {
     follower.state = LinkState::Connecting;
     follower.transaction = None;
     follower.early.clear();
+    follower.downloaded = None;
     follower.last_progress_s = now_s;
     data.outbox.push(Action::ConnectMaster { to: follower.to });
 }
@@ -99,9 +106,13 @@ fn connect(data: &mut Data) {
 /// Handles an event on the connection to the master.
 pub(crate) fn from_master(node: &mut Node, event: FromMaster) {
     let now_s = node.data.unix_s();
+    let loads_later = matches!(event, FromMaster::Snapshot(_)) && loads_at_cron(&node.data);
     let Some(follower) = &mut node.data.replication.follower else {
         return;
     };
+    if let Some((_, unread)) = &mut follower.downloaded {
+        return unread.push(event);
+    }
     follower.last_progress_s = now_s;
     let state = follower.state;
     match event {
@@ -122,11 +133,33 @@ pub(crate) fn from_master(node: &mut Node, event: FromMaster) {
             }
         }
         FromMaster::Continue { id } => resumed(&mut node.data, id),
+        FromMaster::Snapshot(snapshot) if loads_later => {
+            follower.downloaded = Some((snapshot, Vec::new()));
+        }
         FromMaster::Snapshot(snapshot) => loading::load_from_master(node, snapshot),
         FromMaster::Stream { command, wire_len } => {
             follower.last_interaction_s = now_s;
             take(node, command, wire_len);
         }
+    }
+}
+
+/// We have not compared this with a server that has a second channel.
+fn loads_at_cron(data: &Data) -> bool {
+    data.has_quirk(Quirk::LoadsCopyAtCron)
+        && !loads_while_receiving(data)
+        && !copies::streams_meanwhile(data)
+}
+
+/// Loads the snapshot that waits for the cron. The replica reads from its master only after that.
+pub(super) fn load_downloaded(node: &mut Node) {
+    let follower = node.data.replication.follower.as_mut();
+    let Some((snapshot, unread)) = follower.and_then(|it| it.downloaded.take()) else {
+        return;
+    };
+    loading::load_from_master(node, snapshot);
+    for event in unread {
+        node.take_unless_loading(Input::Master(event));
     }
 }
 

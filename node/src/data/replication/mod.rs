@@ -316,6 +316,7 @@ pub(crate) fn change_id(data: &mut Data) {
 /// `replicationCron`, once a second.
 pub(crate) fn cron(node: &mut Node) {
     follower::cron(&mut node.data);
+    follower::load_downloaded(node);
     source::cron(node);
     node.data.replication.cron_loops += 1;
 }
