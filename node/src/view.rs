@@ -128,6 +128,20 @@ impl<'a> NodeView<'a> {
         self.node.data.replication.unfinished_copies
     }
 
+    /// Whether it is a replica whose master has refused its last attempt because of the password.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_refused(&self) -> bool {
+        self.node.data.replication.is_refused()
+    }
+
+    /// Whether it has evicted a key since it started, or since `CONFIG RESETSTAT`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_evicted(&self) -> bool {
+        self.node.data.clients.stats.evicted_keys > 0
+    }
+
     /// How old the data of a replica are, in whole seconds; `None` if it was never in sync with its master since it
     /// started or changed its master.
     #[must_use]

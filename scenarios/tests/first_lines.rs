@@ -508,3 +508,33 @@ fn nodes_that_do_not_run_have_not_lost_their_files() {
         "{text}"
     );
 }
+
+#[test]
+fn a_replica_whose_password_was_rotated_away_is_a_dead_end_with_a_repair() {
+    let with = |config: &str, steps: &[&str]| {
+        let start = format!("requirepass = 'S3cret'\n{config}\n[[step]]");
+        let text = drill(steps).replacen("[[step]]", &start, 1);
+        text.replace("60s", "6s")
+    };
+    let (all, restart) = ("masterauth = 'S3cret'", "at = '2s'; restart = 'r1'");
+    let rotate = "at = '1s'; run = 'CONFIG SET requirepass \"S3cret 2\"'; on = 'm1'";
+    let only_replicas = ["r1", "r2", "r3"]
+        .map(|it| format!("{it}.{all}"))
+        .join("\n");
+    let failover = "at = '1s'; run = 'CLUSTER FAILOVER'; on = 'r1'";
+    for (text, replica, master) in [
+        (with(all, &[rotate, restart]), "r1", "m1"),
+        (with(&only_replicas, &[failover]), "m1", "r1"),
+    ] {
+        let parts = [
+            &format!("{replica} cannot replicate {master}, which refuses its password"),
+            &format!("Give {replica} the password of {master}"),
+            "CONFIG SET masterauth \"${PASSWORD_1:?}\"",
+        ];
+        assert_says(&text, false, &parts);
+        assert!(!first_lines(&text).0.contains("S3cret"));
+    }
+    let mend = "at = '4s'; run = 'CONFIG SET masterauth \"S3cret 2\"'; on = 'r1'";
+    let (text, passed) = first_lines(&with(all, &[rotate, restart, mend]));
+    assert!(passed && !text.contains("password"), "{text}");
+}

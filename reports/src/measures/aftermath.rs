@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{Fact, SlotRange};
-use redrill_sim::dead_ends::{DeadEnd, cannot_start, dead_ends, had_peers, unwritable};
+use redrill_sim::dead_ends::{
+    DeadEnd, cannot_start, dead_ends, had_peers, refused_replicas, unwritable,
+};
 use redrill_sim::state::{ClusterState, NodeState};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
 use serde::{Deserialize, Serialize};
@@ -18,6 +20,9 @@ use crate::text::counted;
 pub struct Aftermath {
     /// Whether some slots are still not served, although all faults were undone.
     pub is_down: bool,
+    /// Whether a master still refuses the password of a replica.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_refused_replica: bool,
     /// What an operator must repair, the worst first.
     pub problems: Vec<Problem>,
     /// What would have ended an outage that lasted until the drill undid all faults.
@@ -109,6 +114,7 @@ impl<'t> States<'t> {
         }
         Some(Aftermath {
             is_down,
+            has_refused_replica: refused_replicas(last).next().is_some(),
             problems: left,
             at_end: problems(first),
             repair: None,
@@ -159,11 +165,13 @@ impl Shards<'_> {
             return None;
         }
         let name = self.name(master);
-        let Some((replica, _)) = self.replicas_of(node).next() else {
+        if self.replicas_of(node).next().is_none() {
             return Some(Problem::new(format!(
                 "{name} has no replica, so its data are lost if it fails"
             )));
-        };
+        }
+        // A refused replica is a dead end, which has its own sentence.
+        let (replica, _) = self.replicas_of(node).find(|(_, it)| !it.is_refused)?;
         let copies = self.log.unfinished_copies(replica);
         let replica_name = self.name(replica);
         let (why, remedy) = if self.log.refused_snapshot(replica) {

@@ -90,8 +90,7 @@ fn of_run(run: &RunSummary, invocation: &Invocation) -> Vec<(Severity, Failure)>
             add(step.outcome.into(), words);
         }
     }
-    if run.is_down() {
-        let words = "the cluster did not recover, although the drill undid all faults";
+    if let Some(words) = run.dead_end() {
         add(DrillOutcome::ExpectationMissed, words.to_owned());
     }
     for words in run.client_errors.iter().chain(&run.unexpected_outages) {

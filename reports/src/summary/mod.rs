@@ -294,13 +294,26 @@ impl RunSummary {
         aftermath.into_iter().any(|it| it.is_down)
     }
 
+    /// What was still wrong when the cluster had time to recover, if no expectation allows it.
+    fn dead_end(&self) -> Option<&'static str> {
+        let aftermath = self.measures.as_ref()?.aftermath.as_ref()?;
+        match (aftermath.is_down, aftermath.has_refused_replica) {
+            (true, _) => Some("the cluster did not recover, although the drill undid all faults"),
+            (false, true) => {
+                Some("a master refuses the password of its replica, and will go on doing so")
+            }
+            (false, false) => None,
+        }
+    }
+
     /// The worst result of the verdict and the steps' expectations.
     #[must_use]
     pub fn outcome(&self) -> DrillOutcome {
         let steps = self.steps_expected.iter().map(|step| step.outcome.into());
         let is_unknown = !self.unknowns.is_empty();
-        let is_missed =
-            !self.unexpected_outages.is_empty() || !self.client_errors.is_empty() || self.is_down();
+        let is_missed = !self.unexpected_outages.is_empty()
+            || !self.client_errors.is_empty()
+            || self.dead_end().is_some();
         let unexpected = is_missed.then_some(DrillOutcome::ExpectationMissed);
         steps
             .chain(unexpected)

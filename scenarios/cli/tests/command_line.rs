@@ -80,7 +80,7 @@ fn check_rejects_what_cannot_run() {
         ),
         (
             "[config]\nrequirepass = \"secret\"\n",
-            "r1 is not in sync with its master",
+            "refuses its password (masterauth)",
         ),
         (
             "[cluster]\nmasters = 200\n[config]\nrequirepass = \"secret\"\n",

@@ -6,6 +6,7 @@
 use redrill_node::{SlotRange, SlotSet};
 use redrill_reports::advice::Advice;
 use redrill_reports::summary::RunSummary;
+use redrill_sim::client::Logins;
 use redrill_sim::dead_ends::{unserved, unwritable};
 use redrill_sim::scenario::{Scenario, Trigger};
 use redrill_sim::state::ClusterState;
@@ -109,12 +110,14 @@ impl Patient<'_> {
             change: Change::default(),
             trial: sick.clone(),
         };
+        let logins = Logins::of(self.scenario);
         for _ in 0..MOST_ROUNDS {
             let (seen, harm) = (best.trial.seen.as_ref()?, self.harm(&best.trial)?);
             let situation = Situation {
                 layout: self.layout,
                 state: self.state(seen),
                 infos: &seen.nodes,
+                passwords: logins.passwords(),
             };
             let mut proposals = situation
                 .proposals(self.after_healing)

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{NodeId, SlotRange, SlotSet};
+use redrill_node::{NodeId, SlotRange, SlotSet, Word, quoted};
+use redrill_sim::dead_ends::refused_replicas;
 use redrill_sim::state::{ClusterState, NodeState, Shortage};
 use redrill_sim::succession::quorum;
 use redrill_sim::trace::NodeInfo;
@@ -17,6 +18,8 @@ pub(super) struct Situation<'a> {
     pub(super) layout: &'a Layout,
     pub(super) state: &'a ClusterState,
     pub(super) infos: &'a [NodeInfo],
+    /// Every `requirepass` of the drill.
+    pub(super) passwords: &'a [Word],
 }
 
 impl Situation<'_> {
@@ -41,6 +44,7 @@ impl Situation<'_> {
         ];
         urgent
             .into_iter()
+            .chain(self.passwords.iter().rev().map(|it| self.give_password(it)))
             .chain(replicas)
             .chain(settings)
             .flatten()
@@ -316,6 +320,27 @@ impl Situation<'_> {
         if !forget.is_empty() {
             change.on_each(self.member_names(), forget);
         }
+    }
+
+    /// For the refused replicas of one master, because others can have another password.
+    fn give_password(&self, password: &Word) -> Option<Change> {
+        let (_, master) = refused_replicas(self.state).next()?;
+        let own = refused_replicas(self.state).filter(|it| it.1 == master);
+        let (replicas, master) = (
+            Vec::from_iter(own.map(|it| self.name(it.0))),
+            self.name(master),
+        );
+        let mut change = Change::new(format!("Give {} the password of {master}", list(&replicas)));
+        change.cautions.push(format!(
+            "The password is the requirepass that {master} has now. Check masterauth on all other nodes too: a wrong one \
+             shows only when a node connects to a master."
+        ));
+        let set = Act::Run(format!("CONFIG SET masterauth {}", quoted(password)));
+        change.on_each(
+            replicas,
+            [set, Act::run("CONFIG REWRITE"), Act::until_in_sync()],
+        );
+        Some(change)
     }
 
     fn let_copies_end(&self) -> Option<Change> {

@@ -144,6 +144,7 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
         replica_of: named.node.replica_of,
         in_sync: true,
         unfinished_copies: 0,
+        is_refused: false,
         may_stand: false,
         lacks: None,
         was_forgotten: false,

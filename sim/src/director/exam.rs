@@ -100,7 +100,6 @@ impl Director<'_> {
         };
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)
-            || self.has_refused_replica(&state)
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)
             || (state.running()).any(|it| !(2..=nodes.len()).contains(&(it.1.knows as usize)))
             || self.steps.iter().any(is_foreign)
@@ -114,14 +113,6 @@ impl Director<'_> {
         (!is_excused).then(|| Exam {
             is_last_task: true,
             ..Exam::new(Limits::of(self.scenario), began_us)
-        })
-    }
-
-    /// Whether a replica lacks the password of its master.
-    fn has_refused_replica(&self, state: &ClusterState) -> bool {
-        state.running().any(|(replica, node)| {
-            let master = node.replica_of.and_then(|id| state.find(id));
-            master.is_some_and(|it| self.scenario.lacks_password_of(replica.into(), it.into()))
         })
     }
 
@@ -229,9 +220,7 @@ impl Director<'_> {
             Some((last, since_us)) if *last == state => {
                 let stable_us = 5 * exam.limits.node_timeout_us() + 5_000_000;
                 let is_stable = now_us >= since_us + stable_us;
-                is_stable
-                    && (needs_operator(&state, &node_infos(self.scenario, self.plan))
-                        || self.has_refused_replica(&state))
+                is_stable && needs_operator(&state, &node_infos(self.scenario, self.plan))
             }
             _ => {
                 exam.last_state = Some((state, now_us));

@@ -203,7 +203,11 @@ fn problem_of_node(
         return Some(format!("the cluster state of {} is fail", name()));
     }
     if !status.myself().is_master() && !info.in_sync {
-        return Some(format!("{} is not in sync with its master", name()));
+        let why = match info.is_refused {
+            Some(true) => ", which refuses its password (masterauth)",
+            Some(false) | None => "",
+        };
+        return Some(format!("{} is not in sync with its master{why}", name()));
     }
     differs
 }

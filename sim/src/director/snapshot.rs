@@ -68,6 +68,7 @@ fn state_of(
         replica_of: own.master,
         in_sync: info.in_sync,
         unfinished_copies: info.unfinished_copies.unwrap_or(0).min(MANY_COPIES),
+        is_refused: info.is_refused == Some(true),
         may_stand: !own.is_master() && may_stand(&info, config),
         slots: own.slots.ranges(),
         was_forgotten: others().any(|peer| running.get(&peer.id).is_some_and(|now| now.is_alone)),

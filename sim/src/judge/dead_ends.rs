@@ -16,7 +16,7 @@ use crate::scenario::words::list;
 /// A replica that has begun this many copies without an end cannot copy the data. More are not counted.
 pub const MANY_COPIES: u16 = 3;
 
-/// Why slots stay without a master.
+/// Why slots stay without a master, or a master without its replica.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct DeadEnd {
     /// A sentence without its full stop.
@@ -33,7 +33,7 @@ impl DeadEnd {
     }
 }
 
-/// The dead ends of a cluster, which had these nodes and slots at the start. There is none if all slots are served.
+/// The dead ends of a cluster, which had these nodes and slots at the start.
 #[must_use]
 pub fn dead_ends(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
     let mut found = unavoidable(state, nodes);
@@ -42,15 +42,27 @@ pub fn dead_ends(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
     }
     let situation = Situation { state, nodes };
     found.extend(refusing(state).map(|(node, _, lacks)| shortage(&situation.name_of(node), lacks)));
+    found.extend(refused_replicas(state).map(|(replica, master)| {
+        let [replica, master] = [replica, master].map(|it| situation.name_of(it));
+        DeadEnd::new(format!(
+            "{replica} cannot replicate {master}, which refuses its password (masterauth)"
+        ))
+    }));
     found
+}
+
+/// The replicas that a running master does not let in, each with that master.
+#[doc(hidden)]
+pub fn refused_replicas(state: &ClusterState) -> impl Iterator<Item = (u16, u16)> {
+    let refused = state.running().filter(|(_, node)| node.is_refused);
+    refused.filter_map(|(replica, node)| Some((replica, state.find(node.replica_of?)?)))
 }
 
 /// The masters that refuse writes, and will not stop by themselves. A replica that runs only needs time.
 fn refusing(state: &ClusterState) -> impl Iterator<Item = (u16, &NodeState, Shortage)> {
     state.running().filter_map(|(number, node)| {
         let lacks = node.lacks.filter(|_| !node.slots.is_empty())?;
-        let can_help =
-            |it: &NodeState| it.replica_of == Some(node.id) && it.unfinished_copies < MANY_COPIES;
+        let can_help = |it: &NodeState| it.replica_of == Some(node.id) && !cannot_copy(it);
         let replicas = state.running().filter(|(_, it)| can_help(it)).count();
         let ends = matches!(lacks, Shortage::Replicas(needed) if replicas >= needed.into());
         (!ends).then_some((number, node, lacks))
@@ -159,7 +171,6 @@ fn unavoidable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
 /// its master, or its master is gone and has no slots to take over.
 #[must_use]
 pub fn needs_operator(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
-    let cannot_copy = |node: &NodeState| node.unfinished_copies >= MANY_COPIES;
     let is_orphan = |node: &NodeState| {
         let master = node.silent.iter().find(|it| Some(it.id) == node.replica_of);
         master.is_some_and(|it| it.slots.is_empty() && state.find(it.id).is_none())
@@ -168,6 +179,10 @@ pub fn needs_operator(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
     running.any(|(_, node)| cannot_copy(node) || is_orphan(node) || node.was_forgotten)
         || all_are_alone(state, nodes)
         || !unavoidable(state, nodes).is_empty()
+}
+
+const fn cannot_copy(replica: &NodeState) -> bool {
+    replica.unfinished_copies >= MANY_COPIES || replica.is_refused
 }
 
 /// Whether the nodes had peers at the start. Spare nodes do not count.

@@ -28,6 +28,9 @@ pub struct NodeState {
     /// [`crate::dead_ends::MANY_COPIES`].
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unfinished_copies: u16,
+    /// Whether it is a replica whose master refuses its password.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_refused: bool,
     /// Whether it is a replica that would ask for votes now if its master failed.
     pub may_stand: bool,
     /// The slots that it owns.

@@ -41,6 +41,7 @@ impl NodeStatus for NodeView<'_> {
             is_busy: Some(self.is_busy()),
             migrates_slots: Some(self.migrates_slots()),
             unfinished_copies: Some(self.unfinished_copies()),
+            is_refused: Some(self.is_refused()),
             bus_bytes_sent: Some(self.bus_bytes_sent()),
             data_version: Some(self.data_version()),
         }

@@ -126,6 +126,7 @@ pub(crate) fn from_master(node: &mut Node, event: FromMaster) {
         FromMaster::FullResync { id, offset } => {
             follower.incoming = Some((id, offset));
             follower.state = LinkState::Transfer;
+            follower.is_refused = false;
             let unfinished = &mut node.data.replication.unfinished_copies;
             *unfinished = unfinished.saturating_add(1);
             if loads_while_receiving(&node.data) {
@@ -166,9 +167,9 @@ pub(super) fn load_downloaded(node: &mut Node) {
 /// Handles the reply to a handshake command (`syncWithMaster`).
 fn answered(data: &mut Data, state: LinkState, reply: &Reply) {
     let failed = matches!(reply, Reply::Error(_));
+    let needs_password = matches!(reply, Reply::Error(text) if text.starts_with("NOAUTH"));
     match state {
         LinkState::Greeted => {
-            let needs_password = matches!(reply, Reply::Error(text) if text.starts_with("NOAUTH"));
             if failed && !needs_password {
                 give_up(data);
                 return;
@@ -184,14 +185,14 @@ fn answered(data: &mut Data, state: LinkState, reply: &Reply) {
             if let Reply::Error(text) = reply {
                 let line = format!("Unable to AUTH to MASTER: -{text}");
                 data.log(LogLevel::Warning, line);
-                give_up(data);
-                return;
+                return refused(data);
             }
             introduce(data);
         }
         // Old masters do not know every `REPLCONF` option, so errors are not fatal.
         LinkState::Introduced(1) => ask(data),
         LinkState::Introduced(left) => set_state(data, LinkState::Introduced(left - 1)),
+        LinkState::Asked if needs_password => refused(data),
         // The master cannot serve a sync now (`-NOMASTERLINK`, `-LOADING` and so on): try again
         // later.
         LinkState::Asked => give_up(data),
@@ -397,6 +398,7 @@ fn connected(data: &mut Data) {
     data.replication.unfinished_copies = 0;
     if let Some(follower) = &mut data.replication.follower {
         follower.state = LinkState::Connected;
+        follower.is_refused = false;
         follower.last_interaction_s = now_s;
         follower.in_sync_since_s.get_or_insert(now_s);
     }
@@ -510,6 +512,13 @@ fn lost(data: &mut Data, state: LinkState) {
 pub(crate) fn close_master_link(data: &mut Data) {
     data.outbox.push(Action::CloseMaster);
     lost(data, LinkState::Connected);
+}
+
+fn refused(data: &mut Data) {
+    if let Some(follower) = &mut data.replication.follower {
+        follower.is_refused = true;
+    }
+    give_up(data);
 }
 
 fn give_up(data: &mut Data) {

@@ -165,6 +165,11 @@ impl Replication {
         self.link_state() == Some(LinkState::Connected)
     }
 
+    /// Whether the master has refused the replica's last attempt because of the password.
+    pub(crate) fn is_refused(&self) -> bool {
+        self.follower.as_ref().is_some_and(|it| it.is_refused)
+    }
+
     /// The state of a replica's link to its master; `None` on a master.
     pub(crate) fn link_state(&self) -> Option<LinkState> {
         self.follower.as_ref().map(|follower| follower.state)

@@ -74,6 +74,8 @@ pub struct Info {
     pub migrates_slots: Option<bool>,
     /// Full copies of its master's data that a replica has begun since it was last in sync.
     pub unfinished_copies: Option<u16>,
+    /// Whether it is a replica whose master has refused its last attempt because of the password.
+    pub is_refused: Option<bool>,
     /// Bytes that it sent on the cluster bus since it started.
     pub bus_bytes_sent: Option<u64>,
     /// See [`redrill_node::Fact::Keyspace`].

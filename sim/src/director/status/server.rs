@@ -150,6 +150,7 @@ impl Fields<'_> {
             is_busy: Some(false),
             migrates_slots: migrations.map(|tasks| tasks > 0),
             unfinished_copies: in_sync.then_some(0),
+            is_refused: in_sync.then_some(false),
             bus_bytes_sent: self.get("cluster_stats_bytes_sent"),
             data_version: None,
         })

@@ -1,14 +1,14 @@
 //! C: a replica that begins copy after copy needs an operator only if the log shows something that one can change.
 //!
-//! Such causes are an output buffer that overflows, a snapshot of a newer version, and `repl-timeout`. Without one, the
-//! server may have a bug, so the run does not show that the cluster recovers.
+//! Such causes are an output buffer that overflows, a snapshot of a newer version, a wrong password, and `repl-timeout`.
+//! Without one, the server may have a bug, so the run does not show that the cluster recovers.
 
 use std::collections::BTreeMap;
 
 use redrill_node::Fact;
 
 use super::{Check, Checker, ClusterModel, Findings};
-use crate::judge::dead_ends::MANY_COPIES;
+use crate::judge::dead_ends::{MANY_COPIES, refused_replicas};
 use crate::log::trace::{Event, NodeNumber, Phase, Record};
 
 /// The default of `repl-timeout`, s.
@@ -59,6 +59,9 @@ impl Checker for FailedCopies {
             if CAUSES.iter().any(|it| line.contains(it)) {
                 self.causes_us.insert(*node, at_us);
             }
+        } else if let Event::State(state) = event {
+            let refused = refused_replicas(state).map(|(replica, _)| (replica, at_us));
+            self.causes_us.extend(refused);
         } else if event.begins(Phase::Converge) {
             self.healed_us = Some(at_us);
         }

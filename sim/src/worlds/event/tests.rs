@@ -464,6 +464,7 @@ fn assert_statuses_are_equal(simulation: &mut Simulation) {
             let info = Info {
                 migrates_slots: None,
                 unfinished_copies: None,
+                is_refused: None,
                 bus_bytes_sent: None,
                 data_version: None,
                 ..status.info()

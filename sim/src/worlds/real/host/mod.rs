@@ -53,6 +53,7 @@ impl Running {
             info.lacks_replicas = Some(self.observer.refusals.too_few_replicas);
             info.is_busy = Some(self.pause == Some(PauseKind::Script));
             info.unfinished_copies = Some(self.observer.copies);
+            info.is_refused = Some(self.observer.is_refused);
             info.bus_bytes_sent = Some(self.traffic.bus_bytes);
         }
     }

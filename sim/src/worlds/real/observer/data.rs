@@ -56,6 +56,7 @@ impl Observer {
         if let Some(master) = myself.replica_of.filter(|_| has_new_master) {
             history.replicates(self.node, master);
         }
+        self.is_refused &= before.is_none() || !has_new_master;
         let is_released = is_master(myself) && before.is_some_and(|it| !is_master(it));
         let (id, offset, keys) = (info.replication_id, info.replication_offset, info.keys);
         let why = match (self.in_sync, info.in_sync) {

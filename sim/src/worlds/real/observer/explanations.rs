@@ -8,7 +8,11 @@ use crate::log::server_lines::words::Said;
 impl Observer {
     pub(in crate::worlds::real) fn explain(&mut self, message: &str) {
         let master = self.table.as_ref().and_then(|it| it.myself().replica_of);
-        let fact = match self.known.read(message.as_bytes()) {
+        let said = self.known.read(message.as_bytes());
+        // Without `masterauth`, a replica sends no `AUTH`.
+        self.is_refused |= matches!(said, Some(Said::CannotAuthenticate))
+            || message.starts_with("Unexpected reply to PSYNC") && message.contains("-NOAUTH");
+        let fact = match said {
             Some(Said::WillAsk {
                 delay_ms,
                 rank,

@@ -82,6 +82,8 @@ pub(super) struct Observer {
     keys: u64,
     /// Full copies that it has begun since it was last in sync.
     pub(super) copies: u16,
+    /// Whether its master has refused its last attempt because of the password.
+    pub(super) is_refused: bool,
     failures: Failures,
     elections: Elections,
     packets: Packets,
@@ -217,7 +219,7 @@ impl Observer {
                 Heard::Waited(write, replicas) => self.waits.push((write, replicas)),
                 Heard::Sync { is_full } => {
                     self.copies += u16::from(is_full && self.copies < u16::MAX);
-                    self.in_sync = false;
+                    (self.in_sync, self.is_refused) = (false, false);
                     self.facts.push(Fact::SyncStarted { from: None });
                 }
             }
