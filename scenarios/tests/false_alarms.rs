@@ -2,6 +2,7 @@
 
 use redrill::Drill;
 use redrill::reports::measures::Measures;
+use redrill::sim::trace::Event;
 
 const CACHE: &str = r#"
 duration = "10s"
@@ -68,16 +69,26 @@ fn a_second_cluster_need_not_agree_with_the_first_one() {
 }
 
 #[test]
-fn writes_that_went_to_a_second_cluster_are_no_bug_of_the_servers() {
-    let cut = "[[step]]\nat = '5s'\npartition = [['m1', 'r1'], 'rest']\n";
-    let drill = Drill::parse(&format!("{SECOND_CLUSTER}{cut}")).unwrap();
-    let runs = drill.seeds(0..6).run_with(|_| ()).unwrap().summary.runs;
-    assert!(runs.iter().all(|it| it.violations.is_empty()), "{runs:?}");
-    let mut losses = runs
-        .iter()
-        .flat_map(|it| &it.measures)
-        .flat_map(|it| &it.losses);
-    assert!(losses.any(|it| it.why.starts_with("s1 was outside")));
+fn clients_and_results_ignore_a_second_cluster() {
+    let cut = "[[step]]\nat = '5s'\npartition = [['m1', 'r1'], 'rest']\nexpect = 'no-failover'\n";
+    for more in ["", ", hedge = '100ms'"] {
+        let clients = format!("workload.clients = {{ count = 8, rate = '10/s'{more} }}\n");
+        let drill = Drill::parse(&format!("{clients}{SECOND_CLUSTER}{cut}")).unwrap();
+        let outcome = drill.run_with(|run| {
+            let is_at_spare = |it: &Event| matches!(it, Event::Operation(it) if it.node >= Some(6));
+            assert!(
+                !run.trace
+                    .unwrap()
+                    .records
+                    .iter()
+                    .any(|it| is_at_spare(&it.event))
+            );
+        });
+        let summary = outcome.unwrap().summary;
+        let text = summary.explanations.join("\n");
+        assert!(summary.failures.is_empty(), "{:?}", summary.failures);
+        assert!(!text.contains("s1"), "{text}");
+    }
 }
 
 #[test]
@@ -116,12 +127,15 @@ fn a_master_without_masterauth_is_a_mistake_in_the_settings_and_no_bug() {
 fn a_second_cluster_does_not_hide_a_dead_end_of_the_first_one() {
     let lost = "[[step]]\nat = '3s'\nrun = 'CLUSTER RESET'\non = 'r1'\n\
                 [[step]]\nat = '4s'\ncrash = 'm1'\ndisk = 'empty'\n";
-    let text = format!("exam = true\nworkload.clients = []\n{SECOND_CLUSTER}{lost}");
-    let outcome = Drill::parse(&text).unwrap().run_with(|_| ()).unwrap();
-    let (run, first_lines) = (&outcome.summary.runs[0], &outcome.summary.explanations);
-    assert_eq!(run.violations, []);
-    assert!(
-        first_lines[0].contains("does not recover"),
-        "{first_lines:?}"
-    );
+    let meet = "[[step]]\nat = '3s'\nrun = 'CLUSTER MEET {address:s1}'\non = 's2'\n";
+    for more in ["", meet] {
+        let text = format!("exam = true\nworkload.clients = []\n{SECOND_CLUSTER}{more}{lost}");
+        let outcome = Drill::parse(&text).unwrap().run_with(|_| ()).unwrap();
+        let (run, first_lines) = (&outcome.summary.runs[0], &outcome.summary.explanations);
+        assert_eq!(run.violations, []);
+        assert!(
+            first_lines[0].contains("does not recover"),
+            "{first_lines:?}"
+        );
+    }
 }

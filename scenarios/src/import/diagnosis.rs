@@ -142,6 +142,7 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
     let state = |named: &NamedNode| NodeState {
         id: named.node.id,
         replica_of: named.node.replica_of,
+        is_outside: false,
         in_sync: true,
         unfinished_copies: 0,
         is_refused: false,

@@ -38,6 +38,8 @@ pub(super) struct Pipeline {
     wait_for_replicas: u16,
     addresses: Addresses,
     node_count: NodeNumber,
+    /// The spare nodes that no slot map has named yet. They may belong to another cluster.
+    unknown: BTreeSet<NodeNumber>,
     slots: Slots,
     connections: Connections,
     /// For each node, the requests without a reply, oldest first. Redis replies in order.
@@ -105,6 +107,9 @@ impl Pipeline {
             wait_for_replicas: setup.workload.wait_for_replicas,
             addresses: Addresses::new(setup.addresses, setup.hostnames),
             node_count,
+            unknown: ((0..).zip(setup.nodes))
+                .filter_map(|(number, node)| node.is_spare.then_some(number))
+                .collect(),
             slots: Slots::unknown(),
             connections: Connections::default(),
             asked: (0..setup.addresses.len() + setup.hostnames.len())
@@ -491,6 +496,7 @@ impl Pipeline {
         };
         let nodes =
             (0..self.node_count).map(|turn| (self.refresh.next_node + turn) % self.node_count);
+        let nodes = nodes.filter(|node| !self.unknown.contains(node));
         // If all nodes have failed recently, ask any of them.
         let node = nodes
             .clone()
@@ -520,6 +526,9 @@ impl Pipeline {
             self.refresh.asking = None;
         }
         if self.slots.learn(reply, &self.addresses) {
+            for address in self.slots.nodes() {
+                self.unknown.remove(&(address % self.node_count));
+            }
             if let Some((interval_us, offset_us)) = self.refresh_period_us {
                 self.refresh.wanted = true;
                 self.refresh.not_before_us =

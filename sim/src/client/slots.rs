@@ -76,6 +76,12 @@ impl Slots {
         (master != NO_NODE).then_some(master)
     }
 
+    /// The masters and replicas of the last `CLUSTER SLOTS` reply.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeNumber> {
+        let shards = self.replicas.iter();
+        shards.flat_map(|(master, replicas)| replicas.iter().chain([master]).copied())
+    }
+
     /// A random node of the shard: the master or one of its replicas.
     pub(crate) fn any_of_shard(&self, slot: Slot, choice: u64) -> Option<NodeNumber> {
         let master = self.master(slot)?;

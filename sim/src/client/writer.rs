@@ -34,6 +34,7 @@ pub(super) struct Writer {
     shards: Slots,
     /// The node that we consider the master of each shard.
     owners: Vec<NodeNumber>,
+    /// The nodes to ask. A spare node may belong to another cluster, so it is added when it has been an owner.
     others: VecDeque<NodeNumber>,
     suspect_until_us: BTreeMap<NodeNumber, u64>,
     connections: Connections,
@@ -93,7 +94,9 @@ impl Writer {
             addresses: Addresses::new(setup.addresses, setup.hostnames),
             shards: Slots::initial(setup.nodes),
             owners: (0..setup.nodes.len() as NodeNumber).collect(),
-            others: (0..setup.nodes.len() as NodeNumber).collect(),
+            others: ((0..).zip(setup.nodes))
+                .filter_map(|(number, node)| (!node.is_spare).then_some(number))
+                .collect(),
             suspect_until_us: BTreeMap::new(),
             connections: Connections::default(),
             task: None,
@@ -407,6 +410,9 @@ impl Writer {
         let shard = self.shards.master(slot);
         if let Some(owner) = shard.and_then(|shard| self.owners.get_mut(usize::from(shard))) {
             *owner = node;
+        }
+        if usize::from(node) < self.owners.len() && !self.others.contains(&node) {
+            self.others.push_back(node);
         }
     }
 

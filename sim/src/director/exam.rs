@@ -101,7 +101,8 @@ impl Director<'_> {
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)
-            || (state.running()).any(|it| !(2..=nodes.len()).contains(&(it.1.knows as usize)))
+            || (state.nodes.iter().flatten())
+                .any(|it| !(2..=nodes.len()).contains(&(it.knows as usize)))
             || self.steps.iter().any(is_foreign)
             || self
                 .scenario

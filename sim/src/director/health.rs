@@ -3,7 +3,6 @@
 //! With 1000 nodes there are a million pairs of node and peer, and we check every 100 ms. So all
 //! nodes are compared with the first one, instead of with each other.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use indexmap::{IndexMap, IndexSet};
@@ -33,37 +32,23 @@ pub(super) trait NodeNames {
     fn id(&self, id: NodeId) -> String;
 }
 
-/// The nodes that belong to the cluster. Those that `may_be_outside` do if an operator has joined them to a master with slots.
-/// But an operator can also give slots to spare nodes, or to one that is alone. That is a second cluster, which is not judged.
+/// Which of these nodes must be healthy. Those that `may_be_outside` must if an operator has joined them to a master with slots.
 pub(super) fn members(
     world: &dyn World,
-    nodes: NodeNumber,
+    nodes: impl Iterator<Item = NodeNumber>,
     assigned: &SlotSet,
-    (spares, may_be_outside): (&BTreeSet<NodeNumber>, impl Fn(NodeNumber) -> bool),
+    may_be_outside: impl Fn(NodeNumber) -> bool,
 ) -> Vec<NodeNumber> {
     let is = |node, test: &dyn Fn(&dyn NodeStatus) -> bool| world.status(node, test) == Some(true);
-    // A node that has lost its table claims the slots of its keys. Only with all slots is it a cluster by itself.
-    let has_cluster = |status: &dyn NodeStatus| match status.node_count() {
-        1 => **status.myself().slots == *assigned,
-        _ => status.peers().any(|peer| peer.votes()),
-    };
-    let is_certain = |&node: &NodeNumber| {
-        !may_be_outside(node) || !spares.contains(&node) && is(node, &|it| it.node_count() > 1)
-    };
-    let candidates = (0..nodes).filter(|&node| !may_be_outside(node) || is(node, &has_cluster));
-    let (mut members, mut doubtful): (Vec<_>, Vec<_>) = candidates.partition(is_certain);
-    if doubtful.is_empty() {
+    let has_master = |it: &dyn NodeStatus| it.node_count() > 1 && it.peers().any(|it| it.votes());
+    let (members, others): (Vec<_>, Vec<_>) =
+        nodes.partition(|&node| !may_be_outside(node) || is(node, &has_master));
+    if !members.is_empty() {
         return members;
     }
-    if members.is_empty() {
-        members.push(doubtful.remove(0));
-    }
-    let id = |&node| world.status(node, |status| status.myself().id);
-    let ids: Ids = members.iter().filter_map(id).collect();
-    let knows_member = |status: &dyn NodeStatus| status.peers().any(|it| ids.contains(&it.id));
-    members.extend(doubtful.into_iter().filter(|&node| is(node, &knows_member)));
-    members.sort_unstable();
-    members
+    // A node that has lost its table claims the slots of its keys. Only with all slots is it a cluster by itself.
+    let has_all = |&node: &NodeNumber| is(node, &|it| **it.myself().slots == *assigned);
+    Vec::from_iter(others.into_iter().find(has_all))
 }
 
 /// Returns the first problem that is found; `None` if the cluster is healthy. Healthy means: all

@@ -19,6 +19,7 @@ mod processes;
 pub mod select;
 mod sequence;
 mod snapshot;
+mod spares;
 mod stage;
 pub mod status;
 #[cfg(test)]
@@ -92,8 +93,7 @@ pub struct Director<'a> {
     creation: Option<ClusterCreation>,
     roles: Roles,
     assigned: SlotSet,
-    /// Nodes that do not belong to the cluster at the start.
-    spares: BTreeSet<NodeNumber>,
+    spares: spares::Spares,
     due: BTreeSet<(u64, Due)>,
     active: BTreeMap<FaultSource, Ending>,
     triggers: Vec<PendingTrigger>,
@@ -221,11 +221,7 @@ impl<'a> Director<'a> {
             },
             roles: Roles::initial(scenario, &ids),
             assigned: slots.collect(),
-            spares: (0..)
-                .zip(&scenario.cluster.nodes)
-                .filter(|(_, node)| node.is_spare)
-                .map(|(number, _)| number)
-                .collect(),
+            spares: spares::Spares::of(&scenario.cluster.nodes),
             due: BTreeSet::new(),
             active: BTreeMap::new(),
             triggers: Vec::new(),
@@ -339,6 +335,7 @@ impl<'a> Director<'a> {
         }
         if self.next_check_us <= now_us || self.phase_until_us <= now_us {
             self.next_check_us = now_us + CHECK_EVERY_US;
+            self.spares.watch(world, self.hosts.nodes);
             self.check_phase(now_us, world);
         }
     }
@@ -622,7 +619,8 @@ impl Director<'_> {
                     keys.append(&mut self.old_keys);
                     let nodes = &self.scenario.cluster.nodes;
                     let addresses = Addresses::new(&self.plan.addresses(), &self.plan.hostnames());
-                    let reading = KeyReader::new(keys, nodes, addresses, now_us);
+                    let mut reading = KeyReader::new(keys, nodes, addresses, now_us);
+                    reading.outside.clone_from(&self.spares.outside);
                     self.audit = Audit::Reading(Box::new(reading));
                     self.phase_until_us = u64::MAX;
                     self.read_back(now_us, world);
@@ -662,13 +660,9 @@ impl Director<'_> {
         // In an exam, a node that was reset or lost its files does not count until somebody joins it.
         let is_exam = self.is_examined && self.phase == Phase::Converge;
         let may_be_outside =
-            |node| is_exam || self.spares.contains(&node) || self.gone.contains(&node);
-        health::members(
-            world,
-            self.hosts.nodes,
-            &self.assigned,
-            (&self.spares, may_be_outside),
-        )
+            |node| is_exam || self.spares.contains(node) || self.gone.contains(&node);
+        let inside = (0..self.hosts.nodes).filter(|node| !self.spares.outside.contains(node));
+        health::members(world, inside, &self.assigned, may_be_outside)
     }
 
     fn is_healthy_long_enough(&mut self, now_us: u64, healthy: bool) -> bool {

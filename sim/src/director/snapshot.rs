@@ -36,7 +36,13 @@ impl Director<'_> {
         }
         let nodes = (0..).zip(&self.plan.nodes).map(|(node, planned)| {
             world.status(node, |status| {
-                state_of(status, status.config().unwrap_or(&planned.config), &running)
+                let config = status.config().unwrap_or(&planned.config);
+                state_of(
+                    status,
+                    config,
+                    &running,
+                    self.spares.outside.contains(&node),
+                )
             })
         });
         ClusterState {
@@ -56,6 +62,7 @@ fn state_of(
     status: &dyn NodeStatus,
     config: &Config,
     running: &BTreeMap<NodeId, Running>,
+    is_outside: bool,
 ) -> NodeState {
     let (own, info) = (status.myself(), status.info());
     let others = || status.peers().filter(|peer| peer.id != own.id);
@@ -65,6 +72,7 @@ fn state_of(
     });
     NodeState {
         id: own.id,
+        is_outside,
         replica_of: own.master,
         in_sync: info.in_sync,
         unfinished_copies: info.unfinished_copies.unwrap_or(0).min(MANY_COPIES),

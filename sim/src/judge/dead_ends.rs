@@ -206,12 +206,7 @@ pub fn unowned(slots: &[SlotRange]) -> Option<DeadEnd> {
 pub fn unserved(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<SlotRange> {
     let mut slots: SlotSet = nodes.iter().flat_map(|node| &node.slots).collect();
     let serving = |node: &NodeState| node.state_ok && node.replica_of.is_none();
-    // A spare node without peers is a separate cluster.
-    let is_apart = |number: u16, node: &NodeState| {
-        node.knows == 1 && nodes.get(usize::from(number)).is_some_and(|it| it.is_spare)
-    };
-    let served =
-        (state.running()).filter(|(number, node)| serving(node) && !is_apart(*number, node));
+    let served = state.running().filter(|(_, node)| serving(node));
     let served: SlotSet = served.flat_map(|(_, node)| &node.slots).collect();
     slots.remove_all(&served);
     slots.ranges()

@@ -20,6 +20,9 @@ pub struct ClusterState {
 pub struct NodeState {
     /// Its id now. A node that was reset or lost its files has a new one.
     pub id: NodeId,
+    /// Whether it is a spare node that does not belong to the cluster. It may belong to a second one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_outside: bool,
     /// The id of its master; `None` for a master.
     pub replica_of: Option<NodeId>,
     /// Whether it is a replica that has copied its master's data and receives its writes.
@@ -90,16 +93,17 @@ pub struct SilentMaster {
 }
 
 impl ClusterState {
-    /// The nodes that run, with their numbers.
+    /// The nodes of the cluster that run, with their numbers.
     pub fn running(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
         let numbered = (0..).zip(&self.nodes);
-        numbered.filter_map(|(number, node)| Some((number, node.as_ref()?)))
+        let running = numbered.filter_map(|(number, node)| Some((number, node.as_ref()?)));
+        running.filter(|(_, node)| !node.is_outside)
     }
 
     /// The node that runs with this id.
     #[must_use]
     pub fn find(&self, id: NodeId) -> Option<u16> {
-        let mut running = self.running();
-        running.find(|(_, node)| node.id == id).map(|it| it.0)
+        let has_id = |node: &Option<NodeState>| node.as_ref().is_some_and(|it| it.id == id);
+        self.nodes.iter().position(has_id).map(|it| it as u16)
     }
 }

@@ -4,7 +4,7 @@
 //! that all keys are read at one instant. If a world needs time, we remember how far each key has come.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
@@ -36,6 +36,8 @@ pub(super) struct KeyReader {
     slots: Slots,
     addresses: Addresses,
     nodes: NodeNumber,
+    /// The nodes of no cluster, or of another one. They are not asked.
+    pub(super) outside: BTreeSet<NodeNumber>,
     until_us: u64,
 }
 
@@ -93,6 +95,7 @@ impl KeyReader {
             slots: Slots::initial(nodes),
             addresses,
             nodes: nodes.len() as NodeNumber,
+            outside: BTreeSet::new(),
             until_us: now_us + TIMEOUT_US,
         }
     }
@@ -121,7 +124,8 @@ impl KeyReader {
                     Outcome::NotYet | Outcome::Stranded(_) if !is_last => {
                         // The next try starts at another node, in case this one has left the cluster.
                         let asked = self.slots.master(key.slot).unwrap_or(0);
-                        self.slots.set_master(key.slot, (asked + 1) % self.nodes);
+                        let next = self.members(asked + 1).chain(self.members(0)).next();
+                        self.slots.set_master(key.slot, next.unwrap_or(asked));
                         return true;
                     }
                     Outcome::Stranded(owner) => break (None, Some(owner)),
@@ -144,6 +148,10 @@ impl KeyReader {
         self.keys.is_empty()
     }
 
+    fn members(&self, from: NodeNumber) -> impl Iterator<Item = NodeNumber> {
+        (from..self.nodes).filter(|node| !self.outside.contains(node))
+    }
+
     fn read(&mut self, key: &WrittenKey, at: &mut Attempt, world: &mut dyn World) -> Outcome {
         while at.redirects <= REDIRECTS {
             let (node, asking) = (at.node, at.request == KeyRequest::Asking);
@@ -159,8 +167,9 @@ impl KeyReader {
                 KeyReply::Pending => return Outcome::Pending,
                 KeyReply::Silent => {
                     // Another node may know the new owner.
-                    let other =
-                        (0..self.nodes).find(|&other| other != node && world.answers(other));
+                    let other = self
+                        .members(0)
+                        .find(|&other| other != node && world.answers(other));
                     let Some(other) = other else {
                         return Outcome::NotYet;
                     };
@@ -196,7 +205,7 @@ impl KeyReader {
     /// Reads a key from the only owner of its slot, although it refuses clients. Masters do so while the slots of
     /// another shard have no owner, and their data is not lost.
     fn read_unserved(&self, key: &WrittenKey, at: &mut Attempt, world: &mut dyn World) -> Outcome {
-        for node in at.node..self.nodes {
+        for node in self.members(at.node) {
             let is_owner = world.status(node, |it| it.myself().slots.contains(key.slot));
             if is_owner == Some(true) {
                 at.node = node;

@@ -110,7 +110,8 @@ impl Membership {
         }
     }
 
-    /// Whether an operator has given slots to a node that was not in the cluster all the time.
+    /// Whether an operator has given slots to a node that was not in the cluster all the time. It may be a member by now, and
+    /// have taken these slots without their keys.
     pub(super) fn is_claimant(&self, node: NodeNumber) -> bool {
         self.claimants.contains(&node)
     }
