@@ -538,3 +538,21 @@ fn a_replica_whose_password_was_rotated_away_is_a_dead_end_with_a_repair() {
     let (text, passed) = first_lines(&with(all, &[rotate, restart, mend]));
     assert!(passed && !text.contains("password"), "{text}");
 }
+
+#[test]
+fn a_limit_of_the_write_gap_is_not_met_by_clients_that_missed_the_outage() {
+    let crash = "at = '5s'; crash = 'm2'";
+    let outcome = |pause: &[&str]| {
+        let text = drill(&[&[crash], pause].concat()).replace("60s", "12s");
+        let text = format!("expect.write-gap = 'max < 2s'\n{text}");
+        let summary = Drill::parse(&text)
+            .unwrap()
+            .run_with(|_| ())
+            .unwrap()
+            .summary;
+        assert!(!summary.explanations.concat().contains("at most"));
+        summary.outcome.exit_code()
+    };
+    let pause = "at = '4s'; load = { factor = 0 }; for = '4s'";
+    assert_eq!([outcome(&[]), outcome(&[pause])], [100, 103]);
+}

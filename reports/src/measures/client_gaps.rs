@@ -7,7 +7,8 @@ use super::since_ms;
 
 /// Clients whose load is low or switched off do not notice an outage at once. If none of them sent
 /// anything for this long, µs, a gap begins with their first attempt after that. Shorter pauses are
-/// part of the gap, so that it equals what a client measures between two replies.
+/// part of the gap, so that it equals what a client measures between two replies. If they miss more
+/// than this of an outage, the gap is only a lower bound.
 const IDLE_US: u64 = 1_000_000;
 
 /// The operations of all clients, in the order of their ends.
@@ -52,7 +53,7 @@ pub(super) struct Window<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Gap {
     pub(super) length_us: u64,
-    /// Whether the load ended first.
+    /// Whether it is only a lower bound: the load ended first, or nobody tried in a part of the outage.
     pub(super) is_open: bool,
 }
 
@@ -131,6 +132,8 @@ fn longest(operations: &[Finished], window: Window<'_>) -> Option<Gap> {
     let mut last_us: Option<u64> = None;
     // The first attempt since the last acknowledged operation.
     let mut tried_us = u64::MAX;
+    // How long a gap can have been, if a part of it was not observed.
+    let mut possible_us = 0;
     let mut end_gap = |last_us: Option<u64>, tried_us: u64, to_us: u64, is_open: bool| {
         let from_us = last_us.unwrap_or(window.from_us);
         let idle_until_us = tried_us.min(to_us);
@@ -140,15 +143,18 @@ fn longest(operations: &[Finished], window: Window<'_>) -> Option<Gap> {
         };
         let nobody_tried = is_open && began_us == to_us;
         let is_of_next_outage = from_us >= window.served_us && to_us > window.next_outage_us;
-        let counts = to_us >= window.from_us
-            && from_us < window.until_us
-            && !nobody_tried
-            && !is_of_next_outage;
-        if counts && (last_us.is_some() || to_us > from_us) {
-            gaps.push(Gap {
-                length_us: to_us.saturating_sub(began_us),
-                is_open,
-            });
+        if to_us < window.from_us || from_us >= window.until_us || is_of_next_outage {
+            return;
+        }
+        let missed_us =
+            (began_us.min(window.served_us)).saturating_sub(from_us.max(window.from_us));
+        let mut length_us = to_us.saturating_sub(began_us);
+        match missed_us > IDLE_US {
+            true => possible_us = possible_us.max(length_us + missed_us),
+            false => length_us += missed_us,
+        }
+        if !nobody_tried && (last_us.is_some() || to_us > from_us) {
+            gaps.push(Gap { length_us, is_open });
         }
     };
     for operation in operations {
@@ -161,7 +167,9 @@ fn longest(operations: &[Finished], window: Window<'_>) -> Option<Gap> {
     }
     last_us?;
     end_gap(last_us, tried_us, window.load_end_us, true);
-    gaps.into_iter().max_by_key(|gap| gap.length_us)
+    let mut longest = gaps.into_iter().max_by_key(|gap| gap.length_us)?;
+    longest.is_open |= possible_us > longest.length_us;
+    Some(longest)
 }
 
 #[cfg(test)]
@@ -172,6 +180,10 @@ mod tests {
     /// 10 s to 20 s.
     /// Another outage began after 30 s.
     fn gap_ms(writes: &[(u64, u64, bool)]) -> Option<f64> {
+        gap(writes).map(Gap::ms)
+    }
+
+    fn gap(writes: &[(u64, u64, bool)]) -> Option<Gap> {
         let finished = |&(issued_ms, ended_ms, is_ok): &(u64, u64, bool)| Finished {
             issued_us: issued_ms * 1000,
             at_us: ended_ms * 1000,
@@ -197,7 +209,7 @@ mod tests {
             served_us: 20_000_000,
             next_outage_us: 30_000_000,
         };
-        clients.writes(window).map(Gap::ms)
+        clients.writes(window)
     }
 
     #[test]
@@ -229,5 +241,14 @@ mod tests {
         assert_eq!(slow, Some(5_101.0));
         assert_eq!(gap_ms(&[last, (50_000, 50_001, true)]), Some(1.0));
         assert_eq!(gap_ms(&[last]), None);
+    }
+
+    #[test]
+    fn a_gap_is_a_lower_bound_if_nobody_tried_for_a_second_of_the_outage() {
+        for (tried_ms, wanted) in [(15_000, (5_101.0, true)), (10_900, (10_101.0, false))] {
+            let failed = (tried_ms, tried_ms + 2, false);
+            let gap = gap(&[(5_000, 5_001, true), failed, (20_100, 20_101, true)]).unwrap();
+            assert_eq!((gap.ms(), gap.is_open), wanted);
+        }
     }
 }

@@ -52,7 +52,7 @@ pub struct Failover {
     /// next outage. If no write succeeds any more, the gap ends with the load. `None` if there were
     /// no writes to these slots.
     pub write_gap_ms: Option<f64>,
-    /// Whether the write gap would have been longer if the drill had not ended or undone all faults.
+    /// Whether the write gap is a lower bound: the drill ended or undid all faults first, or clients tried too rarely.
     #[serde(default)]
     pub write_gap_is_open: bool,
     /// The same for reads.

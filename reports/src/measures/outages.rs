@@ -54,7 +54,7 @@ pub struct ShardOutage {
     /// The longest time without an acknowledged write to these slots, ms. See
     /// [`super::Failover::write_gap_ms`].
     pub write_gap_ms: Option<f64>,
-    /// Whether the write gap would have been longer if the drill had not ended or undone all faults.
+    /// Whether the write gap is a lower bound: the drill ended or undid all faults first, or clients tried too rarely.
     pub write_gap_is_open: bool,
     /// The same for reads.
     pub read_gap_ms: Option<f64>,

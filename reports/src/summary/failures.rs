@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_sim::scenario::{Comparison, Expectation, ExpectedStep, Statistic};
+use redrill_sim::scenario::{Comparison, Expectation, ExpectedStep, Measure, Statistic};
 use serde::{Deserialize, Serialize};
 
 use super::{DrillOutcome, Invocation, RunSummary, Summary};
@@ -211,7 +211,10 @@ fn missed_words(expectation: &Expectation, result: &EvaluatedExpectation) -> Str
         (ExpectationOutcome::NotEnoughData, Some(_)) => format!(
             "{name} {}, {expected}: {}",
             measured(result),
-            why.unwrap_or("the drill is too short to decide it")
+            why.unwrap_or(match [Measure::WriteGap, Measure::ReadGap].contains(&result.measure) {
+                true => "the drill is too short to decide it, or its clients tried too rarely during the outage",
+                false => "the drill is too short to decide it",
+            })
         ),
         (ExpectationOutcome::Met | ExpectationOutcome::Missed, Some(_)) => {
             format!("{name} {}, {expected}", measured(result))
