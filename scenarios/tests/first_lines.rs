@@ -556,3 +556,14 @@ fn a_limit_of_the_write_gap_is_not_met_by_clients_that_missed_the_outage() {
     let pause = "at = '4s'; load = { factor = 0 }; for = '4s'";
     assert_eq!([outcome(&[]), outcome(&[pause])], [100, 103]);
 }
+
+#[test]
+fn clients_that_sent_no_request_do_not_wait_for_replies() {
+    let text = "duration = '4s'\nconfig.cluster-preferred-endpoint-type = 'hostname'";
+    let outcome = Drill::parse(text).unwrap().run_with(|_| ()).unwrap();
+    let text = outcome.summary.explanations.concat();
+    assert!(
+        text.contains("no slot map with a usable address") && !text.contains("replies"),
+        "{text}"
+    );
+}

@@ -45,6 +45,8 @@ struct Failures {
 enum Obstacle {
     NoContact,
     WrongNode,
+    NoAddress,
+    NoConnection,
     NoReply,
     Errors,
 }
@@ -193,7 +195,9 @@ impl Obstacle {
         match operation.outcome {
             _ if is_unreachable => Self::NoContact,
             _ if operation.node.is_some_and(|node| node != master) => Self::WrongNode,
-            Outcome::Timeout | Outcome::Unreachable | Outcome::Lost => Self::NoReply,
+            Outcome::Unreachable if operation.node.is_none() => Self::NoAddress,
+            Outcome::Unreachable => Self::NoConnection,
+            Outcome::Timeout | Outcome::Lost => Self::NoReply,
             Outcome::Ok | Outcome::ClusterDown | Outcome::TooManyRedirects | Outcome::Error => {
                 Self::Errors
             }
@@ -204,6 +208,8 @@ impl Obstacle {
         match self {
             Self::NoContact => "the network did not let requests or replies pass",
             Self::WrongNode => "the requests went to another node",
+            Self::NoAddress => "no slot map with a usable address arrived",
+            Self::NoConnection => "no connection was established",
             Self::NoReply => "the replies did not arrive in time",
             Self::Errors => "the replies were errors",
         }
