@@ -567,3 +567,26 @@ fn clients_that_sent_no_request_do_not_wait_for_replies() {
         "{text}"
     );
 }
+
+#[test]
+fn an_outage_without_an_election_has_a_reason() {
+    let never_synced = [
+        "at = '1s'; block = { from = 'r1', to = 'm1' }; port = 'client'",
+        "at = '2s'; restart = 'r1'",
+    ];
+    let reasons = [
+        "since its start",
+        "marked m1 FAIL by then",
+        "asked for votes by then",
+    ];
+    for (before, end, wanted) in [
+        (&never_synced[..], "crash = 'm1'; restart-after = '5s'", 0),
+        (&[], "crash = 'm1'; restart-after = '2001ms'", 1),
+    ] {
+        let crash = format!("at = '5s'; {end}");
+        let (text, _) = first_lines(&drill(&[before, &[&crash]].concat()).replace("60s", "15s"));
+        for (index, reason) in reasons.iter().enumerate() {
+            assert_eq!(text.contains(reason), index == wanted, "{text}");
+        }
+    }
+}

@@ -358,7 +358,30 @@ impl Explanation<'_> {
         let reasons: Vec<String> = (replicas.iter())
             .filter_map(|replica| self.obstacle_of(*replica, until_us))
             .collect();
-        (!reasons.is_empty()).then(|| reasons.join("; "))
+        let is_asked = !self.elections(until_us).is_empty();
+        // Log files can lack lines.
+        let is_complete = model.header().has(redrill_sim::trace::Evidence::Drill);
+        match (reasons.is_empty(), self.failed_us(until_us)) {
+            (false, _) => Some(reasons.join("; ")),
+            _ if is_asked || !is_complete => None,
+            (true, None) => Some(format!(
+                "Nobody took over, because no node had marked {master} FAIL by then"
+            )),
+            (true, Some(_)) => {
+                Some("Nobody took over, because no replica had asked for votes by then".to_owned())
+            }
+        }
+    }
+
+    /// Whether a replica may not stand, because it has not been in sync since its start. Servers log that only after a while.
+    fn has_never_synced(&self, replica: NodeNumber, until_us: u64) -> bool {
+        let model = self.evidence.model;
+        let links = self.evidence.log.links.get(&replica).into_iter().flatten();
+        let mut before = links.filter(|it| it.0 <= until_us).map(|it| it.1);
+        let last = before.rfind(|it| matches!(it, MasterLink::Started | MasterLink::Synced));
+        last == Some(MasterLink::Started)
+            && model.header().has(redrill_sim::trace::Evidence::Drill)
+            && (model.node(replica)).is_some_and(|it| it.settings.oldest_data_us().is_some())
     }
 
     /// Whether a replica was down or cut off at the time when it could have taken over.
@@ -393,14 +416,16 @@ impl Explanation<'_> {
             .find(|(at_us, node, why)| {
                 *node == replica && *why == FailoverObstacle::DataAge && window.contains(at_us)
             });
-        if let Some((at_us, ..)) = too_old {
+        let elections = self.elections(until_us);
+        let last = elections.iter().rfind(|it| it.candidate == replica);
+        let lacks_data = last.is_none() && self.has_never_synced(replica, until_us);
+        if let Some(at_us) = too_old.map(|it| it.0).or(lacks_data.then_some(until_us)) {
             return Some(format!(
                 "{name} could not take over because {}",
-                self.data_age(replica, *at_us)
+                self.data_age(replica, at_us)
             ));
         }
-        let elections = self.elections(until_us);
-        let last = elections.iter().rfind(|it| it.candidate == replica)?;
+        let last = last?;
         if last.votes >= last.needed {
             // Votes count only for two node-timeouts.
             return Some(format!(
@@ -456,7 +481,7 @@ impl Explanation<'_> {
                 format!("it had been disconnected from {master} for {age}; {limit}")
             }
             None => format!(
-                "it had restarted and not been connected to {master} since; \
+                "it had not been connected to {master} since its start; \
                  cluster-replica-validity-factor {factor} forbids a failover with data of unknown \
                  age"
             ),
