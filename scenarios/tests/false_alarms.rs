@@ -41,6 +41,13 @@ fn evicted_keys_are_not_lost() {
 }
 
 #[test]
+fn evictions_of_keys_that_expire_are_reported() {
+    let volatile = CACHE.replace("allkeys-lru", "volatile-ttl") + "ttl = '60s'";
+    assert!(measures(&volatile).has_evicted);
+    assert!(!measures(&volatile.replace("200kb", "1gb")).has_evicted);
+}
+
+#[test]
 fn a_cache_still_loses_what_its_cut_off_master_took() {
     let isolated = "[[step]]\nat = '3s'\ncut = 'm1'\nport = 'bus'\nfor = '5s'\n[[step]]\nat = '3s'\ncut = 'r1'\nport = 'client'\nfor = '1500ms'\n";
     let cache = measures(&format!("{CACHE}{isolated}"));

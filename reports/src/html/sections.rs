@@ -462,6 +462,8 @@ pub(super) fn losses(model: &Model, run: &RunReport<'_>) -> Markup {
                 }
                 @if ledger.evicted > 0 {
                     " Keys evicted because of maxmemory, which is no loss: " (grouped(ledger.evicted as u64)) "."
+                } @else if run.measures.has_evicted {
+                    " Keys were evicted because of maxmemory, which is no loss. redrill could not count them."
                 }
                 @if ledger.unread > 0 {
                     " " (ledger.unread) " keys could not be read."

@@ -81,6 +81,13 @@ impl<'t> States<'t> {
         }
     }
 
+    pub(super) fn has_evicted(&self) -> bool {
+        let states = self.before_heal.iter().chain(&self.last);
+        states
+            .flat_map(|it| it.running())
+            .any(|it| it.1.has_evicted)
+    }
+
     /// The slots without a serving master at the end; `None` if the log lacks the real state.
     pub(super) fn unserved(&self, header: &Header) -> Option<Vec<SlotRange>> {
         Some(unwritable(self.last?, &header.nodes))

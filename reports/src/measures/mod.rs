@@ -120,6 +120,9 @@ pub struct Measures {
     /// Number of keys that are gone because of `maxmemory`, if there are any. Their writes do not count as lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_keys: Option<u64>,
+    /// Whether a node is known to have evicted keys. [`Self::evicted_keys`] lacks those that expire, and those of real servers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_evicted: bool,
     pub operations: Operations,
     /// Bytes per second that a node sent on the cluster bus under load, averaged over the nodes.
     /// `None` if the world does not count them.
@@ -274,6 +277,7 @@ impl Measures {
             dual_master_ms: ms(findings.coverage.dual_master_us()),
             lost_acked_writes: findings.ledger.lost.len() as u64,
             evicted_keys: Some(findings.ledger.evicted as u64).filter(|it| *it > 0),
+            has_evicted: states.has_evicted(),
             lost_by_cause: by_cause
                 .into_iter()
                 .map(|(cause, number)| (cause.code().to_owned(), number as u64))

@@ -164,12 +164,14 @@ impl Page {
     fn lost_writes(&mut self, summary: &Summary) {
         let lost = summary.lost_writes().words(Unit::Number);
         let runs = summary.runs.iter().filter_map(|it| it.measures.as_ref());
-        let evicted: u64 = runs.filter_map(|it| it.evicted_keys).sum();
+        let evicted: u64 = runs.clone().filter_map(|it| it.evicted_keys).sum();
         if evicted > 0 {
             self.line(&format!(
                 "  keys evicted because of maxmemory: {}",
                 grouped(evicted)
             ));
+        } else if runs.into_iter().any(|it| it.has_evicted) {
+            self.line("  keys evicted because of maxmemory: some, which redrill could not count");
         }
         self.line(&format!("  acknowledged writes lost: {lost}"));
     }

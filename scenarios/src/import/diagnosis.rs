@@ -148,6 +148,7 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
         is_refused: false,
         may_stand: false,
         lacks: None,
+        has_evicted: false,
         was_forgotten: false,
         importing: Vec::new(),
         misplaced: Vec::new(),

@@ -84,6 +84,7 @@ fn state_of(
         misplaced: misplaced(status, running),
         state_ok: info.state_ok,
         lacks: shortage(&info, config),
+        has_evicted: info.has_evicted == Some(true),
         knows: status.node_count() as u16,
         voters: status.peers().filter(Peer::votes).count() as u16,
         silent: silent

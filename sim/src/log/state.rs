@@ -43,6 +43,9 @@ pub struct NodeState {
     /// What it lacks to execute writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lacks: Option<Shortage>,
+    /// Whether it is known to have evicted keys since it started.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_evicted: bool,
     /// Number of nodes in its table, with itself.
     pub knows: u16,
     /// Number of masters with slots in its table. These vote.

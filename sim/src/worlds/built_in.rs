@@ -42,6 +42,7 @@ impl NodeStatus for NodeView<'_> {
             migrates_slots: Some(self.migrates_slots()),
             unfinished_copies: Some(self.unfinished_copies()),
             is_refused: Some(self.is_refused()),
+            has_evicted: Some(self.has_evicted()),
             bus_bytes_sent: Some(self.bus_bytes_sent()),
             data_version: Some(self.data_version()),
         }

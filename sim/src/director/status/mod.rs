@@ -76,6 +76,8 @@ pub struct Info {
     pub unfinished_copies: Option<u16>,
     /// Whether it is a replica whose master has refused its last attempt because of the password.
     pub is_refused: Option<bool>,
+    /// Whether it has evicted keys since it started.
+    pub has_evicted: Option<bool>,
     /// Bytes that it sent on the cluster bus since it started.
     pub bus_bytes_sent: Option<u64>,
     /// See [`redrill_node::Fact::Keyspace`].

@@ -151,6 +151,7 @@ impl Fields<'_> {
             migrates_slots: migrations.map(|tasks| tasks > 0),
             unfinished_copies: in_sync.then_some(0),
             is_refused: in_sync.then_some(false),
+            has_evicted: None,
             bus_bytes_sent: self.get("cluster_stats_bytes_sent"),
             data_version: None,
         })

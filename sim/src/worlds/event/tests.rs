@@ -465,6 +465,7 @@ fn assert_statuses_are_equal(simulation: &mut Simulation) {
                 migrates_slots: None,
                 unfinished_copies: None,
                 is_refused: None,
+                has_evicted: None,
                 bus_bytes_sent: None,
                 data_version: None,
                 ..status.info()

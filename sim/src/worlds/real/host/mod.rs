@@ -54,6 +54,7 @@ impl Running {
             info.is_busy = Some(self.pause == Some(PauseKind::Script));
             info.unfinished_copies = Some(self.observer.copies);
             info.is_refused = Some(self.observer.is_refused);
+            info.has_evicted = self.observer.has_evicted.then_some(true);
             info.bus_bytes_sent = Some(self.traffic.bus_bytes);
         }
     }

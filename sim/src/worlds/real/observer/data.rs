@@ -98,12 +98,13 @@ impl Observer {
 
     /// A server can evict keys only if it has `maxmemory`, and then it is unpredictable.
     pub(in crate::worlds::real) fn look_for_evictions(
-        &self,
+        &mut self,
         history: &mut History,
         questions: &mut Questions<'_, '_>,
     ) {
         if self.is_unpredictable && !history.has_evicted {
-            history.has_evicted = questions.has_evicted();
+            self.has_evicted = questions.has_evicted();
+            history.has_evicted = self.has_evicted;
         }
     }
 

@@ -84,6 +84,8 @@ pub(super) struct Observer {
     pub(super) copies: u16,
     /// Whether its master has refused its last attempt because of the password.
     pub(super) is_refused: bool,
+    /// We stop asking when one server has.
+    pub(super) has_evicted: bool,
     failures: Failures,
     elections: Elections,
     packets: Packets,
