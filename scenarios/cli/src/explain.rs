@@ -9,7 +9,7 @@ use redrill::sim::scenario::{Measure, Per, Unit};
 use redrill::upgrade::Differences;
 use redrill_node::{Bug, Engine};
 
-use super::{Exit, files, output};
+use super::{Exit, files, markdown, output};
 
 /// Describe a measure, an invariant, a cause of lost writes, an engine, or a bug of servers.
 #[derive(Debug, clap::Args)]
@@ -28,7 +28,7 @@ pub(crate) fn explain(arguments: &ExplainArguments) -> Exit {
         return Exit::Pass;
     };
     if let Some(section) = section(name) {
-        output::result(&format!("{}\n", section.trim_end()));
+        output::result(&format!("{}\n", markdown::for_terminal(section)));
         return Exit::Pass;
     }
     if let Some(text) = measure(name).or_else(|| engine(name)) {

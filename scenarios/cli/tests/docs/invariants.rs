@@ -65,6 +65,18 @@ fn the_page_has_every_rule_and_every_cause_that_redrill_allows() {
 }
 
 #[test]
+fn a_section_fits_a_terminal_and_has_no_markup() {
+    let names = Invariant::ALL.iter().map(|it| it.name());
+    for name in names.chain(["A1", "A2", "A3", "A4", "A5"]) {
+        let text = explained(name);
+        assert!(text.lines().all(|it| it.chars().count() <= 80), "{text}");
+        assert!(!text.contains("```") && !text.contains("]("), "{text}");
+    }
+    let recovery = flat(&explained("recovery"));
+    assert!(recovery.contains("the first lines (docs/running.md) say"));
+}
+
+#[test]
 fn each_check_judges_a_promise() {
     let page = std::fs::read_to_string(root().join("docs/promises.md")).unwrap();
     for check in Check::ALL {
