@@ -26,11 +26,19 @@ pub struct TooLarge {
 /// # Errors
 /// [`TooLarge`] if not even one run fits.
 pub fn threads(scenario: &Scenario, jobs: usize) -> Result<usize, TooLarge> {
+    let address_space = limit("/proc/self/limits", "Max address space");
+    within(scenario, (address_space, available_bytes()), jobs)
+}
+
+fn within(
+    scenario: &Scenario,
+    (address_space, available): (Option<f64>, Option<f64>),
+    jobs: usize,
+) -> Result<usize, TooLarge> {
     let own = scenario.memory_bytes();
     // Each server has an address space of its own.
-    let address_space = limit("/proc/self/limits", "Max address space");
     let jobs = fitting(own, address_space, jobs)?;
-    fitting(own + bytes_of_servers(scenario), available_bytes(), jobs)
+    fitting(own + bytes_of_servers(scenario), available, jobs)
 }
 
 /// What the processes of real servers need, without their keys.
@@ -87,6 +95,19 @@ mod tests {
         assert_eq!(fitting(10e9, None, 64), Ok(64));
         let error = fitting(10e9, Some(4e9), 1).unwrap_err().to_string();
         assert!(error.contains("needs about 10.0 GB of memory"), "{error}");
+    }
+
+    #[test]
+    fn servers_need_memory_but_none_of_our_address_space() {
+        let drill = crate::Drill::parse("cluster.masters = 50").unwrap();
+        let (built_in, mut real) = (drill.scenario(), drill.scenario().clone());
+        real.servers = Some(Default::default());
+        let twice = Some(2.5 * built_in.memory_bytes());
+        assert_eq!(within(built_in, (None, twice), 8), Ok(2));
+        assert_eq!(within(&real, (twice, None), 8), Ok(2));
+        assert!(within(&real, (None, twice), 8).is_err());
+        let with_servers = twice.map(|it| it + 2.0 * 100.0 * BYTES_PER_SERVER);
+        assert_eq!(within(&real, (None, with_servers), 8), Ok(2));
     }
 
     #[test]
