@@ -139,6 +139,7 @@ fn header(incident: Incident) -> Header {
         epoch_ms: 1_700_000_000_000,
         converge_within_us: 30_000_000,
         simulation: None,
+        not_simulated: Vec::new(),
         evidence: super::evidence(),
         expected: None,
         servers: None,

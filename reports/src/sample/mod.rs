@@ -211,6 +211,7 @@ impl Run {
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 30_000_000,
             simulation: None,
+            not_simulated: Vec::new(),
             evidence: evidence(),
             expected: None,
             servers: None,

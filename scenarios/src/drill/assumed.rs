@@ -46,19 +46,10 @@ pub(crate) fn decisive(trace: &Trace, result: &Measures) -> Vec<String> {
             times.join(", ")
         ));
     }
-    sentences.extend(trace.records.iter().filter_map(ignored_by_kernel));
+    sentences.extend(header.not_simulated.iter().map(|(node, what)| {
+        format!("The server of {node} may behave differently on Linux: {what}.")
+    }));
     sentences
-}
-
-/// What a real server has asked for without an effect, such as a timer.
-fn ignored_by_kernel(record: &Record) -> Option<String> {
-    let Event::Remark { text } = &record.event else {
-        return None;
-    };
-    let (node, what) = text.strip_prefix("the server of ")?.split_once(": ")?;
-    Some(format!(
-        "The server of {node} may behave differently on Linux: {what}."
-    ))
 }
 
 /// The engine and the node-timeout, if the drill does not set them.

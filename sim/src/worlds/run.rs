@@ -98,7 +98,7 @@ pub(crate) fn run_conducted(
         WorldKind::Real => worlds::real::run(scenario, &plan, hosts, programs, conductor),
     };
     let ended = ended.map_err(|why| RunError::World { world, why })?;
-    let header = header(scenario, &plan, seed, world, &ended.evidence);
+    let header = header(scenario, &plan, seed, world, &ended);
     let trace = Trace {
         header,
         records: ended.records,
@@ -176,19 +176,15 @@ pub(crate) struct Ended {
     pub(crate) records: Vec<Record>,
     /// What the records can show.
     pub(crate) evidence: Vec<Evidence>,
+    /// See [`Header::not_simulated`].
+    pub(crate) not_simulated: Vec<(String, String)>,
     /// What the cluster still waited for, if it did not form.
     pub(crate) not_formed: Option<String>,
     /// See [`Run::scheduled_events`].
     pub(crate) scheduled_events: Option<u64>,
 }
 
-fn header(
-    scenario: &Scenario,
-    plan: &Plan,
-    seed: u64,
-    world: WorldKind,
-    evidence: &[Evidence],
-) -> Header {
+fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: &Ended) -> Header {
     let clients = scenario.workload.clients.iter();
     let clients = clients.map(|client| ClientInfo {
         name: client.name.clone(),
@@ -212,7 +208,8 @@ fn header(
         converge_within_us: scenario.converge_within_us,
         simulation: Some(SIMULATION),
         expected: Some(scenario.expected()),
-        evidence: evidence.iter().copied().collect(),
+        evidence: ended.evidence.iter().copied().collect(),
+        not_simulated: ended.not_simulated.clone(),
         servers: scenario.builds().filter(|_| world == WorldKind::Real),
     }
 }

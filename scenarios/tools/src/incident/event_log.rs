@@ -94,6 +94,7 @@ impl Analysis {
             simulation: None,
             expected: None,
             servers: None,
+            not_simulated: Vec::new(),
             evidence: BTreeSet::new(),
         };
         Trace { header, records }

@@ -100,6 +100,7 @@ impl Log {
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 30_000_000,
             simulation: None,
+            not_simulated: Vec::new(),
             // Without these, the logs of tests are shorter.
             evidence: (Evidence::ALL.iter().copied())
                 .filter(|it| {

@@ -102,6 +102,7 @@ impl TraceHash {
         hasher.add(&Header {
             schema_version: trace.header.schema_version.min(LAST_WITHOUT_EVIDENCE),
             evidence: BTreeSet::new(),
+            not_simulated: Vec::new(),
             simulation: None,
             expected: None,
             servers: None,
@@ -232,6 +233,7 @@ mod tests {
             clients: vec![],
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 5,
+            not_simulated: Vec::new(),
             evidence: [Evidence::Votes].into(),
             simulation: None,
             expected: None,

@@ -58,6 +58,7 @@ pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Ended {
     Ended {
         records,
         not_formed,
+        not_simulated: Vec::new(),
         evidence: Evidence::ALL.to_vec(),
         scheduled_events: Some(world.simulation.handled()),
     }

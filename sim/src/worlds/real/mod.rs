@@ -26,7 +26,6 @@ mod server_log;
 mod world;
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::io;
 use std::rc::Rc;
 
@@ -92,7 +91,7 @@ struct Shared<'a> {
     /// Whether the drill has filled the disk of a node.
     had_full_disk: bool,
     /// The limits of the kernel that the log has named. All servers have the same code, so once is enough.
-    named_limits: BTreeSet<String>,
+    not_simulated: Vec<(String, String)>,
     recorder: Rc<RefCell<Recorder>>,
 }
 
@@ -195,6 +194,7 @@ pub(crate) fn run(
         not_formed,
         scheduled_events: None,
         evidence: evidence(scenario, &world.run.history),
+        not_simulated: std::mem::take(&mut world.run.not_simulated),
     })
 }
 
@@ -252,7 +252,7 @@ impl<'a> Shared<'a> {
                 .filter(|it| !it.is_empty())
                 .collect(),
             had_full_disk: false,
-            named_limits: BTreeSet::new(),
+            not_simulated: Vec::new(),
             recorder,
         }
     }

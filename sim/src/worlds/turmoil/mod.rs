@@ -88,6 +88,7 @@ pub(crate) fn run(
     let ended = Ended {
         not_formed: director.not_formed().map(str::to_owned),
         records: recorder.borrow_mut().take_records(),
+        not_simulated: Vec::new(),
         evidence: Evidence::ALL.to_vec(),
         scheduled_events: None,
     };

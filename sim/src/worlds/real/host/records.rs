@@ -61,7 +61,8 @@ impl Host {
         for text in refused.chain(ignored.map(|it| format!("the simulation ignores {it}"))) {
             let name = &run.scenario.cluster.nodes[usize::from(self.node)].name;
             let remark = format!("the server of {name}: {text}");
-            if run.named_limits.insert(text) {
+            if run.not_simulated.iter().all(|it| it.1 != text) {
+                run.not_simulated.push((name.clone(), text));
                 run.recorder.borrow_mut().remark(run.now_us, remark);
             }
         }
