@@ -105,3 +105,15 @@ fn a_server_that_reports_a_full_disk_ends_the_run_unless_the_drill_has_filled_it
     filled.ends_with(0, &[]);
     assert!(filled.read("o/logs/m1.log").contains("No space left"));
 }
+
+#[test]
+fn threads_of_jemalloc_run_or_are_refused_by_name() {
+    let drill = Drill::new(&super::command("m1", "CONFIG SET jemalloc-bg-thread yes"));
+    let done = drill.run("redis-server", &[]);
+    let printed = done.out + &done.err;
+    // That depends on how the server was linked.
+    assert!(
+        done.code == 0 || done.code == 4 && printed.contains("jemalloc,"),
+        "{printed}"
+    );
+}

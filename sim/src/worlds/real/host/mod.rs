@@ -6,7 +6,7 @@ use redrill_node::{Config, KeyspaceChange, SavedState};
 use redrill_process::Launch;
 
 use super::folder::{Folder, STATE_FILE};
-use super::kernel::{Boot, Kernel, Outside};
+use super::kernel::{Activity, Boot, Kernel, Outside};
 use super::observer::{Observer, Traffic};
 use super::questions::{Connections, NoStatus, Questions};
 use super::server_log::ServerLog;
@@ -144,6 +144,13 @@ impl Host {
         server
             .observer
             .listen(&mut server.traffic, &run.access, run.now_us);
+        // As a shared library, jemalloc starts them past the shim. They never get a turn, and the server waits for them.
+        if server.observer.starts_allocator_threads()
+            && matches!(server.kernel.activity(), Activity::Computes)
+        {
+            let what = "waits for a thread of jemalloc, which redrill cannot simulate";
+            return Err(self.problem(what, "Leave `CONFIG SET jemalloc-bg-thread` out.", run));
+        }
         server.observer.rewrites.save(&mut self.config);
         run.history.misses_writes |= server.traffic.has_encrypted_program;
         let should_ask =

@@ -161,6 +161,15 @@ impl Observer {
             .is_some_and(|it| !is_master(it.myself()))
     }
 
+    /// Whether it has read a command since its last answer that lets jemalloc start threads.
+    pub(super) fn starts_allocator_threads(&self) -> bool {
+        let names_them = |it: &CommandLine| {
+            it.iter()
+                .any(|it| it.eq_ignore_ascii_case(b"jemalloc-bg-thread"))
+        };
+        (self.commands.iter()).any(|it| is(it, &["CONFIG", "SET"]) && names_them(it))
+    }
+
     pub(super) const fn has_answered(&self) -> bool {
         self.answered_us.is_some()
     }
