@@ -9,10 +9,13 @@ use serde_json::Value;
 use tempfile::TempDir;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-const VERSIONS: [&str; 3] = ["f0006c0", "7bddc28", "43ba541"];
+const VERSIONS: [&str; 4] = ["f0006c0", "7bddc28", "43ba541", "d7513af2"];
 
 /// Their event logs contain neither what the drill expects, nor the versions of the data.
 const WITH_OLD_LOGS: [&str; 2] = ["f0006c0", "7bddc28"];
+
+/// Up to 0.4, a gap counted as complete although clients had missed a part of the outage.
+const LOWER_BOUNDS: [&str; 2] = ["read_gap_is_open", "write_gap_is_open"];
 
 const SWEEP: &str = "sweep both.toml --set config.cluster-node-timeout=2000,5000 --seeds";
 
@@ -78,9 +81,14 @@ fn a_finished_sweep_is_shown_completely() {
     for version in VERSIONS {
         let folder = saved_by(version);
         let old = json(&folder, "sweep/sweep.json");
-        let done = run(&folder, &format!("{SWEEP} 4 --out sweep"));
+        let (sweep, seeds) = match version {
+            "d7513af2" => (SWEEP.replace("2000,5000", "1000,4000"), 6),
+            _ => (SWEEP.to_owned(), 4),
+        };
+        let done = run(&folder, &format!("{sweep} {seeds} --out sweep"));
         assert_eq!(done.code, 0, "{}", done.err);
-        assert!(done.err.contains("8 of 8 runs are already"), "{}", done.err);
+        let all = format!("{0} of {0} runs are already", 2 * seeds);
+        assert!(done.err.contains(&all), "{}", done.err);
         let new = json(&folder, "sweep/sweep.json");
         for part in ["drill", "axes", "seeds", "configurations"] {
             assert_contains(&new[part], &old[part], &[]);
@@ -123,10 +131,14 @@ fn assert_same_types(new: &Value, old: &Value, path: &str) {
 #[test]
 fn a_new_sweep_has_a_value_wherever_an_old_one_had_one() {
     let folder = saved_by("7bddc28");
-    run(&folder, &format!("{SWEEP} 4 --out new"));
-    let new = json(&folder, "new/sweep.json");
+    // The number of seeds decides which intervals there are.
+    let [new, larger] = [4, 6].map(|seeds| {
+        run(&folder, &format!("{SWEEP} {seeds} --out new"));
+        json(&folder, "new/sweep.json")
+    });
     for version in VERSIONS {
-        assert_same_types(&new, &json(&saved_by(version), "sweep/sweep.json"), version);
+        let new = if version == "d7513af2" { &larger } else { &new };
+        assert_same_types(new, &json(&saved_by(version), "sweep/sweep.json"), version);
     }
     let rate = &new["statistics"][0]["measures"]["false-failovers"];
     assert_eq!(rate["per_day_not_tested"], true);
@@ -206,6 +218,15 @@ fn a_sweep_finds_the_default_folder_of_earlier_releases() {
 fn results_can_be_compared_with_those_of_another_release() {
     assert_can_be_compared(["f0006c0", "7bddc28"].map(saved_by));
     assert_can_be_compared(["7bddc28", "43ba541"].map(saved_by));
+    // The sweep of 0.4 has other configurations.
+    let [old, new] = ["43ba541", "d7513af2"].map(saved_by);
+    let path = old.path().join("run.json");
+    let done = redrill(new.path(), &["compare", path.to_str().unwrap(), "run.json"]);
+    assert!(
+        done.code == 0 && done.out.contains("write-gap"),
+        "{}",
+        done.err
+    );
 }
 
 fn assert_can_be_compared(files: [TempDir; 2]) {
@@ -234,6 +255,8 @@ fn merged_parts_contain_everything_that_they_contained() {
         ("7bddc28", "hunt", "hunt.json"),
         ("43ba541", "sweep", "sweep.json"),
         ("43ba541", "hunt", "hunt.json"),
+        ("d7513af2", "sweep", "sweep.json"),
+        ("d7513af2", "hunt", "hunt.json"),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("merge {part} --out merged"));
@@ -258,6 +281,7 @@ fn an_event_log_gives_the_same_measures_but_no_verdict_on_unknown_expectations()
         );
         // 0.1 counted the time in which a slow client did not want to read. Text for people may change.
         let except = ["steps_expected", "unknowns", "read_gap_ms", "explanation"];
+        let except = [&except[..], &LOWER_BOUNDS].concat();
         assert_contains(&new["runs"], &old["runs"], &except);
     }
 }
@@ -274,11 +298,36 @@ fn an_event_log_of_0_2_still_gives_the_causes_of_its_lost_writes() {
 
 #[test]
 fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
-    let folder = saved_by("43ba541");
-    let done = run(&folder, "replay run --out again");
-    assert_eq!(done.code, 100, "{}", done.out);
-    let [new, old] = ["again", "run"].map(|it| json(&folder, &format!("{it}/summary.json")));
-    assert_contains(&new["runs"], &old["runs"], &["explanation"]);
+    for (version, saved, code) in [
+        ("43ba541", "run", 100),
+        ("d7513af2", "run", 0),
+        ("d7513af2", "run-real", 0),
+    ] {
+        let folder = saved_by(version);
+        let done = run(&folder, &format!("replay {saved} --out again"));
+        assert_eq!(done.code, code, "{}", done.out);
+        let [new, old] = ["again", saved].map(|it| json(&folder, &format!("{it}/summary.json")));
+        let mut except = [&["explanation"][..], &LOWER_BOUNDS].concat();
+        if version == "d7513af2" {
+            // Its gap of 16.3 s left out the time before the first attempt.
+            let outage = &new["runs"][0]["outages"][0];
+            assert!(outage["write_gap_ms"].as_f64() > Some(17_000.0), "{outage}");
+            except.push("write_gap_ms");
+        }
+        assert_contains(&new["runs"], &old["runs"], &except);
+    }
+}
+
+#[test]
+fn the_drills_of_a_rehearsal_are_still_valid() {
+    let folder = saved_by("d7513af2");
+    let drills = Vec::from_iter(fs::read_dir(folder.path().join("rehearsal")).unwrap());
+    assert_eq!(drills.len(), 8);
+    for drill in drills {
+        let path = drill.unwrap().path();
+        let done = redrill(folder.path(), &["check", path.to_str().unwrap()]);
+        assert_eq!(done.code, 0, "{}", done.err);
+    }
 }
 
 #[test]
