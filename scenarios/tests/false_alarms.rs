@@ -2,6 +2,8 @@
 
 use redrill::Drill;
 use redrill::reports::measures::Measures;
+use redrill::sim::WorldKind;
+use redrill::sim::checkers::ClusterModel;
 use redrill::sim::trace::Event;
 
 const CACHE: &str = r#"
@@ -94,7 +96,41 @@ fn clients_and_results_ignore_a_second_cluster() {
         let summary = outcome.unwrap().summary;
         let text = summary.explanations.join("\n");
         assert!(summary.failures.is_empty(), "{:?}", summary.failures);
-        assert!(!text.contains("s1"), "{text}");
+        assert!(
+            text.starts_with("Shard m1 was down") && !text.contains("s1"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn the_log_and_the_state_agree_on_which_spares_are_outside() {
+    let run =
+        |at, command, on| format!("{{ at = '{at}s', run = 'CLUSTER {command}', on = '{on}' }}");
+    let steps = [
+        run(1, "MEET {address:s1}", "s2"),
+        run(3, "MEET {address:s1}", "m1"),
+        run(9, "RESET HARD", "s2"),
+    ];
+    for (count, wanted) in [(1, [true, true]), (2, [false, false]), (3, [false, true])] {
+        let text = format!(
+            "duration = '10s'\ncluster.spares = 2\nconfig.cluster-node-timeout = 1000\nworkload.clients = []\nstep = [{}]",
+            steps[..count].join(", ")
+        );
+        let drill = Drill::parse(&text).unwrap();
+        let trace = redrill::sim::run(drill.scenario(), 0, WorldKind::Event)
+            .unwrap()
+            .trace;
+        let mut model = ClusterModel::new(&trace.header);
+        let state = trace.records.iter().find_map(|record| {
+            model.apply(record);
+            let Event::State(state) = &record.event else {
+                return None;
+            };
+            Some([6, 7].map(|it| state.nodes[it].as_ref().unwrap().is_outside))
+        });
+        assert_eq!(state, Some(wanted), "{count}");
+        assert_eq!([6, 7].map(|it| model.is_outside(it)), wanted, "{count}");
     }
 }
 

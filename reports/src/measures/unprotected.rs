@@ -118,5 +118,6 @@ fn without_replica(model: &ClusterModel<'_>) -> BTreeSet<NodeNumber> {
     let masters = model.running().filter(|(node, now)| {
         now.replica_of.is_none() && !protected.contains(node) && now.view.slots.owns_any(*node)
     });
-    masters.map(|(node, _)| node).collect()
+    let masters = masters.map(|(node, _)| node);
+    masters.filter(|it| !model.is_outside(*it)).collect()
 }

@@ -6,7 +6,7 @@
 //!
 //! A node may not join in any other way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::Quirk;
 
@@ -27,6 +27,9 @@ pub(super) struct Membership {
     has_left: Vec<bool>,
     /// Those of them to which an operator has given slots since.
     claimants: Vec<NodeNumber>,
+    spares: Vec<NodeNumber>,
+    /// [`crate::state::NodeState::is_outside`] for each moment of a log.
+    pub(super) outside: BTreeSet<NodeNumber>,
     /// When a node had to forget another one. `None`: every node, because gossip spreads it.
     forgotten: BTreeMap<(Option<NodeNumber>, NodeNumber), u64>,
     /// The same for the node that got the command.
@@ -56,6 +59,8 @@ impl Membership {
             clusters: vec![0; nodes.len()],
             has_left: vec![false; nodes.len()],
             claimants: Vec::new(),
+            spares: Vec::new(),
+            outside: BTreeSet::new(),
             forgotten: BTreeMap::new(),
             told_us: BTreeMap::new(),
             invited: Vec::new(),
@@ -64,6 +69,7 @@ impl Membership {
             merged: Vec::new(),
         };
         for (number, _) in (0..).zip(nodes).filter(|(_, node)| node.is_spare) {
+            membership.spares.push(number);
             membership.leave(number);
         }
         membership
@@ -118,6 +124,8 @@ impl Membership {
 
     /// The node is alone now.
     pub(super) fn leave(&mut self, node: NodeNumber) {
+        self.outside
+            .extend(self.spares.contains(&node).then_some(node));
         for (_, peers) in &mut self.old_peers {
             peers.retain(|peer| *peer != node);
         }
@@ -148,7 +156,11 @@ impl Membership {
             let own = nodes.filter(|(_, of)| **of == cluster);
             own.map(|(node, _)| node).collect()
         };
-        let merged = [members(one), members(other)];
+        let merged: Merged = [members(one), members(other)];
+        let both = merged.concat();
+        if both.iter().any(|it| !self.outside.contains(it)) {
+            self.outside.retain(|it| !both.contains(it));
+        }
         let mut resets = (self.old_peers.iter()).filter(|(node, _)| self.reset.contains(node));
         if !resets.any(|(node, peers)| joined(&merged, *node, peers)) {
             self.merged.push(merged);

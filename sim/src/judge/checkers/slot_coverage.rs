@@ -86,8 +86,8 @@ pub(super) struct CoverageTracker {
     /// Slots without an owner at the start are not measured.
     initial: Vec<SlotRange>,
     measuring: bool,
-    /// The version of the reachability that `served` is based on.
-    version: u64,
+    /// The version of the reachability that `served` is based on, and the number of spare nodes outside the cluster.
+    version: (u64, usize),
     unserved: Vec<UnservedSlots>,
 }
 
@@ -118,7 +118,7 @@ impl CoverageTracker {
             }],
             initial: Vec::new(),
             measuring: false,
-            version: 0,
+            version: (0, 0),
             unserved: Vec::new(),
         };
         for (node, info) in (0..).zip(&header.nodes) {
@@ -135,9 +135,13 @@ impl CoverageTracker {
     /// Handles a record that `cluster` already includes.
     pub(super) fn observe(&mut self, cluster: &ClusterModel<'_>, record: &Record) {
         let at_us = record.at_us;
-        if cluster.connectivity.version() != self.version {
+        let version = (
+            cluster.connectivity.version(),
+            cluster.membership.outside.len(),
+        );
+        if version != self.version {
             // A cut link or a paused process can take the quorum from any node.
-            self.version = cluster.connectivity.version();
+            self.version = version;
             for (node, _) in cluster.nodes() {
                 self.update(cluster, node, at_us);
             }

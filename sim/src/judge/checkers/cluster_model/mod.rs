@@ -210,6 +210,14 @@ impl<'t> ClusterModel<'t> {
                 && now.replica_of.is_none()
                 && !now.refusals.any()
         }) && !self.is_cut_off(node)
+            && !self.is_outside(node)
+    }
+
+    /// See [`crate::state::NodeState::is_outside`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_outside(&self, node: NodeNumber) -> bool {
+        self.membership.outside.contains(&node)
     }
 
     /// Whether a node cannot exchange messages with a quorum of the masters that it knows, although
