@@ -647,6 +647,31 @@ fn clocks_that_differ_are_corrected() {
 }
 
 #[test]
+fn one_event_does_not_compare_clocks_that_nothing_synchronizes() {
+    // The clocks of m1 and r1 differ. m1 was paused, and reads the FAIL message when the clock of r1 happens to agree with m2.
+    let m1 = "
+        1.000 M Partial resynchronization not accepted: Replication ID mismatch (Replica asked for 'ID2', my replication IDs are 'ID3' and 'ID3')
+        9.536 M FAIL message received from ID3 about ID1
+        9.540 M Partial resynchronization request from 10.0.0.2:6379 accepted. Sending 432 bytes of backlog starting from offset 9.";
+    let r1 = "
+        3.600 S Trying a partial resynchronization (request ID2:1).
+        12.140 S Trying a partial resynchronization (request ID3:9).";
+    let m2 = "
+        12.000 M Marking node ID1 as failing (quorum reached).
+        15.000 M Marking node ID2 as failing (quorum reached).";
+    let r2 = "
+        12.000 S FAIL message received from ID3 about ID1
+        15.000 S FAIL message received from ID3 about ID2";
+    let folder = tempfile::tempdir().unwrap();
+    for (node, log) in [("m1", m1), ("r1", r1), ("m2", m2), ("r2", r2)] {
+        fs::write(folder.path().join(format!("{node}.log")), written(log)).unwrap();
+    }
+    let said = read(&[folder.path().to_owned()]).overview().read;
+    assert_eq!(said.len(), 2, "{said:?}");
+    assert_says(&said[1], "The clock of m1 is 2.60 s behind");
+}
+
+#[test]
 fn a_rotated_log_and_missing_logs_are_enough() {
     // The files with the lines before the failure were deleted.
     let tail = |text: String| {

@@ -124,6 +124,16 @@ impl Group {
             .flat_map(|(event, times)| times.iter().map(|at_ms| (*event, *at_ms)))
     }
 
+    /// Whether most of its clocks agree with the first one. Otherwise nothing sets these clocks, and a usual difference to
+    /// another group is chance.
+    fn is_synchronized(&self) -> bool {
+        let usual = self
+            .members
+            .iter()
+            .filter(|it| zones_ms(it.1, MESSAGE_MS).is_some());
+        2 * usual.count() > self.members.len()
+    }
+
     fn add(&mut self, event: Shared, at_ms: i64) {
         let times = self.times.entry(event).or_default();
         let next = times.partition_point(|it| *it < at_ms - MESSAGE_MS);
@@ -174,6 +184,7 @@ fn ahead_ms(one: &Group, other: &Group, proof: Proof) -> Option<i64> {
     }
     let best = differences.iter().map(|it| it.2).max()?;
     differences.sort_unstable();
+    let one_is_enough = proof == Proof::Usual && one.is_synchronized() && other.is_synchronized();
     let support = |(index, (by_ms, _, reliability)): (usize, &(i64, i64, u8))| {
         let alike = differences[index..]
             .iter()
@@ -182,7 +193,7 @@ fn ahead_ms(one: &Group, other: &Group, proof: Proof) -> Option<i64> {
         times.sort_unstable();
         times.dedup_by(|later, earlier| *later - *earlier < APART_MS);
         let is_usual = zones_ms(*by_ms, MESSAGE_MS).is_some();
-        let is_enough = proof == Proof::Usual && is_usual && *reliability == best;
+        let is_enough = one_is_enough && is_usual && *reliability == best;
         let count = times.len() + usize::from(is_enough);
         (count, is_usual, -by_ms.abs(), *by_ms)
     };
