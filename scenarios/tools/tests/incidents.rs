@@ -672,6 +672,18 @@ fn one_event_does_not_compare_clocks_that_nothing_synchronizes() {
 }
 
 #[test]
+fn a_message_of_valkey_without_a_line_end_names_no_node() {
+    let remark = "monotonic: x86 linux, 'constant_tsc' flag not present";
+    let clean = explain(&read(&[folder(PAUSED)]));
+    let glued = copied(PAUSED, |_, text| Some(format!("{remark}{text}")));
+    let glued = explain(&read(&[glued.path().to_owned()]));
+    assert_eq!(
+        (glued.explanations, glued.read),
+        (clean.explanations, clean.read)
+    );
+}
+
+#[test]
 fn a_rotated_log_and_missing_logs_are_enough() {
     // The files with the lines before the failure were deleted.
     let tail = |text: String| {

@@ -46,6 +46,9 @@ pub(crate) enum Precision {
 /// The longest text that a collector puts before a line.
 const LONGEST_PREFIX: usize = 1000;
 
+/// Valkey 9.1 writes why it cannot use the processor's clock to standard error, without a line end. That is no name of a node.
+const UNFINISHED_LINE: &[u8] = b"monotonic: ";
+
 impl Role {
     /// The role in Valkey's `logfmt` and `json`.
     pub(super) const fn named(name: &[u8]) -> Self {
@@ -62,10 +65,14 @@ impl<'a> Entry<'a> {
     /// `None` if no server wrote this line. `latest_ms` gives dates without a year their year.
     pub(super) fn parse(line: &'a [u8], latest_ms: i64) -> Option<Self> {
         let line = line.trim_ascii_end();
-        Self::usual(line, latest_ms)
+        let mut entry = Self::usual(line, latest_ms)
             .or_else(|| Self::logfmt(line))
             .or_else(|| Self::of_signal_handler(line))
-            .or_else(|| Self::syslog(line, latest_ms))
+            .or_else(|| Self::syslog(line, latest_ms))?;
+        if let Some(start) = find(entry.prefix, UNFINISHED_LINE) {
+            entry.prefix = &entry.prefix[..start];
+        }
+        Some(entry)
     }
 
     /// A text of which only the time is known besides.

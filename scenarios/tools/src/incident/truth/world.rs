@@ -72,7 +72,10 @@ impl World {
     fn observe(&mut self, event: &Event, model: &ClusterModel<'_>, is_deposed: &mut [bool]) {
         match event {
             Event::Logged { node, line } => {
-                self.logs[usize::from(*node)].push((self.end_ms, line.to_string()))
+                // Damage expects a line to begin with its process id.
+                let remark = "monotonic: x86 linux, 'constant_tsc' flag not present";
+                let line = line.strip_prefix(remark).unwrap_or(line);
+                self.logs[usize::from(*node)].push((self.end_ms, line.to_owned()));
             }
             Event::Node {
                 node,
