@@ -443,3 +443,17 @@ fn up_to_redis_6_2_7_a_manual_failover_pauses_writes_for_10_s() {
         assert_eq!(paused_ms / 1000, paused_s, "{name}: {paused_ms}");
     }
 }
+
+#[test]
+fn a_replica_that_is_given_its_own_master_stays_connected_from_valkey_8_0() {
+    for (engine, keeps) in engines(Quirk::KeepsSameMaster) {
+        let mut cluster = formed(engine, 3, 1);
+        cluster.run_ms(2_000);
+        let syncs = |it: &Cluster| it.count(|fact| matches!(fact, Fact::SyncStarted { .. }));
+        let before = syncs(&cluster);
+        let order = format!("CLUSTER REPLICATE {}", id(0));
+        assert_eq!(cluster.command(3, &order), Reply::OK);
+        cluster.run_ms(2_000);
+        assert_eq!(syncs(&cluster) == before, keeps, "{engine:?}");
+    }
+}

@@ -399,6 +399,10 @@ impl Cluster {
 
     /// `CLUSTER REPLICATE`, after the checks.
     pub fn replicate(&mut self, data: &mut impl DataPlane, master: PeerIndex) {
+        let is_same = self.nodes.myself().replica_of == Some(master);
+        if is_same && self.has_quirk(Quirk::KeepsSameMaster) {
+            return;
+        }
         self.set_my_master(data, master, RoleChange::Operator);
         self.update_state_later();
         self.save_config(!self.has_bug(Bug::ForgetsUnsyncedSlots));

@@ -152,6 +152,8 @@ quirks! {
     /// A replica that moves to another shard announces offset 0 until it has the data of its new master.
     /// Before, it announced the offset of its old data, and could get a better rank than its siblings.
     ForgetsOldOffset = "forgets-old-offset", since Valkey80, "valkey#885 and valkey#944, replicationSetPrimary";
+    /// `CLUSTER REPLICATE` with the present master does nothing. Before, the replica connected again.
+    KeepsSameMaster = "keeps-same-master", since Valkey80, "valkey#884, clusterCommandSpecial";
     /// A node sends a MEET on every new connection until the peer answers. Before, a lost MEET was not repeated.
     RepeatsMeet = "repeats-meet", since Valkey72(6), "valkey#461, clusterLinkConnectHandler";
     /// A replica copies from the new address of its master also if it learned the address from another node.
