@@ -3,7 +3,7 @@
 use redrill::Drill;
 use redrill::sim::WorldKind;
 use redrill::sim::checkers::{Verdict, check};
-use redrill::sim::trace::{Event, Outcome, Trace};
+use redrill::sim::trace::{Event, Outcome, Record, Trace};
 use redrill_node::Fact;
 
 /// The event logs of a drill with one client that writes to m1.
@@ -93,6 +93,35 @@ fn a_client_that_is_far_away_gets_a_new_connection_although_its_retries_time_out
             assert!(lasted_us < 5_000_000, "{writes}: {lasted_us}");
         }
     }
+}
+
+#[test]
+fn a_connection_that_is_opened_to_an_old_address_does_not_reach_the_node() {
+    // The SYN of r1 is in flight when m1 starts.
+    let drill = "duration = '6s'\nengine = 'valkey-8.0'\nconfig.cluster-node-timeout = 2000\n\
+                 network.within-zone = '50ms'\nworkload.clients = []\n\
+                 step = [{ at = '1s', crash = 'r1', restart-after = '690ms', address = 'new' }, \
+                         { at = '1s', crash = 'm1', restart-after = '700ms', address = 'new' }]";
+    let drill = Drill::parse(drill).unwrap();
+    let run = redrill::sim::run(drill.scenario(), 0, WorldKind::Event);
+    let records = run.unwrap().trace.records;
+    let is_move = |it: &&Record| matches!(it.event, Event::AddressChanged { .. });
+    let moved_us = records.iter().find(is_move).unwrap().at_us;
+    let is_sync = |it: &&Record| {
+        matches!(
+            it.event,
+            Event::Node {
+                node: 3,
+                fact: Fact::SyncStarted { .. }
+            }
+        )
+    };
+    let sync = records
+        .iter()
+        .filter(is_sync)
+        .find(|it| it.at_us > moved_us);
+    // Gossip gives r1 the new address only when it suspects m1.
+    assert!(sync.unwrap().at_us > moved_us + 2_000_000);
 }
 
 #[test]

@@ -93,6 +93,8 @@ bitflags::bitflags! {
         const NODELAY = 8;
         /// The opener has received the SYN-ACK.
         const OPENER_CONNECTED = 16;
+        /// The acceptor has left the address to which the SYN goes.
+        const OLD_ADDRESS = 32;
     }
 }
 
@@ -189,6 +191,15 @@ impl ConnectionTable {
             }
         }
         ends
+    }
+
+    /// A node has left its address, so nobody answers the connections that are still being opened to it.
+    pub(super) fn leave_address(&mut self, node: NodeNumber) {
+        for (handle, side) in self.ends_on_host(node) {
+            if let Some(entry) = self.get_mut(handle).filter(|_| side == Side::Acceptor) {
+                entry.flags.insert(ConnectionFlags::OLD_ADDRESS);
+            }
+        }
     }
 
     /// [`Owner::None`] also for a connection that was removed.

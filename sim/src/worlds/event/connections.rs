@@ -89,6 +89,9 @@ impl Simulation {
         let Some(entry) = self.connections.get_mut(handle) else {
             return;
         };
+        if entry.flags.contains(ConnectionFlags::OLD_ADDRESS) {
+            return;
+        }
         let is_nodelay = entry.flags.contains(ConnectionFlags::NODELAY);
         let ConnectionState::Connecting(handshake) = &mut entry.state else {
             return;

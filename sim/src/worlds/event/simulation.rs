@@ -178,6 +178,7 @@ impl Simulation {
             self.addresses
                 .insert(SocketAddr::new(ip, address.port()), port);
         }
+        self.connections.leave_address(node);
         self.has_moved_nodes = true;
     }
 
