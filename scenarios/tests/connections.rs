@@ -124,6 +124,24 @@ fn a_connection_that_is_opened_to_an_old_address_does_not_reach_the_node() {
     assert!(sync.unwrap().at_us > moved_us + 2_000_000);
 }
 
+/// The slowest write takes 338 ms, as on Valkey 9.1.0.
+#[test]
+fn wait_takes_longer_from_valkey_8_1_on() {
+    let drill = "duration = '4s'\ncluster = { masters = 1, zones = ['a', 'b'] }\nnetwork = { within-zone = '1ms', between-zones = '50ms' }\n\
+                 workload = { writes = 1.0, wait-for-replicas = 1, clients = { count = 1, rate = '10/s', timeout = '3s' } }";
+    for world in [WorldKind::Event, WorldKind::Turmoil] {
+        let [old_us, new_us] = ["valkey-8.0", "valkey-8.1"].map(|engine| {
+            let drill = Drill::parse(&format!("engine = '{engine}'\n{drill}")).unwrap();
+            let all = latencies_us(&redrill::sim::run(drill.scenario(), 0, world).unwrap().trace);
+            all[all.len() - 1]
+        });
+        assert!(
+            old_us < 210_000 && new_us > 300_000,
+            "{world:?}: {old_us}, {new_us}"
+        );
+    }
+}
+
 #[test]
 fn clients_and_the_operator_authenticate_with_every_password() {
     let drill = "duration = '2s'\nworkload.value-size = '20KB'\ncluster.formation = 'meet'\n\

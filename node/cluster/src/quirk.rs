@@ -180,6 +180,8 @@ quirks! {
     LostAddressMeansFail = "lost-address-means-fail", since Valkey81, "valkey#1191, clusterProcessPacket";
     /// A node sends a MEET to peers that have no connection to it. So a node that was reset joins its old cluster again.
     MeetsStrangers = "meets-strangers", since Valkey81, "valkey#1307, clusterNodeCronHandleReconnect";
+    /// A replica does not set `TCP_NODELAY` on the connection to its master, so Nagle's algorithm delays its acknowledgements.
+    DelaysAcks = "delays-acks", since Valkey81, "valkey#1706, createClient";
     /// A manual failover that may start resets an election that is running or has expired.
     ManualFailoverResetsElection = "manual-failover-resets-election", since Valkey80(5), "valkey#1274, manualFailoverCanStart";
     /// A master that suspects a peer compares the failure reports with the quorum at once. For two

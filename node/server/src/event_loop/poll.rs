@@ -5,7 +5,8 @@ use std::task::{Context, Poll, Waker};
 
 use bytes::BytesMut;
 use redrill_node::{
-    ClientCut, ClientId, FromMaster, FromTarget, Input, LinkFailure, LinkId, Mono, TargetId,
+    ClientCut, ClientId, FromMaster, FromTarget, Input, LinkFailure, LinkId, Mono, Node, Quirk,
+    TargetId,
 };
 use redrill_node::{bus, formats::resp};
 
@@ -388,7 +389,9 @@ impl<N: Network, C: Clock, D: Disk, O: Observer> EventLoop<N, C, D, O> {
                     any_complete = true;
                     // Redis now treats the master as a client (`replicationCreateMasterClient`),
                     // and clients have `TCP_NODELAY`.
-                    if stream.carries_commands() && !had_commands {
+                    let delays = |node: &Node| node.config().has_quirk(Quirk::DelaysAcks);
+                    let is_client = stream.carries_commands() && !had_commands;
+                    if is_client && self.control.with_node(delays) != Some(true) {
                         connection.set_nodelay(true);
                     }
                     self.handle_input(Input::Master(event)).await?;

@@ -6,7 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use redrill_node::{Action, ClientId, LinkId, SleepReason, TargetId, ToMaster, ToReplica};
+use redrill_node::{Action, ClientId, LinkId, Quirk, SleepReason, TargetId, ToMaster, ToReplica};
 
 use super::connection_table::{ConnectionHandle, Owner};
 use super::event_loop::TurnStatus;
@@ -155,7 +155,9 @@ impl Simulation {
     fn connect_master(&mut self, node: NodeNumber, to: SocketAddr) {
         self.close_master(node);
         if let Some((master, port)) = self.resolve(to) {
-            let handle = self.connect(node, master, port, Owner::MasterLink(node), true);
+            let delays =
+                (self.node(node)).is_some_and(|it| it.config().has_quirk(Quirk::DelaysAcks));
+            let handle = self.connect(node, master, port, Owner::MasterLink(node), !delays);
             self.hosts[usize::from(node)].master = Some((handle, Side::Opener));
         }
     }
