@@ -43,27 +43,27 @@ const RECORDED: (u32, [(&str, WorldKind, &str); 5]) = (
         (
             "redis-7.0",
             WorldKind::Event,
-            "c18e168f3191b5758f7a53ab53ddf963",
+            "66e1194cc691844005c2dc76e3d78c9b",
         ),
         (
             "redis-8",
             WorldKind::Event,
-            "cfc10ae654a3047a519a96b6a682aa1c",
+            "e513498fc8fd13de4eccda167b7c993f",
         ),
         (
             "valkey-8.0",
             WorldKind::Event,
-            "ace04d6051a0e911c7af8edcbd7c2e74",
+            "e2d1812b3f73cb9eada1e676a4a63b15",
         ),
         (
             "valkey-9.1",
             WorldKind::Event,
-            "989ad2bd13edbdb999c74dd53e94cc6a",
+            "2454d1569a0a2ee0577980b16318af9c",
         ),
         (
             "valkey-9.1",
             WorldKind::Turmoil,
-            "6cd9fa561ba6bc7cf6f8f0e178738aa8",
+            "841724ffaf1d41552356c8056b48c463",
         ),
     ],
 );
