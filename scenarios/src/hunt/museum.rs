@@ -30,7 +30,7 @@ macro_rules! saved {
 /// Most are from `redrill museum --out scenarios/museum`.
 const SAVED: &[(&str, u64, &str)] = saved! {
     "dual-channel-exit", 0;
-    "epoch-before-save", 5;
+    "epoch-before-save", 1;
     "failover-before-sync", 3;
     "handshake-gossip", 20;
     "history-after-reset", 1;
@@ -43,15 +43,15 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "pause-after-promotion", 11;
     "quorum-of-one", 145;
     "redis-11084", 162;
-    "redis-12344", 12;
+    "redis-12344", 5;
     "redis-12824", 343;
     "redis-1479", 17;
     "redis-1547", 730;
     "redis-2285", 10;
     "redis-2694", 38;
-    "redis-6029", 43;
+    "redis-6029", 5;
     "redis-6339", 641;
-    "redis-7216", 1;
+    "redis-7216", 10;
     "redis-8752", 3;
     "replica-without-data", 1010;
     "returning-importer", 651;
@@ -60,7 +60,7 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "slots-after-power-loss", 0;
     "slots-of-old-keys", 811003426;
     "stale-fail", 7;
-    "stranded-slot", 0;
+    "stranded-slot", 6;
     "takeover-keeps-epoch", 93011014535;
     "valkey-1184", 8;
     "valkey-1191", 1057;
@@ -73,7 +73,7 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "valkey-885", 1042;
     "valkey-965", 67;
     "valkey-969", 25;
-    "vote-before-save", 83027311769;
+    "vote-before-save", 4;
     "writable-delay-both-ways", 0;
 };
 
