@@ -46,7 +46,8 @@ impl Observer {
         match key_of_command(&command) {
             _ if matches!(reply, Reply::Error(_)) => self.answered(command, reply),
             Some((_, false)) => {}
-            None if is_known => self.answered(command, reply),
+            // A script without a declared key can still delete one.
+            None if is_known && !is_script(&command) => self.answered(command, reply),
             Some((_, true)) | None => {
                 self.must_ask |= self.refusals.any();
                 self.served.push(command);
@@ -62,7 +63,8 @@ impl Observer {
     ) {
         let commands = std::mem::take(&mut self.served);
         let (mut changes, mut seen) = (Vec::new(), FxHashMap::default());
-        for command in &commands {
+        let last_script = commands.iter().rposition(is_script);
+        for (index, command) in commands.iter().enumerate() {
             if history.misses_writes {
                 return;
             }
@@ -75,7 +77,10 @@ impl Observer {
                 _ => command_digest(command),
             };
             let sent_bytes = command.iter().map(|it| it.len()).sum();
-            let states = history.look_at(&keys, sent_bytes, &mut seen, questions);
+            let mut states = history.look_at(&keys, sent_bytes, &mut seen, questions);
+            if Some(index) == last_script {
+                states.extend(history.deleted_by_script(self.node, &seen, questions));
+            }
             if history.differs(self.node, &states) {
                 changes.push((write, states));
             }
@@ -84,4 +89,10 @@ impl Observer {
             self.facts.push(history.changed(self.node, write, states));
         }
     }
+}
+
+fn is_script(command: &CommandLine) -> bool {
+    ["EVAL", "EVALSHA", "FCALL"]
+        .iter()
+        .any(|name| is(command, &[name]))
 }

@@ -20,6 +20,9 @@ use crate::worlds::real::questions::{KeyDescription, Questions};
 /// so many more for each byte that clients send.
 const DIGEST_BYTES: (i64, i64) = (200 << 20, 1_000);
 
+/// After a script, we look for the keys of at least this many writes.
+const LATEST_WRITES: usize = 16;
+
 pub(super) struct Lines {
     /// For each line, the version of the data with which it began.
     parents: Vec<u64>,
@@ -98,6 +101,42 @@ impl History {
         keys.iter().filter_map(state).collect()
     }
 
+    /// The keys that a script has just deleted without declaring them. Only the latest keys decide which writes a server has,
+    /// so we go back until we find no more.
+    pub(in super::super) fn deleted_by_script(
+        &self,
+        node: NodeNumber,
+        seen: &FxHashMap<Word, KeyDescription>,
+        questions: &mut Questions<'_, '_>,
+    ) -> Vec<KeyState> {
+        let (line, now_us) = (self.lines.of(node), questions.outside.now_us);
+        let mut executions = self.executions.iter().rev().filter(|it| it.line == line);
+        let (mut asked, mut deleted) = (FxHashSet::default(), Vec::new());
+        loop {
+            let states = executions
+                .by_ref()
+                .take(LATEST_WRITES + deleted.len())
+                .flat_map(|it| &it.keys);
+            let latest = states.filter(|it| !seen.contains_key(&it.key) && asked.insert(&it.key));
+            let keys = Vec::from_iter(
+                latest
+                    .filter(|it| it.digest != 0 && it.expires_us > now_us)
+                    .map(|it| &it.key),
+            );
+            let commands = Vec::from_iter(keys.iter().map(|key| [&b"EXISTS"[..], &key[..]]));
+            let replies = (!keys.is_empty())
+                .then(|| questions.ask(&commands))
+                .flatten();
+            let gone = (keys.iter().zip(replies.unwrap_or_default()))
+                .filter(|it| it.1 == Reply::Integer(0));
+            let before = deleted.len();
+            deleted.extend(gone.flat_map(|it| KeyState::of(it.0, 0)));
+            if deleted.len() == before {
+                return deleted;
+            }
+        }
+    }
+
     /// Whether some keys may have been different before.
     pub(in super::super) fn differs(&self, node: NodeNumber, states: &[KeyState]) -> bool {
         let before = |it: &KeyState| {
@@ -174,13 +213,11 @@ fn element(reply: &Reply, index: usize) -> Option<&Reply> {
 /// How far along a line a server has come.
 fn version_on(line: &[(u64, &Execution)], questions: &mut Questions<'_, '_>) -> Option<u64> {
     let mut values: FxHashSet<(&[u8], u64)> = FxHashSet::default();
-    let has_new_value: Vec<bool> = (line.iter())
+    let new_values: Vec<Vec<&KeyState>> = (line.iter())
         .map(|(_, it)| {
-            it.keys
-                .iter()
-                .filter(|it| values.insert((&it.key, it.digest)) && it.digest != 0)
-                .count()
-                > 0
+            let keys = it.keys.iter();
+            keys.filter(|it| values.insert((&it.key, it.digest)) && it.digest != 0)
+                .collect()
         })
         .collect();
     let (mut found, mut start) = (FxHashMap::<&[u8], u64>::default(), line.len());
@@ -202,15 +239,10 @@ fn version_on(line: &[(u64, &Execution)], questions: &mut Questions<'_, '_>) -> 
         keys.dedup();
         let digests = questions.value_digests(keys.iter().copied())?;
         found.extend(keys.iter().map(|it| &it[..]).zip(digests));
-        let has_all = |at: usize| {
-            line[at]
-                .1
-                .keys
-                .iter()
-                .all(|it| found.get(&it.key[..]) == Some(&it.digest))
-        };
+        // One key is enough: later writes may have changed the others.
+        let is_there = |it: &&KeyState| found.get(&it.key[..]) == Some(&it.digest);
         start = batch.start;
-        proof = batch.rev().find(|at| has_new_value[*at] && has_all(*at));
+        proof = batch.rev().find(|at| new_values[*at].iter().any(is_there));
     }
     let (mut version, mut different) = (proof.map_or(0, |at| line[at].0), FxHashSet::default());
     for (later, execution) in &line[proof.map_or(0, |at| at + 1)..] {
