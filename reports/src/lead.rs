@@ -3,13 +3,14 @@
 use redrill_sim::checkers::LossCause;
 use redrill_sim::scenario::{Measure, Unit};
 
-use crate::measures::{Measures, Value};
+use crate::measures::{Measures, Value, programs};
 use crate::statistics::quantile;
 use crate::text::{counted, grouped, rough_time};
 
 /// The beginning of a page.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Lead {
+    /// Further lines are what a program has printed.
     pub headline: String,
     /// Whether the headline is about something that must not happen.
     pub is_alarm: bool,
@@ -115,12 +116,18 @@ impl Lead {
             (false, false) => ", and nothing was lost",
             (false, true) => "",
         };
+        let program = programs::worst(runs.iter().flat_map(|it| &it.programs));
+        let problem = program.and_then(|it| it.problem()).map(programs::headline);
         let headline = match (broken, stops, has_stopped) {
             (Some(words), ..) => format!("An invariant broke: {}.", words.trim_end_matches('.')),
             _ if is_down => "The cluster does not recover by itself.".to_owned(),
             (_, _, Some(stops)) => format!("Writes stopped for {}{losses}.", stops.words()),
             (_, Some(_), None) => format!("Writes never stopped{losses}."),
             (_, None, None) => "No run could be measured.".to_owned(),
+        };
+        let headline = match problem.filter(|_| broken.is_none() && !is_down) {
+            Some((sentence, output)) => output.iter().fold(sentence, |text, it| text + "\n" + it),
+            None => headline,
         };
         let to_do = match (broken, remedy) {
             (Some(_), _) => {
@@ -130,6 +137,10 @@ impl Lead {
             (_, Some(it)) => format!("{}.", it.remedy),
             _ if is_down || problems().next().is_some() => {
                 "unknown: `redrill run` with the seed tries a repair".to_owned()
+            }
+            _ if program.is_some() => {
+                "Look at the output of the program, and at its commands around the fault."
+                    .to_owned()
             }
             _ if lost.value > 0.0 => {
                 let causes = runs.iter().flat_map(|it| it.lost_by_cause.keys());
@@ -146,7 +157,7 @@ impl Lead {
         };
         Self {
             headline,
-            is_alarm: broken.is_some() || is_down || lost_shards,
+            is_alarm: broken.is_some() || is_down || lost_shards || program.is_some(),
             writes_stopped: match (stops, has_stopped) {
                 (_, Some(stops)) => stops.words(),
                 (Some(_), None) => "never".to_owned(),

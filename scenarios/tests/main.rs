@@ -21,6 +21,7 @@ mod library;
 mod limits;
 mod operators;
 mod other_clusters;
+mod programs;
 mod released;
 mod replay;
 mod shutdowns;

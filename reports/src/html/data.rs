@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::moments::Moments;
 use crate::model::{
-    Bucket, ClientActivity, EventKind, EventLine, Importance, Model, NodeTimeline, Problem, Role,
-    SlotGroup, Span,
+    Bucket, ClientActivity, Doing, EventKind, EventLine, Importance, Model, NodeTimeline, Problem,
+    Role, SlotGroup, Span,
 };
 use crate::theme::{INK, SOFT_INK, mark, rank};
 use crate::timeline::MAX_FAILOVERS;
@@ -42,6 +42,8 @@ pub(super) struct Data {
     #[serde(rename = "mostFailovers")]
     most_failovers: usize,
     slots: Vec<SlotData>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    programs: Vec<ProgramData>,
     clients: Option<ClientData>,
     /// Name, shape, colour (empty for the text colour), rank, description.
     kinds: Vec<(EventKind, &'static str, String, u8, &'static str)>,
@@ -78,6 +80,14 @@ struct NodeData {
     /// Kind, start, end, description.
     problems: Vec<(u8, u64, u64, usize)>,
     fail: Vec<(u64, u64)>,
+}
+
+#[derive(Serialize)]
+struct ProgramData {
+    name: String,
+    zone: String,
+    /// Kind, start, end, description.
+    spans: Vec<(Doing, u64, u64, usize)>,
 }
 
 #[derive(Serialize)]
@@ -186,6 +196,7 @@ impl Data {
             failovers: failovers(model),
             most_failovers: MAX_FAILOVERS,
             slots,
+            programs: programs(model, &mut strings),
             clients: clients(model),
             kinds: EventKind::ALL.iter().map(|&kind| kind_data(kind)).collect(),
             events,
@@ -282,6 +293,24 @@ const fn problem_words(problem: Problem) -> (u8, &'static str) {
         Problem::Isolated => (2, "isolated from most masters"),
         Problem::PartlyIsolated => (3, "isolated from some hosts"),
     }
+}
+
+fn programs(model: &Model, strings: &mut Strings) -> Vec<ProgramData> {
+    let lanes = model.programs.iter().map(|lane| ProgramData {
+        name: lane.name.clone(),
+        zone: lane.zone.clone(),
+        spans: (lane.spans.iter())
+            .map(|(doing, span)| {
+                (
+                    *doing,
+                    span.from_us,
+                    span.to_us,
+                    strings.index(doing.words()),
+                )
+            })
+            .collect(),
+    });
+    lanes.collect()
 }
 
 fn faults(model: &Model) -> Vec<FaultData> {

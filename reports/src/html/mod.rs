@@ -9,6 +9,7 @@ mod histogram;
 mod incident;
 mod lead;
 mod moments;
+mod programs;
 mod rehearsal;
 mod runs;
 mod sections;
@@ -89,6 +90,7 @@ pub fn report(run: &RunReport<'_>) -> String {
                     (lead::lead(&lead_of(run)))
                     (advice::repair(run.measures.aftermath.as_ref().and_then(|it| it.repair.as_ref())))
                     (timeline_section(&model))
+                    (programs::section(&model, run))
                     (sections::verdicts(&model, run))
                     (sections::rules(&model, run))
                     (sections::expectations(run))

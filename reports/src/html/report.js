@@ -311,6 +311,15 @@
       y += 24;
     }
 
+    if (D.programs) {
+      out += heading(y, "programs");
+      y += 22;
+      for (const program of D.programs) {
+        out += programRow(program, y + 24, area);
+        y += 48;
+      }
+    }
+
     // Slots.
     y += 6;
     out += heading(y, "slots: which node answers clients");
@@ -433,6 +442,28 @@
       if (!seen(from, to)) continue;
       const [l, r] = part(from, to);
       writeLabel(word(label), [[l + 4, above, "start"], [l + 4, below, "start"]], left, r);
+    }
+    return out;
+  };
+
+  // Top and bottom from the middle, fill, hatch. A program can succeed and fail at once, so each has its own half.
+  const DOING = {
+    runs: [-1, 1, "var(--empty)"], succeeds: [-8, 0, "var(--ok)"], waits: [0, 8, "var(--detection)"], fails: [0, 8, "var(--bad)"],
+    "cut-off": [-8, 8, "none", "isolated"], paused: [-8, 8, "var(--pale)", "stalled"], down: [-8, 8, "var(--gone)", "crashed"],
+  };
+  const programRow = (program, middle, area) => {
+    let out = name(12, middle + 1, program.name, left - 20, "b", "start", 13.5);
+    out += name(12, middle + 14, "zone " + program.zone.replace(/^zone /, ""), left - 20, "soft", "start", 9.5);
+    const taken = [];
+    for (const [doing, from, to, label] of program.spans) {
+      if (!seen(from, to)) continue;
+      const [l, end] = part(from, to), r = Math.max(end, l + 1.5), [t, b, fill, hatch] = DOING[doing], words = word(label);
+      out += hatch ? hatched(l, middle + t, r, middle + b, fill, hatch) : rect(l, middle + t, r, middle + b, fill);
+      area(l, middle + Math.min(t, 0) - 2, r, middle + Math.max(b, 0) + 2, `<b>${escape(program.name)}</b> ${escape(words)}<div class="when">${at(from)} to ${at(to)}, ${duration(to - from)}</div>`);
+      const box = { l, r: l + 4 + textWidth(words), y: middle + (t < 0 ? -12 : 20) };
+      if (doing === "runs" || box.r > r || taken.some((it) => it.y === box.y && it.l < box.r && box.l < it.r)) continue;
+      taken.push(box);
+      out += text(l + 4, box.y, words);
     }
     return out;
   };

@@ -11,7 +11,7 @@ use redrill_sim::weather::WeatherKind;
 
 use super::RunReport;
 use crate::expectations::ExpectationOutcome;
-use crate::measures::{FailoverHow, Measures, Value};
+use crate::measures::{FailoverHow, Measures, Value, programs};
 use crate::model::{EventKind, Failover, Importance, Model, Problem, WeatherGroup};
 use crate::summary::{DrillOutcome, by_result, measured};
 use crate::text::{grouped, length, length_ms};
@@ -162,7 +162,13 @@ pub(super) fn card(name: &str, value: &str, more: &str) -> Markup {
 }
 
 fn verdict_reason(run: &RunReport<'_>) -> String {
+    let program = programs::worst(run.measures.programs.iter());
+    let of_program = program.map(|it| match it.failures.is_empty() {
+        true => format!("the run does not show whether {} survives", it.name),
+        false => format!("{} failed", it.name),
+    });
     match run.findings.verdict() {
+        Verdict::Valid if of_program.is_some() => of_program.unwrap_or_default(),
         Verdict::Valid if run.outcome == DrillOutcome::ExpectationMissed => {
             "an expectation was missed, or a shard was down".to_owned()
         }
@@ -585,6 +591,11 @@ pub(super) fn legend(model: &Model) -> Markup {
             (bar("var(--isolated)", Some("isolated"), 16, "served only by an isolated node"))
             (bar("var(--contested)", Some("stalled"), 16, "served by two nodes"))
             (bar("var(--unserved)", None, 16, "not served"))
+            @if !model.programs.is_empty() {
+                (bar("var(--ok)", None, 8, "commands succeed"))
+                (bar("var(--detection)", None, 8, "waits for a reply"))
+                (bar("var(--bad)", None, 8, "attempts fail"))
+            }
             @if model.clients.all.iter().any(|bucket| bucket.lost > 0) {
                 (bar("var(--ink)", None, 16, "acknowledged, then lost"))
             }
@@ -665,7 +676,7 @@ fn path(data: &str, fill: &str, edge: &str) -> String {
 }
 
 /// Formats an instant as seconds since the first fault: `+2.108 s`.
-fn seconds_since(model: &Model, at_us: u64) -> String {
+pub(super) fn seconds_since(model: &Model, at_us: u64) -> String {
     let ms = model.relative_ms(at_us).round() as i64;
     let sign = match ms {
         0 => "",

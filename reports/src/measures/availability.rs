@@ -12,6 +12,7 @@ pub(super) struct Availability {
     /// The shard of each slot, identified by its owner at the start.
     shards: Vec<Option<NodeNumber>>,
     served: FxHashMap<Pair, Service>,
+    has_failed_connects: bool,
 }
 
 /// The average over all pairs of a client and a shard, ms.
@@ -37,6 +38,8 @@ struct Service {
     /// The due time of the last successful operation.
     served_us: Option<u64>,
     unserved_us: u64,
+    /// Whether only a connect has failed. We do not know whether it was for a read or a write, so either ends the failure.
+    is_of_connect: bool,
 }
 
 impl Availability {
@@ -52,20 +55,43 @@ impl Availability {
         Self {
             shards,
             served: FxHashMap::default(),
+            has_failed_connects: false,
+        }
+    }
+
+    fn pair(&self, client: ClientNumber, slot: u16, is_write: bool) -> Pair {
+        let shard = self.shards.get(usize::from(slot)).copied().flatten();
+        Pair {
+            is_write,
+            client,
+            shard,
+        }
+    }
+
+    /// A program could not connect to the node that it uses for these slots.
+    pub(super) fn cannot_connect(&mut self, client: ClientNumber, slots: &[u16], at_us: u64) {
+        for (slot, is_write) in slots.iter().flat_map(|it| [(*it, true), (*it, false)]) {
+            let service = self.served.get_mut(&self.pair(client, slot, is_write));
+            if let Some(service) = service.filter(|it| it.failing_since_us.is_none()) {
+                (service.failing_since_us, service.is_of_connect) = (Some(at_us), true);
+                self.has_failed_connects = true;
+            }
         }
     }
 
     /// Takes a finished operation.
     pub(super) fn add(&mut self, operation: &Operation, at_us: u64) {
-        let pair = Pair {
-            is_write: operation.write.is_some(),
-            client: operation.client,
-            shard: self
-                .shards
-                .get(usize::from(operation.slot))
-                .copied()
-                .flatten(),
-        };
+        let pair = self.pair(operation.client, operation.slot, operation.write.is_some());
+        for is_write in [true, false] {
+            if self.has_failed_connects
+                && operation.outcome == Outcome::Ok
+                && let Some(service) = self.served.get_mut(&Pair { is_write, ..pair })
+                && std::mem::take(&mut service.is_of_connect)
+                && let Some(since_us) = service.failing_since_us.take()
+            {
+                service.unserved_us += at_us.saturating_sub(since_us);
+            }
+        }
         let service = self.served.entry(pair).or_default();
         let due_us = operation.issued_us;
         if operation.outcome == Outcome::Ok {
@@ -81,6 +107,7 @@ impl Availability {
         } else if service.served_us.is_none_or(|served_us| due_us > served_us) {
             let since_us = service.failing_since_us.unwrap_or(due_us);
             service.failing_since_us = Some(since_us.min(due_us));
+            service.is_of_connect = false;
         }
     }
 

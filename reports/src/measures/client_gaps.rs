@@ -15,8 +15,8 @@ const IDLE_US: u64 = 1_000_000;
 pub(super) struct ClientGaps {
     writes: Vec<Finished>,
     reads: Vec<Finished>,
-    /// Clients with the user's own code. While they cannot connect, the log has none of their attempts, so we
-    /// never consider them idle.
+    /// Programs whose attempts are not in the log, as in an older one. We never consider them idle, because they may
+    /// have tried to connect.
     programs: Vec<ClientNumber>,
 }
 
@@ -88,6 +88,20 @@ impl ClientGaps {
             client: operation.client,
             is_ok: operation.outcome == Outcome::Ok,
         });
+    }
+
+    /// Takes an attempt of a program. `wanted` are the slots for which it could not connect.
+    pub(super) fn attempt(&mut self, client: ClientNumber, wanted: &[u16], at_us: u64) {
+        self.programs.retain(|it| *it != client);
+        let failed = wanted.iter().map(|&slot| Finished {
+            issued_us: at_us,
+            at_us,
+            slot,
+            client,
+            is_ok: false,
+        });
+        self.writes.extend(failed.clone());
+        self.reads.extend(failed);
     }
 
     /// The longest time without an acknowledged write; `None` if no write was ever acknowledged.

@@ -4,6 +4,7 @@
 //! workload end the write gap of the shard. So we look at each program alone.
 
 use redrill_sim::checkers::{ClusterModel, UnservedSlots};
+use redrill_sim::log::attempt::Attempt;
 use redrill_sim::trace::{ClientNumber, Event, Outcome, Record};
 
 use super::side_effects::SideEffect;
@@ -12,6 +13,9 @@ use crate::text::rough_time;
 
 /// A program is late if it has no success for this long after the slots are served again, µs.
 const LATE_US: u64 = 3_000_000;
+
+/// A shorter time without an attempt is part of a pause, µs.
+const IDLE_US: u64 = 1_000_000;
 
 /// It is only expected to continue if it had this many successes in the same time before the outage.
 const BUSY: usize = 3;
@@ -31,12 +35,14 @@ pub(super) fn find(
     for (client, info) in clients.filter(|it| it.1.is_program) {
         let successes = successes(records, client);
         let end_us = times.load_end_us().min(ended_us(records, client));
+        let attempts = attempts(records, client);
         let mut named: Vec<(u64, u64)> = Vec::new();
         for outage in &outages {
             let is_named = named
                 .iter()
                 .any(|it| it.0 <= outage.to_us && outage.from_us <= it.1);
             let pause = pause(&successes, outage, end_us).filter(|_| !is_named);
+            let pause = pause.and_then(|it| while_trying(it, &attempts, outage));
             let (Some(pause), Some(master)) = (pause, outage.last) else {
                 continue;
             };
@@ -55,11 +61,50 @@ pub(super) fn find(
     found
 }
 
-/// A program that has ended is not late.
+/// A program that has ended is not late, and neither is one that a step has held up.
 fn ended_us(records: &[Record], program: ClientNumber) -> u64 {
-    let is_end =
-        |it: &&Record| matches!(it.event, Event::ProgramEnded { client, .. } if client == program);
+    let is_end = |it: &&Record| matches!(it.event, Event::ProgramEnded { client, .. } | Event::ProgramChanged { client, .. } if client == program);
     records.iter().find(is_end).map_or(u64::MAX, |it| it.at_us)
+}
+
+fn attempts(records: &[Record], client: ClientNumber) -> Vec<(u64, &Attempt)> {
+    let all = records.iter().filter_map(|record| {
+        let Event::Attempt(attempt) = &record.event else {
+            return None;
+        };
+        Some((record.at_us, &**attempt))
+    });
+    all.filter(|it| it.1.client == client).collect()
+}
+
+/// A pause without the time at its beginning in which the program wanted nothing. An older log has no attempts.
+fn while_trying(
+    (from_us, to_us): (u64, u64),
+    attempts: &[(u64, &Attempt)],
+    outage: &UnservedSlots,
+) -> Option<(u64, u64)> {
+    let is_held_up = |(sent_us, it): &&(u64, &Attempt)| {
+        let is_slow = it
+            .ended_us
+            .is_none_or(|it| it > sent_us.saturating_add(IDLE_US));
+        let is_of_outage = it
+            .slot
+            .is_some_and(|slot| outage.slots.iter().any(|it| it.contains(slot)));
+        let is_over = it.ended_us.is_some_and(|it| it <= from_us);
+        !is_over
+            && *sent_us < to_us
+            && (it.has_failed() || !it.may_block && (is_slow || is_of_outage))
+    };
+    let tried_us = match attempts.is_empty() {
+        true => from_us,
+        false => attempts.iter().find(is_held_up)?.0,
+    };
+    let from_us = if tried_us > from_us.saturating_add(IDLE_US) {
+        tried_us
+    } else {
+        from_us
+    };
+    (to_us >= from_us.saturating_add(LATE_US)).then_some((from_us, to_us))
 }
 
 /// The times and slots of the operations of a client that succeeded.

@@ -18,6 +18,8 @@ mod mistakes;
 mod node_outages;
 mod old_data;
 mod outages;
+#[doc(hidden)]
+pub mod programs;
 mod side_effects;
 mod stories;
 mod stranded_clients;
@@ -30,6 +32,7 @@ mod unprotected;
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::{ClusterModel, Findings, LossGroup};
+use redrill_sim::judge::programs::Routes;
 use redrill_sim::scenario::Measure;
 use redrill_sim::trace::{DataEvent, Event, Operation, Outcome, Phase, Record, Trace};
 use serde::{Deserialize, Serialize};
@@ -121,6 +124,10 @@ pub struct Measures {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_keys: Option<u64>,
     pub operations: Operations,
+    /// The user's own clients.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub programs: Vec<programs::ProgramResult>,
     /// Bytes per second that a node sent on the cluster bus under load, averaged over the nodes.
     /// `None` if the world does not count them.
     #[serde(default)]
@@ -203,6 +210,7 @@ impl Measures {
         let mut replicas = ReplicaTroubles::default();
         let mut unprotected = Unprotected::default();
         let mut stranded = StrandedClients::new(&findings.coverage.unserved);
+        let mut routes = Routes::new(trace.header.nodes.iter().map(|it| &it.slots));
         for record in &trace.records {
             times.observe(record);
             // Data do not change the model, apart from its time.
@@ -212,6 +220,13 @@ impl Measures {
                     operations.add(operation, record.at_us);
                     availability.add(operation, record.at_us);
                     stranded.add(&model, &replicas.unreachable, operation, record.at_us);
+                }
+            } else if let Event::Attempt(attempt) = &record.event {
+                let wanted = routes.observe(attempt);
+                clients.attempt(attempt.client, &wanted, record.at_us);
+                availability.cannot_connect(attempt.client, &wanted, record.at_us);
+                if attempt.is_failed_connect() {
+                    operations.fail(Outcome::Unreachable);
                 }
             } else {
                 nodes.observe(&model, record);
@@ -245,6 +260,8 @@ impl Measures {
         let by_cause = findings.ledger.by_cause();
         let load_end_us = times.load_end_us();
         let unavailable = availability.end(load_end_us);
+        let aftermath = states.aftermath(&trace.header, &takeovers, unserved.as_deref());
+        let is_down = aftermath.as_ref().is_some_and(|it| it.is_down);
         Self {
             observed_ms: since_ms(load_end_us.max(times.formed_us), times.formed_us),
             false_failovers: count(failovers.iter().filter(|failover| failover.is_false)),
@@ -264,7 +281,7 @@ impl Measures {
                 ]
                 .concat(),
             ),
-            aftermath: states.aftermath(&trace.header, &takeovers, unserved.as_deref()),
+            aftermath,
             unanswered: unanswered::all(evidence),
             mistakes: detector.end(load_end_us),
             write_unavailable_ms: unavailable.writes_ms,
@@ -281,6 +298,7 @@ impl Measures {
             losses: findings.ledger.groups(),
             lost_shards: old_data::lost_shards(trace),
             operations: operations.sum(),
+            programs: programs::all(trace, findings, &times, is_down),
             steps,
             lower_bounds: lower_bounds::of(trace, findings),
         }
@@ -358,14 +376,18 @@ struct OperationCounter {
 
 impl OperationCounter {
     fn add(&mut self, operation: &Operation, at_us: u64) {
-        self.total += 1;
         if operation.outcome == Outcome::Ok {
+            self.total += 1;
             self.latencies_us
                 .push(at_us.saturating_sub(operation.issued_us));
         } else {
-            let name = outcome_name(operation.outcome);
-            *self.failed.entry(name).or_insert(0) += 1;
+            self.fail(operation.outcome);
         }
+    }
+
+    fn fail(&mut self, outcome: Outcome) {
+        self.total += 1;
+        *self.failed.entry(outcome_name(outcome)).or_insert(0) += 1;
     }
 
     fn sum(mut self) -> Operations {

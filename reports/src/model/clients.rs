@@ -1,7 +1,7 @@
 //! What the clients saw, aggregated into buckets of equal length.
 
 use redrill_sim::checkers::LossLedger;
-use redrill_sim::trace::{Event, Operation, Outcome, Trace};
+use redrill_sim::trace::{Event, Outcome, Trace};
 
 use super::Span;
 use crate::statistics::quantile;
@@ -103,14 +103,26 @@ pub(super) fn activity(trace: &Trace, run: Span, ledger: &LossLedger) -> ClientA
         }
     }
     for record in &trace.records {
-        let Event::Operation(operation) = &record.event else {
+        let (client, at_us, issued_us, outcome) = if let Event::Operation(it) = &record.event {
+            (it.client, record.at_us, it.issued_us, it.outcome)
+        } else if let Event::Attempt(it) = &record.event
+            && it.is_failed_connect()
+        {
+            (
+                it.client,
+                it.ended_us.unwrap_or(record.at_us),
+                record.at_us,
+                Outcome::Unreachable,
+            )
+        } else {
             continue;
         };
-        let index = usize::try_from(record.at_us / bucket_us).unwrap_or(usize::MAX);
-        all.add(index, record.at_us, operation);
-        let zone = trace.header.clients.get(usize::from(operation.client));
+        let index = usize::try_from(at_us / bucket_us).unwrap_or(usize::MAX);
+        let latency_us = at_us.saturating_sub(issued_us);
+        all.add(index, latency_us, outcome);
+        let zone = trace.header.clients.get(usize::from(client));
         if let Some(Some(builder)) = zone.and_then(|client| zones.get_mut(client.zone)) {
-            builder.add(index, record.at_us, operation);
+            builder.add(index, latency_us, outcome);
         }
     }
     let mut all = all.finish();
@@ -151,14 +163,14 @@ impl BucketBuilder {
         }
     }
 
-    fn add(&mut self, index: usize, at_us: u64, operation: &Operation) {
+    fn add(&mut self, index: usize, latency_us: u64, outcome: Outcome) {
         let Some(bucket) = self.buckets.get_mut(index) else {
             return;
         };
         let failed = &mut bucket.failed;
-        let counter = match operation.outcome {
+        let counter = match outcome {
             Outcome::Ok => {
-                self.latencies_us[index].push(at_us.saturating_sub(operation.issued_us));
+                self.latencies_us[index].push(latency_us);
                 &mut bucket.ok
             }
             Outcome::Timeout => &mut failed.timeout,

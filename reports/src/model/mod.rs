@@ -11,6 +11,7 @@ mod failovers;
 mod faults;
 mod groups;
 mod nodes;
+mod programs;
 mod short_names;
 mod slots;
 mod window;
@@ -30,6 +31,9 @@ pub use failovers::{Failover, FailoverPhase};
 pub use faults::{FaultBand, WeatherGroup};
 pub use groups::{EventGroup, FaultGroup};
 pub use nodes::{NodeTimeline, Problem, ProblemSpan, Role, RoleSpan};
+pub(crate) use programs::SLOW_US;
+#[doc(hidden)]
+pub use programs::{Doing, ProgramLane};
 pub(crate) use short_names::of as short_names;
 pub use slots::{SlotCoverage, SlotGroup, SlotSpan};
 
@@ -84,6 +88,8 @@ pub struct Model {
     pub slots: SlotCoverage,
     /// What the clients saw.
     pub clients: ClientActivity,
+    #[doc(hidden)]
+    pub programs: Vec<ProgramLane>,
     /// The names of the nodes in labels.
     short_names: Vec<String>,
 }
@@ -133,6 +139,7 @@ impl Model {
             events: events::lines(trace, &names, run),
             slots,
             clients: clients::activity(trace, run, &findings.ledger),
+            programs: programs::lanes(trace, run),
             short_names: names.short.clone(),
         }
     }

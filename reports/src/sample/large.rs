@@ -133,6 +133,7 @@ fn header(incident: Incident) -> Header {
                 name: format!("{}c{}", incident.prefix, zone + 1),
                 zone,
                 is_program: false,
+                must_work: false,
                 keys_expire: false,
             })
             .collect(),

@@ -205,6 +205,7 @@ impl Run {
                     name: format!("c{}", zone + 1),
                     zone,
                     is_program: false,
+                    must_work: false,
                     keys_expire: false,
                 })
                 .collect(),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{RunSummary, measures_of};
 use crate::lead::Spread;
-use crate::measures::{Aftermath, Measures, Problem, ShardOutage};
+use crate::measures::{Aftermath, Measures, Problem, ShardOutage, programs};
 
 /// Number of explanations in the summary.
 const MAX_EXPLANATIONS: usize = 5;
@@ -33,11 +33,13 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
                 ),
             )
         });
-        let failed = run.client_errors.first();
+        let worst_program = programs::worst(run.measures.iter().flat_map(|it| &it.programs));
+        let failed = worst_program.and_then(|it| it.problem());
+        let failed = failed.or(run.client_errors.first().map(String::as_str));
         let alarms = Vec::from_iter(
             broken
                 .into_iter()
-                .chain(failed.map(|it| (DOWN, of_client(it)))),
+                .chain(failed.map(|it| (DOWN, programs::headline(it).0))),
         );
         let count = 1 + alarms.len();
         let lines = alarms
@@ -60,6 +62,22 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
     }
     worst.truncate(MAX_EXPLANATIONS);
     let mut sentences: Vec<String> = worst.into_iter().map(|(_, text)| text).collect();
+    // The notes on a program explain its failure, or limit a pass. So they are never left out.
+    let mut kinds = BTreeSet::new();
+    for run in runs {
+        let notes = run
+            .measures
+            .iter()
+            .flat_map(|it| &it.programs)
+            .flat_map(|it| &it.notes);
+        let notes = notes.filter(|it| {
+            runs.len() == 1 || kinds.len() < MAX_EXPLANATIONS && kinds.insert(kind_of_note(it))
+        });
+        sentences.extend(notes.map(|it| match runs.len() {
+            1 => it.clone(),
+            _ => format!("Seed {}: {it}", run.seed),
+        }));
+    }
     sentences.extend(super::unknown_servers(runs).iter().map(ToString::to_string));
     for assumed in runs.iter().flat_map(|run| &run.assumed) {
         if !sentences.contains(assumed) {
@@ -69,13 +87,6 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
     sentences
 }
 
-/// The first sentence of a client's failure. Its output follows under "Failures".
-fn of_client(error: &str) -> String {
-    let line = error.lines().next().unwrap_or_default();
-    let sentence = line.split(". ").next().unwrap_or_default();
-    format!("The {}.", sentence.trim_end_matches(['.', ':']))
-}
-
 /// A sentence without its times, the numbers of its nodes, and what other shards did.
 fn kind(sentence: &str) -> String {
     let sentence = sentence.split(" Meanwhile").next().unwrap_or(sentence);
@@ -83,6 +94,16 @@ fn kind(sentence: &str) -> String {
         .split(' ')
         .filter(|it| !it.contains(|c: char| c.is_ascii_digit()));
     words.map(|it| it.replace("ms", "s")).collect()
+}
+
+/// A note without its command, and how often it applies.
+fn kind_of_note(note: &str) -> String {
+    let first = note
+        .split(". ")
+        .next()
+        .unwrap_or(note)
+        .trim_end_matches('.');
+    kind(first.rsplit('`').next().unwrap_or(first))
 }
 
 fn range(runs: &[RunSummary]) -> Option<String> {

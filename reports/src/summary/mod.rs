@@ -16,14 +16,14 @@ use redrill_node::UnknownServer;
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::{Findings, Invariant, NotChecked, RuleResult, Verdict};
 use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Statistic, Unit};
-use redrill_sim::trace::{Event, Evidence, Header, SIMULATION, Trace};
+use redrill_sim::trace::{Evidence, Header, SIMULATION, Trace};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::expectations::{
     EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, evaluate_steps, summarize,
     values,
 };
-use crate::measures::{Measures, Value};
+use crate::measures::{Measures, Value, programs};
 pub use crate::statistics::Quantiles;
 pub use explanations::explanations;
 use failures::unexpected_outages;
@@ -101,7 +101,7 @@ pub struct RunSummary {
     /// Outages that lasted for the node-timeout without a failover, although no step expects that.
     #[serde(default)]
     pub unexpected_outages: Vec<String>,
-    /// Errors and panics of the user's own clients.
+    /// Errors and panics of the user's own clients, and those that did not work.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub client_errors: Vec<String>,
     /// Why the run was aborted, if it was.
@@ -231,7 +231,9 @@ impl RunSummary {
             None => Some(NO_DRILL.to_owned()),
         };
         let failing_clients = faultless::failures(trace, expected);
-        let of_clients = if failing_clients.is_some() {
+        let programs = measures.programs.iter();
+        let of_programs = Vec::from_iter(programs.clone().filter_map(|it| it.unknown.clone()));
+        let of_clients = if failing_clients.is_some() || !of_programs.is_empty() {
             Verdict::Unknown
         } else {
             Verdict::Valid
@@ -246,7 +248,7 @@ impl RunSummary {
             violations: broken_rules(&trace.header, findings),
             invariants: codes.map(|code| (*code, findings.result(*code))).collect(),
             not_checked: findings.not_checked.clone(),
-            unknowns: unknowns
+            unknowns: (of_programs.into_iter().chain(unknowns))
                 .chain(failing_clients)
                 .chain(no_expectations)
                 .collect(),
@@ -254,7 +256,7 @@ impl RunSummary {
                 evaluate_steps(&expected.steps, &measures)
             }),
             unexpected_outages: expected.map_or_else(Vec::new, unexpected),
-            client_errors: client_errors(trace),
+            client_errors: programs.flat_map(|it| it.failures.clone()).collect(),
             error: None,
             measures: Some(measures),
             assumed: Vec::new(),
@@ -309,23 +311,6 @@ impl RunSummary {
             .max()
             .unwrap_or(DrillOutcome::Pass)
     }
-}
-
-/// What the log says about the user's own clients that failed.
-fn client_errors(trace: &Trace) -> Vec<String> {
-    let errors = trace.records.iter().filter_map(|record| {
-        let Event::ProgramEnded {
-            client,
-            error: Some(error),
-        } = &record.event
-        else {
-            return None;
-        };
-        let client = trace.header.clients.get(usize::from(*client));
-        let name = client.map_or("?", |client| client.name.as_str());
-        Some(format!("client {name} failed: {error}"))
-    });
-    errors.collect()
 }
 
 fn broken_rules(header: &Header, findings: &Findings) -> Vec<BrokenRule> {
@@ -396,6 +381,13 @@ impl Summary {
     #[must_use]
     pub fn measures(&self) -> Vec<&Measures> {
         measures_of(&self.runs)
+    }
+
+    /// The program that did worst, if one has failed or cannot be judged.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn worst_program(&self) -> Option<&programs::ProgramResult> {
+        programs::worst(self.measures().into_iter().flat_map(|it| &it.programs))
     }
 
     /// The words of the first invariant that a run broke.

@@ -3,6 +3,7 @@
 mod axis;
 mod legend;
 mod nodes;
+mod programs;
 mod slots_and_clients;
 mod top;
 
@@ -110,6 +111,7 @@ fn lay_out(model: &Model, options: &Options) -> Sheet {
     top::failovers(&mut sheet, model, &axis);
     axis.labels(&mut sheet);
     nodes::zones(&mut sheet, model, &axis);
+    programs::lanes(&mut sheet, model, &axis);
     slots_and_clients::slots(&mut sheet, model, &axis);
     slots_and_clients::clients(&mut sheet, model, &axis);
     let plot_bottom = sheet.y;

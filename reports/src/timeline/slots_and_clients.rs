@@ -35,7 +35,7 @@ pub(super) fn slots(sheet: &mut Sheet, model: &Model, axis: &Axis) {
     sheet.y += 6.0;
 }
 
-fn head(sheet: &mut Sheet, words: &str, note: &str) {
+pub(super) fn head(sheet: &mut Sheet, words: &str, note: &str) {
     let top = sheet.y;
     let area = Rect::new(MARGIN - 10.0, top, sheet.width - MARGIN + 10.0, top + 19.0);
     sheet.fill(area, ZONE);

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use redrill::TextStyle;
 use redrill::reports::expectations::{EvaluatedExpectation, ExpectationOutcome};
-use redrill::reports::measures::{Failover, FailoverHow, Measures};
+use redrill::reports::measures::{Failover, FailoverHow, Measures, programs};
 use redrill::reports::summary::{
     DrillOutcome, PASSED, RunSummary, Summary, by_result, measure_key, measured,
 };
@@ -75,7 +75,10 @@ impl Page {
         };
         let facts = format!("{}, {}, {seeds}", summary.engine, world(&summary.world));
         self.line(&(wrapped(&facts, TERMINAL_WIDTH) + "\n"));
+        let program = summary.worst_program();
+        let has_failed = program.is_some_and(|it| !it.failures.is_empty());
         let (name, color, words) = match summary.outcome {
+            DrillOutcome::ExpectationMissed if has_failed => ("MISSED", RED, "your program failed"),
             DrillOutcome::Pass => ("PASS", GREEN, PASSED),
             DrillOutcome::Inconclusive => ("INCONCLUSIVE", YELLOW, "not every run could be judged"),
             DrillOutcome::ExpectationMissed => ("MISSED", RED, "an expectation was missed"),
@@ -85,6 +88,9 @@ impl Page {
         self.line(&format!("{name}  {words}"));
         for explanation in &summary.explanations {
             self.line(&wrapped(explanation, TERMINAL_WIDTH));
+            for line in output_behind(explanation, summary) {
+                self.line(&format!("  | {line}"));
+            }
         }
         if let Some(repair) = summary.repair() {
             self.title("Repair");
@@ -124,7 +130,11 @@ impl Page {
                 time(latency.p99_ms)
             );
         }
-        self.line(&line);
+        self.line(if operations.total == 0 {
+            "  no operation on a key was seen"
+        } else {
+            &line
+        });
         if !operations.failed.is_empty() {
             let failed: Vec<String> = (operations.failed.iter())
                 .map(|(outcome, count)| match outcome.as_str() {
@@ -135,6 +145,9 @@ impl Page {
                 .collect();
             let line = format!("  failed: {}", failed.join(", "));
             self.line(&wrapped(&line, TERMINAL_WIDTH));
+        }
+        for program in &measures.programs {
+            self.line(&wrapped(&format!("  {}", program.words()), TERMINAL_WIDTH));
         }
         for (measure, value) in measures.headlines() {
             let value = match value.at_least || value.value > 0.0 {
@@ -282,6 +295,7 @@ impl Page {
         }
         self.title("Failures");
         let is_single = summary.runs.len() == 1;
+        let headline = summary.worst_program().and_then(|it| it.problem());
         let failed = summary.failures_by_seed();
         for (seed, failures) in failed.iter().take(MAX_FAILED_SEEDS_SHOWN) {
             for failure in failures {
@@ -291,8 +305,16 @@ impl Page {
                 };
                 // Further lines are what a process has printed.
                 let mut lines = words.lines();
-                self.line(&wrapped(lines.next().unwrap_or_default(), TERMINAL_WIDTH));
-                lines.for_each(|line| self.line(&format!("  {line}")));
+                let first = lines.next().unwrap_or_default();
+                if is_single && headline == Some(&failure.words) {
+                    self.line(&wrapped(
+                        first.trim_end_matches(" Its last lines:"),
+                        TERMINAL_WIDTH,
+                    ));
+                } else {
+                    self.line(&wrapped(first, TERMINAL_WIDTH));
+                    lines.for_each(|line| self.line(&format!("  {line}")));
+                }
             }
             for failure in failures.iter().take(1).filter(|_| !is_single) {
                 self.line(&format!("    {}", failure.repeat));
@@ -332,6 +354,17 @@ impl Page {
             false => text.to_owned(),
         }
     }
+}
+
+/// What a program has printed last, if this explanation is about its problem.
+fn output_behind<'a>(explanation: &str, summary: &'a Summary) -> Vec<&'a str> {
+    let of_run = |run: &'a RunSummary| {
+        let program = programs::worst(run.measures.as_ref()?.programs.iter())?;
+        let (sentence, output) = programs::headline(program.problem()?);
+        let seed = format!("Seed {}: ", run.seed);
+        (explanation.strip_prefix(&seed).unwrap_or(explanation) == sentence).then_some(output)
+    };
+    summary.runs.iter().find_map(of_run).unwrap_or_default()
 }
 
 const BOLD: &str = "1";

@@ -57,9 +57,10 @@ impl LiveDrill {
             scenario.duration_us = scenario.duration_us.saturating_add(OVERTIME_US);
         } else {
             scenario.workload.clients.clear();
-            client::add(&mut scenario, name, 0);
+            client::add(&mut scenario, name, None, 0);
             scenario.duration_us = LONGEST_US;
         }
+        (scenario.workload.clients.iter_mut()).for_each(|it| it.must_work = false);
         let keys = drill.keys();
         let written = keys
             .get("step")

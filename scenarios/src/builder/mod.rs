@@ -48,7 +48,8 @@ pub struct Drill {
 #[derive(Clone, Debug)]
 struct TestClient {
     name: String,
-    zone: usize,
+    /// `None`: that of the drill's `[[program]]`, or the first one.
+    zone: Option<usize>,
     program: Program,
 }
 
@@ -184,16 +185,18 @@ impl Drill {
 
     fn parse_again(mut self) -> Result<Self, InvalidDrill> {
         self.loaded = self.servers.parse(&self.file, &self.overrides)?;
-        for client in &self.clients {
-            client::add(&mut self.loaded.scenario, &client.name, client.zone);
+        for (given, client) in (self.servers.commands().len()..).zip(&self.clients) {
+            client::add(&mut self.loaded.scenario, &client.name, client.zone, given);
         }
         Ok(self)
     }
 
-    /// Adds a client with your own code. It starts when the load of the drill starts, in the first zone, and runs in
-    /// simulated time, in the turmoil world or beside real servers. `code` is called once per seed.
+    /// Adds a client with your own code. It starts when the load of the drill starts, and runs in simulated time, in the
+    /// turmoil world or beside real servers. If the drill has a `[[program]]` with this name, its steps can name the client.
+    /// `code` is called once per seed, and again whenever a step starts the program again.
     ///
-    /// The run fails if the code returns an error, panics, or has not returned at the end of the drill.
+    /// The run fails if the code returns an error, panics, has not returned at the end of the drill, or does not work again
+    /// after the faults.
     #[must_use]
     pub fn client<F, R>(
         self,
@@ -204,7 +207,7 @@ impl Drill {
         F: Future<Output = R> + 'static,
         R: ClientResult + 'static,
     {
-        self.add_client(name, 0, client::program(code))
+        self.add_client(name, None, client::program(code))
     }
 
     /// Adds a client as [`Drill::client`] does, in a zone of the drill.
@@ -231,11 +234,12 @@ impl Drill {
                 zones.join(", ")
             );
         };
-        self.add_client(name, index, client::program(code))
+        self.add_client(name, Some(index), client::program(code))
     }
 
-    fn add_client(mut self, name: &str, zone: usize, program: Program) -> Self {
-        client::add(&mut self.loaded.scenario, name, zone);
+    fn add_client(mut self, name: &str, zone: Option<usize>, program: Program) -> Self {
+        let given = self.servers.commands().len() + self.clients.len();
+        client::add(&mut self.loaded.scenario, name, zone, given);
         self.world = WorldKind::Turmoil;
         let name = name.to_owned();
         self.clients.push(TestClient {

@@ -77,15 +77,24 @@ impl DrillFile {
     }
 
     pub(crate) fn parse(&self, overrides: &[String]) -> Result<ParsedDrill, InvalidDrill> {
-        self.parse_for(Nodes::BuiltIn, overrides)
+        self.parse_for(Nodes::BuiltIn, 0, overrides)
     }
 
+    /// The drill gets at least one program for each of the user's `commands`.
     pub(crate) fn parse_for(
         &self,
         nodes: Nodes,
+        commands: usize,
         overrides: &[String],
     ) -> Result<ParsedDrill, InvalidDrill> {
-        let parse = |text| parse_for(nodes, (&self.shown, &self.default_name), text, overrides);
+        let parse = |text| {
+            parse_for(
+                (nodes, commands),
+                (&self.shown, &self.default_name),
+                text,
+                overrides,
+            )
+        };
         let mut drill = parse(&self.text).or_else(|bad| {
             let names_step = overrides.iter().any(|it| it.starts_with("step"));
             let numbered = with_numbered_steps(&self.shown, &self.text).filter(|_| names_step);

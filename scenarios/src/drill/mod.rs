@@ -58,6 +58,7 @@ pub(crate) use tree::non_empty_range;
 pub(crate) use validate::ENDLESS_RECORDING_US;
 pub(crate) use validate::conditions::{Condition, Trouble, owner};
 pub use validate::even_slots;
+pub(crate) use validate::programs::spec as program_spec;
 
 /// A valid drill.
 #[derive(Clone, Debug)]
@@ -136,11 +137,12 @@ pub fn parse(
     text: &str,
     overrides: &[String],
 ) -> Result<ParsedDrill, InvalidDrill> {
-    parse_for(Nodes::BuiltIn, (shown, default_name), text, overrides)
+    parse_for((Nodes::BuiltIn, 0), (shown, default_name), text, overrides)
 }
 
+/// `given` are the nodes that will run it, and the number of commands for programs.
 fn parse_for(
-    nodes: Nodes,
+    given: (Nodes, usize),
     (shown, default_name): (&str, &str),
     text: &str,
     overrides: &[String],
@@ -184,7 +186,7 @@ fn parse_for(
     let checked = validate::scenario(
         &drill,
         default_name,
-        nodes,
+        given,
         traces,
         &sources,
         &mut diagnostics,

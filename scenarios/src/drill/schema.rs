@@ -79,6 +79,7 @@ section! {
         data: Data = "data",
         config: Table = "config",
         workload: Workload = "workload",
+        programs: Vec<Spanned<Program>> = "program",
         weather: Weather = "weather",
         steps: Vec<Spanned<Step>> = "step",
         expect: Table = "expect",
@@ -182,6 +183,14 @@ section! {
         timeout: Duration = "timeout",
         hedge: Duration = "hedge",
         sticky: bool = "sticky",
+    }
+}
+
+section! {
+    /// `[[program]]`
+    Program, "[[program]]" {
+        name: String = "name",
+        zone: String = "zone",
     }
 }
 
@@ -299,6 +308,9 @@ pub(super) fn fault_keys() -> Vec<&'static str> {
 
 /// A hint for a key in the wrong table: where it belongs.
 pub(super) fn hint_for_misplaced_key(key: &str) -> Option<String> {
+    if ["command", "client"].contains(&key) {
+        return Some("a drill cannot start a program: give its command with --client".to_owned());
+    }
     let homes = [
         (Cluster::keys(), "under [cluster]"),
         (Network::keys(), "under [network]"),
@@ -354,6 +366,7 @@ pub(super) fn keys() -> impl Iterator<Item = &'static str> {
         Data::keys(),
         Workload::keys(),
         Clients::keys(),
+        Program::keys(),
         Step::keys(),
         Weather::keys(),
         WeatherPause::keys(),

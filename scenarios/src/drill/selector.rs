@@ -20,6 +20,14 @@ pub(crate) enum Scope {
     Group,
     /// Processes, clocks and disks: only nodes.
     Processes,
+    /// The same, and programs by their names.
+    Programs,
+}
+
+impl Scope {
+    const fn is_of_processes(self) -> bool {
+        matches!(self, Self::Processes | Self::Programs)
+    }
 }
 
 /// The names that a selector can refer to.
@@ -42,8 +50,10 @@ pub(crate) enum Member {
 const MAX_DEPTH: usize = 8;
 
 const WORDS: &[&str] = &[
-    "masters", "replicas", "all", "clients", "one", "minority", "rest",
+    "masters", "replicas", "all", "clients", "programs", "one", "minority", "rest",
 ];
+
+const ADD_PROGRAM: &str = "add --client, or a [[program]] with a name";
 
 const PREFIXES: &[&str] = &["zone", "master-of", "replica-of", "one"];
 
@@ -304,6 +314,7 @@ impl Reader<'_> {
             "replicas" | "replica" => Ok(Selector::Replicas),
             "all" => Ok(Selector::All),
             "clients" | "client" => Ok(Selector::Clients),
+            "programs" if self.names.find(text).is_none() => self.programs(),
             "one" => Ok(Selector::One(Box::new(Selector::All))),
             "minority" => Ok(Selector::Minority),
             "rest" => Ok(Selector::Rest),
@@ -317,6 +328,18 @@ impl Reader<'_> {
                 Ok(Selector::Union(each.collect::<Result<_, _>>()?))
             }
             name => self.name(name),
+        }
+    }
+
+    fn programs(&self) -> Result<Selector, SelectorError> {
+        let programs = self.names.clients.iter().filter(|it| it.is_program);
+        let all = Vec::from_iter(programs.map(|it| Selector::Name(it.name.clone())));
+        match all.is_empty() {
+            true => Err(
+                invalid("this selector matches nothing", "the drill has no programs")
+                    .help(Some(ADD_PROGRAM.to_owned())),
+            ),
+            false => Ok(Selector::Union(all)),
         }
     }
 
@@ -388,6 +411,11 @@ impl Reader<'_> {
         let zone = (self.names.cluster.zones.iter()).find(|zone| *zone == name);
         let help = match zone {
             Some(zone) => Some(format!("for the zone, write `zone:{zone}`")),
+            None if name.starts_with("program")
+                && !self.names.clients.iter().any(|it| it.is_program) =>
+            {
+                Some(ADD_PROGRAM.to_owned())
+            }
             None => {
                 let nodes = self.names.node_names();
                 let clients = self.names.clients.iter().map(|client| client.name.as_str());
@@ -450,8 +478,13 @@ impl Reader<'_> {
                 "`rest` is only allowed in a partition",
                 "not a partition",
             )),
-            Selector::Clients if self.scope == Scope::Processes => Err(clients_have_no_server()),
-            Selector::Name(name) if self.scope == Scope::Processes => match self.names.find(name) {
+            Selector::Clients if self.scope.is_of_processes() => Err(clients_have_no_server()),
+            Selector::Name(name) if self.scope.is_of_processes() => match self.names.find(name) {
+                Some(Member::Client(it))
+                    if self.scope == Scope::Programs && self.names.clients[it].is_program =>
+                {
+                    Ok(())
+                }
                 Some(Member::Client(_)) => Err(clients_have_no_server()),
                 Some(Member::Node(_)) | None => Ok(()),
             },
@@ -481,7 +514,7 @@ impl Reader<'_> {
             Selector::Zones(zones) => {
                 let mut members = self.names.in_zones(zones);
                 let fits = |member: Member| {
-                    self.scope != Scope::Processes || matches!(member, Member::Node(_))
+                    !self.scope.is_of_processes() || matches!(member, Member::Node(_))
                 };
                 if members.any(fits) {
                     Ok(())

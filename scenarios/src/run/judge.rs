@@ -45,6 +45,7 @@ pub(crate) fn judge(
             error @ (RunError::Plan(_)
             | RunError::TooManyClients(_)
             | RunError::NeedsSockets
+            | RunError::NoCode(_)
             | RunError::World { .. }
             | RunError::Threads(_)),
         ) => Err(error),

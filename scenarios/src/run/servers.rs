@@ -99,6 +99,14 @@ impl RealServers {
         Ok(self)
     }
 
+    /// The commands of [`Self::client`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn commands(&self) -> Vec<String> {
+        let own = self.arguments.chunks(2).filter(|it| it[0] == "--client");
+        own.map(|it| it[1].clone()).collect()
+    }
+
     pub(crate) fn without_clients(&self) -> Self {
         let kept = self.arguments.chunks(2).filter(|it| it[0] != "--client");
         let (clients, arguments) = (Vec::new(), kept.flatten().cloned().collect());
@@ -143,7 +151,7 @@ impl RealServers {
             .clone()
             .map(|(engine, _)| format!("engine={}", engine.name()));
         let overrides = Vec::from_iter(engine.chain(overrides.iter().cloned()));
-        let mut parsed = file.parse_for(Nodes::Real, &overrides)?;
+        let mut parsed = file.parse_for(Nodes::Real, self.clients.len(), &overrides)?;
         let by_engine = main.chain(self.named.iter().cloned()).collect();
         let servers = Servers {
             by_engine,
@@ -156,13 +164,6 @@ impl RealServers {
             .check(&parsed.scenario)
             .map_err(|why| refused(&why))?;
         parsed.scenario.servers = Some(Arc::new(servers));
-        for number in 1..=self.clients.len() {
-            let name = match self.clients.len() {
-                1 => "program".to_owned(),
-                _ => format!("program-{number}"),
-            };
-            crate::run::client::add(&mut parsed.scenario, &name, 0);
-        }
         let ignored = ignored_settings(&parsed.scenario).into_iter();
         parsed.warnings.extend(ignored.map(|(name, why)| {
             Diagnostic::warning_without_position(

@@ -93,6 +93,7 @@ fn spec() -> ClientSpec {
         only_slots_of: None,
         sticky: false,
         is_program: false,
+        must_work: false,
     }
 }
 

@@ -16,6 +16,7 @@ mod node_infos;
 pub(crate) mod old_names;
 pub mod plan;
 mod processes;
+mod programs;
 pub mod select;
 mod sequence;
 mod snapshot;
@@ -39,6 +40,7 @@ use crate::director::plan::Plan;
 use crate::director::select::Roles;
 use crate::director::world::{CommandId, Hosts, World};
 use crate::judge::exam::{Limits, Task};
+use crate::log::attempt;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Phase};
 use crate::scenario::{Formation, NodeChange, Scenario, Step, Trigger};
@@ -120,6 +122,9 @@ pub struct Director<'a> {
     exam: Option<Exam>,
     /// Whether the drill has an exam, or the cluster has got its last chance.
     is_examined: bool,
+    /// Whether the load only continues for the sake of programs.
+    is_exam_over: bool,
+    next_program_look_us: u64,
     audit: Audit,
     not_formed: Option<String>,
     /// When the run is stopped, wherever it is.
@@ -244,6 +249,8 @@ impl<'a> Director<'a> {
             moves: BTreeMap::new(),
             exam: None,
             is_examined: scenario.has_exam,
+            is_exam_over: false,
+            next_program_look_us: 0,
             audit: Audit::Stopping,
             not_formed: None,
             stop_us: [
@@ -546,18 +553,27 @@ impl Director<'_> {
         if self.is_repairing && now_us < self.phase_until_us {
             return;
         }
-        if self.is_examined {
+        if self.is_examined && !self.is_exam_over {
             let exam = self.exam.take();
             let mut exam = exam.unwrap_or_else(|| Exam::new(Limits::of(self.scenario), now_us));
             match self.examine(now_us, &mut exam, world) {
-                true => self.end_load(now_us, world),
+                true => {
+                    self.is_exam_over = true;
+                    self.phase_until_us = now_us + self.scenario.converge_within_us;
+                }
                 false => self.exam = Some(exam),
+            }
+        }
+        if self.is_examined {
+            if self.is_exam_over && !self.waits_for_programs(now_us) {
+                self.end_load(now_us, world);
             }
             return;
         }
         let pending = self.find_problem(world);
         let healthy = self.is_healthy_long_enough(now_us, pending.is_none());
-        if !healthy && now_us < self.phase_until_us || self.begin_repair(now_us, true, world) {
+        let waits = !healthy && now_us < self.phase_until_us || self.waits_for_programs(now_us);
+        if waits || self.begin_repair(now_us, true, world) {
             return;
         }
         if std::mem::take(&mut self.is_repairing) {
@@ -691,8 +707,13 @@ impl Director<'_> {
             let Some((source, line)) = self.log_line(&record.event) else {
                 continue;
             };
+            let program = self.program_of(&record.event);
+            let is_meant = |text: &str| match program {
+                Some(program) => attempt::is_about(text, program) && line.starts_with(text),
+                None => line.contains(text),
+            };
             self.triggers.retain_mut(|waiting| {
-                waiting.left[source] -= u32::from(line.contains(&waiting.text));
+                waiting.left[source] -= u32::from(is_meant(&waiting.text));
                 if waiting.left[source] == 0 {
                     let at_us = (record.at_us + waiting.delay_us).max(now_us);
                     self.due.insert((at_us, Due::Fire(waiting.step)));
@@ -707,6 +728,9 @@ impl Director<'_> {
     fn log_line(&self, event: &Event) -> Option<(usize, String)> {
         if let Event::Node { fact, .. } = event {
             return Some((0, fact.log_line(&|id| self.id(id)).to_lowercase()));
+        }
+        if let Event::Attempt(attempt) = event {
+            return Some((0, attempt.line(self.program_of(event)?)?.to_lowercase()));
         }
         let Event::Logged { line, .. } = event else {
             return None;

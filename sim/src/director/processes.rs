@@ -1,4 +1,6 @@
 //! Pauses, stops and starts processes. Several faults can hold the same process at the same time.
+//!
+//! A number after those of the nodes is the host of a program.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +13,7 @@ use crate::scenario::{CrashKind, NodeChange};
 
 impl Stage<'_, '_> {
     pub(crate) fn runs(&self, node: NodeNumber) -> bool {
-        self.world.runs(node)
+        self.director.runs(node, self.world)
     }
 
     /// A step that finds a process down has missed it. The weather keeps it down: otherwise a node that had
@@ -25,6 +27,9 @@ impl Stage<'_, '_> {
         let sources = self.director.paused_by.entry(node).or_default();
         sources.insert(self.source);
         let change = ProcessChange::Stalled(PauseKind::Sigstop);
+        if let Some(client) = self.director.program_at(node) {
+            return (self.director).change_program(self.now_us, client, change, self.world);
+        }
         let recorder = &self.director.recorder;
         recorder.borrow_mut().process(self.now_us, node, change);
         self.world.freeze(node);
@@ -32,7 +37,19 @@ impl Stage<'_, '_> {
 
     /// The process continues, unless another fault pauses it.
     pub(crate) fn resume(&mut self, node: NodeNumber) {
-        if release(&mut self.director.paused_by, node, self.source) {
+        if !release(&mut self.director.paused_by, node, self.source) {
+            return;
+        }
+        if let Some(client) = self.director.program_at(node) {
+            if self.runs(node) {
+                (self.director).change_program(
+                    self.now_us,
+                    client,
+                    ProcessChange::Resumed,
+                    self.world,
+                );
+            }
+        } else {
             self.world.thaw(node);
             if self.runs(node) {
                 let recorder = &self.director.recorder;
@@ -67,6 +84,9 @@ impl Stage<'_, '_> {
 
 impl Director<'_> {
     pub(super) fn start(&mut self, now_us: u64, node: NodeNumber, world: &mut dyn World) {
+        if let Some(client) = self.program_at(node) {
+            return self.change_program(now_us, client, ProcessChange::Started, world);
+        }
         if let Some(change) = self.changes.remove(&node) {
             if change.new_address {
                 *self.moves.entry(node).or_default() += 1;
@@ -96,7 +116,10 @@ impl Director<'_> {
         if self.stopped_by.contains_key(&node) || self.gone.contains(&node) {
             return;
         }
-        if world.runs(node) {
+        if let Some(client) = self.program_at(node) {
+            self.end_grace(now_us, client, world);
+        }
+        if self.runs(node, world) {
             self.due.insert((now_us + CHECK_EVERY_US, Due::Start(node)));
         } else {
             self.start(now_us, node, world);
@@ -113,8 +136,13 @@ impl Director<'_> {
         world: &mut dyn World,
     ) {
         self.stopped_by.entry(node).or_default().insert(source);
-        if !world.runs(node) {
+        if !self.runs(node, world) {
             return;
+        }
+        if let Some(client) = self.program_at(node) {
+            self.paused_by
+                .retain(|host, _| *host != node || how == CrashKind::Shutdown);
+            return self.change_program(now_us, client, ProcessChange::Crashed(how), world);
         }
         // The process may wait for its replicas and save its data first. The world records its end.
         if how != CrashKind::Shutdown {
@@ -144,7 +172,7 @@ impl Director<'_> {
         world: &mut dyn World,
     ) {
         // Another step may have started it. Waiting for the end of that process would undo its next crash.
-        let is_back = world.runs(node) && !self.stopped_by.contains_key(&node);
+        let is_back = self.runs(node, world) && !self.stopped_by.contains_key(&node);
         if !is_back && release(&mut self.stopped_by, node, source) {
             self.start_when_ended(now_us, node, world);
         }

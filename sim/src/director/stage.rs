@@ -262,6 +262,19 @@ impl Stage<'_, '_> {
         }
     }
 
+    /// The nodes, and the programs that the selector names.
+    pub(crate) fn select_processes(&self, selector: &Selector) -> Result<Selection, String> {
+        let mut found = self.select(selector)?;
+        found.clients.retain(|client| {
+            let spec = &self.director.scenario.workload.clients[usize::from(*client)];
+            spec.is_program && selector.names(&spec.name)
+        });
+        match found.is_empty() {
+            true => Err(format!("no node matches {}", self.describe(selector))),
+            false => Ok(found),
+        }
+    }
+
     pub(crate) fn select_groups(&self, groups: &[Vec<Selector>]) -> Vec<Selection> {
         let choices = &mut self.choices.clone();
         select::groups(groups, self.director.scenario, self.roles(), choices)
@@ -286,6 +299,22 @@ impl Stage<'_, '_> {
         targets.nodes.retain(|&node| is_affected(self, node));
         self.record(fault, &targets)?;
         Ok(targets.nodes)
+    }
+
+    /// The same for nodes and programs. Returns the numbers of their hosts.
+    pub(crate) fn hit_processes(
+        &self,
+        fault: &dyn Fault,
+        target: &Selector,
+        is_affected: fn(&Self, HostNumber) -> bool,
+    ) -> Result<BTreeSet<HostNumber>, String> {
+        let (mut targets, hosts) = (self.select_processes(target)?, self.director.hosts);
+        targets.nodes.retain(|&node| is_affected(self, node));
+        targets
+            .clients
+            .retain(|&it| is_affected(self, hosts.client(it)));
+        self.record(fault, &targets)?;
+        Ok(targets.hosts(hosts.nodes.into()).into_iter().collect())
     }
 
     pub(crate) fn all_hosts(&self) -> Selection {

@@ -13,7 +13,7 @@ use crate::client::WrittenKey;
 #[doc(hidden)]
 pub use crate::director::old_names::Capabilities;
 pub use crate::log::recorder::CommandId;
-use crate::log::trace::{ClientNumber, NodeNumber};
+use crate::log::trace::{ClientNumber, NodeNumber, ProcessChange};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, HostNumber, Network};
 use crate::scenario::{CrashKind, NodeChange};
@@ -118,6 +118,10 @@ pub trait World {
 
     /// Whether no client has an operation in flight.
     fn clients_are_idle(&self) -> bool;
+
+    /// Pauses, resumes, ends or starts a program of the user, with all its threads and children. After
+    /// [`CrashKind::Shutdown`], the world records when it has ended. After the other kinds, it records nothing.
+    fn change_program(&mut self, _client: ClientNumber, _change: ProcessChange) {}
 
     /// Tells the programs of users that the drill is over.
     fn end_programs(&mut self) {}

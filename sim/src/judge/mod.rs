@@ -3,4 +3,6 @@
 pub mod checkers;
 pub mod dead_ends;
 pub mod exam;
+#[doc(hidden)]
+pub mod programs;
 pub mod succession;

@@ -1,5 +1,7 @@
 //! The event log, its files, and the recorder. It does not depend on the code that writes to it.
 
+#[doc(hidden)]
+pub mod attempt;
 pub mod contact;
 pub mod evidence;
 pub(crate) mod exam;

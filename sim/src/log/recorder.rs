@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::{Fact, SavedState, SleepReason};
 
+use crate::log::attempt::Attempt;
 use crate::log::contact::{Reach, RecordedContact};
 use crate::log::trace::{
     Event, NodeNumber, Operation, PauseKind, ProcessChange, Record, StateLoad,
@@ -252,6 +253,14 @@ impl Recorder {
             return None;
         };
         Some(operation)
+    }
+
+    /// The attempt with this index in the log, to complete it.
+    pub(crate) fn attempt_mut(&mut self, index: usize) -> Option<&mut Attempt> {
+        let Event::Attempt(attempt) = &mut self.records.get_mut(index)?.event else {
+            return None;
+        };
+        Some(attempt)
     }
 
     /// Records the result of the audit for a key, see [`Event::Audited`].

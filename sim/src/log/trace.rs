@@ -9,6 +9,7 @@ use redrill_node::{Engine, Fact, NodeId, ReplicationId, SlotRange};
 use serde::{Deserialize, Serialize};
 
 pub use super::evidence::Evidence;
+use crate::log::attempt::Attempt;
 use crate::log::contact::ContactChange;
 use crate::log::exam::Examined;
 pub use crate::log::fault_kind::FaultKind;
@@ -23,7 +24,11 @@ use crate::scenario::servers::Builds;
 use crate::scenario::weather::WeatherKind;
 
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
-pub const SCHEMA_VERSION: u32 = 3;
+pub const SCHEMA_VERSION: u32 = 4;
+
+/// Version 4 only adds events about programs. A log without programs has this version, so that release 0.4 reads it.
+#[doc(hidden)]
+pub const VERSION_WITHOUT_PROGRAMS: u32 = 3;
 
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
 /// different numbers must not be mixed. Raise it in each change that alters event logs: a test
@@ -161,6 +166,10 @@ pub struct ClientInfo {
     /// Whether its code is the user's own. Then no audit reads its keys.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_program: bool,
+    /// See [`crate::scenario::ClientSpec::must_work`].
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_work: bool,
     /// Whether its keys expire. Then no audit reads them either.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keys_expire: bool,
@@ -285,6 +294,15 @@ pub enum Event {
     },
     /// A client finished an operation, or gave up.
     Operation(Operation),
+    /// A program has begun to connect, or has sent a command.
+    #[doc(hidden)]
+    Attempt(Box<Attempt>),
+    /// A step has paused, resumed, ended or started a program.
+    #[doc(hidden)]
+    ProgramChanged {
+        client: ClientNumber,
+        change: ProcessChange,
+    },
     /// The user's own code of a client returned, or should have returned.
     ProgramEnded {
         client: ClientNumber,

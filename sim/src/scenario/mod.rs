@@ -212,6 +212,10 @@ pub struct ClientSpec {
     pub sticky: bool,
     /// Whether its code is the user's own, see [`crate::program`].
     pub is_program: bool,
+    /// Whether the run fails if this program never works, or does not work again at the end. A test that chooses its own faults
+    /// also judges itself.
+    #[doc(hidden)]
+    pub must_work: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -440,6 +444,19 @@ impl Scenario {
         engines.sort_unstable();
         engines.dedup();
         engines
+    }
+}
+
+impl Selector {
+    /// Whether it has this name. A zone that loses power takes its nodes down, but only a step that names a program ends that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn names(&self, wanted: &str) -> bool {
+        if let Self::Union(parts) = self {
+            return parts.iter().any(|it| it.names(wanted));
+        }
+        matches!(self, Self::Name(name) if name == wanted)
+            || matches!(self, Self::One(of) if of.names(wanted))
     }
 }
 

@@ -56,6 +56,7 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
         only_slots_of: Some(master),
         sticky: false,
         is_program: false,
+        must_work: false,
     });
     let clients = clients.collect();
     Scenario {

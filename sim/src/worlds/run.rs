@@ -5,13 +5,16 @@ use rayon::prelude::*;
 use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
-use crate::log::trace::{ClientInfo, Evidence, Header, Record, SCHEMA_VERSION, SIMULATION, Trace};
+use crate::log::trace::{
+    ClientInfo, Evidence, Header, Record, SCHEMA_VERSION, SIMULATION, Trace,
+    VERSION_WITHOUT_PROGRAMS,
+};
 use crate::log::trace_io::TraceHash;
 use crate::scenario::Scenario;
 use crate::scenario::limits::{CLIENTS, THREADS};
 use crate::worlds;
 use crate::worlds::live::Conductor;
-use crate::worlds::program::Program;
+use crate::worlds::program::{Program, passwords};
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Debug)]
@@ -42,6 +45,12 @@ pub enum RunError {
     /// The code of a client needs sockets.
     #[error("clients with their own code do not run in the event world")]
     NeedsSockets,
+    /// The drill has a `[[program]]` for which nobody has given code.
+    #[doc(hidden)]
+    #[error(
+        "nothing runs as the program `{0}` of the drill. Add --client COMMAND, or in Rust .client({0:?}, ...)"
+    )]
+    NoCode(String),
     /// The simulation itself failed.
     #[error("the {world} world failed: {why}")]
     World { world: WorldKind, why: String },
@@ -83,6 +92,7 @@ pub(crate) fn run_conducted(
     mut conductor: Option<&mut dyn Conductor>,
 ) -> Result<Run, RunError> {
     check_clients(scenario)?;
+    check_code(scenario, programs)?;
     let mut plan = Plan::new(scenario, seed)?;
     if let Some(conductor) = &mut conductor {
         plan.epoch_ms = conductor.epoch_ms(plan.epoch_ms);
@@ -97,7 +107,15 @@ pub(crate) fn run_conducted(
         WorldKind::Turmoil => worlds::turmoil::run(scenario, &plan, hosts, programs, conductor),
         WorldKind::Real => worlds::real::run(scenario, &plan, hosts, programs, conductor),
     };
-    let ended = ended.map_err(|why| RunError::World { world, why })?;
+    let has_programs = scenario.program_clients().next().is_some();
+    let secret = has_programs
+        .then(|| passwords::of(scenario, &plan))
+        .unwrap_or_default();
+    let mut ended = ended.map_err(|why| {
+        let why = passwords::hidden(&why, &secret);
+        RunError::World { world, why }
+    })?;
+    passwords::hide_in_log(&mut ended.records, &secret);
     let header = header(scenario, &plan, seed, world, &ended.evidence);
     let trace = Trace {
         header,
@@ -130,6 +148,15 @@ fn check_clients(scenario: &Scenario) -> Result<(), RunError> {
     let clients = scenario.workload.clients.len();
     let fits = CLIENTS.check(clients as u64);
     fits.map_err(|_| RunError::TooManyClients(clients))
+}
+
+/// Processes belong to the first programs of a scenario, and async code to the last ones.
+fn check_code(scenario: &Scenario, programs: &[Program]) -> Result<(), RunError> {
+    let processes = scenario.servers.as_ref().map_or(0, |it| it.clients.len());
+    let all = scenario.workload.clients.iter().filter(|it| it.must_work);
+    let is_missing = all.clone().count() > processes + programs.len();
+    let first = { all }.nth(processes).filter(|_| is_missing);
+    first.map_or(Ok(()), |it| Err(RunError::NoCode(it.name.clone())))
 }
 
 /// Runs a scenario with several seeds on `jobs` threads. Each result is passed to `each` on the
@@ -194,10 +221,14 @@ fn header(
         name: client.name.clone(),
         zone: client.zone,
         is_program: client.is_program,
+        must_work: client.must_work,
         keys_expire: scenario.workload.ttl_ms.is_some(),
     });
     Header {
-        schema_version: SCHEMA_VERSION,
+        schema_version: match scenario.program_clients().next() {
+            Some(_) => SCHEMA_VERSION,
+            None => VERSION_WITHOUT_PROGRAMS,
+        },
         drill: scenario.name.clone(),
         question: scenario.question.clone(),
         seed,

@@ -407,6 +407,11 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
             Importance::High,
             format!("{}: {line}", name_of(client)),
         ),
+        Event::ProgramChanged { client, change } => worst_of_run(
+            EventKind::Clients,
+            Importance::High,
+            format!("{}: {}", name_of(client), process_words(*change).1),
+        ),
         Event::ProgramEnded {
             client,
             error: Some(error),

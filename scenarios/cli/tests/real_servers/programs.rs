@@ -98,6 +98,36 @@ asyncio.run(main())",
 }
 
 #[test]
+fn writes_that_a_script_has_deleted_without_declaring_their_keys_are_not_lost() {
+    let drill = Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nrestart-after = '5s'\n");
+    let command = drill.python(
+        "client = redis.RedisCluster.from_url(URL)
+for job in range(40): client.set(f'{{a}}job:{job}', 1)
+client.eval(\"for job = 0, 39 do redis.call('del', '{a}job:' .. job) end\", 1, '{a}jobs')",
+    );
+    let run = drill.with_client(0, &command);
+    assert_eq!(run["lost_acked_writes"], 0);
+    assert_eq!(run["lower_bounds"]["lost-acked-writes"], Value::Null);
+}
+
+#[test]
+fn steps_pause_and_kill_a_process_and_it_starts_again_with_other_random_numbers() {
+    let drill = Drill::new(
+        "[[program]]\nname = 'web'\n[[step]]\nat = '500ms'\nstall = 'web'\nfor = '2s'\n\
+         [[step]]\nat = '3s'\ncrash = 'web'\nrestart-after = '1s'\n",
+    );
+    let command = drill.python(
+        "client, began = redis.RedisCluster.from_url(URL), time.monotonic()
+print(client.incr('a'), client.sadd('ids', random.random()))
+time.sleep(1)
+print(int(time.monotonic() - began))
+time.sleep(100)",
+    );
+    drill.with_client(0, &command);
+    assert_eq!(drill.read("o/logs/web.log"), "1 1\n2\n2 1\n1\n");
+}
+
+#[test]
 fn a_program_that_fails_misses_an_expectation_and_the_report_has_its_output() {
     let drill = Drill::new(KILL);
     let command = drill.python("time.sleep(2); print('<b>paid</b>'); sys.exit(3)");
@@ -146,7 +176,7 @@ fn a_script_is_followed_to_its_program_and_others_are_refused_before_the_run() {
     let drill = Drill::new(KILL);
     let code = "#include <stdio.h>\n#include <stdlib.h>\nint main() { return puts(getenv(\"WORD\")) < 0; }";
     drill.compile("program", "-O0", code);
-    drill.with_client(0, "sh -c 'export WORD=$(echo found); exec ./program'");
+    drill.with_client(103, "sh -c 'export WORD=$(echo found); exec ./program'");
     assert_eq!(drill.read("o/logs/program.log"), "found\n");
     drill.compile("static", "-static", code);
     for (command, why) in [("./static", "statically"), ("sh -c 'true; true'", "`exec`")] {
@@ -191,9 +221,22 @@ while True:
 }
 
 #[test]
+fn a_program_that_sends_nothing_after_an_outage_is_not_late() {
+    let drill = Drill::new(KILL);
+    let command = drill.python(
+        "for wait in (9, 0):
+    client = redis.RedisCluster.from_url(URL)
+    for _ in range(5): client.get('b')
+    time.sleep(wait)",
+    );
+    let printed = drill.ends_with(0, &["--set", "duration=11s", "--client", &command]);
+    assert!(!printed.contains("No operation"), "{printed}");
+}
+
+#[test]
 fn a_program_that_dies_silently_is_neither_late_nor_given_an_old_output() {
     let drill = Drill::new(KILL);
-    drill.with_client(0, &drill.python("print('earlier')"));
+    drill.with_client(103, &drill.python("print('earlier')"));
     let command = drill.python(
         "client = redis.RedisCluster.from_url(URL)
 while time.sleep(0.05) is None:
@@ -201,7 +244,7 @@ while time.sleep(0.05) is None:
     except Exception: os._exit(7)",
     );
     let printed = drill.ends_with(100, &["--set", "duration=11s", "--client", &command]);
-    let first = "missed The client program failed: it exited with code 7. Shard";
+    let first = "your program failed The client program failed: it exited with code 7. Shard";
     assert!(
         printed.contains(first) && !printed.contains("No operation"),
         "{printed}"

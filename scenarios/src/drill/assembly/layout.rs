@@ -71,6 +71,13 @@ impl<'a> Renaming<'a> {
                 };
             });
         }
+        if let Some(entry) = drill.get_mut("program").filter(|_| has_zones) {
+            entry.value.change_texts("program", &mut |key, text, _| {
+                if key == "zone" {
+                    *text = self.zone(text).to_owned();
+                }
+            });
+        }
         if let Some(span) = without_zones {
             let label = "stands for the nodes with the same roles as in the drill";
             let draft = Draft::warning("the cluster has no zones", span, label);

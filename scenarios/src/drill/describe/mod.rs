@@ -6,6 +6,7 @@ use std::fmt::Write;
 
 use redrill_node::formats::rdb::Version;
 use redrill_reports::text::counted;
+use redrill_sim::log::attempt::VERBS;
 use redrill_sim::scenario::{Formation, Keys, Measure, Scenario, Step, StepExpectation, Trigger};
 use redrill_sim::words::latency_text;
 
@@ -21,6 +22,16 @@ pub(crate) fn describe(scenario: &Scenario) -> String {
     }
     let _ = writeln!(text, "\nCluster\n{}", cluster(scenario));
     let _ = writeln!(text, "Workload\n{}", load(scenario));
+    let programs = scenario.workload.clients.iter().filter(|it| it.is_program);
+    let programs = String::from_iter(programs.map(|it| {
+        format!(
+            "  {} in zone {}.\n",
+            it.name, scenario.cluster.zones[it.zone]
+        )
+    }));
+    if !programs.is_empty() {
+        let _ = writeln!(text, "Programs\n{programs}");
+    }
     if !scenario.weather.is_calm() {
         let _ = writeln!(text, "Weather\n{}", weather::weather(scenario));
     }
@@ -155,7 +166,8 @@ fn load(scenario: &Scenario) -> String {
         .iter()
         .map(|client| client.rate_per_s)
         .sum();
-    if workload.clients.is_empty() {
+    let clients = workload.clients.iter().filter(|it| !it.is_program).count();
+    if clients == 0 {
         return "  No clients.\n".to_owned();
     }
     let mut keys = match workload.keys {
@@ -174,7 +186,7 @@ fn load(scenario: &Scenario) -> String {
     }
     format!(
         "  {} with {} operations per second in total, {} % writes; {keys}.\n",
-        counted(workload.clients.len() as u64, "client"),
+        counted(clients as u64, "client"),
         number_text(rate),
         number_text(workload.writes * 100.0),
     )
@@ -200,9 +212,13 @@ pub(crate) fn step_text(step: &Step, zones: &[String]) -> String {
             nth,
             delay_us,
         } => {
+            let event = match text.split(' ').nth(1).is_some_and(|it| VERBS.contains(&it)) {
+                true => text.clone(),
+                false => format!("a node logs \"{text}\""),
+            };
             let mut when = match delay_us {
-                0 => format!("Right after a node logs \"{text}\""),
-                delay => format!("{} after a node logs \"{text}\"", time_text(*delay)),
+                0 => format!("Right after {event}"),
+                delay => format!("{} after {event}", time_text(*delay)),
             };
             if *nth > 1 {
                 let _ = write!(when, " (occurrence {nth})");

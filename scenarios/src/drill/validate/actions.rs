@@ -62,11 +62,15 @@ pub(super) fn action(
         usage: format!("write {}", syntax.example.replace('\n', " and ")),
         names,
     };
+    let mut value = reader.read(table, syntax.keys, fault.read, checker);
+    if let Some(action) = &mut value {
+        super::programs::fit(action, span, names.clients, checker);
+    }
     Some(Action {
         syntax,
         span,
         length: span_of("for").or(span_of(syntax.length_key())),
-        value: reader.read(table, syntax.keys, fault.read, checker),
+        value,
     })
 }
 

@@ -5,6 +5,7 @@ mod cluster;
 mod cluster_nodes;
 pub(super) mod conditions;
 mod network;
+pub(crate) mod programs;
 mod recording;
 mod sizes;
 mod steps;
@@ -152,7 +153,7 @@ pub(super) fn layout(drill: &Table, sources: &Sources) -> Option<Cluster> {
 pub(super) fn scenario(
     drill: &schema::Drill,
     default_name: &str,
-    nodes: Nodes,
+    (nodes, commands): (Nodes, usize),
     traces: WeatherTraces,
     sources: &Sources,
     diagnostics: &mut Diagnostics,
@@ -167,7 +168,15 @@ pub(super) fn scenario(
     let network = network::network(drill.network.as_ref(), &cluster, &mut checker);
     let disk = network::disk(drill.disk.as_ref());
     let data = network::data(drill.data.as_ref());
-    let workload = workload::workload(drill.workload.as_ref(), &cluster, &mut checker);
+    let mut workload = workload::workload(drill.workload.as_ref(), &cluster, &mut checker);
+    let written = drill.programs.as_ref().map_or(&[][..], |it| &it.value);
+    programs::add(
+        written,
+        commands,
+        &cluster,
+        &mut workload.clients,
+        &mut checker,
+    );
     let names = Names::new(&cluster, &workload.clients, !checker.cluster_is_invalid);
     let steps = steps::steps(drill.steps.as_ref(), &names, &mut checker);
     let (troubles, causes) = conditions::read(drill.cluster.as_ref(), &cluster, &mut checker);

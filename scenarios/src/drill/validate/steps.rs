@@ -201,7 +201,10 @@ fn after_trigger(
         ));
         return None;
     }
-    if checker.nodes == Nodes::BuiltIn && !log_lines::is_ever_logged(text, names) {
+    let is_of_program = (names.clients.iter())
+        .any(|it| it.is_program && redrill_sim::log::attempt::is_about(text, &it.name));
+    if checker.nodes == Nodes::BuiltIn && !is_of_program && !log_lines::is_ever_logged(text, names)
+    {
         let help = match log_lines::nearest_phrase(text) {
             Some(phrase) => format!("did you mean \"{phrase}\"?"),
             None => "write a part of a node's log line, for example \"failover election won\""

@@ -116,6 +116,9 @@ impl KeyReader<'_> {
         Some(match key.value {
             Type::Node => Selector(self.one_node(name, node, checker)?),
             Type::Nodes => Selector(set(&checker.read(node)?, Scope::Processes, names, checker)?),
+            Type::Processes => {
+                Selector(set(&checker.read(node)?, Scope::Programs, names, checker)?)
+            }
             Type::Hosts => Selector(set(&checker.read(node)?, Scope::Links, names, checker)?),
             Type::Pair => Pair(self.pair(name, node, checker)?),
             Type::Groups => Groups(self.groups(node, checker)?),

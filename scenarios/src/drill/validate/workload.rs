@@ -148,7 +148,7 @@ fn add_group(
             None => free_name(clients.len(), taken),
         };
         let is_taken = !taken.insert(name.clone());
-        report_invalid_name(&name, group, is_taken, checker);
+        report_invalid_name(&name, group.name.as_ref(), is_taken, checker);
         clients.push(ClientSpec {
             name,
             zone,
@@ -158,6 +158,7 @@ fn add_group(
             only_slots_of,
             sticky: group.sticky.as_ref().is_some_and(|flag| flag.value),
             is_program: false,
+            must_work: false,
         });
     }
 }
@@ -272,7 +273,11 @@ fn slots_of(
     found.map(|(index, _)| index)
 }
 
-fn zone_index(zone: &Spanned<String>, cluster: &Cluster, checker: &mut Checker<'_, '_>) -> usize {
+pub(super) fn zone_index(
+    zone: &Spanned<String>,
+    cluster: &Cluster,
+    checker: &mut Checker<'_, '_>,
+) -> usize {
     let found = cluster.zones.iter().position(|known| *known == zone.value);
     if found.is_none() && !checker.cluster_is_invalid {
         let help = did_you_mean(&zone.value, cluster.zones.iter().map(String::as_str));
@@ -288,13 +293,13 @@ fn zone_index(zone: &Spanned<String>, cluster: &Cluster, checker: &mut Checker<'
     found.unwrap_or(0)
 }
 
-fn report_invalid_name(
+pub(super) fn report_invalid_name(
     name: &str,
-    group: &schema::Clients,
+    written: Option<&Spanned<String>>,
     is_taken: bool,
     checker: &mut Checker<'_, '_>,
 ) {
-    let Some(written) = &group.name else {
+    let Some(written) = written else {
         return;
     };
     if is_taken || name.is_empty() || name.contains([':', ',']) {

@@ -6,8 +6,10 @@ use std::net::SocketAddr;
 use std::time::SystemTime;
 
 pub use redrill_sim::program::ClientStream;
-use redrill_sim::program::{ClusterAccess, Program, RETURNS_WITHIN_US};
-use redrill_sim::scenario::{ClientSpec, Scenario};
+use redrill_sim::program::{ClusterAccess, Program};
+use redrill_sim::scenario::Scenario;
+
+use crate::drill::program_spec;
 
 #[cfg(any(feature = "redis", feature = "redis-0-32"))]
 mod redis;
@@ -95,16 +97,14 @@ where
     })
 }
 
-/// Adds a client to a scenario. The world starts the user's code for it.
-pub(crate) fn add(scenario: &mut Scenario, name: &str, zone: usize) {
-    scenario.workload.clients.push(ClientSpec {
-        name: name.to_owned(),
-        zone,
-        rate_per_s: 0.0,
-        timeout_us: RETURNS_WITHIN_US,
-        hedge_us: None,
-        only_slots_of: None,
-        sticky: false,
-        is_program: true,
-    });
+/// Makes the `[[program]]` with this name the last client of a scenario, or adds one there. The world starts the user's code
+/// for it. `given` other programs have their code already.
+pub(crate) fn add(scenario: &mut Scenario, name: &str, zone: Option<usize>, given: usize) {
+    let clients = &mut scenario.workload.clients;
+    let has_free = clients.iter().filter(|it| it.is_program).count() > given;
+    let own = clients
+        .iter()
+        .position(|it| has_free && it.is_program && it.name == name);
+    let placed = own.map(|index| clients.remove(index).zone);
+    clients.push(program_spec(name, zone.or(placed).unwrap_or(0)));
 }

@@ -11,8 +11,8 @@ use redrill_reports::measures::{Measures, ShardOutage};
 use redrill_sim::checkers::Findings;
 use redrill_sim::server_lines::words::Said;
 use redrill_sim::trace::{
-    Event, Header, LIVE_WORLD, NodeInfo, NodeNumber, Phase, ProcessChange, Record, SCHEMA_VERSION,
-    Trace,
+    Event, Header, LIVE_WORLD, NodeInfo, NodeNumber, Phase, ProcessChange, Record, Trace,
+    VERSION_WITHOUT_PROGRAMS,
 };
 
 use super::absences::End;
@@ -71,7 +71,7 @@ impl Analysis {
             .map(info)
             .collect();
         let header = Header {
-            schema_version: SCHEMA_VERSION,
+            schema_version: VERSION_WITHOUT_PROGRAMS,
             drill: "incident".to_owned(),
             question: None,
             seed: 0,

@@ -7,6 +7,7 @@
 use std::ops::Range;
 
 use super::request::{Request, RequestKind};
+use crate::log::attempt::End;
 use crate::log::recorder::Recorder;
 use crate::log::trace::Outcome;
 
@@ -20,8 +21,9 @@ pub(super) struct AnsweredWrites {
 
 #[derive(Debug)]
 struct Write {
-    /// Index in the event log.
+    /// Indexes in the event log.
     record: usize,
+    attempt: usize,
     /// [`Request::digest`]
     command: u64,
     write: u64,
@@ -39,6 +41,7 @@ impl AnsweredWrites {
         {
             self.writes.push(Write {
                 record,
+                attempt: request.record,
                 command: request.digest,
                 write,
                 sent_us: request.sent_us,
@@ -82,6 +85,9 @@ impl AnsweredWrites {
         write.is_abandoned = true;
         if let Some(operation) = recorder.operation_mut(write.record) {
             operation.outcome = Outcome::Timeout;
+        }
+        if let Some(attempt) = recorder.attempt_mut(write.attempt) {
+            (attempt.end, attempt.reply) = (End::TimedOut, None);
         }
         true
     }

@@ -4,6 +4,8 @@
 //! `MOVED` and `ASK` itself, so these replies only continue an operation. After any other error the operation has
 //! failed; if the library sends the same command again, that is another operation, but its latency counts from the
 //! first attempt. So the latency is what the application waited.
+//!
+//! Each connect and each command also has a record of its own, see [`crate::log::attempt`].
 
 mod answered;
 mod request;
@@ -17,9 +19,10 @@ use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
 use redrill_node::{Reply, command_digest};
 
 use self::answered::AnsweredWrites;
-use self::request::{Request, RequestKind};
+use self::request::{Request, RequestKind, shown};
+use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::recorder::Recorder;
-use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use crate::log::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
 use crate::scenario::NodeSpec;
 
 /// The first byte that a client sends if it uses TLS.
@@ -51,6 +54,8 @@ pub(crate) struct Log<'a> {
 #[derive(Debug)]
 pub(crate) struct ObservedConnection {
     node: Option<NodeNumber>,
+    /// Index of the attempt to connect, in the event log.
+    connect: usize,
     requests: RequestDecoder,
     replies: ReplyDecoder,
     sent: BytesMut,
@@ -129,11 +134,38 @@ impl ObservedClient {
     }
 }
 
+impl Log<'_> {
+    /// Returns its index.
+    fn begin(&mut self, attempt: Attempt) -> usize {
+        self.recorder
+            .record(self.now_us, Event::Attempt(Box::new(attempt)));
+        self.recorder.len() - 1
+    }
+
+    /// Only the first end of an attempt counts.
+    fn end(&mut self, index: usize, end: End, reply: Option<&str>) {
+        if let Some(attempt) = self
+            .recorder
+            .attempt_mut(index)
+            .filter(|it| it.end == End::Open)
+        {
+            (attempt.end, attempt.ended_us, attempt.reply) =
+                (end, Some(self.now_us), reply.map(shown));
+        }
+    }
+}
+
 impl ObservedConnection {
-    /// Observes a new connection to a node; `None` if no node has the address.
-    pub(crate) fn new(node: Option<NodeNumber>) -> Self {
+    /// The client begins to connect to a node; `None` if no node has the address.
+    pub(crate) fn new(node: Option<NodeNumber>, log: &mut Log<'_>) -> Self {
         Self {
             node,
+            connect: log.begin(Attempt::new(
+                log.client.client,
+                node,
+                Purpose::Connect,
+                "connect",
+            )),
             requests: RequestDecoder::new(),
             replies: ReplyDecoder::default(),
             sent: BytesMut::new(),
@@ -146,28 +178,55 @@ impl ObservedConnection {
         }
     }
 
+    /// The handshake has succeeded. If the connection ends before this call and before its first byte, the connect has failed.
+    pub(crate) fn connected(&mut self, log: &mut Log<'_>) {
+        log.end(self.connect, End::Succeeded, None);
+    }
+
     /// The client has sent bytes.
-    pub(crate) fn sent(&mut self, now_us: u64, bytes: &[u8]) {
-        let is_first = !std::mem::replace(&mut self.has_sent, true);
-        self.is_opaque |= is_first && bytes.first() == Some(&TLS_HANDSHAKE);
-        if self.is_opaque {
+    pub(crate) fn sent(&mut self, bytes: &[u8], log: &mut Log<'_>) {
+        if self.is_opaque || bytes.is_empty() {
             return;
+        }
+        if !std::mem::replace(&mut self.has_sent, true) {
+            self.connected(log);
+            if bytes[0] == TLS_HANDSHAKE {
+                return self.stop_reading(Some("TLS"), log);
+            }
         }
         self.sent.extend_from_slice(bytes);
         loop {
             match self.requests.next(&mut self.sent) {
-                Ok(Some(request)) if !request.command.is_empty() => {
-                    let request = Request::new(now_us, &request.command);
-                    self.is_opaque |= request.kind == RequestKind::ChangesProtocol;
+                Ok(Some(sent)) if !sent.command.is_empty() => {
+                    let request = Request::new(log.now_us, &sent.command, log.recorder.len());
+                    log.begin(request.attempt(&sent.command, log.client.client, self.node));
+                    let kind = request.kind;
                     self.unanswered.push_back(request);
+                    if kind == RequestKind::ChangesProtocol {
+                        return self.stop_reading(None, log);
+                    }
                 }
                 Ok(Some(_)) => {}
                 Ok(None) => return,
-                Err(_) => self.is_opaque = true,
+                Err(_) => return self.stop_reading(Some("another protocol"), log),
             }
-            if self.is_opaque {
-                return;
-            }
+        }
+    }
+
+    /// `why` is `None` if the last request is the reason.
+    fn stop_reading(&mut self, why: Option<&str>, log: &mut Log<'_>) {
+        self.is_opaque = true;
+        let own = why.map(|why| {
+            log.begin(Attempt::new(
+                log.client.client,
+                self.node,
+                Purpose::Work,
+                why,
+            ))
+        });
+        let open = self.queued.drain(..).chain(self.unanswered.drain(..));
+        for record in open.map(|it| it.record).chain(own) {
+            log.end(record, End::Unread, None);
         }
     }
 
@@ -187,10 +246,7 @@ impl ObservedConnection {
                     }
                 }
                 Ok(None) => return,
-                Err(_) => {
-                    self.is_opaque = true;
-                    return;
-                }
+                Err(_) => return self.stop_reading(Some("another protocol"), log),
             }
         }
     }
@@ -210,21 +266,24 @@ impl ObservedConnection {
             };
             if let Some(request) = open.find(is_it) {
                 request.is_abandoned = true;
+                log.end(request.record, End::TimedOut, None);
             }
         }
     }
 
     /// The connection has ended. Requests without a reply may have been executed.
     pub(crate) fn closed(&mut self, by: ClosedBy, log: &mut Log<'_>) {
-        let outcome = match by {
-            ClosedBy::Client => Outcome::Timeout,
-            ClosedBy::Peer => Outcome::Lost,
+        let (outcome, end, of_connect) = match by {
+            ClosedBy::Client => (Outcome::Timeout, End::TimedOut, End::TimedOut),
+            ClosedBy::Peer => (Outcome::Lost, End::Disconnected, End::Refused),
         };
+        log.end(self.connect, of_connect, None);
         let queued = std::mem::take(&mut self.queued);
         for request in queued
             .into_iter()
             .chain(std::mem::take(&mut self.unanswered))
         {
+            log.end(request.record, end, None);
             // A worker that stops waiting for a job has not seen a failure.
             if !(request.may_block && by == ClosedBy::Client) {
                 self.end(&request, outcome, log);
@@ -237,6 +296,8 @@ impl ObservedConnection {
             self.queued.push(request);
             return;
         }
+        let (end, words) = end_of(request.kind, reply);
+        log.end(request.record, end, words.as_deref());
         match (request.kind, reply) {
             (RequestKind::Execute, Reply::Array(replies)) => {
                 for (queued, reply) in std::mem::take(&mut self.queued).into_iter().zip(replies) {
@@ -246,17 +307,23 @@ impl ObservedConnection {
             // `EXEC` replies nil if a watched key has changed. Then nothing was executed.
             (RequestKind::Execute, _) => {
                 for queued in std::mem::take(&mut self.queued) {
+                    let end = if end == End::Succeeded {
+                        End::Rejected
+                    } else {
+                        end
+                    };
+                    log.end(queued.record, end, words.as_deref());
                     self.end(&queued.without_write(), outcome(reply), log);
                 }
             }
-            (RequestKind::Discard, _) => self.queued.clear(),
+            (RequestKind::Discard, _) => {
+                (self.queued.drain(..)).for_each(|it| log.end(it.record, End::Rejected, None));
+            }
             (RequestKind::Wait { replicas }, Reply::Integer(have)) if *have >= replicas => {
                 self.end(&request, Outcome::Ok, log);
             }
             (RequestKind::Wait { .. }, _) => self.end(&request, Outcome::Error, log),
-            (_, Reply::Error(text)) if matches!(text.split(' ').next(), Some("MOVED" | "ASK")) => {
-                log.client.redirected(&request);
-            }
+            _ if end == End::Redirected => log.client.redirected(&request),
             (_, Reply::Error(_)) if outcome(reply) == Outcome::Ok => {
                 self.end(&request.without_write(), Outcome::Ok, log);
             }
@@ -283,19 +350,45 @@ impl ObservedConnection {
 /// Says which command a client that hangs has sent last.
 pub(crate) fn what_waits<'a>(
     connections: impl Iterator<Item = &'a ObservedConnection>,
+    recorder: &Recorder,
     now_us: u64,
     nodes: &[NodeSpec],
 ) -> String {
-    let oldest = connections.filter_map(|it| Some((it.unanswered.front()?, it.node)));
-    let Some((request, node)) = oldest.max_by_key(|(it, node)| (it.sent_us, &it.words, *node))
-    else {
+    let oldest = connections.filter_map(|it| Some(it.unanswered.front()?.record));
+    let last = oldest
+        .max()
+        .and_then(|it| recorder.records_from(it).first());
+    let Some((sent_us, Event::Attempt(attempt))) = last.map(|it| (it.at_us, &it.event)) else {
         return "no command was unanswered".to_owned();
     };
-    let to = node.map_or_else(String::new, |it| {
+    let to = attempt.node.map_or_else(String::new, |it| {
         format!(" to {}", nodes[usize::from(it)].name)
     });
-    let (words, seconds) = (&request.words, (now_us - request.sent_us) as f64 / 1e6);
+    let (words, seconds) = (attempt.words(), now_us.saturating_sub(sent_us) as f64 / 1e6);
     format!("its last unanswered command was `{words}`{to}, sent {seconds:.1} s earlier")
+}
+
+/// How a reply ends an attempt, and what the log keeps of it. The text of an error can repeat arguments, so only its code.
+fn end_of(kind: RequestKind, reply: &Reply) -> (End, Option<String>) {
+    if let (RequestKind::Wait { replicas }, Reply::Integer(have)) = (kind, reply) {
+        let end = if *have >= replicas {
+            End::Succeeded
+        } else {
+            End::Failed
+        };
+        return (end, Some(have.to_string()));
+    }
+    let Reply::Error(text) = reply else {
+        let is_nil = matches!(reply, Reply::Nil | Reply::NilArray);
+        return (End::Succeeded, is_nil.then(|| "nil".to_owned()));
+    };
+    let code = text.split(' ').next().unwrap_or_default();
+    let end = match code {
+        "MOVED" | "ASK" => End::Redirected,
+        _ if outcome(reply) == Outcome::Ok => End::Rejected,
+        _ => End::Failed,
+    };
+    (end, Some(code.to_owned()))
 }
 
 /// Whether the cluster served the request. An error such as `WRONGTYPE` is an answer.

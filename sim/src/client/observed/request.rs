@@ -4,15 +4,47 @@ use redrill_node::{
     Slot, Word, command_digest, key_digest, key_of_command, key_slot, write_digest,
 };
 
-/// The longest part of a command that messages show, characters.
-const SHOWN_CHARACTERS: usize = 60;
+use crate::log::attempt::{Attempt, Purpose};
+use crate::log::trace::{ClientNumber, NodeNumber};
+
+/// The longest part of a key that the log has, characters.
+const SHOWN_CHARACTERS: usize = 80;
+
+/// What libraries send by themselves, or around the commands of the application.
+const UPKEEP: [&str; 22] = [
+    "ASKING",
+    "AUTH",
+    "CLIENT",
+    "CLUSTER",
+    "COMMAND",
+    "CONFIG",
+    "DISCARD",
+    "ECHO",
+    "EXEC",
+    "HELLO",
+    "INFO",
+    "MULTI",
+    "PING",
+    "QUIT",
+    "READONLY",
+    "READWRITE",
+    "RESET",
+    "SCRIPT",
+    "SELECT",
+    "UNWATCH",
+    "WAIT",
+    "WAITAOF",
+];
+
+/// Their name says little without their second word.
+const HAVE_SUBCOMMANDS: [&str; 4] = ["CLIENT", "CLUSTER", "CONFIG", "SCRIPT"];
 
 #[derive(Clone, Debug)]
 pub(super) struct Request {
     pub(super) sent_us: u64,
     pub(super) digest: u64,
-    /// For messages: the name and the key. Other arguments can be passwords.
-    pub(super) words: String,
+    /// Index of its attempt in the event log.
+    pub(super) record: usize,
     pub(super) kind: RequestKind,
     /// It can wait for data for any length of time, as `BLPOP` does.
     pub(super) may_block: bool,
@@ -41,13 +73,8 @@ pub(super) enum RequestKind {
 }
 
 impl Request {
-    pub(super) fn new(sent_us: u64, command: &[Word]) -> Self {
-        let text = |index: usize| {
-            let word = command.get(index);
-            word.map_or_else(String::new, |word| {
-                String::from_utf8_lossy(word).to_ascii_uppercase()
-            })
-        };
+    pub(super) fn new(sent_us: u64, command: &[Word], record: usize) -> Self {
+        let text = |index: usize| upper_case(command, index);
         let (name, key) = (text(0), key_of_command(command));
         let kind = match (name.as_str(), key) {
             ("SUBSCRIBE" | "PSUBSCRIBE" | "SSUBSCRIBE" | "MONITOR", _) => {
@@ -69,20 +96,43 @@ impl Request {
             },
             (_, None) => RequestKind::Other,
         };
-        let words = match key {
-            Some((key, _)) => format!("{name} {}", String::from_utf8_lossy(key)),
-            None => name.clone(),
-        };
         Self {
             sent_us,
             digest: command_digest(command),
-            words: words.chars().take(SHOWN_CHARACTERS).collect(),
+            record,
             kind,
             may_block: ["BL", "BR", "BZ", "XREAD"]
                 .iter()
                 .any(|start| name.starts_with(start)),
             is_abandoned: false,
         }
+    }
+
+    /// Its record. `command` is the one from which it was made.
+    pub(super) fn attempt(
+        &self,
+        command: &[Word],
+        client: ClientNumber,
+        node: Option<NodeNumber>,
+    ) -> Attempt {
+        let mut name = upper_case(command, 0);
+        let is_upkeep = UPKEEP.contains(&name.as_str());
+        let purpose = if is_upkeep {
+            Purpose::Upkeep
+        } else {
+            Purpose::Work
+        };
+        let expires_ms = expires_ms(&name, command);
+        if HAVE_SUBCOMMANDS.contains(&name.as_str()) {
+            name = format!("{name} {}", upper_case(command, 1));
+        }
+        let mut attempt = Attempt::new(client, node, purpose, &shown(&name));
+        if let RequestKind::Key { slot, write, .. } = self.kind {
+            let key = key_of_command(command).map(|it| shown(&String::from_utf8_lossy(it.0)));
+            (attempt.key, attempt.slot, attempt.write) = (key, Some(slot), write);
+        }
+        (attempt.expires_ms, attempt.may_block) = (expires_ms, self.may_block);
+        attempt
     }
 
     /// The same for a write that was refused, or that had no effect.
@@ -92,4 +142,37 @@ impl Request {
         }
         self
     }
+}
+
+fn upper_case(command: &[Word], index: usize) -> String {
+    let word = command.get(index).map_or(&[][..], |it| it);
+    String::from_utf8_lossy(&word[..word.len().min(SHOWN_CHARACTERS)]).to_ascii_uppercase()
+}
+
+/// Keys can be binary, and they are printed to terminals.
+pub(super) fn shown(text: &str) -> Box<str> {
+    let printable = |it: char| {
+        if it.is_control() {
+            char::REPLACEMENT_CHARACTER
+        } else {
+            it
+        }
+    };
+    text.chars().take(SHOWN_CHARACTERS).map(printable).collect()
+}
+
+fn expires_ms(name: &str, command: &[Word]) -> Option<u64> {
+    let option = |wanted| (3..command.len()).find(|index| upper_case(command, *index) == wanted);
+    let (index, unit_ms) = match name {
+        "SETEX" | "EXPIRE" => (2, 1_000),
+        "PSETEX" | "PEXPIRE" => (2, 1),
+        "SET" => {
+            (option("EX").map(|it| (it + 1, 1_000))).or_else(|| Some((option("PX")? + 1, 1)))?
+        }
+        _ => return None,
+    };
+    upper_case(command, index)
+        .parse::<u64>()
+        .ok()?
+        .checked_mul(unit_ms)
 }

@@ -1,23 +1,23 @@
 use redrill_node::{Word, write_digest};
 
 use super::*;
-use crate::log::trace::Event;
 
 /// What a client did on a connection. Each line of the script takes a second: `> ` sends inline commands, `< ` receives
 /// replies, and `x ` abandons commands; `;` separates them. `close` and `reset` end the connection.
-fn session(script: &[&str]) -> Vec<Operation> {
+fn observed(script: &[&str]) -> (ObservedConnection, Recorder) {
     let (mut client, mut recorder) = (ObservedClient::new(0), Recorder::new());
-    let mut connection = ObservedConnection::new(Some(1));
+    let log = &mut Log {
+        client: &mut client,
+        recorder: &mut recorder,
+        now_us: 0,
+    };
+    let mut connection = ObservedConnection::new(None, log);
     for (second, line) in (1..).zip(script) {
-        let log = &mut Log {
-            client: &mut client,
-            recorder: &mut recorder,
-            now_us: second * 1_000_000,
-        };
+        log.now_us = second * 1_000_000;
         let (action, text) = line.split_once(' ').unwrap_or((line, ""));
         let bytes = format!("{};", text.trim_end()).replace(';', "\r\n");
         match action {
-            ">" => connection.sent(log.now_us, bytes.as_bytes()),
+            ">" => connection.sent(bytes.as_bytes(), log),
             // Replies can arrive in any pieces.
             "<" => (bytes.bytes()).for_each(|byte| connection.received(&[byte], log)),
             "x" => connection.abandoned(bytes.as_bytes(), 0, log),
@@ -25,7 +25,33 @@ fn session(script: &[&str]) -> Vec<Operation> {
             _ => connection.closed(ClosedBy::Peer, log),
         }
     }
-    let records = recorder.take_records().into_iter();
+    (connection, recorder)
+}
+
+/// What the log says about each attempt.
+fn attempts(script: &[&str]) -> Vec<String> {
+    let words = |record: crate::log::trace::Record| {
+        let Event::Attempt(it) = record.event else {
+            return None;
+        };
+        let expires = it.expires_ms.map(|ms| format!(" ({ms} ms)"));
+        Some(format!(
+            "{}{} {}",
+            it.words(),
+            expires.unwrap_or_default(),
+            it.end_words()
+        ))
+    };
+    observed(script)
+        .1
+        .take_records()
+        .into_iter()
+        .filter_map(words)
+        .collect()
+}
+
+fn session(script: &[&str]) -> Vec<Operation> {
+    let records = observed(script).1.take_records().into_iter();
     let operations = records.filter_map(|record| {
         let Event::Operation(operation) = record.event else {
             return None;
@@ -187,11 +213,40 @@ fn a_client_without_the_password_fails() {
 
 #[test]
 fn messages_do_not_show_a_password() {
-    let mut connection = ObservedConnection::new(None);
-    connection.sent(7, b"HELLO 3 AUTH default secret\r\n");
-    let waits = what_waits([&connection].into_iter(), 1_000_007, &[]);
+    let (connection, recorder) = observed(&["> HELLO 3 AUTH default secret"]);
+    let waits = what_waits([&connection].into_iter(), &recorder, 2_000_000, &[]);
     assert_eq!(
         waits,
         "its last unanswered command was `HELLO`, sent 1.0 s earlier"
     );
+}
+
+#[test]
+fn a_connection_that_ends_before_it_was_used_is_a_failed_connect() {
+    assert_eq!(attempts(&["reset"]), ["connect was refused"]);
+    assert_eq!(attempts(&["close"]), ["connect timed out"]);
+    assert_eq!(
+        attempts(&["> PING", "< +PONG", "reset"]),
+        ["connect succeeded", "PING succeeded"]
+    );
+}
+
+#[test]
+fn an_attempt_has_the_key_its_expiry_and_the_code_of_an_error_but_no_other_argument() {
+    let script = [
+        "> set lock secret nx px 900;nope secret;cluster slots;SUBSCRIBE news",
+        "close",
+    ];
+    assert_eq!(attempts(&script)[4], "SUBSCRIBE was not checked");
+    let script = [
+        "> set lock secret nx px 900;nope secret;cluster slots",
+        "< $-1;-ERR unknown secret",
+        "reset",
+    ];
+    let expected = [
+        "SET lock (900 ms) was answered with nil",
+        "NOPE was answered with ERR",
+        "CLUSTER SLOTS lost its connection",
+    ];
+    assert_eq!(attempts(&script)[1..], expected);
 }

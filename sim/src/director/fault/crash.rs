@@ -15,7 +15,7 @@ pub(super) struct Crash {
 impl Declared for Crash {
     const SYNTAX: Syntax = Syntax {
         keys: &[
-            Key::required("crash", Type::Nodes),
+            Key::required("crash", Type::Processes),
             Key::optional("how", Type::Word(&["kill", "power-off", "shutdown"])),
             Key::optional("disk", Type::Word(&["lose-unsynced", "keep", "empty"])),
             Key::optional("restart-after", Type::Length),
@@ -83,7 +83,7 @@ impl Fault for Crash {
 
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
         stage.lasts_us = self.restart_after_us.or(stage.lasts_us);
-        let nodes = stage.hit_those(self, &self.target, Stage::can_stop)?;
+        let nodes = stage.hit_processes(self, &self.target, Stage::can_stop)?;
         for &node in &nodes {
             stage.change_at_start(node, self.change);
             stage.stop(node, self.how);

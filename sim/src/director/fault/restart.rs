@@ -1,5 +1,7 @@
 //! `restart`: starts crashed processes. Running ones are shut down first.
 
+use std::collections::BTreeSet;
+
 use super::prelude::*;
 use super::{CrashKind, NodeChange, RESTART_TAKES_US};
 
@@ -40,7 +42,7 @@ pub(super) struct Restart {
 impl Declared for Restart {
     const SYNTAX: Syntax = Syntax {
         keys: &[
-            Key::required("restart", Type::Nodes),
+            Key::required("restart", Type::Processes),
             Key::optional("disk", Type::Word(&["empty"])),
             ADDRESS,
             ENGINE,
@@ -64,15 +66,16 @@ impl Fault for Restart {
     }
 
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
-        let targets = stage.select_nodes(&self.target)?;
-        let mut running = targets.nodes.clone();
+        let targets = stage.select_processes(&self.target)?;
+        let hosts = targets.hosts(stage.node_count().into());
+        let mut running = BTreeSet::from_iter(hosts.clone());
         running.retain(|&node| stage.runs(node));
         let kind = match running.is_empty() {
             true => self.kind(),
             false => FaultKind::Crash(CrashKind::Shutdown),
         };
         stage.record_as(kind, self, &targets, Vec::new())?;
-        for node in targets.nodes {
+        for node in hosts {
             stage.change_at_start(node, self.change);
             match running.contains(&node) {
                 true => stage.stop(node, CrashKind::Shutdown),

@@ -14,7 +14,7 @@ pub(super) struct Stall {
 impl Declared for Stall {
     const SYNTAX: Syntax = Syntax {
         keys: &[
-            Key::required("stall", Type::Nodes),
+            Key::required("stall", Type::Processes),
             Key::optional("how", Type::Word(HOW)),
         ],
         example: r#"stall = "m1""#,
@@ -39,11 +39,12 @@ impl Fault for Stall {
     }
 
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
-        let nodes = stage.hit_those(self, &self.target, Stage::runs)?;
         if self.how == StallKind::Sigstop {
+            let nodes = stage.hit_processes(self, &self.target, Stage::runs)?;
             nodes.iter().for_each(|&node| stage.pause(node));
             return Ending::undo_each(nodes, |stage, node| stage.resume(node));
         }
+        let nodes = stage.hit_those(self, &self.target, Stage::runs)?;
         let lasts_us = stage.ends_us() - stage.now_us;
         let mut command = Command::new(debug_sleep(lasts_us));
         command.timeout_us += lasts_us;

@@ -77,6 +77,8 @@ pub enum Type {
     Node,
     /// A selector of nodes.
     Nodes,
+    /// A selector of nodes, which may also name programs.
+    Processes,
     /// A selector of nodes and clients.
     Hosts,
     /// Two selectors of hosts.

@@ -83,6 +83,7 @@ impl Log {
             name: name.into(),
             zone: 0,
             is_program: false,
+            must_work: false,
             keys_expire: false,
         };
         let header = Header {

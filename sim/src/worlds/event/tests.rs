@@ -154,6 +154,7 @@ pub(super) fn world(seed: u64, rate_per_s: f64) -> Simulation {
         only_slots_of: None,
         sticky: false,
         is_program: false,
+        must_work: false,
     };
     let workload = Workload {
         clients: vec![spec.clone()],

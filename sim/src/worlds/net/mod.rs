@@ -13,9 +13,11 @@ use redrill_node::formats::resp::{ReplyDecoder, encode_command};
 use redrill_node::{CommandLine, Reply};
 
 use super::clients::{Caller, Clients, Timer, Transport};
+use crate::log::trace::ProcessChange;
 use crate::machine::network::{HostNumber, Network};
 use crate::machine::sockets::{SocketId, Sockets};
 use crate::machine::tcp::NEVER;
+use crate::scenario::CrashKind;
 
 type Encode = Box<dyn Fn(&CommandLine, &mut BytesMut)>;
 
@@ -60,6 +62,15 @@ impl<Owner: Copy + From<Caller>> Net<Owner> {
     pub(super) fn advance_to(&mut self, now_us: u64) {
         self.now_us = now_us;
         self.sockets.run_due(now_us);
+    }
+
+    /// The host of a program loses its power with the program, and has it again when that starts.
+    pub(super) fn change_power(&mut self, host: HostNumber, change: ProcessChange) {
+        if change == ProcessChange::Crashed(CrashKind::PowerOff) {
+            self.sockets.lose_power(host, self.now_us);
+        } else if change == ProcessChange::Started {
+            self.sockets.network.set_powered_off(host, false);
+        }
     }
 
     pub(super) fn run_timers(&mut self, clients: &mut Clients<Caller>) {

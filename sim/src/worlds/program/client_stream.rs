@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::host::{ProgramHost, Socket};
 use crate::client::observed::{ClosedBy, Log, ObservedConnection, what_waits};
-use crate::log::trace::NodeNumber;
+use crate::log::recorder::Recorder;
 use crate::scenario::NodeSpec;
 
 thread_local! {
@@ -56,10 +56,15 @@ pub(super) fn clear() {
 }
 
 /// See [`what_waits`].
-pub(super) fn what_waits_in(host: &ProgramHost, now_us: u64, nodes: &[NodeSpec]) -> String {
+pub(super) fn what_waits_in(
+    host: &ProgramHost,
+    recorder: &Recorder,
+    now_us: u64,
+    nodes: &[NodeSpec],
+) -> String {
     STREAMS.with_borrow(|streams| {
         let own = streams.values().filter(|it| std::ptr::eq(&*it.host, host));
-        what_waits(own.map(|it| &it.connection), now_us, nodes)
+        what_waits(own.map(|it| &it.connection), recorder, now_us, nodes)
     })
 }
 
@@ -86,12 +91,12 @@ impl ClientStream {
     pub(super) fn new(
         host: Rc<ProgramHost>,
         socket: Box<dyn Socket>,
-        node: Option<NodeNumber>,
+        connection: ObservedConnection,
     ) -> Self {
         let stream = ObservedSocket {
             host,
             socket,
-            connection: ObservedConnection::new(node),
+            connection,
             is_relayed: false,
             closed_by: None,
         };
@@ -201,7 +206,7 @@ impl AsyncWrite for ClientStream {
             let written = ready!(Pin::new(&mut stream.socket).poll_write(context, bytes));
             match written {
                 Ok(taken) => {
-                    stream.observe(|connection, log| connection.sent(log.now_us, &bytes[..taken]));
+                    stream.observe(|connection, log| connection.sent(&bytes[..taken], log));
                 }
                 Err(_) => stream.closed_by = Some(ClosedBy::Peer),
             }

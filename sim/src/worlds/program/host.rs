@@ -1,4 +1,4 @@
-//! The hosts of clients whose code the user wrote. A world gives each a tokio runtime with a paused clock, and a network.
+//! The hosts of clients whose code the user wrote. A world gives each a network, and lets its [`super::runtime`] tick.
 //!
 //! Client libraries open sockets by an address alone. So the client that opens a connection is found by its runtime.
 
@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::client_stream::{self, ClientStream};
 use super::{ClusterAccess, Program};
-use crate::client::observed::{Log, ObservedClient};
+use crate::client::observed::{ClosedBy, Log, ObservedClient, ObservedConnection};
 use crate::director::plan::Plan;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, Event, NodeNumber};
@@ -31,11 +31,12 @@ pub(crate) trait ProgramNetwork: Debug {
 
     /// The connection has `TCP_NODELAY`, as client libraries set it. Our streams have no such method for them.
     fn open(&self, to: SocketAddr) -> Opening<'_>;
+
+    /// The node that has this address now.
+    fn node_at(&self, address: SocketAddr) -> Option<NodeNumber>;
 }
 
-/// It gives the socket, and the node that has the address.
-pub(crate) type Opening<'a> =
-    Pin<Box<dyn Future<Output = io::Result<(Box<dyn Socket>, Option<NodeNumber>)>> + 'a>>;
+pub(crate) type Opening<'a> = Pin<Box<dyn Future<Output = io::Result<Box<dyn Socket>>> + 'a>>;
 
 pub(crate) trait Socket: AsyncRead + AsyncWrite + Unpin + Debug {}
 
@@ -51,10 +52,10 @@ thread_local! {
 pub(crate) struct ProgramHost {
     pub(crate) client: ClientNumber,
     program: Program,
-    cluster: ClusterAccess,
+    cluster: RefCell<ClusterAccess>,
     observed: RefCell<ObservedClient>,
-    requests: mpsc::UnboundedSender<Request>,
-    received: RefCell<Option<mpsc::UnboundedReceiver<Request>>>,
+    /// `None` until the program starts.
+    requests: RefCell<Option<mpsc::UnboundedSender<Request>>>,
     running: OnceCell<Running>,
     has_ended: Cell<bool>,
 }
@@ -65,11 +66,8 @@ struct Running {
     recorder: Rc<RefCell<Recorder>>,
 }
 
-#[derive(Debug)]
-enum Request {
-    Start,
-    Connect(SocketAddr, oneshot::Sender<io::Result<ClientStream>>),
-}
+/// A task wants a connection to this address.
+type Request = (SocketAddr, oneshot::Sender<io::Result<ClientStream>>);
 
 /// Opens a connection to a node of the cluster, on behalf of the program whose task calls it.
 ///
@@ -83,8 +81,10 @@ pub async fn connect(to: SocketAddr) -> io::Result<ClientStream> {
             return Err(io::Error::other(why));
         };
         let (answer, answered) = oneshot::channel();
-        // The host's task owns the receiver as long as the run lasts.
-        let _ = host.requests.send(Request::Connect(to, answer));
+        // The host's task owns the receiver as long as the program runs.
+        if let Some(requests) = &*host.requests.borrow() {
+            let _ = requests.send((to, answer));
+        }
         answered
     };
     answer
@@ -126,14 +126,17 @@ impl ProgramHost {
         let clients: Vec<ClientNumber> = scenario.program_clients().collect();
         let clients = &clients[clients.len().saturating_sub(programs.len())..];
         let hosts = clients.iter().zip(programs).map(|(&client, program)| {
-            let (requests, received) = mpsc::unbounded_channel();
             Rc::new(Self {
                 client,
                 program: program.clone(),
-                cluster: ClusterAccess::new(addresses.clone(), password, plan.epoch_ms, seed),
+                cluster: RefCell::new(ClusterAccess::new(
+                    addresses.clone(),
+                    password,
+                    plan.epoch_ms,
+                    seed,
+                )),
                 observed: RefCell::new(ObservedClient::new(client)),
-                requests,
-                received: RefCell::new(Some(received)),
+                requests: RefCell::default(),
                 running: OnceCell::new(),
                 has_ended: Cell::new(false),
             })
@@ -141,13 +144,17 @@ impl ProgramHost {
         hosts.collect()
     }
 
-    pub(crate) fn start(&self) {
-        let _ = self.requests.send(Request::Start);
+    pub(super) fn attach(&self, network: Box<dyn ProgramNetwork>, recorder: Rc<RefCell<Recorder>>) {
+        let _ = self.running.set(Running { network, recorder });
+    }
+
+    pub(super) fn killed(&self) {
+        self.has_ended.set(true);
     }
 
     /// Tells the program that the drill is over.
     pub(crate) fn end(&self) {
-        self.cluster.end();
+        self.cluster.borrow().end();
     }
 
     pub(crate) fn has_ended(&self) -> bool {
@@ -163,7 +170,8 @@ impl ProgramHost {
         if self.has_ended.replace(true) {
             return None;
         }
-        let last = client_stream::what_waits_in(self, now_us, nodes);
+        let recorder = self.running.get()?.recorder.borrow();
+        let last = client_stream::what_waits_in(self, &recorder, now_us, nodes);
         let why = format!(
             "it had not returned when the drill ended; {last}. A client that works until the end has to return when \
              `is_over()` is true"
@@ -171,33 +179,26 @@ impl ProgramHost {
         Some((self.client, why))
     }
 
-    /// Runs this host, in a `LocalSet`. Never returns.
-    pub(crate) async fn run(
-        self: Rc<Self>,
-        network: Box<dyn ProgramNetwork>,
-        recorder: Rc<RefCell<Recorder>>,
-    ) {
-        let now = Instant::now();
-        let began = now.checked_sub(Duration::from_micros(network.now_us()));
-        let _ = self.running.set(Running { network, recorder });
-        HOSTS.with_borrow_mut(|hosts| hosts.push((Handle::current().id(), Rc::clone(&self))));
-        let Some(mut requests) = self.received.take() else {
-            return;
-        };
-        while let Some(request) = requests.recv().await {
-            let host = Rc::clone(&self);
-            match request {
-                Request::Start => drop(spawn_local(host.run_program(began.unwrap_or(now)))),
-                Request::Connect(to, answer) => drop(spawn_local(async move {
-                    // The program may have given up waiting.
-                    let _ = answer.send(host.connect(to).await);
-                })),
+    /// Starts the program. The future runs its host, in the `LocalSet` of a new runtime, and never returns.
+    pub(super) fn start(self: Rc<Self>) -> impl Future<Output = ()> {
+        let (requests, mut received) = mpsc::unbounded_channel();
+        self.requests.replace(Some(requests));
+        self.cluster.replace_with(|it| it.renewed());
+        self.has_ended.set(false);
+        async move {
+            let now_us = self.running.get().map_or(0, |it| it.network.now_us());
+            let now = Instant::now();
+            let began = now.checked_sub(Duration::from_micros(now_us));
+            HOSTS.with_borrow_mut(|hosts| hosts.push((Handle::current().id(), Rc::clone(&self))));
+            spawn_local(Rc::clone(&self).run_program(began.unwrap_or(now)));
+            while let Some(request) = received.recv().await {
+                spawn_local(Rc::clone(&self).connect(request));
             }
         }
     }
 
     async fn run_program(self: Rc<Self>, began: Instant) {
-        let (program, cluster) = (self.program.clone(), self.cluster.on_host(began));
+        let (program, cluster) = (self.program.clone(), self.cluster.borrow().on_host(began));
         panics::watch();
         let error = match spawn_local(async move { program.start(cluster).await }).await {
             Ok(Ok(())) => None,
@@ -216,20 +217,39 @@ impl ProgramHost {
         }
     }
 
-    async fn connect(self: Rc<Self>, to: SocketAddr) -> io::Result<ClientStream> {
-        let running = self.running.get().ok_or(io::ErrorKind::NetworkDown)?;
-        let (socket, node) = running.network.open(to).await?;
-        Ok(ClientStream::new(Rc::clone(&self), socket, node))
+    async fn connect(self: Rc<Self>, (to, mut answer): Request) {
+        let Some(Running { network, .. }) = self.running.get() else {
+            return;
+        };
+        let Some(mut connection) =
+            self.observe(|log| ObservedConnection::new(network.node_at(to), log))
+        else {
+            return;
+        };
+        let opened = tokio::select! {
+            biased;
+            opened = network.open(to) => opened,
+            () = answer.closed() => Err(io::ErrorKind::TimedOut.into()),
+        };
+        self.observe(|log| match &opened {
+            Ok(_) => connection.connected(log),
+            Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                connection.closed(ClosedBy::Client, log)
+            }
+            Err(_) => connection.closed(ClosedBy::Peer, log),
+        });
+        // The program may have given up waiting.
+        let _ = answer
+            .send(opened.map(|socket| ClientStream::new(Rc::clone(&self), socket, connection)));
     }
 
     /// Lets a connection record what the client does now.
-    pub(super) fn observe(&self, observe: impl FnOnce(&mut Log<'_>)) {
-        if let Some(Running { network, recorder }) = self.running.get() {
-            observe(&mut Log {
-                client: &mut self.observed.borrow_mut(),
-                recorder: &mut recorder.borrow_mut(),
-                now_us: network.now_us(),
-            });
-        }
+    pub(super) fn observe<T>(&self, observe: impl FnOnce(&mut Log<'_>) -> T) -> Option<T> {
+        let Running { network, recorder } = self.running.get()?;
+        Some(observe(&mut Log {
+            client: &mut self.observed.borrow_mut(),
+            recorder: &mut recorder.borrow_mut(),
+            now_us: network.now_us(),
+        }))
     }
 }

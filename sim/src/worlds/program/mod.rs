@@ -9,6 +9,8 @@
 
 mod client_stream;
 pub(crate) mod host;
+pub(crate) mod passwords;
+pub(crate) mod runtime;
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -90,6 +92,14 @@ impl ClusterAccess {
             began: None,
             seed,
             is_over: Arc::default(),
+        }
+    }
+
+    /// The same for a program that starts again.
+    pub(crate) fn renewed(&self) -> Self {
+        Self {
+            is_over: Arc::default(),
+            ..self.clone()
         }
     }
 

@@ -37,7 +37,7 @@ use redrill_process::OneCore;
 use super::clients::{Caller, Clients};
 use super::live::{Conductor, conduct};
 use super::net::Net;
-use super::program::Program;
+use super::program::{Program, passwords};
 use super::run::Ended;
 use crate::director::Director;
 use crate::director::plan::Plan;
@@ -50,7 +50,7 @@ use crate::machine::disk::HostDisk;
 use crate::machine::network::{HostNumber, Network};
 use crate::machine::sockets::News;
 use crate::scenario::Scenario;
-use crate::scenario::servers::{ConfigLine, Servers};
+use crate::scenario::servers::Servers;
 use access::Access;
 use addresses::{AddressBook, PROGRAM_IP};
 pub use binary::{ServerError, find_client, find_module, find_server};
@@ -214,15 +214,6 @@ impl<'a> Shared<'a> {
         hosts: Hosts,
         recorder: Rc<RefCell<Recorder>>,
     ) -> Self {
-        let logins = plan
-            .logins
-            .passwords()
-            .iter()
-            .map(|it| String::from_utf8_lossy(it).into_owned());
-        let of_replicas = plan
-            .nodes
-            .iter()
-            .filter_map(|it| Some(it.config.masterauth.as_deref()?.to_owned()));
         // Later servers know which connections are ours.
         let hides_debug = scenario.program_clients().next().is_some()
             && (servers.by_engine.iter()).any(|it| config::is_redis_6(it.1.build.engine));
@@ -239,18 +230,7 @@ impl<'a> Shared<'a> {
             net,
             access,
             history: History::new(plan.nodes.iter().map(|node| node.id)),
-            passwords: logins
-                .chain(of_replicas)
-                .chain(servers.secret.clone())
-                .chain(
-                    servers
-                        .lines
-                        .iter()
-                        .flat_map(ConfigLine::passwords)
-                        .map(str::to_owned),
-                )
-                .filter(|it| !it.is_empty())
-                .collect(),
+            passwords: passwords::of(scenario, plan),
             had_full_disk: false,
             named_limits: BTreeSet::new(),
             recorder,

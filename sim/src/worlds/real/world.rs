@@ -10,7 +10,7 @@ use super::{RealWorld, folder_error};
 use crate::client::WrittenKey;
 use crate::director::status::NodeStatus;
 use crate::director::world::{CommandId, KeyReply, KeyRequest, World};
-use crate::log::trace::{ClientNumber, NodeNumber};
+use crate::log::trace::{ClientNumber, NodeNumber, ProcessChange};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, Network};
 use crate::scenario::{CrashKind, NodeChange};
@@ -198,6 +198,16 @@ impl World for RealWorld<'_> {
 
     fn clients_are_idle(&self) -> bool {
         self.clients.are_idle() && self.programs.have_ended()
+    }
+
+    fn change_program(&mut self, client: ClientNumber, change: ProcessChange) {
+        self.run
+            .net
+            .change_power(self.numbers.client(client), change);
+        if let Err(why) = self.programs.change(client, change, &mut self.run) {
+            self.failure = Some(why);
+        }
+        self.pass_news();
     }
 
     fn end_programs(&mut self) {

@@ -33,6 +33,7 @@ use crate::worlds::live::{Conductor, conduct};
 use crate::worlds::net::{AddressBook, Net};
 use crate::worlds::program::Program;
 use crate::worlds::program::host::{self as program_host, ProgramHost};
+use crate::worlds::program::runtime::ProgramRuntime;
 use crate::worlds::run::Ended;
 use host::NodeHost;
 use kernel::Kernel;
@@ -80,6 +81,8 @@ pub(crate) fn run(
             break;
         }
         sim.step().map_err(|error| error.to_string())?;
+        world.failure.take().map_or(Ok(()), Err)?;
+        world.runtimes.iter_mut().for_each(|it| it.tick(TICK_US));
         world.now_us += TICK_US;
         (world.kernel.borrow_mut()).run_until(world.now_us, &mut world.clients);
         world.note_pauses();
@@ -106,6 +109,9 @@ struct TurmoilWorld<'a> {
     nodes: Vec<Rc<NodeHost>>,
     clients: Clients<Caller>,
     programs: Vec<Rc<ProgramHost>>,
+    runtimes: Vec<ProgramRuntime>,
+    /// Why the run cannot continue.
+    failure: Option<String>,
 }
 
 impl<'a> TurmoilWorld<'a> {
@@ -139,11 +145,10 @@ impl<'a> TurmoilWorld<'a> {
             );
         }
         let programs = ProgramHost::all(scenario, plan, programs);
-        for program in &programs {
-            let number = hosts.client(program.client);
-            let software = Rc::clone(program).run(Box::new(network(number)), Rc::clone(recorder));
-            add_host(sim, number, software);
-        }
+        let runtimes = Vec::from_iter(programs.iter().map(|program| {
+            let network = Box::new(network(hosts.client(program.client)));
+            ProgramRuntime::new(Rc::clone(program), network, Rc::clone(recorder))
+        }));
         Self {
             scenario,
             plan,
@@ -154,6 +159,8 @@ impl<'a> TurmoilWorld<'a> {
             nodes,
             clients: Clients::new(Rc::clone(recorder)),
             programs,
+            runtimes,
+            failure: None,
         }
     }
 
@@ -295,8 +302,8 @@ impl World for TurmoilWorld<'_> {
     }
 
     fn start_clients(&mut self) {
-        for program in &self.programs {
-            program.start();
+        for client in self.scenario.program_clients() {
+            self.change_program(client, ProcessChange::Started);
         }
         let run = (self.scenario, self.plan, self.hosts);
         (self.clients).start(run, &self.plan.logins, &mut self.kernel.borrow_mut().net);
@@ -308,6 +315,14 @@ impl World for TurmoilWorld<'_> {
 
     fn clients_are_idle(&self) -> bool {
         self.clients.are_idle() && self.programs.iter().all(|program| program.has_ended())
+    }
+
+    fn change_program(&mut self, client: ClientNumber, change: ProcessChange) {
+        (self.kernel.borrow_mut().net).change_power(self.hosts.client(client), change);
+        let runtime = self.runtimes.iter_mut().find(|it| it.host.client == client);
+        if let Some(Err(error)) = runtime.map(|it| it.change(change)) {
+            self.failure = Some(format!("cannot start a client: {error}"));
+        }
     }
 
     fn end_programs(&mut self) {

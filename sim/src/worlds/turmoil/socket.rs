@@ -12,6 +12,7 @@ use redrill_server::{Accepted, Listener, Network, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::kernel::{Descriptor, Kernel, Owner};
+use crate::log::trace::NodeNumber;
 use crate::machine::network::HostNumber;
 use crate::machine::sockets::{SocketError, SocketId};
 use crate::machine::tcp::ConnectionError;
@@ -93,10 +94,13 @@ impl ProgramNetwork for HostNetwork {
         Box::pin(async move {
             let mut socket = self.connect(to).await?;
             socket.set_nodelay(true)?;
-            let net = &self.kernel.borrow().net;
-            let node = net.addresses.node_at(net.sockets.route(socket.id));
-            Ok((Box::new(socket) as _, node))
+            Ok(Box::new(socket) as _)
         })
+    }
+
+    fn node_at(&self, address: SocketAddr) -> Option<NodeNumber> {
+        let addresses = &self.kernel.borrow().net.addresses;
+        addresses.node_at(addresses.route(self.host, address))
     }
 }
 

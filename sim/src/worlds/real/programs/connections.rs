@@ -32,7 +32,12 @@ impl Connections {
     }
 
     pub(super) fn what_waits(&self, run: &Shared<'_>) -> String {
-        what_waits(self.open.values(), run.now_us, &run.scenario.cluster.nodes)
+        what_waits(
+            self.open.values(),
+            &self.recorder.borrow(),
+            run.now_us,
+            &run.scenario.cluster.nodes,
+        )
     }
 
     fn observe(
@@ -53,9 +58,18 @@ impl Connections {
 
 /// Most TLS libraries do not show us their plain text, so we use it from none.
 impl Tap for Connections {
-    fn opened(&mut self, object: ObjectId, route: Route, _: SocketAddr, _: bool) {
+    fn opened(&mut self, object: ObjectId, route: Route, _: SocketAddr, is_own: bool) {
+        if !is_own {
+            return;
+        }
         let node = Some(route.acceptor).filter(|it| usize::from(*it) < self.nodes);
-        self.open.insert(object, ObservedConnection::new(node));
+        let mut log = Log {
+            client: &mut self.client,
+            recorder: &mut self.recorder.borrow_mut(),
+            now_us: self.now_us,
+        };
+        self.open
+            .insert(object, ObservedConnection::new(node, &mut log));
     }
 
     fn read(&mut self, object: ObjectId, layer: Layer, bytes: &[u8], _: u64) {
@@ -66,7 +80,7 @@ impl Tap for Connections {
 
     fn wrote(&mut self, object: ObjectId, layer: Layer, bytes: &[u8]) {
         if layer == Layer::Socket {
-            self.observe(object, |connection, log| connection.sent(log.now_us, bytes));
+            self.observe(object, |connection, log| connection.sent(bytes, log));
         }
     }
 

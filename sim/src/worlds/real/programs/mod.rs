@@ -9,9 +9,10 @@ use std::path::Path;
 use super::Shared;
 use super::kernel::{Kernel, Outside};
 use crate::director::world::Hosts;
-use crate::log::trace::ClientNumber;
+use crate::log::trace::{ClientNumber, ProcessChange};
 use crate::machine::network::HostNumber;
 use crate::machine::tcp::NEVER;
+use crate::scenario::CrashKind;
 use crate::worlds::live::Conductor;
 use crate::worlds::program::Program;
 use crate::worlds::program::host::{self as program_host, ProgramHost};
@@ -25,6 +26,7 @@ pub(super) struct Programs<'a> {
     /// Those that have not ended.
     processes: Vec<Process>,
     tasks: Vec<Tasks>,
+    restarts: u32,
 }
 
 impl<'a> Programs<'a> {
@@ -45,12 +47,13 @@ impl<'a> Programs<'a> {
             of_tasks: ProgramHost::all(run.scenario, run.plan, programs),
             processes: Vec::new(),
             tasks: Vec::new(),
+            restarts: 0,
         }
     }
 
     pub(super) fn start(&mut self, run: &Shared<'_>) -> Result<(), String> {
         for (client, launch) in run.scenario.program_clients().zip(&run.servers.clients) {
-            let numbers = (client, self.hosts.client(client));
+            let numbers = (client, self.hosts.client(client), 0);
             self.processes
                 .push(Process::start(numbers, launch, self.setup, run)?);
         }
@@ -62,8 +65,43 @@ impl<'a> Programs<'a> {
         Ok(())
     }
 
+    pub(super) fn change(
+        &mut self,
+        client: ClientNumber,
+        change: ProcessChange,
+        run: &mut Shared<'_>,
+    ) -> Result<(), String> {
+        let host = self.hosts.client(client);
+        if let Some(tasks) = self.tasks.iter_mut().find(|it| it.host == host) {
+            return (tasks.runtime.change(change))
+                .map_err(|error| format!("cannot start a client: {error}"));
+        }
+        let mut launches = run.scenario.program_clients().zip(&run.servers.clients);
+        match (change, self.processes.iter().position(|it| it.host == host)) {
+            (ProcessChange::Started, None) => {
+                if let Some((_, launch)) = launches.find(|it| it.0 == client) {
+                    self.restarts += 1;
+                    let numbers = (client, host, self.restarts);
+                    self.processes
+                        .push(Process::start(numbers, launch, self.setup, run)?);
+                }
+            }
+            (ProcessChange::Crashed(CrashKind::Shutdown), Some(index)) => {
+                self.processes[index].end()
+            }
+            (ProcessChange::Crashed(_), Some(index)) => {
+                drop(self.processes.remove(index).kill(run))
+            }
+            (ProcessChange::Stalled(_), Some(index)) => self.processes[index].is_paused = true,
+            (ProcessChange::Resumed, Some(index)) => self.processes[index].is_paused = false,
+            _ => {}
+        }
+        Ok(())
+    }
+
     pub(super) fn next_us(&self) -> u64 {
-        let of_processes = self.processes.iter().map(|it| it.kernel.next_us());
+        let awake = self.processes.iter().filter(|it| !it.is_paused);
+        let of_processes = awake.map(|it| it.kernel.next_us());
         let of_tasks = self.tasks.iter().map(|it| it.tick_us);
         of_processes.chain(of_tasks).min().unwrap_or(NEVER)
     }
@@ -78,7 +116,7 @@ impl<'a> Programs<'a> {
         for process in self
             .processes
             .iter_mut()
-            .filter(|it| it.kernel.next_us() <= now_us)
+            .filter(|it| !it.is_paused && it.kernel.next_us() <= now_us)
         {
             process.run(run)?;
         }

@@ -43,11 +43,13 @@ pub(super) struct Process {
     last: VecDeque<String>,
     lines: usize,
     got_sigterm: bool,
+    pub(super) is_paused: bool,
 }
 
 impl Process {
+    /// `start` counts the starts of the run, so that a program that starts again draws other random numbers.
     pub(super) fn start(
-        (client, host): (ClientNumber, HostNumber),
+        (client, host, start): (ClientNumber, HostNumber, u32),
         launch: &Launch,
         setup: Setup<'_>,
         run: &Shared<'_>,
@@ -60,7 +62,7 @@ impl Process {
         let boot = Boot {
             now_us: run.now_us,
             wall_ms: run.plan.epoch_ms,
-            seed: xxhash_rust::xxh3::xxh3_64(&run.plan.node_seed(host, 0).0),
+            seed: xxhash_rust::xxh3::xxh3_64(&run.plan.node_seed(host, start).0),
         };
         let kernel = Kernel::start(host, &launch, &[], boot);
         let kernel = kernel
@@ -74,6 +76,7 @@ impl Process {
             last: VecDeque::new(),
             lines: 0,
             got_sigterm: false,
+            is_paused: false,
         })
     }
 

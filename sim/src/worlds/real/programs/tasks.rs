@@ -1,4 +1,4 @@
-//! The host of an async program: a tokio runtime whose clock moves by one tick at a time.
+//! The host of an async program beside real servers.
 //!
 //! Its tasks cannot borrow the sockets of the world. So each connection is a pipe in memory, and we move its bytes before and
 //! after each tick.
@@ -9,29 +9,26 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
-use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
-use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
-use tokio::task::LocalSet;
 
-use crate::log::trace::NodeNumber;
+use crate::log::trace::{NodeNumber, ProcessChange};
 use crate::machine::network::HostNumber;
 use crate::machine::sockets::{SocketError, SocketId};
 use crate::worlds::program::host::{Opening, ProgramHost, ProgramNetwork};
+use crate::worlds::program::runtime::ProgramRuntime;
 use crate::worlds::real::addresses::PROGRAM_IP;
 use crate::worlds::real::{Owner, Shared, TICK_US};
 
 /// What a pipe holds, and so what a connection carries in a tick.
 const PIPE_BYTES: usize = 256 << 10;
 
-type Opened = oneshot::Sender<io::Result<(DuplexStream, Option<NodeNumber>)>>;
+type Opened = oneshot::Sender<io::Result<DuplexStream>>;
 
 pub(super) struct Tasks {
-    host: HostNumber,
-    local: LocalSet,
-    runtime: Runtime,
+    pub(super) host: HostNumber,
+    pub(super) runtime: ProgramRuntime,
     network: Rc<Network>,
     connections: Vec<Connection>,
     buffer: Vec<u8>,
@@ -42,6 +39,8 @@ pub(super) struct Tasks {
 #[derive(Debug, Default)]
 struct Network {
     now_us: Cell<u64>,
+    /// The client address of each node.
+    addresses: RefCell<Vec<SocketAddr>>,
     wanted: RefCell<Vec<(SocketAddr, Opened)>>,
 }
 
@@ -62,10 +61,12 @@ impl ProgramNetwork for Rc<Network> {
     fn open(&self, to: SocketAddr) -> Opening<'_> {
         let (opened, result) = oneshot::channel();
         self.wanted.borrow_mut().push((to, opened));
-        Box::pin(async {
-            let (pipe, node) = result.await.map_err(io::Error::other)??;
-            Ok((Box::new(pipe) as _, node))
-        })
+        Box::pin(async { Ok(Box::new(result.await.map_err(io::Error::other)??) as _) })
+    }
+
+    fn node_at(&self, address: SocketAddr) -> Option<NodeNumber> {
+        let index = self.addresses.borrow().iter().position(|it| *it == address);
+        index.map(|it| it as NodeNumber)
     }
 }
 
@@ -75,17 +76,13 @@ impl Tasks {
         host: HostNumber,
         run: &Shared<'_>,
     ) -> io::Result<Self> {
-        let (local, network) = (LocalSet::new(), Rc::<Network>::default());
+        let network = Rc::<Network>::default();
         let (theirs, recorder) = (Box::new(Rc::clone(&network)), Rc::clone(&run.recorder));
-        local.spawn_local(Rc::clone(program).run(theirs, recorder));
-        program.start();
+        let mut runtime = ProgramRuntime::new(Rc::clone(program), theirs, recorder);
+        runtime.change(ProcessChange::Started)?;
         Ok(Self {
             host,
-            local,
-            runtime: Builder::new_current_thread()
-                .enable_time()
-                .start_paused(true)
-                .build()?,
+            runtime,
             network,
             connections: Vec::new(),
             buffer: vec![0; PIPE_BYTES],
@@ -97,8 +94,9 @@ impl Tasks {
         self.network.now_us.set(run.now_us);
         self.tick_us += TICK_US;
         self.move_bytes(run);
-        let tick = async { tokio::time::sleep(Duration::from_micros(TICK_US)).await };
-        self.local.block_on(&self.runtime, tick);
+        let nodes = 0..run.plan.nodes.len() as NodeNumber;
+        (self.network.addresses.borrow_mut()).splice(.., nodes.map(|it| run.net.addresses.of(it)));
+        self.runtime.tick(TICK_US);
         for (to, opened) in self.network.wanted.take() {
             let (route, sockets) = (run.net.addresses.route(self.host, to), &mut run.net.sockets);
             let socket = sockets.connect(Owner::Task, route, (PROGRAM_IP, to), run.now_us);
@@ -139,12 +137,8 @@ impl Connection {
         let Some((theirs, opened)) = self.opening.take_if(has_ended) else {
             return true;
         };
-        let node = run
-            .net
-            .addresses
-            .node_at(run.net.sockets.route(self.socket));
         let result = match socket.error {
-            None => Ok((theirs, node)),
+            None => Ok(theirs),
             Some(SocketError::Refused) => Err(io::ErrorKind::ConnectionRefused.into()),
             Some(SocketError::Broken(_)) => Err(io::ErrorKind::TimedOut.into()),
         };

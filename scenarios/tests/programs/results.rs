@@ -1,0 +1,151 @@
+//! The result of a run is about its program.
+
+use redrill::reports::summary::DrillOutcome::{ExpectationMissed, Inconclusive, Pass};
+
+use super::*;
+
+const CUT: &str = "step = [{ at = '1s', cut = 'shop', for = '1s' }]";
+
+#[test]
+fn a_program_that_sends_nothing_is_no_pass_unless_another_one_works() {
+    let silent = drill("").client("shop", |_| async {});
+    let (result, page) = run(&silent);
+    assert_eq!(result.outcome(), Inconclusive);
+    assert!(page.contains(
+        ">The client shop sent no command to the cluster, so the run says nothing about it.<"
+    ));
+    let (result, _) = run(&silent.client("web", |it| count(it, 100)));
+    assert_eq!(result.outcome(), Pass);
+}
+
+#[test]
+fn a_program_whose_commands_are_all_refused_has_failed() {
+    let drill = drill("config.requirepass = 'S3cretpw'").client("shop", |it| count(it, 100));
+    let error = run(&drill).0.client_errors.concat();
+    assert!(
+        error.contains("none of its commands succeeded") && error.contains("NOAUTH"),
+        "{error}"
+    );
+}
+
+#[test]
+fn an_idle_program_has_failed_only_if_its_last_attempt_did() {
+    let (result, _) = run(&drill(CUT).client("shop", |it| count(it, 60_000)));
+    let error = result.client_errors.concat();
+    assert!(
+        error.contains("never worked again") && error.contains("`INCR orders` to m1, timed out"),
+        "{error}"
+    );
+    let once = |cluster: Cluster| async move {
+        Link::to(0, &cluster).send("INCR orders").await.unwrap();
+        while !cluster.is_over() {
+            pause(100).await;
+        }
+    };
+    assert_eq!(run(&drill(CUT).client("shop", once)).0.outcome(), Pass);
+}
+
+#[test]
+fn a_program_gets_time_to_recover_from_a_fault_that_lasts_to_the_end() {
+    let drill = drill("step = [{ at = '3500ms', cut = 'shop' }]");
+    assert_eq!(
+        run(&drill.client("shop", |it| count(it, 3_000)))
+            .0
+            .outcome(),
+        Pass
+    );
+}
+
+#[test]
+fn a_program_that_ends_after_a_failed_attempt_is_no_pass() {
+    let until_error = |cluster: Cluster| async move {
+        let mut link = Link::to(0, &cluster);
+        while link.send("INCR orders").await.is_ok() {
+            pause(100).await;
+        }
+    };
+    assert_eq!(
+        run(&drill(CUT).client("shop", until_error)).0.outcome(),
+        Inconclusive
+    );
+}
+
+#[test]
+fn a_program_that_has_lost_one_shard_has_failed_although_it_works_with_another() {
+    let drill = drill(CUT).set("cluster.masters=2").unwrap();
+    let drill = drill.client("shop", |cluster| async move {
+        let (mut first, mut second, mut works) =
+            (Link::to(0, &cluster), Link::to(1, &cluster), true);
+        while !cluster.is_over() {
+            works = works && first.send("INCR b").await.is_ok();
+            let _ = second.send("INCR a").await;
+            pause(100).await;
+        }
+    });
+    let (result, _) = run(&drill);
+    assert_eq!(result.outcome(), ExpectationMissed);
+    assert!(result.client_errors[0].contains("with the slots of m1"));
+}
+
+#[test]
+fn refused_connections_count_as_failures_and_as_unavailable() {
+    let drill =
+        drill("step = [{ at = '1s', crash = 'm1', restart-after = '1s', expect = 'no-failover' }]");
+    let drill = drill
+        .set("duration=6s")
+        .unwrap()
+        .client("shop", |cluster| async move {
+            while !cluster.is_over() {
+                let _ = Link::to(0, &cluster).send("INCR orders").await;
+                pause(100).await;
+            }
+        });
+    let measures = run(&drill).0.measures.unwrap();
+    assert!((9..=10).contains(&measures.operations.failed["unreachable"]));
+    // After its start, a master refuses writes for 2 s.
+    assert!(
+        (2_900.0..3_300.0).contains(&measures.write_unavailable_ms),
+        "{}",
+        measures.write_unavailable_ms
+    );
+}
+
+#[test]
+fn a_subscription_is_not_checked() {
+    let drill = drill("").client("shop", |cluster| async move {
+        Link::to(0, &cluster).send("SUBSCRIBE news").await.map(drop)
+    });
+    let (result, page) = run(&drill);
+    assert_eq!(result.outcome(), Pass);
+    assert!(page.contains("Not checked: whether shop receives its Pub/Sub messages."));
+}
+
+#[test]
+fn the_error_of_a_program_is_the_headline_without_the_password() {
+    let drill = drill("config.requirepass = 'S3cret/pw'");
+    let drill = drill.client("shop", |it| async move {
+        Err::<(), _>(format!("no {}", it.password().unwrap()))
+    });
+    let (result, page) = run(&drill);
+    assert!(page.contains("invalid\">The client shop failed: &quot;no "));
+    assert!(!page.contains("S3cret") && !format!("{result:?}").contains("S3cret"));
+}
+
+#[test]
+fn the_page_says_whether_a_write_without_a_reply_was_executed() {
+    let page = |steps: &str| {
+        run(&drill(&format!("step = [{steps}]")).client("shop", |it| count(it, 100))).1
+    };
+    let (executed, unchanged) = (
+        "timed out, but was executed",
+        "timed out, and changed nothing",
+    );
+    let without_replies =
+        page("{ at = '1050ms', block = { from = 'm1', to = 'shop' }, for = '1s' }");
+    assert!(without_replies.contains(executed) && !without_replies.contains(unchanged));
+    let never_read = page(
+        "{ at = '1050ms', stall = 'm1', how = 'sigstop', for = '1s' },
+         { at = '1900ms', crash = 'm1', restart-after = '100ms', expect = 'no-failover' }",
+    );
+    assert!(never_read.contains(unchanged) && !never_read.contains(executed));
+}

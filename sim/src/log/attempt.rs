@@ -1,0 +1,144 @@
+//! What a program of the user has asked of the cluster, and what it got.
+//!
+//! An operation is what the measures count. An attempt is what a person looks for: each connect and each command, with its
+//! name and key. It is recorded when it begins, so that a step can wait for it and a command without a reply is in the log too.
+//! The record is completed when it ends.
+
+use serde::{Deserialize, Serialize};
+
+use crate::scenario::hosts::{ClientNumber, NodeNumber};
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Attempt {
+    pub client: ClientNumber,
+    /// `None` if no node has the address.
+    pub node: Option<NodeNumber>,
+    pub purpose: Purpose,
+    /// The name in upper case, such as `INCRBY` or `CLUSTER SLOTS`. Arguments can be secret, so the log has none.
+    pub command: Box<str>,
+    /// The beginning of its first key, as text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<Box<str>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slot: Option<u16>,
+    /// As in an operation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub write: Option<u64>,
+    /// The time to live that it gives to its key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_ms: Option<u64>,
+    /// Whether it can wait for any length of time, as `BLPOP` does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_block: bool,
+    pub end: End,
+    /// `None` while it is open.
+    pub ended_us: Option<u64>,
+    /// The code of an error, or `nil`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reply: Option<Box<str>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Purpose {
+    Connect,
+    /// What libraries send by themselves, such as `AUTH`, `PING` and `CLUSTER SLOTS`.
+    Upkeep,
+    Work,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum End {
+    Open,
+    Succeeded,
+    /// An error about the command itself, such as `WRONGTYPE`.
+    Rejected,
+    /// `MOVED` or `ASK`.
+    Redirected,
+    /// An error about the cluster, such as `CLUSTERDOWN`.
+    Failed,
+    /// The program stopped waiting.
+    TimedOut,
+    Disconnected,
+    /// Of a connect.
+    Refused,
+    /// We cannot read the connection from here on, for example after `SUBSCRIBE`.
+    Unread,
+}
+
+/// What follows the name of a program in the `after` of a step that waits for one of its commands.
+pub const VERBS: [&str; 3] = ["writes", "reads", "sends"];
+
+impl Attempt {
+    pub(crate) fn new(
+        client: ClientNumber,
+        node: Option<NodeNumber>,
+        purpose: Purpose,
+        command: &str,
+    ) -> Self {
+        Self {
+            client,
+            node,
+            purpose,
+            command: command.into(),
+            key: None,
+            slot: None,
+            write: None,
+            expires_ms: None,
+            may_block: false,
+            end: End::Open,
+            ended_us: None,
+            reply: None,
+        }
+    }
+
+    /// `INCRBY spent:ann`
+    #[must_use]
+    pub fn words(&self) -> String {
+        match &self.key {
+            Some(key) => format!("{} {key}", self.command),
+            None => self.command.to_string(),
+        }
+    }
+
+    /// A step can wait for the beginning of this line: `shop writes spent:ann with INCRBY`. The key comes before the command,
+    /// so that a drill still applies after the program has been corrected.
+    #[must_use]
+    pub fn line(&self, program: &str) -> Option<String> {
+        let ([writes, reads, sends], command) = (VERBS, &self.command);
+        match (self.purpose, &self.key, self.write) {
+            (Purpose::Connect, ..) => None,
+            (_, Some(key), Some(_)) => Some(format!("{program} {writes} {key} with {command}")),
+            (_, Some(key), None) => Some(format!("{program} {reads} {key} with {command}")),
+            (_, None, _) => Some(format!("{program} {sends} {command}")),
+        }
+    }
+
+    /// A worker that stops waiting for a job has not seen a failure.
+    #[must_use]
+    pub fn has_failed(&self) -> bool {
+        matches!(self.end, End::Failed | End::Disconnected | End::Refused)
+            || self.end == End::TimedOut && !self.may_block
+    }
+
+    /// No operation stands for such a failure, because we never see the command that the program wanted to send.
+    #[must_use]
+    pub fn is_failed_connect(&self) -> bool {
+        self.purpose == Purpose::Connect && self.has_failed()
+    }
+
+    #[must_use]
+    pub const fn is_unanswered(&self) -> bool {
+        matches!(self.end, End::Open | End::TimedOut | End::Disconnected)
+    }
+}
+
+/// Whether the `after` of a step is about a command of this program. Case is ignored.
+#[must_use]
+pub fn is_about(text: &str, program: &str) -> bool {
+    let text = text.to_lowercase();
+    let starts = |verb: &&str| text.starts_with(&format!("{} {verb}", program.to_lowercase()));
+    VERBS.iter().any(starts)
+}
