@@ -11,7 +11,7 @@ pub struct WeatherRun {
     /// The number of such faults per cluster and year for which it stands, if each seed has one such run.
     pub per_year: f64,
     pub verdict: Verdict,
-    /// The first broken rule, or why the run could not be judged.
+    /// The first broken rule, or why the run could not be judged. In a valid run, the failure of a program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
     /// What the fault did. `None` if it did nothing.

@@ -80,6 +80,7 @@ impl Advice {
                 .zip(statistics)
                 .map(|(configuration, statistics)| {
                     let measures = measures_of(&configuration.runs);
+                    let has_failed = configuration.failed_seeds() > 0;
                     let independence = Independence::of(data.recorded_ms, &measures);
                     let judge = |goal: &Goal| match data.has_yearly_rates {
                         true if goal.statistic == GoalStatistic::PerDay => {
@@ -99,6 +100,10 @@ impl Advice {
                         let mut judged = judge(goal);
                         if (data.recorded_ms).is_some_and(|ms| is_too_short(ms, goal, &judged)) {
                             judged.more_runs = None;
+                        }
+                        // A program that has failed no longer notices an outage, so its numbers can look good.
+                        if has_failed {
+                            (judged.judgement, judged.more_runs) = (Judgement::Missed, None);
                         }
                         judged
                     };

@@ -13,6 +13,7 @@ mod failures;
 mod goal;
 mod independence;
 mod merge;
+mod programs;
 mod record;
 mod statistics;
 pub mod table;
@@ -273,7 +274,14 @@ impl Sweep {
                 Judgement::Inconclusive => DrillOutcome::Inconclusive,
                 Judgement::Missed => DrillOutcome::ExpectationMissed,
             });
-        runs.chain([best]).max().unwrap_or(DrillOutcome::Pass)
+        let mut configurations = self.data.configurations.iter().peekable();
+        let always_fails =
+            configurations.peek().is_some() && configurations.all(|it| it.failed_seeds() > 0);
+        let programs = always_fails.then_some(DrillOutcome::ExpectationMissed);
+        runs.chain([best])
+            .chain(programs)
+            .max()
+            .unwrap_or(DrillOutcome::Pass)
     }
 }
 

@@ -130,6 +130,21 @@ pub(super) const FALSE: fn(f64) -> Goal =
     |bound| goal(Measure::FalseFailovers, GoalStatistic::PerDay, bound);
 
 #[test]
+fn a_configuration_in_which_a_program_fails_is_not_recommended() {
+    let mut data = trade(400, vec![GAP(8000.0), FALSE(0.1)]).data;
+    assert!(!table::render(&Sweep::new(data.clone()), false).contains("program"));
+    data.configurations[1].runs[7].client_errors = vec!["client shop failed: it exited".into()];
+    let swept = Sweep::new(data);
+    assert_eq!(
+        (swept.advice.recommended(), swept.outcome()),
+        (None, DrillOutcome::ExpectationMissed)
+    );
+    assert!(
+        table::render(&swept, false).starts_with("Your program fails in 1 of 3 configurations.")
+    );
+}
+
+#[test]
 fn the_configuration_that_meets_every_objective_is_chosen() {
     use Judgement::{Met, Missed};
     let swept = trade(400, vec![GAP(8000.0), FALSE(0.1)]);

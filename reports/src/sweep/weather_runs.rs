@@ -54,9 +54,10 @@ impl WeatherRun {
         let broken = findings.violations.iter();
         let broken = broken.map(|it| format!("{}: {}", it.code.label(), it.words));
         let unknown = findings.unknowns.iter().map(|it| it.words.clone());
+        let of_programs = run.programs.iter().flat_map(|it| it.failures.clone());
         Self {
             verdict: findings.verdict(),
-            problem: broken.chain(unknown).next(),
+            problem: broken.chain(unknown).chain(of_programs).next(),
             harm: (harm != Harm::default()).then_some(harm),
             lower_bounds: self.counted(run.lower_bounds.keys().copied()),
             ..self

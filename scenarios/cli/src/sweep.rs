@@ -66,6 +66,9 @@ pub(crate) struct SweepArguments {
     world: Option<WorldKind>,
     #[command(flatten)]
     servers: ServerArguments,
+    /// Run this program as a client, as in run. No configuration in which it fails is recommended.
+    #[arg(long, value_name = "COMMAND")]
+    client: Vec<String>,
     /// Trials measured on real servers, one JSON object per line. Their medians are drawn on the
     /// trade-off chart of a sweep over cluster-node-timeout.
     #[arg(long, value_name = "MEASURED.jsonl")]
@@ -147,7 +150,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
         Ok(shard) => shard,
         Err(exit) => return exit,
     };
-    let servers = match arguments.servers.find() {
+    let servers = match arguments.servers.find_with(&arguments.client) {
         Ok(servers) => servers,
         Err(exit) => return exit,
     };
@@ -273,6 +276,12 @@ fn run(
             grouped(done),
             folder.display()
         ));
+        if sweep.has_programs() {
+            output::message(
+                "redrill notices a change of your program only in the files that its command names. \
+                 After any other change, sweep with an empty --out",
+            );
+        }
     }
     let simulations: BTreeSet<u32> = finished.values().filter_map(|it| it.simulation).collect();
     if simulations.len() > 1 {
@@ -522,6 +531,9 @@ fn command(arguments: &SweepArguments) -> String {
     }
     for (name, path) in arguments.servers.options() {
         option(name, path.display().to_string());
+    }
+    for command in &arguments.client {
+        option("--client", command.clone());
     }
     for path in &arguments.measured {
         option("--measured", path.display().to_string());

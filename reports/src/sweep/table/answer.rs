@@ -10,7 +10,7 @@ use crate::sweep::goal::Judgement;
 use crate::sweep::record::{limits_false_failovers, needed_ms};
 use crate::sweep::tested::not_tested;
 use crate::sweep::{Faults, NODE_TIMEOUT, Sweep, SweepData, Total};
-use crate::text::{TERMINAL_WIDTH, wrapped};
+use crate::text::{TERMINAL_WIDTH, counted, wrapped};
 
 const AMONG_MET: &str = "of those that are shown to meet every objective";
 
@@ -27,6 +27,19 @@ pub fn answer(sweep: &Sweep) -> Lead {
         to_do: page.to_do(),
         basis: basis(sweep),
     };
+    let configurations = &sweep.data.configurations;
+    let failing = configurations
+        .iter()
+        .filter(|it| it.failed_seeds() > 0)
+        .count();
+    if failing > 0 {
+        let all = counted(configurations.len() as u64, "configuration");
+        lead.headline = format!(
+            "Your program fails in {failing} of {all}. {}",
+            lead.headline
+        );
+        lead.is_alarm |= failing == configurations.len();
+    }
     if sweep.statistics.iter().any(|it| it.invalid > 0) {
         lead.headline = format!(
             "An invariant broke in some runs; see the notes. {}",

@@ -14,7 +14,9 @@ use redrill_sim::scenario::{Measure, Unit};
 
 use super::goal::{Judged, Judgement};
 use super::statistics::{MeasureStatistics, PerDay, QuantileEstimate, Statistics};
-use super::{DAYS_PER_YEAR, Goal, GoalStatistic, MeasureDifference, Sweep};
+use super::{
+    Configuration, DAYS_PER_YEAR, Goal, GoalStatistic, MeasureDifference, Sweep, programs,
+};
 use crate::statistics::{Bound, Compared, Difference, Finding, runs_for_upper_bound};
 use crate::summary::RunSummary;
 use crate::table::{Side, Table};
@@ -71,6 +73,7 @@ pub fn render_advice(sweep: &Sweep, color: bool) -> String {
     }
     let mut page = Page::new(sweep, color);
     page.head();
+    page.programs();
     page.advice();
     page.notes();
     page.line("\n--details prints all tables. The report has them too.");
@@ -93,6 +96,7 @@ fn with_answer(sweep: &Sweep, color: bool, parts: &[Part]) -> String {
 pub fn parts(sweep: &Sweep, color: bool) -> Vec<Part> {
     let mut page = Page::new(sweep, color);
     page.head();
+    page.programs();
     page.advice();
     page.trade_offs();
     page.goals();
@@ -540,6 +544,33 @@ impl<'a> Page<'a> {
             false => " A seed has the same weather in each configuration.",
         };
         [current, differences, weather].concat()
+    }
+
+    fn programs(&mut self) {
+        let configurations = &self.sweep.data.configurations;
+        if !configurations.iter().any(Configuration::has_programs) {
+            return;
+        }
+        let reasons = self.reasons(programs::failures);
+        let about = match reasons.is_empty() || self.sweep.data.goals.is_empty() {
+            true => "",
+            false => "A configuration in which a program fails misses every objective.",
+        };
+        self.title("Programs", about);
+        self.rows(&["seeds with a failure"], |index| {
+            let (failed, all) = (
+                configurations[index].failed_seeds(),
+                configurations[index].runs.len(),
+            );
+            vec![format!(
+                "{} of {}",
+                grouped(failed as u64),
+                grouped(all as u64)
+            )]
+        });
+        if !reasons.is_empty() {
+            self.line(&reasons);
+        }
     }
 
     fn notes(&mut self) {

@@ -5,7 +5,7 @@ use redrill_sim::scenario::passwords::shown_override;
 use redrill_sim::scenario::servers::Builds;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128};
 
 use super::plan::Sweep;
 
@@ -15,6 +15,9 @@ const SCHEMA_VERSION: u32 = 1;
 /// Default folders are named after a hash of the first line of `runs.ndjson`. In this hash, the release is always the
 /// first one: so each release finds the folders of the others.
 const RELEASE_IN_HASH: &str = "0.1.0";
+
+/// Bytes. A larger file in the command of a program is data.
+const LARGEST_PROGRAM: u64 = 1 << 30;
 
 /// The first line of `runs.ndjson`. The number of seeds is not part of it, so that more seeds can be added later.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -26,6 +29,9 @@ struct Header {
     world: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     servers: Option<Builds>,
+    /// Hash of each command of `--client`, and of the files that it names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    programs: Vec<String>,
     /// Hash of the drill.
     drill: String,
     set: Vec<String>,
@@ -51,7 +57,29 @@ pub(super) fn difference(line: Value, sweep: &Sweep) -> Result<Option<&'static s
     Ok(differences.and_then(|differences| differences.first().copied()))
 }
 
+/// A command can contain a secret, so only its hash is saved.
+pub(super) fn of_program(command: &str) -> String {
+    let is_small = |path: &String| {
+        std::fs::metadata(path).is_ok_and(|it| it.is_file() && it.len() <= LARGEST_PROGRAM)
+    };
+    let files = shlex::split(command)
+        .unwrap_or_default()
+        .into_iter()
+        .filter(is_small);
+    let contents = files.filter_map(|path| std::fs::read(path).ok());
+    let hash = contents.fold(xxh3_64(command.as_bytes()), |hash, it| {
+        xxh3_64_with_seed(&it, hash)
+    });
+    format!("{hash:016x}")
+}
+
 impl Sweep {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_programs(&self) -> bool {
+        !self.programs.is_empty()
+    }
+
     /// A short hash that identifies the drill and the varied values.
     #[must_use]
     pub fn digest(&self) -> String {
@@ -96,6 +124,7 @@ impl Header {
             redrill: env!("CARGO_PKG_VERSION").to_owned(),
             world: sweep.world.name().to_owned(),
             servers: sweep.base.builds(),
+            programs: sweep.programs.clone(),
             drill: format!("{:032x}", xxh3_128(text.as_bytes())),
             set: sweep.fixed.iter().map(|set| shown_override(set)).collect(),
             axes: axes
@@ -123,6 +152,7 @@ impl Header {
                 self.servers == other.servers,
                 "the build of a server or a module",
             ),
+            (self.programs == other.programs, "a program (--client)"),
             (self.axes == other.axes, "the list of varied values"),
             (self.set == other.set, "an override (--set)"),
         ];

@@ -68,6 +68,8 @@ pub struct Sweep {
     pub(super) failures_per_year: f64,
     pub(super) world: WorldKind,
     pub(super) servers: RealServers,
+    /// What identifies each program of the user.
+    pub(super) programs: Vec<String>,
     pub(super) jobs: usize,
     pub(super) shard: Shard,
     pub(super) base: Scenario,
@@ -184,6 +186,11 @@ impl Sweep {
             planned_seeds,
             failures_per_year: failures_per_year.unwrap_or(FAILURES_PER_YEAR),
             world: servers.world_instead_of(options.world),
+            programs: servers
+                .commands()
+                .iter()
+                .map(|it| super::identity::of_program(it))
+                .collect(),
             servers,
             jobs: options.jobs,
             shard: options.shard,
