@@ -118,7 +118,7 @@ impl Drill {
         Self::read_for(file, overrides, RealServers::default())
     }
 
-    fn read_for(
+    pub(crate) fn read_for(
         file: DrillFile,
         overrides: &[String],
         servers: RealServers,
@@ -181,6 +181,18 @@ impl Drill {
     pub fn servers(mut self, servers: RealServers) -> Result<Self, InvalidDrill> {
         self.servers = servers;
         self.parse_again()
+    }
+
+    /// Another drill with the same servers and clients.
+    pub(crate) fn with_text(&self, file: &Path, text: String) -> Result<Self, InvalidDrill> {
+        let file = DrillFile::new(&file.to_string_lossy(), &self.file.default_name, text);
+        let overrides = Vec::new();
+        Self {
+            file,
+            overrides,
+            ..self.clone()
+        }
+        .parse_again()
     }
 
     fn parse_again(mut self) -> Result<Self, InvalidDrill> {
@@ -341,7 +353,7 @@ impl Drill {
     }
 
     /// The drill as it was written, with its overrides.
-    fn keys(&self) -> toml::Table {
+    pub(crate) fn keys(&self) -> toml::Table {
         drill::resolved(&self.file.shown, &self.file.text, &self.overrides)
     }
 
@@ -489,13 +501,13 @@ impl Drill {
     }
 
     /// The number of threads that get enough memory.
-    fn threads(&self) -> Result<usize, RunError> {
+    pub(crate) fn threads(&self) -> Result<usize, RunError> {
         let threads = memory::threads(self.scenario(), self.jobs);
         threads.map_err(|error| RunError::Threads(error.to_string()))
     }
 
     /// Runs a seed again and writes its report. Returns the path; `None` if that is impossible.
-    fn write_report(&self, seed: u64) -> Option<PathBuf> {
+    pub(crate) fn write_report(&self, seed: u64) -> Option<PathBuf> {
         let folder = target_folder()?.join("redrill");
         let path = folder
             .join(format!("{}-{seed}", self.file_name()))

@@ -31,6 +31,13 @@ fn replace(key: &str, value: &mut Value, stand_in: &mut dyn FnMut(&str) -> Strin
             let found = passwords::in_command(line);
             *line = passwords::replace(line, &found, |it| stand_in(&passwords::unquoted(it)));
         }
+        Value::String(rules) if key == "user" => {
+            let replaced = rules.split(' ').map(|rule| match rule.split_at_checked(1) {
+                Some((sign @ (">" | "<"), password)) => format!("{sign}{}", stand_in(password)),
+                Some(_) | None => rule.to_owned(),
+            });
+            *rules = Vec::from_iter(replaced).join(" ");
+        }
         _ if !passwords::is_directive(key) => {}
         Value::String(password) if password.is_empty() => {}
         Value::String(password) => *password = stand_in(password),

@@ -27,6 +27,8 @@ pub enum AlarmKind {
     Panic,
     /// The run exceeded its limits, or the cluster did not form within its limit.
     Endless,
+    /// A program of the user failed.
+    Program,
 }
 
 impl AlarmKind {
@@ -37,6 +39,7 @@ impl AlarmKind {
             Self::Broken(invariant) => invariant.name(),
             Self::Panic => "panic",
             Self::Endless => "endless",
+            Self::Program => "program",
         }
     }
 }
@@ -45,7 +48,7 @@ impl fmt::Display for AlarmKind {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::Broken(invariant) => invariant.label(),
-            Self::Panic | Self::Endless => self.code(),
+            Self::Panic | Self::Endless | Self::Program => self.code(),
         })
     }
 }
@@ -122,7 +125,7 @@ pub(super) fn pattern(words: &str, trace: Option<&Trace>) -> String {
 }
 
 /// A list of names becomes one `NODE`.
-fn without_names(words: &str, names: &[&str]) -> String {
+pub(super) fn without_names(words: &str, names: &[&str]) -> String {
     let mut pattern = String::new();
     let mut rest = words;
     while let Some(first) = rest.chars().next() {

@@ -3,7 +3,8 @@
 //! From each seed, we generate one drill (`generate`, `faults`) and run it once. A run that breaks an invariant, panics
 //! or does not end raises an alarm. Alarms about the same problem are grouped (`alarm`), and the first drill of
 //! each group is made as small as possible (`shrink`). Findings are kept in a file, so that tests and later hunts
-//! run them first (`regressions`). Real servers need more than that (`real`).
+//! run them first (`regressions`). Real servers need more than that (`real`), and the programs of users have a hunt of
+//! their own (`programs`).
 
 mod alarm;
 mod case;
@@ -16,6 +17,7 @@ mod incidents;
 mod known;
 mod limits;
 mod museum;
+mod programs;
 mod real;
 mod regressions;
 mod shrink;
@@ -45,6 +47,9 @@ pub use difference::{Difference, first_difference};
 pub use known::Known;
 #[doc(hidden)]
 pub use museum::Exhibit;
+#[doc(hidden)]
+pub use programs::{ProgramFailure, ProgramHunt, seed_of_drill};
+pub use programs::{ProgramHuntError, ProgramHunted};
 #[doc(hidden)]
 pub use real::{Baseline, BaselineReport, Counts, Origin, Real};
 #[doc(hidden)]
@@ -179,18 +184,40 @@ pub struct HuntReport {
 /// Version of the format of `hunt.json`.
 const SCHEMA_VERSION: u32 = 1;
 
+/// The same for a hunt with programs. Older releases do not know their kind of alarm.
+const SCHEMA_VERSION_OF_PROGRAMS: u32 = 2;
+
 impl HuntReport {
+    /// Without the time and the servers.
+    #[must_use]
+    pub fn of_programs(found: &ProgramHunted) -> Self {
+        let regression = found.failure.iter().filter(|it| it.number.is_none());
+        Self {
+            schema_version: SCHEMA_VERSION_OF_PROGRAMS,
+            hunted: found.hunted.clone(),
+            still_broken: regression.map(|it| it.shrunk.alarm.words.clone()).collect(),
+            ..Self::default()
+        }
+    }
+
+    /// Whether it searched for faults with which a program fails.
+    #[must_use]
+    pub const fn is_of_programs(&self) -> bool {
+        self.schema_version == SCHEMA_VERSION_OF_PROGRAMS
+    }
+
     /// Reads a `hunt.json`.
     ///
     /// # Errors
     /// [`BadResults`] if it is something else, or if a newer version of redrill wrote it.
     pub fn read(report: serde_json::Value) -> Result<Self, BadResults> {
-        check_version(&report, SCHEMA_VERSION)?;
+        check_version(&report, SCHEMA_VERSION_OF_PROGRAMS)?;
         serde_json::from_value(report).map_err(BadResults::Malformed)
     }
 
     /// Adds the results of another machine.
     pub fn merge(&mut self, other: Self) {
+        self.schema_version = self.schema_version.max(other.schema_version);
         self.took_s += other.took_s;
         self.hunted.merge(other.hunted);
         self.released.merge(other.released);
@@ -203,7 +230,7 @@ impl HuntReport {
         if self.unknown_servers.is_empty() {
             self.unknown_servers = other.unknown_servers;
         }
-        if self.servers.is_none() {
+        if self.server_arguments.is_empty() && self.servers.is_none() {
             (self.servers, self.server_arguments) = (other.servers, other.server_arguments);
         }
         let baselines = self.baseline.take().into_iter().chain(other.baseline);
@@ -214,7 +241,9 @@ impl HuntReport {
     #[must_use]
     pub fn has_same_servers(&self, other: &Self) -> bool {
         let baseline = |report: &Self| report.baseline.clone().map(|it| it.servers);
-        self.servers == other.servers && baseline(self) == baseline(other)
+        self.servers == other.servers
+            && baseline(self) == baseline(other)
+            && self.is_of_programs() == other.is_of_programs()
     }
 
     /// A sentence that names the parts that other machines have; `None` for a whole hunt.
@@ -229,7 +258,7 @@ impl HuntReport {
         let Hunted {
             runs, inconclusive, ..
         } = self.hunted;
-        !self.interrupted && (runs == 0 || inconclusive < runs)
+        !self.interrupted && (runs == 0 && !self.is_of_programs() || inconclusive < runs)
     }
 }
 

@@ -24,6 +24,8 @@ pub struct Regression {
     pub case: Case,
     /// The real server in which it was found; `None` for the built-in nodes.
     pub server: Option<String>,
+    /// The names of the user's programs, if one of them failed. Their commands never come from a file.
+    pub programs: Vec<String>,
 }
 
 impl Regression {
@@ -81,12 +83,14 @@ struct Written {
 struct WrittenCase {
     found: String,
     server: Option<String>,
+    #[serde(default)]
+    programs: Vec<String>,
     seed: u64,
     drill: String,
 }
 
 const HEAD: &str = "\
-# Drills that broke an invariant. `redrill hunt` runs them first, and so can a test:
+# Drills that broke an invariant or a program. `redrill hunt` runs them first, and so can a test:
 # redrill::hunt::assert_regressions_pass(\"FILE\"). Keep this file in version control.
 ";
 
@@ -111,6 +115,7 @@ pub fn read(file: &Path) -> Result<Vec<Regression>, RegressionsError> {
         Ok(Regression {
             found: written.found,
             server: written.server,
+            programs: written.programs,
             case: Case {
                 drill,
                 seed: written.seed,
@@ -125,6 +130,15 @@ pub fn read(file: &Path) -> Result<Vec<Regression>, RegressionsError> {
 /// # Errors
 /// [`RegressionsError`] if the file cannot be read or written.
 pub fn append(file: &Path, finding: &Shrunk, server: Option<&str>) -> Result<(), RegressionsError> {
+    append_for(file, finding, server, &[])
+}
+
+pub(super) fn append_for(
+    file: &Path,
+    finding: &Shrunk,
+    server: Option<&str>,
+    programs: &[String],
+) -> Result<(), RegressionsError> {
     let known = read(file)?;
     if known.iter().any(|regression| {
         regression.case == finding.case && regression.server.is_some() == server.is_some()
@@ -138,11 +152,14 @@ pub fn append(file: &Path, finding: &Shrunk, server: Option<&str>) -> Result<(),
     };
     let found = finding.alarm.to_string();
     let server = server.map(|name| format!("server = {}\n", toml::Value::from(name)));
+    let programs = (!programs.is_empty())
+        .then(|| format!("programs = {}\n", toml::Value::from(programs.to_vec())));
     let _ = write!(
         text,
-        "\n[[regression]]\nfound = {}\n{}seed = {}\ndrill = {}\n",
+        "\n[[regression]]\nfound = {}\n{}{}seed = {}\ndrill = {}\n",
         toml::Value::from(found),
         server.unwrap_or_default(),
+        programs.unwrap_or_default(),
         finding.case.seed,
         toml::Value::from(finding.case.text())
     );
@@ -211,7 +228,13 @@ fn assert_no_problem(file: &Path, problem: impl Fn(&Regression) -> Option<String
         Ok(regressions) => regressions,
         Err(error) => panic!("{error}"),
     };
-    let failed = regressions.iter().filter_map(|regression| {
+    let own = regressions.iter().filter(|it| it.programs.is_empty());
+    assert!(
+        regressions.is_empty() || own.clone().next().is_some(),
+        "all drills of {} need your clients. Run them with Drill::hunt",
+        file.display()
+    );
+    let failed = own.filter_map(|regression| {
         let problem = problem(regression)?;
         let Case { seed, .. } = regression.case;
         Some(format!(

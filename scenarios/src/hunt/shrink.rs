@@ -64,6 +64,30 @@ pub fn smallest(case: Case, most: usize, shows: impl FnMut(&Case) -> bool) -> (C
     (shrinker.best, shrinker.tried)
 }
 
+/// Like [`smallest`], but changes only the faults, and takes few runs. `shows` is true for the smallest drill last. Returns
+/// how many were tried.
+pub(super) fn fewest_faults(case: Case, most: usize, shows: impl FnMut(&Case) -> bool) -> usize {
+    let mut shrinker = Shrinker {
+        best: case,
+        tried: 0,
+        most,
+        shows,
+    };
+    shrinker.attempt(|drill| drop(drill.remove("weather")));
+    shrinker.remove_steps();
+    // Steps that wait for the same command must go on doing so.
+    for key in ["nth", "delay", "optional"] {
+        shrinker.attempt(|drill| {
+            let steps = drill.get_mut("step").and_then(Value::as_array_mut);
+            for step in steps.into_iter().flatten().filter_map(Value::as_table_mut) {
+                step.remove(key);
+            }
+        });
+    }
+    shrinker.shorten_faults();
+    shrinker.tried
+}
+
 struct Shrinker<S> {
     best: Case,
     tried: usize,
@@ -173,6 +197,21 @@ impl<S: FnMut(&Case) -> bool> Shrinker<S> {
                     break;
                 }
             }
+        }
+    }
+
+    /// Halves the length of each fault, down to a second.
+    fn shorten_faults(&mut self) {
+        for step in 0..self.best.steps().len() {
+            let halve = |drill: &mut Table| {
+                if let Some(length) = step_mut(drill, step).and_then(|it| it.get_mut("for"))
+                    && let Some(whole) = length.as_str().and_then(crate::drill::duration)
+                    && whole.as_secs() > 1
+                {
+                    *length = format!("{}s", whole.as_secs() / 2).into();
+                }
+            };
+            while self.attempt(halve) {}
         }
     }
 

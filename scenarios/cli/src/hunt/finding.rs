@@ -83,6 +83,7 @@ impl Finding {
         let rule = match alarm.kind {
             AlarmKind::Broken(invariant) => invariant.rule(),
             AlarmKind::Panic => "redrill must not panic",
+            AlarmKind::Program => "no program fails",
             AlarmKind::Endless => "every run ends",
         };
         let line = |text: String| wrapped(&text, TERMINAL_WIDTH);

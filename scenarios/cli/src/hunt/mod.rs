@@ -25,7 +25,7 @@ use super::{Exit, files, interrupt, output};
 use crate::completions::DrillPath;
 use crate::sweep::Seeds;
 
-/// Search for broken invariants with random drills.
+/// Search for broken invariants with random drills, or for faults that break your program.
 ///
 /// Each seed is one random drill and one run of it. With a drill file, the random faults happen in the cluster of
 /// that drill. For each kind of problem found, the smallest drill that shows it is written to the folder and added
@@ -49,6 +49,13 @@ pub(crate) struct HuntArguments {
     engine: Vec<Engine>,
     #[command(flatten)]
     servers: ServerArguments,
+    /// Search for the faults with which this program fails, for example 'python service.py'. They are aimed at its
+    /// commands. The hunt ends with the first failure.
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["engine", "baseline", "baseline_server"])]
+    client: Vec<String>,
+    /// With --client: override a value of the drill, for example config.cluster-node-timeout=5000.
+    #[arg(long, value_name = "PATH=VALUE", requires = "client")]
+    set: Vec<String>,
     /// Report only what --server does more often than this one: the same server without your patch.
     #[arg(long, value_name = "PATH", requires = "server")]
     baseline_server: Option<PathBuf>,
@@ -72,6 +79,7 @@ pub(crate) struct HuntArguments {
 
 mod baseline;
 mod finding;
+mod programs;
 mod real;
 mod search;
 
@@ -97,14 +105,6 @@ pub(crate) fn hunt(arguments: &HuntArguments) -> Exit {
 
 /// An error has been printed when this returns it.
 fn try_hunt(arguments: &HuntArguments) -> Result<Exit, Exit> {
-    let mut hunt = choose(arguments, &arguments.servers)?;
-    if arguments.baseline_server.is_some() {
-        hunt = hunt.without_causes();
-    }
-    let old = arguments.baseline_server.as_deref();
-    let old = old
-        .map(|old| choose(arguments, &arguments.servers.with_server(old)))
-        .transpose()?;
     let regressions = hunt::read(&arguments.regressions).map_err(failed(Exit::InvalidDrill))?;
     let shard = super::sweep::shard(arguments.shard)?;
     let stop = interrupt::flag();
@@ -113,17 +113,33 @@ fn try_hunt(arguments: &HuntArguments) -> Result<Exit, Exit> {
         shard,
         stop: &stop,
     };
+    match arguments.client.is_empty() {
+        true => in_cluster(&search, &regressions),
+        false => programs::hunt(&search, &regressions),
+    }
+}
+
+fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, Exit> {
+    let arguments = search.arguments;
+    let mut hunt = choose(arguments, &arguments.servers)?;
+    if arguments.baseline_server.is_some() {
+        hunt = hunt.without_causes();
+    }
+    let old = arguments.baseline_server.as_deref();
+    let old = old
+        .map(|old| choose(arguments, &arguments.servers.with_server(old)))
+        .transpose()?;
     let (report, compared, news) = match hunt.real() {
-        None => in_built_in_nodes(&search, &hunt, &regressions)?,
+        None => in_built_in_nodes(search, &hunt, regressions)?,
         Some(new) => {
             let search = RealSearch {
-                search: &search,
+                search,
                 hunt: &hunt,
                 new,
                 old: old.as_ref().and_then(Hunt::real),
             };
             let mut report = search
-                .report(&regressions)
+                .report(regressions)
                 .map_err(failed(Exit::NothingRan))?;
             save_early(&report, &arguments.out);
             let news = search.news(&mut report).map_err(failed(Exit::NothingRan))?;
@@ -198,7 +214,10 @@ fn save_early(report: &HuntReport, folder: &Path) {
 }
 
 pub(super) fn exit(report: &HuntReport, has_news: bool) -> Exit {
-    Exit::of(if has_news || !report.still_broken.is_empty() {
+    let has_failed = has_news || !report.still_broken.is_empty();
+    Exit::of(if has_failed && report.is_of_programs() {
+        DrillOutcome::ExpectationMissed
+    } else if has_failed {
         DrillOutcome::InvariantBroken
     } else if report.is_conclusive() {
         DrillOutcome::Pass
@@ -331,7 +350,7 @@ fn known_findings(report: &HuntReport) -> String {
 fn unseen(report: &HuntReport) -> String {
     match &report.hunted.coverage.missing()[..] {
         // Most situations are decisions that a real server does not show.
-        _ if report.servers.is_some() => String::new(),
+        _ if report.servers.is_some() || report.is_of_programs() => String::new(),
         [] => String::new(),
         missing => {
             let text = format!("Situations that never occurred: {}.", missing.join(", "));
@@ -371,7 +390,12 @@ pub(super) fn merged_page(report: &HuntReport, parts: &[PathBuf]) -> String {
             .map(|part| part.join(&name))
             .find(|file| file.exists());
         if let Some(file) = file {
-            let _ = writeln!(page, "  {}", repeat(&file, first, &report.server_arguments));
+            let seed = if report.is_of_programs() {
+                hunt::seed_of_drill(first)
+            } else {
+                first
+            };
+            let _ = writeln!(page, "  {}", repeat(&file, seed, &report.server_arguments));
         }
     }
     page.push_str(&unseen(report));

@@ -35,7 +35,9 @@ impl Search<'_> {
         released: &Hunt,
         regressions: &[Regression],
     ) -> Result<HuntReport, RunError> {
-        let own = regressions.iter().filter(|it| it.server.is_none());
+        let own = regressions
+            .iter()
+            .filter(|it| it.server.is_none() && it.programs.is_empty());
         self.report(fixed, Some(released), own.map(Regression::problem))
     }
 
@@ -84,7 +86,7 @@ impl Search<'_> {
         self.stop.load(Ordering::Relaxed)
     }
 
-    fn seeds(&self, share: u32) -> Range<u64> {
+    pub(super) fn seeds(&self, share: u32) -> Range<u64> {
         match &self.arguments.seeds {
             Some(Seeds(seeds)) => {
                 seeds.start..seeds.start + (seeds.end - seeds.start).div_ceil(share.into())
@@ -98,10 +100,7 @@ impl Search<'_> {
         let jobs = crate::threads(self.arguments.jobs);
         let has_time = self.arguments.seeds.is_none();
         let end = has_time.then(|| Instant::now() + self.arguments.time.0 / share);
-        let progress = ProgressBar::new_spinner();
-        if let Ok(style) = ProgressStyle::with_template("{pos} drills, {per_sec}  {msg}") {
-            progress.set_style(style);
-        }
+        let progress = progress();
         let mut hunted = Hunted::default();
         let per_look = hunt.real().map_or(RUNS_PER_LOOK, |_| REAL_RUNS_PER_LOOK);
         let mut own = self.shard.seeds(self.seeds(share));
@@ -118,4 +117,12 @@ impl Search<'_> {
         progress.finish_and_clear();
         Ok(hunted)
     }
+}
+
+pub(super) fn progress() -> ProgressBar {
+    let progress = ProgressBar::new_spinner();
+    if let Ok(style) = ProgressStyle::with_template("{pos} drills, {per_sec}  {msg}") {
+        progress.set_style(style);
+    }
+    progress
 }

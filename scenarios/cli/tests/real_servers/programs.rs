@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use serde_json::Value;
 
 use super::{Drill, KILL};
+use crate::support::redrill;
 
 const PYTHON_BEGINS: &str = "import asyncio, os, random, socket, subprocess, sys, threading, time, redis\n\
     URL = os.environ['REDRILL_URL']\n";
@@ -262,4 +263,89 @@ fn node_js_runs_in_simulated_time() {
     let printed: Value = serde_json::from_str(&drill.read("o/logs/program.log")).unwrap();
     assert!(printed["writes"].as_u64() > Some(100), "{printed}");
     assert_eq!(printed["writes"], run["operations"]["ok"]);
+}
+
+/// Fails if it has counted an order twice.
+const COUNTS_TWICE: &str = "def send(command):
+    while True:
+        try:
+            with socket.create_connection(os.environ['REDRILL_NODES'].split(':'), timeout=0.5) as link:
+                link.sendall(command)
+                return int(link.recv(99).split()[-1][1:])
+        except OSError: pass
+assert send(b'INCR orders\\r\\n') == 1, 'counted twice'";
+
+impl Drill {
+    /// What a hunt or a sweep prints, with one node and a program that needs only the standard library.
+    #[track_caller]
+    fn with_program(&self, code: i32, arguments: &str, program: &str) -> String {
+        let command = self.python("");
+        let file = self.0.path().join("service.py");
+        std::fs::write(file, format!("import os, socket\n{program}")).unwrap();
+        let fixed = "d.toml --server redis-server --set workload.clients=[] --set cluster.masters=1 \
+                     --set cluster.replicas-per-master=0 --set duration=1s --client";
+        let words = arguments.split(' ').chain(fixed.split_whitespace());
+        let done = redrill(self.0.path(), &Vec::from_iter(words.chain([&*command])));
+        assert_eq!(done.code, code, "{}{}", done.out, done.err);
+        Vec::from_iter(
+            done.out
+                .split_whitespace()
+                .chain(done.err.split_whitespace()),
+        )
+        .join(" ")
+    }
+}
+
+#[test]
+fn a_hunt_prints_a_command_that_repeats_the_failure_of_a_program() {
+    let drill = Drill::new("");
+    let printed = drill.with_program(
+        100,
+        "hunt --seeds 50..56 --set program=[{name='web'}]",
+        COUNTS_TWICE,
+    );
+    assert!(
+        printed.contains("| AssertionError: counted twice"),
+        "{printed}"
+    );
+    let repeat = printed
+        .split("repeat redrill ")
+        .nth(1)
+        .unwrap()
+        .split(" --client")
+        .next()
+        .unwrap();
+    let command = drill.python(COUNTS_TWICE);
+    let done = redrill(
+        drill.0.path(),
+        &Vec::from_iter(repeat.split(' ').chain(["--client", &command])),
+    );
+    assert!(
+        done.out.contains("counted twice"),
+        "{}{}",
+        done.out,
+        done.err
+    );
+    assert!(
+        !drill
+            .read("redrill-regressions.toml")
+            .contains("service.py")
+    );
+}
+
+#[test]
+fn a_sweep_counts_the_failures_of_a_program_and_does_not_mix_two_versions_of_it() {
+    let drill =
+        Drill::new("[[step]]\nat = '0s'\nblock = { from = 'm1', to = 'program' }\nfor = '1ms'\n");
+    let sweep = "sweep --seeds 1 --out o --set step.1.at=0s,900ms";
+    let printed = drill.with_program(100, sweep, "raise SystemExit(3)");
+    assert!(
+        printed.contains("2 x client program failed: it exited with code 3"),
+        "{printed}"
+    );
+    assert!(
+        drill
+            .with_program(2, sweep, "")
+            .contains("a program (--client)")
+    );
 }

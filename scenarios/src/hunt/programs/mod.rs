@@ -1,0 +1,180 @@
+//! Searches for the faults with which a program of the user fails.
+//!
+//! A fault at a random time seldom falls between a write and its reply. So the drill first runs as it is, and its event log
+//! shows the commands of the programs (`moments`). Each further drill adds a fault that waits for one of them (`tactics`).
+//! It has the same seed, so the run is the same up to that command. The search ends with the first failure (`search`), whose
+//! drill is made smaller (`failure`).
+
+mod failure;
+mod moments;
+mod search;
+mod tactics;
+
+use std::path::Path;
+use std::sync::OnceLock;
+
+use redrill_reports::measures::programs::{headline, worst};
+use redrill_reports::summary::RunSummary;
+use redrill_sim::scenario::Scenario;
+use toml::{Table, Value};
+
+pub use failure::ProgramFailure;
+pub use search::{ProgramHuntError, ProgramHunted};
+
+use super::case::Case;
+use crate::builder::Drill;
+use crate::drill::stand_ins::replace_passwords;
+use crate::drill::{DrillFile, InvalidDrill};
+use crate::run::servers::RealServers;
+use moments::Moments;
+
+/// The drill of a hunt that names none. With these settings, the cluster forms and fails over quickly.
+const WITHOUT_DRILL: &str =
+    "config = { cluster-node-timeout = 2000, repl-diskless-sync-delay = 0 }";
+
+/// Of a drill that has neither a duration nor steps.
+const DURATION: &str = "15s";
+
+/// So many drills share a seed, and with it the run that shows the moments.
+const DRILLS_PER_SEED: u64 = 48;
+
+/// A drill with programs, to which faults are added.
+#[derive(Clone, Debug)]
+pub struct ProgramHunt {
+    /// It has the servers, and the code of the programs.
+    drill: Drill,
+    base: Table,
+}
+
+/// The seed with which the drill of this number runs.
+#[must_use]
+pub const fn seed_of_drill(number: u64) -> u64 {
+    number - number % DRILLS_PER_SEED
+}
+
+impl ProgramHunt {
+    #[must_use]
+    pub fn new(drill: Drill) -> Self {
+        let (mut base, scenario) = (drill.keys(), drill.scenario());
+        // Limits that fit the steps of the drill do not fit other faults.
+        base.retain(|key, _| !["expect", "question", "sweep"].contains(&key));
+        replace_passwords(&mut base);
+        let without_clients = table([("clients", Value::Array(Vec::new()))]);
+        base.entry("workload").or_insert(without_clients.into());
+        if scenario.steps.is_empty() {
+            base.entry("duration").or_insert(DURATION.into());
+        }
+        base.insert("program".into(), placed_programs(scenario));
+        let drill = drill.without_repairs();
+        Self { drill, base }
+    }
+
+    /// For the programs of `--client`.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the drill cannot be read, or does not run on these servers.
+    pub fn read(
+        file: Option<&Path>,
+        overrides: &[String],
+        servers: RealServers,
+    ) -> Result<Drill, InvalidDrill> {
+        let file = match file {
+            Some(path) => DrillFile::find(path)?,
+            None => DrillFile::new("drill.toml", "hunt", WITHOUT_DRILL.to_owned()),
+        };
+        Drill::read_for(file, overrides, servers)
+    }
+
+    /// The names of the programs.
+    fn programs(&self) -> Vec<String> {
+        let clients = self.drill.scenario().workload.clients.iter();
+        let programs = clients.filter(|it| it.is_program);
+        programs.map(|it| it.name.clone()).collect()
+    }
+
+    /// A case as a drill with the programs of this hunt. Commands that repeat it name `file`.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if it is not valid for these programs and servers.
+    pub fn drill_of(&self, case: &Case, file: &Path) -> Result<Drill, InvalidDrill> {
+        let drill = self.drill.with_text(file, case.text())?;
+        Ok(drill.seed(case.seed).jobs(1))
+    }
+
+    /// The error says why it could not run.
+    fn run(&self, case: &Case) -> Result<RunSummary, String> {
+        Ok(self.run_and_watch(case)?.0)
+    }
+
+    fn run_and_watch(&self, case: &Case) -> Result<(RunSummary, Moments), String> {
+        let drill = self.drill_of(case, Path::new("drill.toml"));
+        let drill = drill.map_err(|invalid| format!("the drill is invalid: {invalid}"))?;
+        let moments = OnceLock::new();
+        let runs = drill.run_again(&[case.seed], |run| {
+            moments.get_or_init(|| run.trace.map(Moments::of).unwrap_or_default());
+        });
+        let run = runs.map_err(|error| error.to_string())?.pop();
+        let run = run.ok_or("the run did not begin")?;
+        match run.error {
+            Some(why) => Err(why),
+            None => Ok((run, moments.into_inner().unwrap_or_default())),
+        }
+    }
+
+    /// The drill with this number. `moments` are those of its seed.
+    fn case(&self, number: u64, moments: &Moments) -> Case {
+        let (steps, duration_ms) = tactics::steps(number, moments, self.drill.scenario());
+        let mut drill = self.base.clone();
+        let own = drill.get("step").and_then(Value::as_array).cloned();
+        let steps = own
+            .into_iter()
+            .flatten()
+            .chain(steps.into_iter().map(Value::from));
+        drill.insert("step".into(), Value::Array(steps.collect()));
+        drill.insert("duration".into(), tactics::time(duration_ms));
+        let seed = seed_of_drill(number);
+        Case { drill, seed }
+    }
+}
+
+/// Steps can name only the programs that the drill lists.
+fn placed_programs(scenario: &Scenario) -> Value {
+    let programs = scenario.workload.clients.iter().filter(|it| it.is_program);
+    let tables = programs.map(|it| {
+        let mut keys = table([("name", it.name.as_str().into())]);
+        if it.zone > 0 {
+            keys.insert(
+                "zone".into(),
+                scenario.cluster.zones[it.zone].as_str().into(),
+            );
+        }
+        Value::from(keys)
+    });
+    Value::Array(tables.collect())
+}
+
+fn table<const N: usize>(entries: [(&str, Value); N]) -> Table {
+    Table::from_iter(entries.map(|(key, value)| (key.to_owned(), value)))
+}
+
+/// Why a program has failed or cannot be judged, with its last output.
+fn problem_of(run: &RunSummary) -> Option<&str> {
+    worst(run.measures.iter().flat_map(|it| &it.programs))?.problem()
+}
+
+fn failure_of(run: &RunSummary) -> Option<&str> {
+    problem_of(run).filter(|_| !run.client_errors.is_empty())
+}
+
+/// Why a run in which no program has failed does not show that they survive its faults.
+fn doubt_of(run: &RunSummary) -> Option<String> {
+    let aftermath = run.measures.as_ref().and_then(|it| it.aftermath.as_ref());
+    if let Some(broken) = run.violations.first() {
+        Some(format!("an invariant broke: {}", broken.words))
+    } else if aftermath.is_some_and(|it| it.is_down) {
+        Some("the cluster did not recover".to_owned())
+    } else {
+        let of_program = problem_of(run).map(|it| headline(it).0);
+        of_program.or_else(|| run.unknowns.first().cloned())
+    }
+}

@@ -1,0 +1,157 @@
+//! The commands of the programs in a run, as moments for which a step can wait.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use redrill_node::key_slot;
+use redrill_sim::log::attempt::{Attempt, End, VERBS};
+use redrill_sim::scenario::passwords::HIDDEN;
+use redrill_sim::trace::{Event, Phase, Trace};
+
+/// Parts of the names of commands that have another effect if they run twice.
+const NOT_IDEMPOTENT: [&str; 9] = [
+    "INCR", "DECR", "PUSH", "POP", "MOVE", "APPEND", "XADD", "EVAL", "FCALL",
+];
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Moments {
+    /// Commands with the same name and similar keys, in the order in which they were sent. A program has many commands of
+    /// one kind and few of another, and each kind deserves the same number of faults. The most promising kind is first.
+    pub(super) kinds: Vec<Vec<Moment>>,
+    /// Of the drill.
+    pub(super) duration_ms: u64,
+    /// When the last program ended, if all did so by themselves.
+    pub(super) ended_ms: Option<u64>,
+    /// The text of each command, for [`Moments::nth`].
+    lines: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Moment {
+    pub(super) program: String,
+    /// The `after` of a step, and the index of this command among all. `None` for a mere time.
+    pub(super) after: Option<(String, usize)>,
+    pub(super) at_ms: u64,
+    /// Until its reply, rounded up.
+    pub(super) took_ms: u64,
+    pub(super) slot: u16,
+    /// `key:NAME` or `slot:N`, for selectors.
+    pub(super) place: String,
+    pub(super) expires_ms: Option<u64>,
+}
+
+/// How likely a fault at a command does harm, the likeliest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Risk {
+    /// Locks and leases are among these.
+    Expires,
+    NotIdempotent,
+    Write,
+    Read,
+}
+
+impl Moments {
+    pub(super) fn of(trace: &Trace) -> Self {
+        let begins = |phase| trace.records.iter().find(|it| it.event.begins(phase));
+        let [from_us, to_us] =
+            [Phase::Disturb, Phase::Heal].map(|it| begins(it).map_or(0, |it| it.at_us));
+        let mut moments = Self {
+            duration_ms: to_us.saturating_sub(from_us) / 1000,
+            ..Self::default()
+        };
+        let (mut kinds, mut ends) = (BTreeMap::<_, Vec<Moment>>::new(), Vec::new());
+        for record in trace.records.iter().take_while(|it| it.at_us < to_us) {
+            let at_ms = record.at_us.saturating_sub(from_us) / 1000;
+            if let Event::Attempt(attempt) = &record.event {
+                let program = &trace.header.clients[usize::from(attempt.client)].name;
+                let took_us = attempt.ended_us.unwrap_or(0).saturating_sub(record.at_us);
+                let times = (at_ms, took_us.div_ceil(1000));
+                if let Some(moment) = Moment::of(attempt, program, times, moments.lines.len()) {
+                    kinds.entry(kind(attempt)).or_default().push(moment);
+                }
+                moments
+                    .lines
+                    .extend(attempt.line(program).map(|it| it.to_lowercase()));
+            } else if matches!(record.event, Event::ProgramEnded { .. }) {
+                ends.push(at_ms);
+            }
+        }
+        let programs = trace.header.clients.iter().filter(|it| it.is_program);
+        moments.ended_ms = ends
+            .last()
+            .copied()
+            .filter(|_| ends.len() >= programs.count());
+        let mut kinds = Vec::from_iter(kinds);
+        kinds.sort_by_key(|((risk, ..), all)| (*risk, Reverse(all.len())));
+        moments.kinds = kinds.into_iter().map(|it| it.1).collect();
+        moments
+    }
+
+    /// The `nth` of a step that waits for the command with this index.
+    pub(super) fn nth(&self, (text, index): &(String, usize)) -> usize {
+        let (text, lines) = (text.to_lowercase(), self.lines.iter().take(index + 1));
+        lines.filter(|it| it.starts_with(&text)).count()
+    }
+}
+
+impl Moment {
+    fn of(
+        attempt: &Attempt,
+        program: &str,
+        (at_ms, took_ms): (u64, u64),
+        index: usize,
+    ) -> Option<Self> {
+        let key = attempt
+            .key
+            .as_deref()
+            .filter(|_| attempt.end == End::Succeeded);
+        let (key, slot) = key.zip(attempt.slot)?;
+        let [writes, reads, _] = VERBS;
+        let verb = attempt.write.map_or(reads, |_| writes);
+        let after = format!("{program} {verb} {}", constant_part(key));
+        // The log has only the beginning of a long key, and no binary one.
+        let is_whole =
+            key == constant_part(key) && key_slot(key.as_bytes()) == slot && !key.is_empty();
+        Some(Self {
+            program: program.to_owned(),
+            after: Some((after.trim_end().to_owned(), index)),
+            at_ms,
+            took_ms,
+            slot,
+            place: match is_whole {
+                true => format!("key:{key}"),
+                false => format!("slot:{slot}"),
+            },
+            expires_ms: attempt.expires_ms,
+        })
+    }
+}
+
+/// A write that was answered with nil, as for a lock that another one holds, counts as a read.
+fn kind(attempt: &Attempt) -> (Risk, &str, &str) {
+    let risk = match attempt.write {
+        Some(_) if attempt.reply.as_deref() == Some("nil") && &*attempt.command == "SET" => {
+            Risk::Read
+        }
+        Some(_) if attempt.expires_ms.is_some() => Risk::Expires,
+        Some(_) if NOT_IDEMPOTENT.iter().any(|it| attempt.command.contains(it)) => {
+            Risk::NotIdempotent
+        }
+        Some(_) => Risk::Write,
+        None => Risk::Read,
+    };
+    let key = constant_part(attempt.key.as_deref().unwrap_or_default());
+    let mut words = key.split(|it: char| !it.is_alphanumeric());
+    let first = words.find(|it| !it.is_empty()).unwrap_or_default();
+    (risk, &attempt.command, first)
+}
+
+/// A key up to its first word with a digit, which is usually an id. So a drill still applies if the program draws other ids.
+fn constant_part(key: &str) -> &str {
+    let key = key.split(HIDDEN).next().unwrap_or(key);
+    let is_variable = |it: char| !it.is_ascii_graphic() || it.is_ascii_digit();
+    match key.find(is_variable) {
+        Some(at) => key[..at].trim_end_matches(|it: char| it.is_ascii_alphabetic()),
+        None => key,
+    }
+}

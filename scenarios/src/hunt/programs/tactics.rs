@@ -1,0 +1,304 @@
+//! The faults that are aimed at a command.
+//!
+//! A run of a program is a hundred times slower than one of a random drill, so chance cannot be left to find the right fault.
+//! The drills go through all tactics in turn, and each tactic through all kinds of command. Only after that do lengths, delays
+//! and second faults vary.
+//!
+//! No tactic kills a program, because that would also end the checks that it keeps in its memory.
+
+use redrill_node::key_slot;
+use redrill_sim::scenario::Scenario;
+use toml::{Table, Value};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::moments::{Moment, Moments};
+use super::table;
+
+/// How long a program must wait, ms. The first one is above the usual timeouts of libraries, and the last above nearly all.
+const WAITS_MS: [u64; 4] = [11_000, 1_500, 4_000, 35_000];
+
+/// We let a key expire only if that takes at most this long, ms.
+const LONGEST_EXPIRY_MS: u64 = 120_000;
+
+/// A drill goes on for this long after its faults, ms.
+const AFTERWARDS_MS: u64 = 3_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Tactic {
+    /// The master executes the command, but its reply is late.
+    LateReply,
+    /// The master replies, and loses power before its replicas have the write.
+    LostWrite,
+    /// The master is killed before it has the command.
+    DeadMaster,
+    /// The replicas get the write, but the master loses power before the program has the reply.
+    LostReply,
+    /// The program is paused after the reply, until its key has expired.
+    PausedProgram,
+    /// The program stays with a master that the others replace.
+    SplitBrain,
+    /// The master executes the command only after it was replaced.
+    PausedMaster,
+    /// The program cannot reach the cluster after the reply, until its key has expired.
+    CutProgram,
+    ManualFailover,
+    MovedSlot,
+}
+
+use Tactic::{
+    CutProgram, DeadMaster, LateReply, LostReply, LostWrite, ManualFailover, MovedSlot,
+    PausedMaster, PausedProgram, SplitBrain,
+};
+
+const ROUND: [Tactic; 12] = [
+    LateReply,
+    LostWrite,
+    DeadMaster,
+    LostReply,
+    PausedProgram,
+    SplitBrain,
+    LateReply,
+    PausedMaster,
+    LostWrite,
+    CutProgram,
+    ManualFailover,
+    MovedSlot,
+];
+
+/// Second faults leave the cluster alone, so that it can recover from the first one.
+const SECOND: [Tactic; 3] = [LateReply, PausedProgram, CutProgram];
+
+/// The steps that the drill with this number adds, and its duration in ms.
+pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> (Vec<Table>, u64) {
+    let round = Vec::from_iter(ROUND.into_iter().filter(|it| it.fits(scenario)));
+    let (rounds, index) = (
+        number / round.len() as u64,
+        (number % round.len() as u64) as usize,
+    );
+    let tactic = round[index];
+    let count = |tactics: &[Tactic]| tactics.iter().filter(|it| **it == tactic).count() as u64;
+    // How often this tactic had its turn before.
+    let turn = rounds
+        .wrapping_mul(count(&round))
+        .wrapping_add(count(&round[..index]));
+    let mut drill = Writer {
+        moments,
+        scenario,
+        dice: Dice(number),
+        varies: turn >= moments.kinds.len().max(1) as u64,
+        steps: Vec::new(),
+        until_ms: 0,
+    };
+    drill.add(tactic, turn);
+    if drill.varies && rounds > 0 && drill.dice.below(3) == 0 {
+        let (first, second) = (drill.steps.len(), *drill.dice.one_of(&SECOND));
+        let turn = drill.dice.below(u64::MAX);
+        drill.add(second, turn);
+        // After the first fault, the program may not get that far.
+        for step in &mut drill.steps[first..] {
+            step.insert("optional".into(), true.into());
+        }
+    }
+    let duration_ms = (drill.until_ms + AFTERWARDS_MS).next_multiple_of(1000);
+    (drill.steps, duration_ms.max(moments.duration_ms))
+}
+
+pub(super) fn time(ms: u64) -> Value {
+    match ms % 1000 {
+        0 => format!("{}s", ms / 1000).into(),
+        _ => format!("{ms}ms").into(),
+    }
+}
+
+impl Tactic {
+    fn fits(self, scenario: &Scenario) -> bool {
+        let nodes = || scenario.cluster.nodes.iter();
+        match self {
+            LostWrite | LostReply | SplitBrain | ManualFailover => {
+                nodes().any(|it| it.replica_of.is_some())
+            }
+            MovedSlot => nodes().filter(|it| !it.slots.is_empty()).count() > 1,
+            LateReply | DeadMaster | PausedProgram | PausedMaster | CutProgram => true,
+        }
+    }
+}
+
+/// The random numbers of one drill.
+struct Dice(u64);
+
+impl Dice {
+    fn below(&mut self, bound: u64) -> u64 {
+        self.0 = xxh3_64_with_seed(b"dice", self.0);
+        self.0 % bound.max(1)
+    }
+
+    fn one_of<'a, T>(&mut self, all: &'a [T]) -> &'a T {
+        &all[self.below(all.len() as u64) as usize]
+    }
+}
+
+struct Writer<'a> {
+    moments: &'a Moments,
+    scenario: &'a Scenario,
+    dice: Dice,
+    /// Whether the tactic has been tried on every kind of command.
+    varies: bool,
+    steps: Vec<Table>,
+    /// When the faults are over, and programs that end by themselves have caught up.
+    until_ms: u64,
+}
+
+impl Writer<'_> {
+    fn add(&mut self, tactic: Tactic, turn: u64) {
+        let moment = self.moment(turn);
+        let (program, place) = (Value::from(moment.program.as_str()), &moment.place);
+        let [master, replicas] =
+            ["master", "replica"].map(|it| Value::from(format!("{it}-of:{place}")));
+        let block = |to: &Value| {
+            (
+                "block",
+                table([("from", master.clone()), ("to", to.clone())]).into(),
+            )
+        };
+        let (wait_ms, replied_ms) = (self.wait_ms(), moment.took_ms + 1);
+        let expiry_ms = moment.expires_ms.filter(|it| *it <= LONGEST_EXPIRY_MS);
+        let expired_ms = expiry_ms.map_or(wait_ms, |it| it + 2_000);
+        let failover_ms = 2 * self.scenario.config.cluster_node_timeout_ms.unsigned_abs() + 3_000;
+        let later_ms = self.later_ms(expiry_ms);
+        let mut step = |delay_ms, action, lasts| self.step(&moment, delay_ms, action, lasts);
+        match tactic {
+            LateReply => step(0, table([block(&program)]), Some(("for", wait_ms))),
+            LostWrite | LostReply => {
+                let to = if tactic == LostWrite {
+                    &replicas
+                } else {
+                    &program
+                };
+                let delay_ms = replied_ms.next_multiple_of(10) + 10;
+                step(
+                    0,
+                    table([block(to)]),
+                    Some(("for", delay_ms.next_multiple_of(1000))),
+                );
+                let crash = table([("crash", master.clone()), ("how", "power-off".into())]);
+                step(delay_ms, crash, Some(("restart-after", failover_ms)));
+            }
+            DeadMaster => step(
+                later_ms,
+                table([("crash", master)]),
+                Some(("restart-after", failover_ms)),
+            ),
+            PausedMaster => {
+                let stall = table([("stall", master), ("how", "sigstop".into())]);
+                step(later_ms, stall, Some(("for", failover_ms.max(wait_ms))));
+            }
+            PausedProgram => step(
+                replied_ms + later_ms,
+                table([("stall", program)]),
+                Some(("for", expired_ms)),
+            ),
+            CutProgram => step(
+                replied_ms + later_ms,
+                table([("cut", program)]),
+                Some(("for", expired_ms)),
+            ),
+            SplitBrain => {
+                let groups = vec![Value::from(vec![master, program]), "rest".into()];
+                step(
+                    0,
+                    table([("partition", groups.into())]),
+                    Some(("for", failover_ms)),
+                );
+            }
+            ManualFailover => {
+                let on = format!("one:replica-of:{place}").into();
+                step(
+                    later_ms,
+                    table([("run", "CLUSTER FAILOVER".into()), ("on", on)]),
+                    None,
+                );
+            }
+            MovedSlot => {
+                let (slots, to) = (
+                    moment.slot.to_string().into(),
+                    self.other_master(moment.slot),
+                );
+                let moved = table([("slots", slots), ("from", master), ("to", to)]);
+                self.step(&moment, 0, table([("move-slots", moved.into())]), None);
+            }
+        }
+    }
+
+    /// `lasts` is the key for the length of the fault, and that length in ms.
+    fn step(&mut self, moment: &Moment, delay_ms: u64, action: Table, lasts: Option<(&str, u64)>) {
+        let mut step = Table::new();
+        if let Some(after) = &moment.after {
+            step.insert("after".into(), after.0.as_str().into());
+            let nth = Some(self.moments.nth(after) as i64).filter(|it| *it > 1);
+            step.extend(nth.map(|it| ("nth".to_owned(), it.into())));
+            step.extend((delay_ms > 0).then(|| ("delay".to_owned(), time(delay_ms))));
+        } else {
+            step.insert("at".into(), time(moment.at_ms + delay_ms));
+        }
+        step.extend(action);
+        step.extend(lasts.map(|(key, ms)| (key.to_owned(), time(ms))));
+        self.steps.push(step);
+        let from_ms = (moment.at_ms + delay_ms).max(self.moments.ended_ms.unwrap_or(0));
+        self.until_ms = self.until_ms.max(from_ms + lasts.map_or(0, |it| it.1));
+    }
+
+    /// At first an early command, which makes a short run.
+    fn moment(&mut self, turn: u64) -> Moment {
+        let Moments {
+            kinds, duration_ms, ..
+        } = self.moments;
+        let Some(all) = turn
+            .checked_rem(kinds.len() as u64)
+            .map(|it| &kinds[it as usize])
+        else {
+            return self.any_time();
+        };
+        let early = all.partition_point(|it| self.varies || it.at_ms <= duration_ms / 10);
+        self.dice.one_of(&all[..early.max(1)]).clone()
+    }
+
+    /// For programs whose keys we cannot see, as with TLS.
+    fn any_time(&mut self) -> Moment {
+        let clients = self.scenario.workload.clients.iter();
+        let programs = Vec::from_iter(clients.filter(|it| it.is_program));
+        let slot = key_slot(&self.dice.below(u64::MAX).to_le_bytes());
+        Moment {
+            program: self.dice.one_of(&programs).name.clone(),
+            after: None,
+            at_ms: self.dice.below(
+                self.moments
+                    .ended_ms
+                    .unwrap_or(self.moments.duration_ms / 2),
+            ),
+            took_ms: 0,
+            slot,
+            place: format!("slot:{slot}"),
+            expires_ms: None,
+        }
+    }
+
+    fn wait_ms(&mut self) -> u64 {
+        let drawn = *self.dice.one_of(&WAITS_MS);
+        if self.varies { drawn } else { WAITS_MS[0] }
+    }
+
+    /// 0, or a time at which the key has not expired yet.
+    fn later_ms(&mut self, expiry_ms: Option<u64>) -> u64 {
+        let drawn = self.dice.below(expiry_ms.unwrap_or(1000));
+        drawn * self.dice.below(2) * u64::from(self.varies)
+    }
+
+    fn other_master(&self, slot: u16) -> Value {
+        let nodes = self.scenario.cluster.nodes.iter();
+        let mut others = nodes.filter(|it| !it.slots.iter().any(|it| it.contains(slot)));
+        let other = others
+            .find_map(|it| it.slots.first())
+            .map_or(0, |it| it.first);
+        format!("master-of:slot:{other}").into()
+    }
+}

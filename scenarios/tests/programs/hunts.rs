@@ -1,0 +1,116 @@
+//! Hunts for the faults with which a program fails.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use redrill::hunt::ProgramHunted;
+
+use super::*;
+
+/// Books ten orders, and repeats a command after an error. `SADD` may be repeated, but `APPEND` may not.
+async fn book(cluster: Cluster, is_idempotent: bool) -> io::Result<()> {
+    let mut link = Link::to(0, &cluster);
+    let (write, read) = match is_idempotent {
+        true => ("SADD", "SCARD"),
+        false => ("APPEND", "STRLEN"),
+    };
+    let writes = (0..10).map(|order| format!("{write} orders {order}"));
+    for command in writes.chain([format!("{read} orders")]) {
+        let reply = loop {
+            pause(100).await;
+            if let Ok(reply) = link.send(&command).await {
+                break reply;
+            }
+        };
+        assert_ne!(reply, ":11", "an order was booked twice");
+    }
+    Ok(())
+}
+
+fn hunt(drill: &Drill, drills: u64) -> (ProgramHunted, String) {
+    let folder = tempfile::tempdir().unwrap();
+    let found = drill.hunt(drills, folder.path().join("r.toml")).unwrap();
+    let text = found.to_string();
+    (found, Vec::from_iter(text.split_whitespace()).join(" "))
+}
+
+#[test]
+fn a_write_that_is_repeated_is_found_and_stays_a_regression_until_it_is_fixed() {
+    let (folder, is_fixed) = (
+        tempfile::tempdir().unwrap(),
+        Arc::new(AtomicBool::new(false)),
+    );
+    let (file, fixed) = (folder.path().join("r.toml"), Arc::clone(&is_fixed));
+    let shop = drill("").client("shop", move |it| book(it, fixed.load(Ordering::Relaxed)));
+    let text = |drills| shop.hunt(drills, &file).unwrap().to_string();
+    let found = text(4);
+    for part in [
+        "booked twice",
+        "but was executed",
+        "has 1 step",
+        "Right after shop writes orders, for 1",
+    ] {
+        assert!(found.contains(part), "{found}");
+    }
+    assert!(text(0).contains("A regression still fails"));
+    is_fixed.store(true, Ordering::Relaxed);
+    assert_eq!(text(1), "No program failed in 1 drill and 1 regression.\n");
+}
+
+#[test]
+fn a_program_that_fails_by_itself_or_sends_nothing_gets_no_fault() {
+    let (found, text) = hunt(
+        &drill("").client("shop", |_| async { Err::<(), _>("no") }),
+        9,
+    );
+    assert!(
+        !found.passed() && text.contains("It fails without any fault"),
+        "{text}"
+    );
+    let (found, text) = hunt(&drill("").client("shop", |_| async {}), 9);
+    assert!(
+        !found.passed() && text.contains("So the hunt has added no fault"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_regression_whose_command_is_never_sent_does_not_count_as_passed() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("r.toml");
+    let drill_text = "duration = '1s'\nworkload.clients = []\nprogram = [{ name = 'shop' }]\n\
+                      cluster.masters = 1\nstep = [{ after = 'shop writes carts', cut = 'shop' }]";
+    let entry = format!(
+        "[[regression]]\nfound = 'x'\nprograms = ['shop']\nseed = 0\ndrill = {drill_text:?}"
+    );
+    std::fs::write(&file, entry).unwrap();
+    let found = drill("")
+        .client("shop", |it| count(it, 100))
+        .hunt(0, file)
+        .unwrap();
+    assert!(
+        !found.passed() && found.to_string().contains("A regression was not repeated"),
+        "{found}"
+    );
+}
+
+#[test]
+fn every_tactic_writes_a_drill_that_hits_its_target() {
+    let text =
+        "duration = '1s'\nconfig.cluster-node-timeout = 500\nconfig.repl-diskless-sync-delay = 0";
+    let drill = Drill::parse(text)
+        .unwrap()
+        .client("shop", |cluster| async move {
+            let _ = Link::to(0, &cluster).send("SET {b}:17 x PX 100").await;
+            pause(100).await;
+        });
+    let (found, text) = hunt(&drill, 12);
+    let reasons = Vec::from_iter(found.hunted.reasons.iter().map(|it| &it.words));
+    assert!(found.passed() && found.hunted.runs == 12, "{text}");
+    assert!(
+        reasons
+            .iter()
+            .all(|it| it.starts_with("The client shop ended")),
+        "{reasons:?}"
+    );
+}
