@@ -65,6 +65,9 @@ class AsyncCluster:
     def addresses(self) -> list[str]:
         return self._cluster.addresses
 
+    def is_over(self) -> bool:
+        return self._cluster.is_over()
+
     async def nodes(self) -> dict[str, Node]:
         return await to_thread(self._cluster.nodes)
 

@@ -196,6 +196,10 @@ class Cluster:
         """Waits until a replica has replaced its master, and the cluster serves clients again. See `wait_for`."""
         return self.wait_for("failover", timeout=timeout, meanwhile=meanwhile)
 
+    def is_over(self) -> bool:
+        """Whether the hunt's drill has ended. Then the test checks its data, and returns."""
+        raise DrillError("without hunt=, the drill lasts until the test returns")
+
     def stop(self, *, failed: str | None = None) -> Result:
         """Ends the drill, checks it and writes its report. Further calls return the same result.
 

@@ -50,14 +50,30 @@ class Plan:
     folder: Path
 
 
-class SimulatedTest(pytest.Item):
-    """Takes the place of a test."""
+class Substitute(pytest.Item):
+    """Takes the place of a test that another pytest runs."""
 
-    def __init__(self, *, test: pytest.Item, plan: Callable[[], Plan], **keys: Any) -> None:
+    def __init__(self, *, test: pytest.Item, **keys: Any) -> None:
         super().__init__(**keys)
-        self._test, self._plan = test, plan
+        self._test = test
         self.own_markers = test.own_markers
         self.keywords.update(test.keywords)
+
+    def reportinfo(self) -> Any:
+        return self._test.reportinfo()
+
+    def _address(self) -> str:
+        return "::".join([os.path.relpath(file_of(self._test)), *self.nodeid.split("::", 1)[1:]])
+
+    def _inner_pytest(self) -> list[str]:
+        settings = ["-c", str(self.config.inipath)] if self.config.inipath else []
+        return [sys.executable, "-m", "pytest", "-q", f"--rootdir={self.config.rootpath}", *settings, self._address()]
+
+
+class SimulatedTest(Substitute):
+    def __init__(self, *, plan: Callable[[], Plan], **keys: Any) -> None:
+        super().__init__(**keys)
+        self._plan = plan
 
     def runtest(self) -> None:
         try:
@@ -84,19 +100,11 @@ class SimulatedTest(pytest.Item):
             pytrace=False,
         )
 
-    def reportinfo(self) -> Any:
-        return self._test.reportinfo()
-
-    def _address(self) -> str:
-        return "::".join([os.path.relpath(file_of(self._test)), *self.nodeid.split("::", 1)[1:]])
-
     def _problem(self, plan: Plan, seed: int, out: Path | None) -> str | None:
         """Why the test fails with this seed; None if it passes."""
-        settings = ["-c", str(self.config.inipath)] if self.config.inipath else []
-        inner = [sys.executable, "-m", "pytest", "-q", f"--rootdir={self.config.rootpath}", *settings, self._address()]
         with tempfile.NamedTemporaryFile("r", encoding="utf-8") as file:
             done = subprocess.run(
-                plan.command(seed=seed, out=out, client=shlex.join(inner)),
+                plan.command(seed=seed, out=out, client=shlex.join(self._inner_pytest())),
                 env={**os.environ, REPORTS: file.name},
                 stdin=subprocess.DEVNULL,
                 capture_output=True,

@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from . import _serve, _simulated
+from . import _hunt, _serve, _simulated
 from ._async_cluster import AsyncCluster
 from ._cluster import Cluster, SurroundingCluster
 from ._results import DrillError
@@ -28,10 +28,10 @@ RUNNING: dict[pytest.Item, tuple[Cluster, int | None]] = {}
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "drill(name=None, max_lost_writes=0, simulated=False, seeds=1, **options): sets up the fixture `drill`; "
-        "see redrill.Cluster",
+        "drill(name=None, max_lost_writes=0, simulated=False, seeds=1, hunt=None, **options): sets up the fixture "
+        "`drill`; see redrill.Cluster",
     )
-    if _simulated.is_inside():
+    if _simulated.is_inside() or _hunt.is_inside():
         # pytest-xdist cannot start its workers here, and the reports belong to the outer pytest.
         vars(config.option).update(dist="no", xmlpath=None, usepdb=False)
 
@@ -40,7 +40,12 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for index, test in enumerate(items):
         marker = test.get_closest_marker("drill")
-        if marker and marker.kwargs.get("simulated") and test.parent and not _simulated.is_inside():
+        if not marker or not test.parent or _simulated.is_inside() or _hunt.is_inside():
+            continue
+        if marker.kwargs.get("hunt") is not None:
+            command = partial(_hunt_command, test)
+            items[index] = _hunt.HuntedTest.from_parent(test.parent, name=test.name, test=test, command=command)
+        elif marker.kwargs.get("simulated"):
             plan = partial(_plan, test)
             items[index] = _simulated.SimulatedTest.from_parent(test.parent, name=test.name, test=test, plan=plan)
 
@@ -53,8 +58,8 @@ def pytest_runtest_logreport(report: pytest.TestReport) -> None:
 @pytest.fixture
 def drill(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """The cluster of the drill that `@pytest.mark.drill` names. The test fails if it loses acknowledged writes."""
-    if _simulated.is_inside():
-        with SurroundingCluster() as surrounding:
+    if _simulated.is_inside() or _hunt.is_inside():
+        with _hunt.HuntedCluster() if _hunt.is_inside() else SurroundingCluster() as surrounding:
             yield surrounding
         return
     try:
@@ -94,6 +99,8 @@ def _marked(test: pytest.Item) -> tuple[str | Path | None, int | None, dict[str,
         raise DrillError('name one drill for this test, such as @pytest.mark.drill("kill-master")')
     options = {"out": _folder(test), **marker.kwargs}
     options.pop("simulated", None)
+    if options.get("hunt") is None:
+        options.pop("hunt", None)
     max_lost_writes = options.pop("max_lost_writes", 0)
     name = marker.args[0] if marker.args else options.pop("name", None)
     folders = (_simulated.file_of(test).parent, test.config.rootpath, Path.cwd())
@@ -119,6 +126,19 @@ def _plan(test: pytest.Item) -> _simulated.Plan:
         raise DrillError("`seeds` must be a number from 1, or a range")
     folder = Path(options.pop("out")).absolute()
     return _simulated.Plan(partial(_serve.command, name, **options), seeds, max_lost_writes, folder)
+
+
+def _hunt_command(test: pytest.Item, client: str) -> tuple[list[str], Path, str]:
+    name, _, options = _marked(test)
+    drills = options.pop("hunt")
+    if type(drills) is not int or drills < 1:
+        raise DrillError("`hunt` is the number of drills to try, such as hunt=50")
+    if unknown := options.keys() - {"out", "overrides", "server", "load_module"}:
+        raise DrillError(f"hunt= cannot be combined with {', '.join(sorted(unknown))}")
+    folder, regressions = Path(options.pop("out")).absolute(), test.config.rootpath / "redrill-regressions.toml"
+    options |= {"client": client, "seeds": drills, "out": folder, "regressions": regressions}
+    program = _folder(test).name[-40:]
+    return _serve.hunt_command(name, program=program, **options), folder, program
 
 
 def _folder(test: pytest.Item) -> Path:

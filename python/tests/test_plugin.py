@@ -95,6 +95,28 @@ def test_a_simulated_test_names_its_failing_seed_with_the_assertion(
     pytester.runpytest().assert_outcomes(passed=1)
 
 
+HUNTED = """
+import socket, pytest
+
+ONE_NODE = {"cluster.masters": 1, "cluster.replicas-per-master": 0, "duration": "1s"}
+
+@pytest.mark.drill(server="redis-server", hunt=1, overrides=ONE_NODE)
+def test_counts(drill):
+    assert not drill.is_over()
+    with socket.create_connection((drill.host, drill.port), timeout=8) as link:
+        link.sendall(b"INCR orders\\r\\n")
+        assert link.recv(9) == b":1\\r\\n"
+"""
+
+
+def test_a_hunt_shows_the_traceback_and_the_fault_and_keeps_a_regression(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(test_it=HUNTED)
+    result = pytester.runpytest()
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["E * TimeoutError*", "The smallest drill has 1 step:", "*writes orders*"])
+    assert "test_counts" in (pytester.path / "redrill-regressions.toml").read_text()
+
+
 def test_the_simulated_example_of_the_readme_passes(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(README[1].replace("seeds=50", "seeds=1"))
     pytester.runpytest().assert_outcomes(passed=1)
