@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::{OneCore, Process, behind_scripts, output_of};
 pub use redrill_shim as shim;
-pub use system_calls::system_call_name;
+pub use system_calls::{system_call_name, system_calls_named};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unsupported::{OneCore, Process, behind_scripts, output_of};
 

@@ -40,7 +40,7 @@ const FROM_424: &str = "\
     futex_waitv set_mempolicy_home_node cachestat fchmodat2 map_shadow_stack futex_wake futex_wait futex_requeue \
     statmount listmount lsm_get_self_attr lsm_set_self_attr lsm_list_modules mseal";
 
-pub(crate) fn all() -> impl Iterator<Item = (u32, &'static str)> {
+fn all() -> impl Iterator<Item = (u32, &'static str)> {
     (0..)
         .zip(FROM_0.split(' '))
         .chain((424..).zip(FROM_424.split(' ')))
@@ -50,4 +50,10 @@ pub(crate) fn all() -> impl Iterator<Item = (u32, &'static str)> {
 #[must_use]
 pub fn system_call_name(number: u32) -> Option<&'static str> {
     all().find(|it| it.0 == number).map(|it| it.1)
+}
+
+/// The numbers of the calls whose names are in a list with spaces.
+pub fn system_calls_named(names: &str) -> impl Iterator<Item = u32> {
+    let names = Vec::from_iter(names.split(' '));
+    all().filter(move |it| names.contains(&it.1)).map(|it| it.0)
 }

@@ -10,7 +10,7 @@
 use libc::{BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
 use libc::{SECCOMP_RET_ALLOW as ALLOW, SECCOMP_RET_ERRNO, SECCOMP_RET_TRAP as TRAP};
 
-use crate::{Role, system_calls};
+use crate::{Role, system_calls_named};
 
 const MEMORY: &str = "\
     brk mmap munmap mremap mprotect madvise mincore msync mlock mlock2 munlock mlockall munlockall membarrier \
@@ -121,8 +121,7 @@ impl Filter {
     }
 
     fn by_name(&mut self, names: &str, action: u32) {
-        let names = Vec::from_iter(names.split(' '));
-        for (number, _) in system_calls::all().filter(|it| names.contains(&it.1)) {
+        for number in system_calls_named(names) {
             self.rules
                 .extend([jump(BPF_JEQ, number, 0, 1), decide(action)]);
         }
@@ -172,7 +171,7 @@ mod tests {
     fn each_listed_name_is_a_system_call() {
         let lists = [MEMORY, FILES, TASKS, QUESTIONS, NETWORK, SIGNALS];
         for name in lists.iter().flat_map(|it| it.split(' ')) {
-            assert!(system_calls::all().any(|it| it.1 == name), "{name}");
+            assert_eq!(system_calls_named(name).count(), 1, "{name}");
         }
     }
 }
