@@ -3,6 +3,7 @@
 //! This is a state machine without tasks. A world calls [`Sockets::run_due`] at the time of [`Sockets::next_us`], and
 //! tells the owner of a socket about each of the [`News`].
 
+mod liveness;
 mod opening;
 mod stream;
 #[cfg(test)]
@@ -12,10 +13,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 
 use bytes::{Buf, BytesMut};
+use redrill_tracer::TcpOptions;
 use slab::Slab;
 
 use super::network::{HostNumber, Network, Route};
 use super::tcp::{ConnectionError, NEVER, Side};
+use liveness::Liveness;
 use opening::Opening;
 use stream::ByteStream;
 
@@ -24,9 +27,17 @@ pub(crate) struct Sockets<Owner> {
     pub(crate) network: Network,
     connections: Slab<Entry<Owner>>,
     due: BTreeSet<(u64, usize)>,
-    listeners: BTreeMap<(HostNumber, u16), Owner>,
+    listeners: BTreeMap<(HostNumber, u16), Listener<Owner>>,
     news: VecDeque<News<Owner>>,
     opened: u64,
+}
+
+#[derive(Debug)]
+struct Listener<Owner> {
+    owner: Owner,
+    backlog: usize,
+    /// The connections that the application has not accepted yet.
+    waiting: BTreeSet<usize>,
 }
 
 /// One end of a connection. It is valid until [`Sockets::close`].
@@ -71,6 +82,7 @@ struct Entry<Owner> {
     route: Route,
     opening: Option<Opening>,
     stream: Option<ByteStream>,
+    liveness: Liveness,
     /// By [`Side`].
     ends: [Socket<Owner>; 2],
     due_us: u64,
@@ -96,8 +108,23 @@ impl<Owner: Copy> Sockets<Owner> {
         self.connections[socket.0].route
     }
 
-    pub(crate) fn listen(&mut self, host: HostNumber, port: u16, owner: Owner) {
-        self.listeners.insert((host, port), owner);
+    pub(crate) fn listen(&mut self, host: HostNumber, port: u16, backlog: usize, owner: Owner) {
+        let waiting = BTreeSet::new();
+        let listener = Listener {
+            owner,
+            backlog,
+            waiting,
+        };
+        self.listeners.insert((host, port), listener);
+    }
+
+    /// The application takes a connection out of the backlog of its listener.
+    pub(crate) fn accept(&mut self, SocketId(index, _): SocketId) {
+        let entry = &self.connections[index];
+        let port = entry.ends[Side::Acceptor as usize].local.port();
+        if let Some(listener) = self.listeners.get_mut(&(entry.route.acceptor, port)) {
+            listener.waiting.remove(&index);
+        }
     }
 
     pub(crate) fn stop_listening(&mut self, host: HostNumber, port: u16) {
@@ -122,6 +149,13 @@ impl<Owner: Copy> Sockets<Owner> {
                 .set_nodelay(side, is_on, now_us, &mut self.network);
             self.update(index, now_us);
         }
+    }
+
+    /// For the end that has opened the connection.
+    pub(crate) fn set_options(&mut self, socket: SocketId, options: &TcpOptions, now_us: u64) {
+        self.connections[socket.0].liveness.options = *options;
+        self.set_nodelay(socket, options.nodelay, now_us);
+        self.update(socket.0, now_us);
     }
 
     /// Returns how many bytes the send buffer took.
@@ -170,10 +204,16 @@ impl<Owner: Copy> Sockets<Owner> {
     }
 
     pub(crate) fn close(&mut self, SocketId(index, side): SocketId, now_us: u64) {
+        if side == Side::Acceptor {
+            self.accept(SocketId(index, side));
+        }
         let entry = &mut self.connections[index];
         let end = &mut entry.ends[side as usize];
         (end.is_closed, end.owner) = (true, None);
         if let Some(stream) = &mut entry.stream {
+            if side == Side::Opener && entry.liveness.options.resets_on_close {
+                stream.tcp.abort(side, now_us, &mut self.network);
+            }
             stream.tcp.close(side, now_us, &mut self.network);
         }
         self.update(index, now_us);
@@ -230,6 +270,7 @@ impl<Owner: Copy> Sockets<Owner> {
             self.due.remove(&(entry.due_us, index));
             entry.due_us = due_us;
             if is_over {
+                self.accept(SocketId(index, Side::Acceptor));
                 self.connections.remove(index);
             } else if due_us != NEVER {
                 self.due.insert((due_us, index));
@@ -241,13 +282,20 @@ impl<Owner: Copy> Sockets<Owner> {
 impl<Owner> Entry<Owner> {
     /// Returns which ends have changed.
     fn carry_bytes(&mut self, now_us: u64, network: &mut Network) -> [bool; 2] {
+        let is_watched = self.is_watched();
         let Some(stream) = &mut self.stream else {
             return [false; 2];
         };
+        if is_watched {
+            self.liveness.watch(&mut stream.tcp, now_us, network);
+        }
         let progress = stream.poll(now_us, network, |sender, bytes| {
             let receiver = &mut self.ends[sender.other() as usize];
             receiver.received.extend_from_slice(&bytes);
         });
+        if progress[Side::Opener as usize].arrived_bytes > 0 {
+            self.liveness.hear(now_us);
+        }
         Side::BOTH.map(|side| {
             let (end, progress) = (&mut self.ends[side as usize], progress[side as usize]);
             end.is_at_end |= progress.eof;
@@ -261,10 +309,18 @@ impl<Owner> Entry<Owner> {
         })
     }
 
+    fn is_watched(&self) -> bool {
+        let (opener, options) = (&self.ends[Side::Opener as usize], &self.liveness.options);
+        let has_timers = options.keepalive.is_some() || options.user_timeout_us.is_some();
+        has_timers && opener.is_connected && opener.error.is_none() && !opener.is_closed
+    }
+
     fn next_us(&self) -> u64 {
         let stream = self.stream.as_ref();
         let opening_us = self.opening.as_ref().map_or(NEVER, Opening::next_us);
-        opening_us.min(stream.map_or(NEVER, |it| it.tcp.next_event_us()))
+        let watch_us = self.is_watched().then(|| self.liveness.next_us());
+        let timers_us = opening_us.min(watch_us.unwrap_or(NEVER));
+        timers_us.min(stream.map_or(NEVER, |it| it.tcp.next_event_us()))
     }
 
     fn is_over(&self) -> bool {

@@ -9,6 +9,12 @@ const MAX_SYN_RETRIES: u8 = 6;
 /// Time until the first retransmission of a SYN. It doubles each time.
 const FIRST_SYN_TIMEOUT_US: u64 = 1_000_000;
 
+/// The default of `tcp_syn_linear_timeouts`: since Linux 6.5, so many further retries come first, a second apart.
+const LINEAR_RETRIES: u8 = 4;
+
+/// `TCP_RTO_MAX`
+const LONGEST_SYN_TIMEOUT_US: u64 = 120_000_000;
+
 /// A connection that is being opened.
 ///
 /// The world sends a SYN with [`Self::send_syn`]. If it arrives, the world gets the other host's
@@ -18,6 +24,8 @@ const FIRST_SYN_TIMEOUT_US: u64 = 1_000_000;
 pub struct Handshake {
     route: Route,
     sent: u8,
+    linear_retries: u8,
+    retries: u8,
     retry_at_us: u64,
 }
 
@@ -43,7 +51,25 @@ impl Handshake {
         Self {
             route,
             sent: 0,
+            linear_retries: 0,
+            retries: MAX_SYN_RETRIES,
             retry_at_us: NEVER,
+        }
+    }
+
+    /// With the retries of current Linux. `retries` is `TCP_SYNCNT`.
+    pub(crate) const fn linear(route: Route, retries: Option<u8>) -> Self {
+        let retries = match retries {
+            // Linux also gives up after the time that so many doubling retries would take: 3 s, and 7 s.
+            Some(1) => 2,
+            Some(2) => 5,
+            Some(retries) => LINEAR_RETRIES + retries,
+            None => LINEAR_RETRIES + MAX_SYN_RETRIES,
+        };
+        Self {
+            linear_retries: LINEAR_RETRIES,
+            retries,
+            ..Self::new(route)
         }
     }
 
@@ -61,7 +87,8 @@ impl Handshake {
     }
 
     pub fn send_syn(&mut self, now_us: u64, network: &mut Network) -> Transit {
-        self.retry_at_us = now_us + (FIRST_SYN_TIMEOUT_US << self.sent);
+        let doublings = self.sent.saturating_sub(self.linear_retries).min(7);
+        self.retry_at_us = now_us + (FIRST_SYN_TIMEOUT_US << doublings).min(LONGEST_SYN_TIMEOUT_US);
         self.sent += 1;
         network.send_on(now_us, self.route, true, 0, self.sent)
     }
@@ -97,6 +124,6 @@ impl Handshake {
     /// Whether all retries are used up.
     #[must_use]
     pub const fn is_last(&self) -> bool {
-        self.sent > MAX_SYN_RETRIES
+        self.sent > self.retries
     }
 }

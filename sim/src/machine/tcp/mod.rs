@@ -25,10 +25,10 @@
 //! - Close: the kernel sends what is written and a FIN, and retransmits for a while. If bytes were
 //!   unread it sends a RST instead. A host without the connection answers with RST, a host without
 //!   power not at all.
-//! - The handshake ([`Handshake`]), with SYNs after 0, 1, 3, 7 s and so on.
+//! - The handshake ([`Handshake`]), with SYNs after 0, 1, 3, 7 s and so on, or as Linux 6.5 sends them.
 //!
 //! What it does not include: congestion windows (a loss costs its retransmission time and nothing
-//! else), fast retransmit, and keep-alives.
+//! else) and fast retransmit. The timers of keep-alive belong to the sockets that ask for them.
 
 mod delayed_ack;
 mod flow;
@@ -195,18 +195,57 @@ impl Connection {
             EndState::Closed | EndState::Gone => return,
         }
         if self.flows[side.other() as usize].unread_bytes() > 0 {
-            self.ends[side as usize] = EndState::Gone;
-            self.flows[side as usize].stop();
-            if let Transit::Arrives(at) = self.path(side, network).send_segment(now_us, 0, 0) {
-                let reset_us = self.flows[side as usize].after_in_flight(at);
-                self.set_reset(side.other(), reset_us);
-            }
+            self.abort(side, now_us, network);
         } else {
             self.ends[side as usize] = EndState::Closed;
             self.flows[side as usize].queue_fin();
             self.transmit(side, now_us, network);
         }
         self.update_all_deadlines();
+    }
+
+    /// A side forgets the connection and what it has not sent, and sends a RST.
+    pub(crate) fn abort(&mut self, side: Side, now_us: u64, network: &mut Network) {
+        self.advance(now_us, network);
+        if self.is_open(side) {
+            self.ends[side as usize] = EndState::Gone;
+            self.flows[side as usize].stop();
+            self.send_reset(side, now_us, network);
+        }
+    }
+
+    /// The kernel of a side gives up before its retransmissions are used up.
+    pub(crate) fn time_out(&mut self, side: Side, now_us: u64, network: &mut Network) {
+        self.advance(now_us, network);
+        self.break_connection(side, ConnectionError::TimedOut);
+    }
+
+    /// Sends a probe of keep-alive, and returns when its acknowledgement arrives. A host without the connection answers
+    /// with RST.
+    pub(crate) fn probe(&mut self, side: Side, now_us: u64, network: &mut Network) -> Option<u64> {
+        self.advance(now_us, network);
+        let Transit::Arrives(at_us) = self.path(side, network).send_segment(now_us, 0, 0) else {
+            return None;
+        };
+        if let EndState::Broken(_) | EndState::Gone = self.ends[side.other() as usize] {
+            self.send_reset(side.other(), at_us, network);
+            return None;
+        }
+        match self.path(side, network).send_ack(at_us) {
+            Transit::Arrives(answer_us) => Some(answer_us),
+            Transit::Lost => None,
+        }
+    }
+
+    /// If bytes of a side wait for their acknowledgement: a number that changes with each acknowledgement.
+    pub(crate) fn waits_behind(
+        &mut self,
+        side: Side,
+        now_us: u64,
+        network: &mut Network,
+    ) -> Option<u32> {
+        self.advance(now_us, network);
+        self.flows[side as usize].waits_behind()
     }
 
     /// The host of a side loses power. This end is gone and sends nothing, not even a RST.
@@ -421,6 +460,14 @@ impl Connection {
                 self.set_reset(side, reset_us);
             }
             Transit::Lost => self.flows[side as usize].on_answer_lost(at_us),
+        }
+        self.update_all_deadlines();
+    }
+
+    fn send_reset(&mut self, side: Side, now_us: u64, network: &mut Network) {
+        if let Transit::Arrives(at_us) = self.path(side, network).send_segment(now_us, 0, 0) {
+            let reset_us = self.flows[side as usize].after_in_flight(at_us);
+            self.set_reset(side.other(), reset_us);
         }
         self.update_all_deadlines();
     }

@@ -18,6 +18,9 @@ use crate::machine::sockets::{SocketError, SocketId};
 use crate::machine::tcp::ConnectionError;
 use crate::worlds::program::host::{Opening, ProgramNetwork};
 
+/// The default of `tcp-backlog`.
+const BACKLOG: usize = 511;
+
 /// The network as one host sees it.
 #[derive(Clone)]
 pub(super) struct HostNetwork {
@@ -64,7 +67,7 @@ impl Network for HostNetwork {
     async fn listen(&self, port: u16) -> io::Result<ListeningSocket> {
         let kernel = &mut *self.kernel.borrow_mut();
         let descriptor = kernel.new_descriptor();
-        (kernel.net.sockets).listen(self.host, port, Owner::Task(descriptor));
+        (kernel.net.sockets).listen(self.host, port, BACKLOG, Owner::Task(descriptor));
         Ok(ListeningSocket {
             network: self.clone(),
             descriptor,
@@ -118,6 +121,7 @@ impl Listener for ListeningSocket {
         let (peer, local) = (socket.peer, socket.local);
         drop(kernel);
         let stream = self.network.socket(|kernel, owner| {
+            kernel.net.sockets.accept(id);
             kernel.net.sockets.adopt(id, owner);
             id
         });

@@ -269,6 +269,10 @@ impl Flow {
         (self.written - self.arrived) as u64
     }
 
+    pub(super) fn waits_behind(&self) -> Option<SequenceNumber> {
+        Some(self.acknowledged).filter(|it| *it < self.written)
+    }
+
     /// Whether everything has arrived, the FIN included, or never will.
     pub(super) const fn is_done(&self) -> bool {
         self.flags.contains(FlowFlags::STOPPED) || self.arrived == self.written

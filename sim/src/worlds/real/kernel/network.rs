@@ -45,19 +45,7 @@ impl Kernel {
         outside.traffic.opened(object, route, peer, false);
         self.allow_shortcut(object, socket, outside);
         match self.objects.get_mut(listener) {
-            Some(&mut Object::Listener {
-                ref mut waiting,
-                backlog,
-                ..
-            }) => {
-                waiting.push_back(object);
-                // Linux queues one more than the backlog, and drops further SYNs.
-                if waiting.len() - 1 > backlog {
-                    self.ignore(format!(
-                        "the backlog of a listener: more than {backlog} connections wait"
-                    ));
-                }
-            }
+            Some(Object::Listener { waiting, .. }) => waiting.push_back(object),
             _ => self.destroy(object, outside),
         }
         self.touch(listener);
@@ -92,19 +80,20 @@ impl Kernel {
         }
         if let Some(socket) = self.objects.get_mut(object) {
             let waiting = Default::default();
-            *socket = Object::Listener {
-                port,
-                backlog,
-                waiting,
-            };
+            *socket = Object::Listener { port, waiting };
         }
         outside
             .sockets
-            .listen(self.host, port, Owner::Process(self.host, object));
+            .listen(self.host, port, backlog, Owner::Process(self.host, object));
         0
     }
 
-    pub(super) fn accept(&mut self, pid: u32, listener: ObjectId, outside: &Outside<'_>) -> i64 {
+    pub(super) fn accept(
+        &mut self,
+        pid: u32,
+        listener: ObjectId,
+        outside: &mut Outside<'_>,
+    ) -> i64 {
         let Some(Object::Listener { waiting, .. }) = self.objects.get(listener) else {
             return EINVAL;
         };
@@ -114,6 +103,9 @@ impl Kernel {
             _ => None,
         };
         accepted.map_or(EAGAIN, |object| {
+            if let Some(Object::Stream(socket)) = self.objects.get(object) {
+                outside.sockets.accept(*socket);
+            }
             self.address(object, true, outside);
             self.give(pid, accepted)
         })

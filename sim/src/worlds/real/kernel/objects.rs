@@ -26,7 +26,6 @@ pub(super) enum Object {
     /// With the connections that the process has not accepted yet.
     Listener {
         port: u16,
-        backlog: usize,
         waiting: VecDeque<ObjectId>,
     },
     Stream(SocketId),
