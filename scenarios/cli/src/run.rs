@@ -50,7 +50,7 @@ pub(crate) struct RunArguments {
     servers: ServerArguments,
     /// Run this program as a client, in simulated time, for example 'python service.py'. It finds the cluster in
     /// $REDRILL_URL, and gets SIGTERM when the drill is over.
-    #[arg(long, value_name = "COMMAND", requires = "server")]
+    #[arg(long, value_name = "COMMAND")]
     client: Vec<String>,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]

@@ -128,12 +128,19 @@ impl RealServers {
         &self.arguments
     }
 
-    /// Real servers have a world of their own.
+    /// Whether it has more than clients.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_servers(&self) -> bool {
+        self.arguments.len() > 2 * self.clients.len()
+    }
+
+    /// Real servers have a world of their own, and programs need one with sockets.
     pub(crate) const fn world_instead_of(&self, chosen: WorldKind) -> WorldKind {
-        if self.is_empty() {
-            chosen
-        } else {
-            WorldKind::Real
+        match (self.has_servers(), self.is_empty()) {
+            (true, _) => WorldKind::Real,
+            (false, false) => WorldKind::Turmoil,
+            (false, true) => chosen,
         }
     }
 
@@ -143,8 +150,10 @@ impl RealServers {
         file: &DrillFile,
         overrides: &[String],
     ) -> Result<ParsedDrill, InvalidDrill> {
-        if self.is_empty() {
-            return file.parse(overrides);
+        if !self.has_servers() {
+            let mut parsed = file.parse_for(Nodes::BuiltIn, self.clients.len(), overrides)?;
+            parsed.scenario.processes = self.clients.as_slice().into();
+            return Ok(parsed);
         }
         let main = self.main.iter().map(|it| (it.build.engine, it.clone()));
         let engine = main

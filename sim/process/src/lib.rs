@@ -1,4 +1,4 @@
-//! Starts a server or a client's program as a confined process with the shim, and takes turns with it.
+//! Starts a server as a confined process with the shim, and takes turns with it.
 //!
 //! This crate has the unsafe code of the simulator's side, and knows nothing of Redis or of simulated time. On platforms
 //! that the shim does not support, it has the same functions, and none of them starts a process.
@@ -13,11 +13,11 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{OneCore, Process, behind_scripts, output_of};
+pub use linux::{OneCore, Process, output_of};
 pub use redrill_shim as shim;
 pub use system_calls::{system_call_name, system_calls_named};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub use unsupported::{OneCore, Process, behind_scripts, output_of};
+pub use unsupported::{OneCore, Process, output_of};
 
 /// Whether this build can start processes.
 #[must_use]
@@ -41,7 +41,7 @@ pub struct Launch {
 pub enum Role {
     /// It obeys the commands of a drill file, so it may write only in its folder, and make only the system calls of a list.
     Server,
-    /// It belongs to the user, and may do everything but use the network and signal other processes.
+    /// It belongs to the user, and runs under the tracer.
     Program,
 }
 

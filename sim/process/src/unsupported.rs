@@ -8,10 +8,6 @@ use redrill_shim::Shared;
 
 use crate::{Ended, Launch, Turn};
 
-pub fn behind_scripts(_: &Launch) -> io::Result<Launch> {
-    Err(io::ErrorKind::Unsupported.into())
-}
-
 pub fn output_of(_: &Launch) -> io::Result<Vec<u8>> {
     Err(io::ErrorKind::Unsupported.into())
 }

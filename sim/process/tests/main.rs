@@ -8,7 +8,7 @@ use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::Command;
 
 use redrill_process::shim::{Call, Requests};
-use redrill_process::{Ended, Launch, Process, Role, Turn, system_call_name};
+use redrill_process::{Ended, Launch, Process, Turn, system_call_name};
 use tempfile::TempDir;
 
 const HEADERS: [&str; 7] = [
@@ -38,15 +38,14 @@ impl Program {
         Self(folder)
     }
 
-    fn launch(&self, role: Role, number: u32) -> Launch {
+    fn launch(&self, number: u32) -> Launch {
         let program = self.0.path().join("main");
-        let launch = Launch::server(&program, &number.to_string(), self.0.path());
-        Launch { role, ..launch }
+        Launch::server(&program, &number.to_string(), self.0.path())
     }
 
     /// How it ends, and the names of the calls that it could not make.
-    fn run(&self, role: Role, number: u32) -> (Ended, Vec<String>) {
-        let mut process = Process::start(&self.launch(role, number), &[], |_| {}).unwrap();
+    fn run(&self, number: u32) -> (Ended, Vec<String>) {
+        let mut process = Process::start(&self.launch(number), &[], |_| {}).unwrap();
         let mut names = Vec::new();
         while process.wait_for_turn(process.id()) == Turn::Called {
             let queued = &process.shared().requests;
@@ -107,13 +106,11 @@ fn no_way_to_send_a_signal_reaches_a_process_outside() {
             kills(|pid| _ = unconfined.arg(pid.to_string()).status()),
             "{name}"
         );
-        for role in [Role::Server, Role::Program] {
-            assert!(
-                !kills(|pid| assert_eq!(program.run(role, pid).1, [name])),
-                "{name}"
-            );
-        }
-        let without_shim = |pid| _ = redrill_process::output_of(&program.launch(Role::Server, pid));
+        assert!(
+            !kills(|pid| assert_eq!(program.run(pid).1, [name])),
+            "{name}"
+        );
+        let without_shim = |pid| _ = redrill_process::output_of(&program.launch(pid));
         assert!(!kills(without_shim), "{name}");
     }
 }
@@ -123,42 +120,32 @@ fn a_process_cannot_make_the_kernel_send_a_signal_to_another() {
     let program = Program::new(
         "fcntl(0, F_SETOWN, number); prlimit(number, RLIMIT_CPU, &(struct rlimit){500, 500}, 0);",
     );
-    for role in [Role::Server, Role::Program] {
-        kills(|pid| assert_eq!(program.run(role, pid).1, ["fcntl", "prlimit64"]));
-    }
+    kills(|pid| assert_eq!(program.run(pid).1, ["fcntl", "prlimit64"]));
 }
 
 #[test]
 fn a_process_can_signal_itself() {
-    let ended = Program::new("abort();").run(Role::Server, 0);
+    let ended = Program::new("abort();").run(0);
     assert_eq!(ended, (Ended::Signal(libc::SIGABRT), Vec::new()));
 }
 
 #[test]
 fn the_simulator_sends_no_signal_outside_on_request() {
     let program = Program::new("");
-    let process = Process::start(&program.launch(Role::Server, 0), &[], |_| {}).unwrap();
+    let process = Process::start(&program.launch(0), &[], |_| {}).unwrap();
     assert!(!kills(|pid| process.kill_child(pid)));
 }
 
 #[test]
-fn only_a_program_may_make_a_call_that_is_not_listed() {
+fn a_call_that_is_not_listed_is_named() {
     let program = Program::new("return getpgid(0) > 0;");
-    assert_eq!(
-        program.run(Role::Server, 0),
-        (Ended::Exit(0), vec!["getpgid".to_owned()])
-    );
-    assert_eq!(program.run(Role::Program, 0), (Ended::Exit(1), Vec::new()));
+    assert_eq!(program.run(0), (Ended::Exit(0), vec!["getpgid".to_owned()]));
 }
 
 #[test]
-fn neither_a_server_nor_a_program_gets_a_real_socket() {
+fn a_server_gets_no_real_socket() {
     let program = Program::new("return syscall(SYS_socket, AF_INET, SOCK_STREAM, 0) > 0;");
-    assert_eq!(
-        program.run(Role::Server, 0),
-        (Ended::Exit(0), vec!["socket".to_owned()])
-    );
-    assert_eq!(program.run(Role::Program, 0), (Ended::Exit(0), Vec::new()));
+    assert_eq!(program.run(0), (Ended::Exit(0), vec!["socket".to_owned()]));
 }
 
 #[test]

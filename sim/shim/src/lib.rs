@@ -1,4 +1,4 @@
-//! The shim: a library that is preloaded into an unmodified server or client program, and replaces the functions of the C library for time,
+//! The shim: a library that is preloaded into an unmodified server, and replaces the functions of the C library for time,
 //! sockets, threads, children and randomness.
 //!
 //! It decides as little as possible. It turns a function call into a [`Call`], and the simulator, which is safe Rust, plays

@@ -43,8 +43,6 @@ pub struct Shared {
     pub clock_is_stopped: AtomicU32,
     /// Not 0 while writes to files fail.
     pub disk_is_full: AtomicU32,
-    /// Not 0 for a client's program, which sees the real files and has no simulated disk.
-    pub is_program: AtomicU32,
     /// Number of syncs in progress.
     pub syncs: AtomicU32,
     /// A futex for each task that is 1 when it has the turn.

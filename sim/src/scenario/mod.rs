@@ -70,6 +70,9 @@ pub struct Scenario {
     pub has_exam: bool,
     /// The real servers that run in place of the built-in nodes.
     pub servers: Option<std::sync::Arc<servers::Servers>>,
+    /// The processes of the first clients with [`ClientSpec::is_program`].
+    #[doc(hidden)]
+    pub processes: std::sync::Arc<[servers::Launch]>,
 }
 
 #[derive(Clone, PartialEq, Debug)]

@@ -107,6 +107,7 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
         converge_within_us: 20 * SECOND,
         has_exam: false,
         servers: None,
+        processes: Default::default(),
     }
 }
 

@@ -96,6 +96,12 @@ impl Scenario {
             .map_or_else(|| self.engine.name().to_owned(), |it| it.to_string())
     }
 
+    /// The processes of its first programs, with or without real servers.
+    pub(crate) fn launches(&self) -> &[Launch] {
+        let of_servers = self.servers.as_deref().filter(|it| !it.clients.is_empty());
+        of_servers.map_or(&self.processes, |it| &it.clients)
+    }
+
     /// The real servers that run it; `None` for the built-in nodes.
     #[must_use]
     pub fn builds(&self) -> Option<Builds> {

@@ -152,7 +152,7 @@ fn check_clients(scenario: &Scenario) -> Result<(), RunError> {
 
 /// Processes belong to the first programs of a scenario, and async code to the last ones.
 fn check_code(scenario: &Scenario, programs: &[Program]) -> Result<(), RunError> {
-    let processes = scenario.servers.as_ref().map_or(0, |it| it.clients.len());
+    let processes = scenario.launches().len();
     let all = scenario.workload.clients.iter().filter(|it| it.must_work);
     let is_missing = all.clone().count() > processes + programs.len();
     let first = { all }.nth(processes).filter(|_| is_missing);

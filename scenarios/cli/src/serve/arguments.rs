@@ -57,7 +57,7 @@ pub(crate) struct ServeArguments {
     pub(super) servers: ServerArguments,
     /// Run this program in simulated time, and open no real port. It sends its control requests to $REDRILL_CONTROL, and
     /// the drill ends with it. The summary is printed as JSON, and files are written only with --out.
-    #[arg(long, value_name = "COMMAND", requires = "server", conflicts_with_all = ["bind", "announce", "control", "speed", "until_eof"])]
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["bind", "announce", "control", "speed", "until_eof"])]
     pub(super) client: Option<String>,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]

@@ -2,7 +2,7 @@
 //!
 //! An imported drill has the addresses and node ids of a production cluster. A server with that `nodes.conf` and a real
 //! socket would gossip with that cluster. So the process can create no socket and inherits none, or it does not start.
-//! It can send no signal to another process. Where the kernel has Landlock, a server can also write only in its folder.
+//! It can send no signal to another process. Where the kernel has Landlock, it can also write only in its folder.
 //!
 //! redrill has threads, so the code between `fork` and `exec` only makes system calls: it must not allocate or lock.
 
@@ -27,11 +27,11 @@ const NONE: libc::rlimit = libc::rlimit {
 pub(super) fn spawn(
     mut command: Command,
     mut filter: Filter,
-    only_folder: Option<&Path>,
+    only_folder: &Path,
     inherited: Vec<(RawFd, RawFd)>,
 ) -> io::Result<Child> {
     check_limit(&inherited)?;
-    let rules = only_folder.map_or(Ok(None), writes_only_in)?;
+    let rules = writes_only_in(only_folder)?;
     let parent = std::process::id();
     let confine = move || {
         end_with(parent)?;

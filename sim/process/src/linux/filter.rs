@@ -2,7 +2,7 @@
 //!
 //! A call that the shim does not see would use the real clock, block with the turn, or act on a descriptor that is only a
 //! placeholder. So a server may make only the calls that are listed here, and any other raises `SIGSYS`, on which the shim
-//! reports its name. A user's program may make all but those that reach a network or another process.
+//! reports its name.
 //!
 //! The filter is installed before `exec`, so it must let that call pass. The shim refuses it, and a program that is started
 //! in spite of that has the same filter.
@@ -10,7 +10,7 @@
 use libc::{BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
 use libc::{SECCOMP_RET_ALLOW as ALLOW, SECCOMP_RET_ERRNO, SECCOMP_RET_TRAP as TRAP};
 
-use crate::{Role, system_calls_named};
+use crate::system_calls_named;
 
 const MEMORY: &str = "\
     brk mmap munmap mremap mprotect madvise mincore msync mlock mlock2 munlock mlockall munlockall membarrier \
@@ -70,9 +70,8 @@ pub(super) struct Filter {
 
 impl Filter {
     /// Only the shim can report a forbidden call. In a process without it, the call just returns an error.
-    pub(super) fn new(role: Role, has_shim: bool) -> Self {
-        let is_strict = role == Role::Server && has_shim;
-        let for_network = if is_strict { TRAP } else { NO_ACCESS };
+    pub(super) fn new(has_shim: bool) -> Self {
+        let for_network = if has_shim { TRAP } else { NO_ACCESS };
         let for_signals = if has_shim { TRAP } else { NOT_PERMITTED };
         let rules = vec![
             load(ARCHITECTURE),
@@ -95,12 +94,12 @@ impl Filter {
         filter.by_argument(libc::SYS_prlimit64, (0, 0), ALLOW);
         filter.by_name("prlimit64", for_signals);
         filter.by_name(NETWORK, for_network);
-        if is_strict {
+        if has_shim {
             filter.allow_calls_of_server();
         }
         filter
             .rules
-            .push(decide(if is_strict { TRAP } else { ALLOW }));
+            .push(decide(if has_shim { TRAP } else { ALLOW }));
         filter
     }
 

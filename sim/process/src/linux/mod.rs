@@ -4,7 +4,6 @@ mod confine;
 mod cores;
 mod filter;
 mod memory;
-mod scripts;
 mod watch;
 
 use std::fs::File;
@@ -21,10 +20,9 @@ pub use cores::OneCore;
 use filter::Filter;
 use memory::{Mapping, file_with};
 use redrill_shim::{LIBRARY, SHARED_FD, SHIM_FD, Shared, TASKS};
-pub use scripts::behind_scripts;
 use watch::Watch;
 
-use crate::{Ended, Launch, Role, Turn};
+use crate::{Ended, Launch, Turn};
 
 /// How often we look whether a process that has the turn still lives.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
@@ -42,7 +40,6 @@ pub struct Process {
     output: File,
     output_read: u64,
     ended: Option<Ended>,
-    role: Role,
 }
 
 /// Runs a confined program without the shim, for a few seconds at most, and returns what it printed.
@@ -51,7 +48,7 @@ pub struct Process {
 /// If it cannot be started or confined.
 pub fn output_of(launch: &Launch) -> io::Result<Vec<u8>> {
     let mut process = Process::spawn(command(launch, &[])?, launch, Mapping::new()?, None)?;
-    let mut watch = Watch::of(process.id(), launch.role);
+    let mut watch = Watch::of(process.id());
     while watch.look().is_none() {
         std::thread::sleep(LOOK_EVERY);
     }
@@ -78,8 +75,6 @@ impl Process {
     /// If it cannot be started or confined.
     pub fn start(launch: &Launch, input: &[u8], prepare: impl FnOnce(&Shared)) -> io::Result<Self> {
         let (memory, shim) = (Mapping::new()?, file_with(c"redrill-shim", LIBRARY)?);
-        let is_program = launch.role == Role::Program;
-        memory.shared().is_program.store(is_program.into(), Relaxed);
         prepare(memory.shared());
         Self::spawn(command(launch, input)?, launch, memory, Some(&shim))
     }
@@ -99,15 +94,13 @@ impl Process {
             command.env("LD_PRELOAD", format!("/proc/self/fd/{SHIM_FD}"));
             inherited = vec![(shim.as_raw_fd(), SHIM_FD), (shared.as_raw_fd(), SHARED_FD)];
         }
-        let only_folder = (launch.role == Role::Server).then_some(launch.folder.as_path());
         Ok(Self {
             child: confine::spawn(
                 command,
-                Filter::new(launch.role, shim.is_some()),
-                only_folder,
+                Filter::new(shim.is_some()),
+                &launch.folder,
                 inherited,
             )?,
-            role: launch.role,
             memory,
             output,
             output_read: 0,
@@ -136,7 +129,7 @@ impl Process {
     /// Waits until the task that has the turn gives it back, or has really ended. `pid` is the real id of its process.
     #[must_use]
     pub fn wait_for_turn(&self, pid: u32) -> Turn {
-        let (shared, mut watch) = (self.shared(), Watch::of(pid, self.role));
+        let (shared, mut watch) = (self.shared(), Watch::of(pid));
         let (turn, task) = (
             &shared.simulator,
             shared.running.load(Relaxed) as usize % TASKS,

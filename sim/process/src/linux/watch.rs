@@ -2,15 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use crate::{Role, Turn};
+use crate::Turn;
 
-/// A turn may use the processor for this many ticks of 10 ms. A program may have large libraries to load.
-const fn spins_after_ticks(role: Role) -> u64 {
-    match role {
-        Role::Server => 500,
-        Role::Program => 2_000,
-    }
-}
+/// A turn may use the processor for this many ticks of 10 ms.
+const SPINS_AFTER_TICKS: u64 = 500;
 
 /// A process hangs if all its threads sleep or are stopped at this many looks in succession, about 3 s. We count looks and not time, so
 /// that a suspended redrill does not blame its servers.
@@ -18,7 +13,6 @@ const HANGS_AFTER_LOOKS: u32 = 150;
 
 pub(super) struct Watch {
     pid: u32,
-    role: Role,
     first_ticks: Option<u64>,
     asleep: u32,
 }
@@ -45,10 +39,9 @@ impl Stat {
 }
 
 impl Watch {
-    pub(super) const fn of(pid: u32, role: Role) -> Self {
+    pub(super) const fn of(pid: u32) -> Self {
         Self {
             pid,
-            role,
             first_ticks: None,
             asleep: 0,
         }
@@ -68,7 +61,7 @@ impl Watch {
             return Some(Turn::Died);
         };
         let first_ticks = *self.first_ticks.get_or_insert(process.ticks);
-        if process.ticks.saturating_sub(first_ticks) > spins_after_ticks(self.role) {
+        if process.ticks.saturating_sub(first_ticks) > SPINS_AFTER_TICKS {
             return Some(Turn::Spins);
         }
         let threads = std::fs::read_dir(format!("/proc/{}/task", self.pid)).ok()?;

@@ -5,7 +5,7 @@ use core::ffi::{CStr, c_char};
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::system::{self, kernel, with_errno};
-use super::turn::{call, call_into, exits_with, is_program, post, shared, wait_for_first_turn};
+use super::turn::{call, call_into, exits_with, post, shared, wait_for_first_turn};
 use super::{clock, threads, unsupported};
 use crate::{Call, Refusal};
 
@@ -18,11 +18,6 @@ extern "C" fn start() {
     // Later, an allocator may read the clock while it holds its lock.
     clock::callers();
     threads::adopt_main(0);
-    if is_program() {
-        // Each line of its output then has its true time.
-        // SAFETY: nothing has used the stream yet.
-        unsafe { system::setlinebuf(system::stdout) };
-    }
     // The simulator learns that the shim was loaded.
     call(Call::Compute, [], &[]);
 }
@@ -104,7 +99,7 @@ replace! {
     fn kill(pid: i32, signal: i32) -> i32 {
         match pid as u32 == shared().pid.load(Relaxed) {
             true => system::raise(signal),
-            false if pid <= 0 && !is_program() => with_errno(unsupported::refuse("kill of a process group")) as i32,
+            false if pid <= 0 => with_errno(unsupported::refuse("kill of a process group")) as i32,
             false => with_errno(call(Call::Kill, [pid.into(), signal.into()], &[])) as i32,
         }
     }

@@ -8,7 +8,7 @@ use core::sync::atomic::AtomicUsize;
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::system::{self, Timespec, with_errno};
-use super::turn::{call, is_program, shared};
+use super::turn::{call, shared};
 use super::unsupported::ignore;
 use crate::{Call, NO_DEADLINE};
 
@@ -160,15 +160,6 @@ replace! {
         0
     }
 
-    /// A server has no reason to wait for a signal, so the real call shows that it hangs.
-    fn pause() -> i32 {
-        with_errno(match is_program() {
-            true => call(Call::Sleep, [NO_DEADLINE], &[]),
-            // SAFETY: it has no arguments.
-            false => unsafe { system::kernel(system::PAUSE, []) },
-        }) as i32
-    }
-
     /// A real timer would interrupt the process at a random place. Servers turn off their watchdog with this call.
     fn setitimer(_which: i32, new: Option<&[[i64; 2]; 2]>, old: Option<&mut [[i64; 2]; 2]>) -> i32 {
         if new.is_some_and(|[_interval, first]| *first != [0; 2]) {
@@ -182,11 +173,6 @@ replace! {
         if seconds > 0 {
             ignore("a timer (`alarm`)");
         }
-        0
-    }
-
-    /// Only a program can create such a timer.
-    fn timer_settime(_timer: usize, _flags: i32, _new: usize, _old: usize) -> i32 {
         0
     }
 }

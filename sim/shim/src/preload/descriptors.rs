@@ -10,7 +10,7 @@ use super::files;
 use super::sockets::STREAM;
 use super::system::{self, O_NONBLOCK, kernel, with_errno};
 use super::turn::{call, call_into, post};
-use super::unsupported::refuse_for_server;
+use super::unsupported::refuse;
 use crate::{Call, NO_DEADLINE, OBJECTS};
 
 const IS_OBJECT: u32 = 1 << 31;
@@ -196,7 +196,7 @@ replace! {
     /// Our pipes work in both directions.
     fn socketpair(_family: i32, kind: i32, _protocol: i32, fds: &mut [i32; 2]) -> i32 {
         if kind & 0xf != STREAM {
-            refuse_for_server("socketpair for datagrams");
+            refuse("socketpair for datagrams");
         }
         // SAFETY: the caller's contract.
         unsafe { pipe2(fds, kind) }
@@ -205,7 +205,7 @@ replace! {
     fn eventfd(value: u32, flags: i32) -> i32 {
         const EFD_SEMAPHORE: i32 = 1;
         if flags & EFD_SEMAPHORE != 0 {
-            refuse_for_server("eventfd with EFD_SEMAPHORE");
+            refuse("eventfd with EFD_SEMAPHORE");
         }
         adopt(call(Call::Counter, [value.into()], &[]), flags)
     }

@@ -7,7 +7,7 @@ use core::sync::atomic::{AtomicBool, AtomicI32};
 
 use super::machine::fill_randomly;
 use super::system::{self, Cookie, bytes_mut, kernel, with_errno};
-use super::turn::{call, is_program, post, shared};
+use super::turn::{call, post, shared};
 use crate::{Call, OBJECTS};
 
 /// Descriptors up to this one are the configuration and the log, which are not on the simulated disk.
@@ -21,7 +21,7 @@ static IS_RANDOM: [AtomicBool; OBJECTS] = [const { AtomicBool::new(false) }; OBJ
 
 /// These describe the real machine. Without `/proc/cpuinfo`, servers do not read the processor's counter.
 fn is_hidden(path: &[u8]) -> bool {
-    (path.starts_with(b"/proc/") || path.starts_with(b"/sys/")) && !is_program()
+    path.starts_with(b"/proc/") || path.starts_with(b"/sys/")
 }
 
 /// For a crash report, newer servers list their threads and ask each for its stack. They cannot do that here, so we print
@@ -194,12 +194,8 @@ replace! {
     }
 
     /// All files that a server writes are in its working directory, so it must not leave it (`CONFIG SET dir`).
-    fn chdir(path: i64) -> i32 {
-        with_errno(match is_program() {
-            // SAFETY: the caller's contract.
-            true => unsafe { kernel(system::CHDIR, [path]) },
-            false => -system::EACCES,
-        }) as i32
+    fn chdir(_path: i64) -> i32 {
+        with_errno(-system::EACCES) as i32
     }
 
     /// The real path differs between runs.
@@ -207,7 +203,7 @@ replace! {
         const SHOWN: &[u8] = b"/proc/self/cwd\0";
         // SAFETY: the caller's contract, and the signature of glibc.
         unsafe {
-            if is_program() || to.is_null() || room < SHOWN.len() {
+            if to.is_null() || room < SHOWN.len() {
                 return hidden!(c"getcwd" as fn(*mut u8, usize) -> *mut u8)(to, room);
             }
             bytes_mut(to, SHOWN.len()).copy_from_slice(SHOWN);

@@ -10,7 +10,7 @@ use core::sync::atomic::Ordering::Relaxed;
 use super::clock::deadline_at;
 use super::system::{self, EBUSY, EDEADLK, ETIMEDOUT, Timespec, kernel};
 use super::turn::{call, exits_with, post, running, wait_for_first_turn};
-use super::unsupported::refuse_for_server;
+use super::unsupported::refuse;
 use crate::{Call, NO_DEADLINE, SIGCANCEL, TASKS, THREAD_ENDS};
 
 type Start = unsafe extern "C" fn(usize) -> usize;
@@ -145,7 +145,7 @@ replace! {
 
     fn pthread_exit(result: usize) -> ! {
         if system::pthread_self() == MAIN.load(Relaxed) {
-            refuse_for_server("pthread_exit in the main thread");
+            refuse("pthread_exit in the main thread");
             end_main(running(), result);
             call(Call::Compute, [], &[]);
         }

@@ -5,7 +5,7 @@ use core::sync::atomic::Ordering::Relaxed;
 use super::descriptors::{Direction, Object};
 use super::files;
 use super::system::{self, bytes, bytes_mut, with_errno};
-use super::turn::{call, call_into, is_program, post, shared};
+use super::turn::{call, call_into, post, shared};
 use crate::{Call, OBJECTS, Shortcut};
 
 /// Writes use the shortcut until a turn has queued this much.
@@ -111,7 +111,7 @@ fn write_to(fd: i32, bytes: &[u8], flags: i32) -> i64 {
         return files::write(fd, bytes);
     };
     let result = object.with(flags).write(bytes);
-    if result == -system::EPIPE && flags & MSG_NOSIGNAL == 0 && !is_program() {
+    if result == -system::EPIPE && flags & MSG_NOSIGNAL == 0 {
         system::raise(SIGPIPE);
     }
     result

@@ -41,10 +41,6 @@ fn map() -> *mut Shared {
     }
 }
 
-pub(super) fn is_program() -> bool {
-    shared().is_program.load(Relaxed) != 0
-}
-
 pub(super) fn running() -> usize {
     shared().running.load(Relaxed) as usize % TASKS
 }

@@ -10,7 +10,7 @@ use super::descriptors::Object;
 use super::signals::{Action, Set, bit};
 use super::sockets;
 use super::system::{self, kernel, with_errno};
-use super::turn::{call, is_program, post};
+use super::turn::{call, post};
 use crate::Call;
 
 const SIGCHLD: i32 = 17;
@@ -35,16 +35,9 @@ struct Registers {
     result: i64,
 }
 
-/// Ends the run of a server. A program continues, and its call must fail.
+/// Ends the run.
 pub(super) fn refuse(function: &str) -> i64 {
     call(Call::Unsupported, [-1], function.as_bytes())
-}
-
-/// For what is wrong only in some uses. A program continues as if it were simulated.
-pub(super) fn refuse_for_server(function: &str) {
-    if !is_program() {
-        refuse(function);
-    }
 }
 
 pub(super) fn ignore(what: &str) {
@@ -145,16 +138,14 @@ replace! {
     }
 
     /// Its thread would run without a turn.
-    fn thrd_create(id: usize, start: usize, argument: usize) -> i32 {
-        refuse_for_server("thrd_create");
-        // SAFETY: the caller's contract, and the signature of glibc.
-        unsafe { hidden!(c"thrd_create" as fn(usize, usize, usize) -> i32)(id, start, argument) }
+    fn thrd_create(_id: usize, _start: usize, _argument: usize) -> i32 {
+        refuse("thrd_create") as i32
     }
 
     /// A stream reads and writes inside the C library, where a simulated descriptor is only `/dev/null`.
     fn fdopen(fd: i32, mode: *const c_char) -> usize {
         if Object::of(fd).is_some() {
-            refuse_for_server("fdopen of a socket or a pipe");
+            refuse("fdopen of a socket or a pipe");
         }
         // SAFETY: the caller's contract, and the signature of glibc.
         unsafe { hidden!(c"fdopen" as fn(i32, *const c_char) -> usize)(fd, mode) }

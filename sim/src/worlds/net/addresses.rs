@@ -107,6 +107,14 @@ impl AddressBook {
         )
     }
 
+    /// The names that nodes announce.
+    pub(crate) fn names(&self) -> Vec<(String, IpAddr)> {
+        let named = self.hostnames.iter().zip(&self.nodes);
+        Vec::from_iter(
+            named.filter_map(|(name, it)| Some((name.as_deref()?.to_owned(), it.0.ip()))),
+        )
+    }
+
     /// The simulated DNS knows only `localhost` and the names that nodes announce.
     pub(crate) fn resolve(&self, name: &str) -> Option<IpAddr> {
         if name == "localhost" {

@@ -10,6 +10,7 @@
 mod client_stream;
 pub(crate) mod host;
 pub(crate) mod passwords;
+pub(super) mod processes;
 pub(crate) mod runtime;
 
 use std::fmt;

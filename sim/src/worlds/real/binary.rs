@@ -8,7 +8,7 @@ use redrill_node::ServerVersion;
 use redrill_process::{Launch, Role};
 use xxhash_rust::xxh3::Xxh3;
 
-use super::folder::RunFolder;
+use super::RunFolder;
 use super::folder_error;
 use crate::scenario::servers::{Build, Module, Server};
 
@@ -107,40 +107,22 @@ pub fn find_module(path: &Path) -> Result<Module, ServerError> {
 /// # Errors
 /// [`ServerError`] says why it cannot be simulated, and the way out.
 pub fn find_client(name: &str, arguments: &[String]) -> Result<Launch, ServerError> {
-    /// The note with the build id that the linker of Go writes: its type and its name.
-    const GO: &[u8] = b"\x04\0\0\0Go\0\0";
-    let refused = |why: String| ServerError::ClientNotSimulated {
-        name: name.to_owned(),
-        why,
-    };
+    if !redrill_process::is_supported() {
+        let (name, why) = (name.to_owned(), "that needs Linux on x86-64".to_owned());
+        return Err(ServerError::ClientNotSimulated { name, why });
+    }
+    let program = locate(name.as_ref()).ok_or_else(|| ServerError::NoClient(name.to_owned()))?;
+    std::fs::metadata(&program).map_err(|error| unreadable(name.as_ref(), &error))?;
     let arguments = [name]
         .into_iter()
         .chain(arguments.iter().map(String::as_str));
-    let launch = redrill_process::behind_scripts(&Launch {
-        program: locate(name.as_ref()).ok_or_else(|| ServerError::NoClient(name.to_owned()))?,
+    Ok(Launch {
+        program,
         arguments: arguments.map(Into::into).collect(),
         environment: std::env::vars_os().collect(),
         folder: std::env::current_dir().map_err(|error| unreadable(".".as_ref(), &error))?,
         role: Role::Program,
-    });
-    let launch = launch.map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => unreadable(name.as_ref(), &error),
-        _ => refused(error.to_string()),
-    })?;
-    let (head, _) = read(&launch.program)?;
-    Err(refused(
-        match has_loader(&head) {
-            None => "it is not a program for Linux on x86-64",
-            Some(_) if memchr::memmem::find(&head, GO).is_some() => {
-                "it is written in Go, which asks the kernel itself for the time and for sockets"
-            }
-            Some(false) => {
-                "it is linked statically, so redrill cannot replace its clock and its sockets"
-            }
-            Some(true) => return Ok(launch),
-        }
-        .to_owned(),
-    ))
+    })
 }
 
 /// The absolute path of a program. We keep symbolic links: Debian's `redis-server` is one, and looks at its own name.

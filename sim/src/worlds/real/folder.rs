@@ -8,65 +8,12 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Once;
-use std::time::Duration;
 
 use redrill_node::SavedState;
-use tempfile::TempDir;
 
 use crate::machine::disk::HostDisk;
 
 pub(super) const STATE_FILE: &str = "nodes.conf";
-
-const PREFIX: &str = "redrill-servers-";
-
-/// The folder of a run, with one folder for each node. Dropping it removes them.
-pub(super) struct RunFolder {
-    folder: TempDir,
-    _lock: File,
-}
-
-impl RunFolder {
-    pub(super) fn new() -> io::Result<Self> {
-        static CLEAN: Once = Once::new();
-        CLEAN.call_once(remove_abandoned);
-        let mut builder = tempfile::Builder::new();
-        #[cfg(unix)]
-        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
-        let folder = builder.prefix(PREFIX).tempdir()?;
-        let lock = File::open(folder.path())?;
-        lock.lock()?;
-        Ok(Self {
-            folder,
-            _lock: lock,
-        })
-    }
-
-    pub(super) fn path(&self) -> &Path {
-        self.folder.path()
-    }
-}
-
-/// A redrill that was killed could not remove its folders. Their lock has ended with it.
-fn remove_abandoned() {
-    let entries = fs::read_dir(std::env::temp_dir())
-        .into_iter()
-        .flatten()
-        .flatten();
-    for entry in entries.filter(|it| it.file_name().to_string_lossy().starts_with(PREFIX)) {
-        let age = entry
-            .metadata()
-            .ok()
-            .filter(fs::Metadata::is_dir)
-            .and_then(|it| it.modified().ok()?.elapsed().ok());
-        // A new folder is not locked yet.
-        if age > Some(Duration::from_secs(1))
-            && File::open(entry.path()).is_ok_and(|it| it.try_lock().is_ok())
-        {
-            let _ = fs::remove_dir_all(entry.path());
-        }
-    }
-}
 
 pub(super) struct Folder {
     pub(super) path: PathBuf,

@@ -12,7 +12,6 @@
 )]
 
 mod access;
-mod addresses;
 mod binary;
 mod config;
 mod folder;
@@ -36,9 +35,11 @@ use redrill_process::OneCore;
 
 use super::clients::{Caller, Clients};
 use super::live::{Conductor, conduct};
-use super::net::Net;
+use super::net::{AddressBook, Net};
+use super::program::processes::{PROGRAM_IP, Processes, Traced};
 use super::program::{Program, passwords};
 use super::run::Ended;
+use super::run_folder::{RunFolder, folder_error};
 use crate::director::Director;
 use crate::director::plan::Plan;
 use crate::director::world::{Hosts, World};
@@ -52,10 +53,9 @@ use crate::machine::sockets::News;
 use crate::scenario::Scenario;
 use crate::scenario::servers::Servers;
 use access::Access;
-use addresses::{AddressBook, PROGRAM_IP};
 pub use binary::{ServerError, find_client, find_module, find_server};
 pub use config::{CERTIFICATE, ignored_settings};
-use folder::{Folder, RunFolder};
+use folder::Folder;
 use host::Host;
 use kernel::{Kernel, ObjectId, Outside, Tap};
 use observer::History;
@@ -70,7 +70,14 @@ enum Owner {
     Process(HostNumber, ObjectId),
     /// An async program, whose sockets we look at in each tick.
     Task,
+    Traced(Traced),
     Caller(Caller),
+}
+
+impl From<Traced> for Owner {
+    fn from(socket: Traced) -> Self {
+        Self::Traced(socket)
+    }
 }
 
 impl From<Caller> for Owner {
@@ -100,7 +107,7 @@ impl Net<Owner> {
     fn outside<'o>(
         &'o mut self,
         now_us: u64,
-        folder: Option<&'o mut Folder>,
+        folder: &'o mut Folder,
         traffic: &'o mut dyn Tap,
     ) -> Outside<'o> {
         Outside {
@@ -163,7 +170,14 @@ pub(crate) fn run(
             .remark(0, format!("`{name}` is not passed to the server: {why}"));
     }
     let shared = Shared::new(scenario, plan, servers, hosts, Rc::clone(&recorder));
-    let programs = Programs::new(&shared, hosts, programs, folder.path(), conductor.is_some());
+    let certificate = Some(folder.path().join(config::CERTIFICATE_FILE));
+    let processes = Processes::new(
+        (scenario, plan, hosts),
+        &recorder,
+        certificate,
+        conductor.is_some(),
+    );
+    let programs = Programs::new(&shared, hosts, programs, processes);
     let mut world = RealWorld::new(shared, hosts, programs, &folder).map_err(folder_error)?;
     let mut tick_us = conductor.as_ref().map_or(u64::MAX, |_| 0);
     while !director.is_done() {
@@ -177,7 +191,7 @@ pub(crate) fn run(
                 &recorder,
                 tick_us,
             );
-            world.programs.pass_requests(*conductor, &mut world.run);
+            world.programs.processes.pass_requests(*conductor);
             tick_us += TICK_US;
         }
         if director.is_due(world.run.now_us) {
@@ -196,14 +210,6 @@ pub(crate) fn run(
         scheduled_events: None,
         evidence: evidence(scenario, &world.run.history),
     })
-}
-
-fn folder_error(error: io::Error) -> String {
-    let folder = std::env::temp_dir();
-    format!(
-        "cannot write the files of the servers in {}: {error}. TMPDIR chooses another folder.",
-        folder.display()
-    )
 }
 
 impl<'a> Shared<'a> {
@@ -306,12 +312,12 @@ impl<'a> RealWorld<'a> {
                         News::Changed(_) => kernel.notice(object, outside),
                         News::Accepted(_, socket) => kernel.enqueue(object, socket, outside),
                     };
-                    let Some(host) = self.hosts.get_mut(usize::from(number)) else {
-                        self.programs.with_kernel(number, &mut self.run, tell);
-                        continue;
-                    };
+                    let host = &mut self.hosts[usize::from(number)];
                     host.with_kernel(&mut self.run, tell);
                     self.wakes_us[usize::from(number)] = host.next_us(self.run.now_us);
+                }
+                News::Changed(Owner::Traced(socket)) => {
+                    self.programs.processes.notice(socket, &self.run.net)
                 }
                 News::Changed(Owner::Task) | News::Accepted(..) => {}
             }

@@ -187,7 +187,7 @@ impl World for RealWorld<'_> {
     fn start_clients(&mut self) {
         let run = (self.run.scenario, self.run.plan, self.numbers);
         (self.clients).start(run, &self.run.access.of_clients, &mut self.run.net);
-        if let Err(why) = self.programs.start(&self.run) {
+        if let Err(why) = self.programs.start(&mut self.run) {
             self.failure = Some(why);
         }
     }

@@ -1,7 +1,7 @@
 //! Runs the network between two ticks, and wakes the tasks whose sockets have changed.
 //!
 //! We do not use the network of turmoil. It has no send buffers, delayed acknowledgements or retransmission timeouts,
-//! which decide how a cluster fails. Segments and our clients keep their exact times, and a task sees what has arrived in
+//! which decide how a cluster fails. Segments, our clients and traced programs keep their exact times, and a task sees what has arrived in
 //! the next tick.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -10,11 +10,13 @@ use std::task::Waker;
 use crate::machine::sockets::{News, SocketId};
 use crate::worlds::clients::{Caller, Clients};
 use crate::worlds::net::Net;
+use crate::worlds::program::processes::{Processes, Traced};
 
 /// Who has a socket.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Owner {
     Task(Descriptor),
+    Traced(Traced),
     Caller(Caller),
 }
 
@@ -39,6 +41,12 @@ pub(super) struct Waiting {
 impl From<Caller> for Owner {
     fn from(caller: Caller) -> Self {
         Self::Caller(caller)
+    }
+}
+
+impl From<Traced> for Owner {
+    fn from(socket: Traced) -> Self {
+        Self::Traced(socket)
     }
 }
 
@@ -69,23 +77,38 @@ impl Kernel {
         }
     }
 
-    pub(super) fn run_until(&mut self, limit_us: u64, clients: &mut Clients<Caller>) {
-        while let next_us = self.net.next_us().max(self.net.now_us)
+    /// # Errors
+    /// If a program spins or hangs.
+    pub(super) fn run_until(
+        &mut self,
+        limit_us: u64,
+        clients: &mut Clients<Caller>,
+        processes: &mut Processes<'_>,
+    ) -> Result<(), String> {
+        while let next_us = (self.net.next_us().min(processes.next_us())).max(self.net.now_us)
             && next_us <= limit_us
         {
             self.net.advance_to(next_us);
             while let Some(news) = self.net.sockets.take_news() {
-                self.pass(news, clients);
+                self.pass(news, clients, processes);
             }
             self.net.run_timers(clients);
+            processes.run_due(&mut self.net)?;
         }
         self.net.advance_to(limit_us);
+        Ok(())
     }
 
-    fn pass(&mut self, news: News<Owner>, clients: &mut Clients<Caller>) {
+    fn pass(
+        &mut self,
+        news: News<Owner>,
+        clients: &mut Clients<Caller>,
+        processes: &mut Processes<'_>,
+    ) {
         let (News::Changed(owner) | News::Accepted(owner, _)) = news;
         let waiting = match owner {
             Owner::Caller(caller) => return self.net.notice(caller, clients),
+            Owner::Traced(socket) => return processes.notice(socket, &self.net),
             Owner::Task(descriptor) => self.waiting.get_mut(&descriptor),
         };
         match (waiting, news) {

@@ -15,6 +15,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use redrill_node::CommandLine;
+use redrill_process::OneCore;
 
 use crate::client::WrittenKey;
 use crate::director::Director;
@@ -33,6 +34,7 @@ use crate::worlds::live::{Conductor, conduct};
 use crate::worlds::net::{AddressBook, Net};
 use crate::worlds::program::Program;
 use crate::worlds::program::host::{self as program_host, ProgramHost};
+use crate::worlds::program::processes::Processes;
 use crate::worlds::program::runtime::ProgramRuntime;
 use crate::worlds::run::Ended;
 use host::NodeHost;
@@ -61,7 +63,21 @@ pub(crate) fn run(
         .rng_seed(0)
         .build();
     let recorder = Rc::new(RefCell::new(Recorder::new()));
-    let mut world = TurmoilWorld::new(scenario, plan, hosts, programs, &recorder, &mut sim);
+    let _core = (!scenario.launches().is_empty()).then(OneCore::take);
+    let processes = Processes::new(
+        (scenario, plan, hosts),
+        &recorder,
+        None,
+        conductor.is_some(),
+    );
+    let mut world = TurmoilWorld::new(
+        scenario,
+        plan,
+        hosts,
+        (programs, processes),
+        &recorder,
+        &mut sim,
+    );
     let mut director = Director::new(scenario, plan, hosts, Rc::clone(&recorder));
     loop {
         if let Some(conductor) = &mut conductor {
@@ -73,6 +89,7 @@ pub(crate) fn run(
                 &recorder,
                 world.now_us,
             );
+            world.processes.pass_requests(*conductor);
         }
         if director.is_due(world.now_us) {
             director.wake(world.now_us, &mut world);
@@ -84,7 +101,11 @@ pub(crate) fn run(
         world.failure.take().map_or(Ok(()), Err)?;
         world.runtimes.iter_mut().for_each(|it| it.tick(TICK_US));
         world.now_us += TICK_US;
-        (world.kernel.borrow_mut()).run_until(world.now_us, &mut world.clients);
+        (world.kernel.borrow_mut()).run_until(
+            world.now_us,
+            &mut world.clients,
+            &mut world.processes,
+        )?;
         world.note_pauses();
     }
     program_host::record_panics(world.now_us, &world.programs);
@@ -110,6 +131,7 @@ struct TurmoilWorld<'a> {
     clients: Clients<Caller>,
     programs: Vec<Rc<ProgramHost>>,
     runtimes: Vec<ProgramRuntime>,
+    processes: Processes<'a>,
     /// Why the run cannot continue.
     failure: Option<String>,
 }
@@ -119,7 +141,7 @@ impl<'a> TurmoilWorld<'a> {
         scenario: &'a Scenario,
         plan: &'a Plan,
         hosts: Hosts,
-        programs: &[Program],
+        (programs, processes): (&[Program], Processes<'a>),
         recorder: &Rc<RefCell<Recorder>>,
         sim: &mut turmoil::Sim<'_>,
     ) -> Self {
@@ -160,6 +182,7 @@ impl<'a> TurmoilWorld<'a> {
             clients: Clients::new(Rc::clone(recorder)),
             programs,
             runtimes,
+            processes,
             failure: None,
         }
     }
@@ -314,11 +337,15 @@ impl World for TurmoilWorld<'_> {
     }
 
     fn clients_are_idle(&self) -> bool {
-        self.clients.are_idle() && self.programs.iter().all(|program| program.has_ended())
+        self.clients.are_idle()
+            && self.processes.have_ended()
+            && self.programs.iter().all(|program| program.has_ended())
     }
 
     fn change_program(&mut self, client: ClientNumber, change: ProcessChange) {
         (self.kernel.borrow_mut().net).change_power(self.hosts.client(client), change);
+        let changed = (self.processes).change(client, change, &mut self.kernel.borrow_mut().net);
+        self.failure = self.failure.take().or(changed.err());
         let runtime = self.runtimes.iter_mut().find(|it| it.host.client == client);
         if let Some(Err(error)) = runtime.map(|it| it.change(change)) {
             self.failure = Some(format!("cannot start a client: {error}"));
@@ -326,6 +353,7 @@ impl World for TurmoilWorld<'_> {
     }
 
     fn end_programs(&mut self) {
+        self.processes.end();
         for program in &self.programs {
             program.end();
         }
@@ -334,9 +362,9 @@ impl World for TurmoilWorld<'_> {
     fn unfinished_programs(&mut self) -> Vec<(ClientNumber, String)> {
         let nodes = &self.scenario.cluster.nodes;
         let programs = self.programs.iter();
-        programs
-            .filter_map(|program| program.unfinished(self.now_us, nodes))
-            .collect()
+        let mut failed = self.processes.unfinished(&mut self.kernel.borrow_mut().net);
+        failed.extend(programs.filter_map(|program| program.unfinished(self.now_us, nodes)));
+        failed
     }
 
     fn take_written(&mut self) -> Vec<WrittenKey> {

@@ -95,7 +95,19 @@ impl ProgramNetwork for HostNetwork {
 
     fn open(&self, to: SocketAddr) -> Opening<'_> {
         Box::pin(async move {
-            let mut socket = self.connect(to).await?;
+            let mut socket = self.socket(|Kernel { net, .. }, owner| {
+                let (route, from) = (
+                    net.addresses.route(self.host, to),
+                    net.addresses.ip_of(self.host),
+                );
+                (net.sockets).connect_with(
+                    &Default::default(),
+                    (owner, route),
+                    (from, to),
+                    net.now_us,
+                )
+            });
+            poll_fn(|context| socket.poll_connected(context)).await?;
             socket.set_nodelay(true)?;
             Ok(Box::new(socket) as _)
         })

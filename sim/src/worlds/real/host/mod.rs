@@ -244,7 +244,7 @@ impl Host {
         let server = self.server.as_mut()?;
         let mut outside = run
             .net
-            .outside(run.now_us, Some(&mut self.folder), &mut server.traffic);
+            .outside(run.now_us, &mut self.folder, &mut server.traffic);
         Some(work(&mut server.kernel, &mut outside))
     }
 
@@ -261,7 +261,7 @@ impl Host {
             kernel: &mut server.kernel,
             outside: &mut run
                 .net
-                .outside(run.now_us, Some(&mut self.folder), &mut server.traffic),
+                .outside(run.now_us, &mut self.folder, &mut server.traffic),
             connections: &mut server.connections,
             access: &run.access,
             port,

@@ -1,16 +1,10 @@
 //! Passes each call of the shim to the code that answers it.
 
-use std::sync::atomic::Ordering::Relaxed;
-
-use redrill_process::Role;
 use redrill_process::shim::{Call, NO_DEADLINE, Request};
 
 use super::errno::{EAGAIN, EINTR, EINVAL, ENOSYS, ESRCH, ETIMEDOUT};
 use super::tasks::MAIN;
 use super::{Kernel, Layer, Outside, ns};
-
-/// What each call of a program takes. Otherwise a loop of calls that do not wait would stop the clock.
-const CALL_OF_PROGRAM_NS: i64 = 5_000;
 
 /// How long a call keeps the event loop busy. Redis 7.0.15 needs 12 µs to read a request and write the reply, and 50 µs
 /// to accept a connection and close it.
@@ -48,12 +42,7 @@ impl Kernel {
         let (Some(pid), object) = (self.tasks.get(task).map(|it| it.pid), first as usize) else {
             return;
         };
-        if self.role == Role::Program {
-            self.process
-                .shared()
-                .now_ns
-                .fetch_add(CALL_OF_PROGRAM_NS, Relaxed);
-        } else if task == MAIN {
+        if task == MAIN {
             self.spend(work_ns(call));
         }
         match call {
@@ -79,7 +68,7 @@ impl Kernel {
                 self.unsupported(first, bytes);
                 self.begin_waiting(task, request, outside);
             }
-            Call::StateClosed => outside.folder.iter_mut().for_each(|it| it.read_state()),
+            Call::StateClosed => outside.folder.read_state(),
             Call::Logged => self.has_logged = true,
             _ => self.begin_waiting(task, request, outside),
         }
@@ -92,10 +81,7 @@ impl Kernel {
             Call::Wait => second,
             Call::Read | Call::Peek | Call::Write if second != 0 => fourth,
             Call::EpollWait => self.deadline_of_epoll(second, fourth != 0),
-            Call::Sync => {
-                let disk = outside.folder.as_mut().map(|it| &mut it.disk);
-                self.now_ns() + ns(disk.map_or(0, |it| it.sync_time_us(outside.now_us)))
-            }
+            Call::Sync => self.now_ns() + ns(outside.folder.disk.sync_time_us(outside.now_us)),
             Call::AwaitSync => {
                 let mut tasks = self.tasks.iter();
                 let sync =
@@ -199,9 +185,7 @@ impl Kernel {
     }
 
     fn end_sync(&mut self, pid: u32, fd: i32, outside: &mut Outside<'_>) -> i64 {
-        if let Some(folder) = &mut outside.folder {
-            folder.synced(&self.process.file_of(self.real_pid(pid), fd));
-        }
+        (outside.folder).synced(&self.process.file_of(self.real_pid(pid), fd));
         0
     }
 }

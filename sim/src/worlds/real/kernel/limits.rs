@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrill_process::shim::Refusal;
-use redrill_process::{Role, system_call_name};
+use redrill_process::system_call_name;
 
 use super::objects::Object;
 use super::{Kernel, Outside};
@@ -84,16 +84,11 @@ impl Kernel {
             Ok(None) => format!("system call {number}"),
             Err(_) => format!("`{}`", String::from_utf8_lossy(function)),
         };
-        match self.role {
-            Role::Server => self.limits.unsupported = Some(what),
-            Role::Program => self.refuse(format!("use {what}")),
-        }
+        self.limits.unsupported = Some(what);
     }
 
     pub(super) fn ignore(&mut self, what: String) {
-        if self.role == Role::Server {
-            self.limits.ignored.insert(what);
-        }
+        self.limits.ignored.insert(what);
     }
 
     /// Keep-alive is worth a word only with a time that somebody has chosen. On the bus it follows from the node-timeout, and

@@ -1,4 +1,4 @@
-//! The kernel of a host with a real server or a client's program: it answers the calls of the shim.
+//! The kernel of a host with a real server: it answers the calls of the shim.
 //!
 //! Each thread and each forked child is a task, which always waits for the result of one call. We try that call again
 //! whenever something has changed, and give the task the turn as soon as it has a result. So the order in which tasks run
@@ -7,7 +7,6 @@
 mod calls;
 mod errno;
 mod limits;
-mod local;
 mod network;
 mod objects;
 mod outbox;
@@ -21,11 +20,11 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 
 use redrill_process::shim::{Call, NO_DEADLINE, Requests};
-use redrill_process::{Ended, Launch, Process, Role, Turn};
+use redrill_process::{Ended, Launch, Process, Turn};
 use slab::Slab;
 
+use super::AddressBook;
 use super::Owner;
-use super::addresses::AddressBook;
 use super::folder::Folder;
 use crate::client::observed::ClosedBy;
 use crate::machine::network::{HostNumber, Route};
@@ -34,7 +33,6 @@ use crate::machine::tcp::NEVER;
 pub(super) use objects::ObjectId;
 use objects::Objects;
 pub(super) use private::PrivateConnection;
-pub(super) use tasks::SIGTERM;
 use tasks::{MAIN, Member, Task};
 
 /// A host's clock may run this far ahead of the others before they must catch up.
@@ -43,12 +41,11 @@ const AHEAD_NS: i64 = 1_000_000;
 pub(super) struct Kernel {
     process: Process,
     host: HostNumber,
-    role: Role,
     tasks: Slab<Task>,
     /// The server and its children.
     members: Vec<Member>,
     objects: Objects,
-    /// The task that ran last. In a server it continues if it can, as on a real core.
+    /// The task that ran last. It continues if it can, as on a real core.
     last: usize,
     /// Counts the turns after which a lock may be free.
     progress: u64,
@@ -62,7 +59,6 @@ pub(super) struct Kernel {
     pub(super) has_logged: bool,
     pub(super) ended: Option<Ended>,
     pub(super) limits: limits::Limits,
-    control: local::Control,
     /// Buffers that each turn reuses.
     requests: Vec<u8>,
     reply: Vec<u8>,
@@ -73,8 +69,7 @@ pub(super) struct Outside<'a> {
     pub(super) now_us: u64,
     pub(super) sockets: &'a mut Sockets<Owner>,
     pub(super) addresses: &'a AddressBook,
-    /// `None` for a client's program.
-    pub(super) folder: Option<&'a mut Folder>,
+    pub(super) folder: &'a mut Folder,
     pub(super) traffic: &'a mut dyn Tap,
 }
 
@@ -142,9 +137,7 @@ impl Kernel {
         })?;
         Ok(Self {
             host,
-            role: launch.role,
             limits: limits::Limits::default(),
-            control: local::Control::default(),
             tasks: Slab::from_iter([(MAIN, Task::running(pid))]),
             members: vec![Member::new(pid, process.id())],
             objects: Objects::default(),
@@ -170,7 +163,7 @@ impl Kernel {
     /// If a task spins or hangs, or if a server makes a call that we do not simulate.
     pub(super) fn run(&mut self, outside: &mut Outside<'_>) -> Result<(), Turn> {
         let (shared, now_ns) = (self.process.shared(), ns(outside.now_us));
-        let is_full = outside.folder.as_ref().is_some_and(|it| it.disk.is_full());
+        let is_full = outside.folder.disk.is_full();
         shared.disk_is_full.store(is_full.into(), Relaxed);
         if !self.is_asking {
             shared.now_ns.fetch_max(now_ns, Relaxed);
@@ -253,8 +246,6 @@ impl Kernel {
         let (last, count) = (self.last, self.tasks.capacity());
         let (first, others) = match self.is_asking {
             true => (MAIN..MAIN + 1, 0..0),
-            // Its threads take turns, because one may wait for another in a loop.
-            false if self.role == Role::Program => (last + 1..count, 0..count),
             false => (last..last + 1, 0..count),
         };
         let mut tasks = first.clone().chain(others.filter(|it| !first.contains(it)));

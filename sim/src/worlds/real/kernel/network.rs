@@ -119,9 +119,6 @@ impl Kernel {
         outside: &mut Outside<'_>,
     ) -> i64 {
         let to = decode(address);
-        if let Some(result) = to.and_then(|to| self.connect_locally(object, to, outside)) {
-            return result;
-        }
         match (self.objects.get_mut(object), to) {
             (Some(fresh @ &mut Object::Fresh { nodelay, .. }), Some(to)) => {
                 let (route, from) = (

@@ -12,7 +12,7 @@ use super::{Kernel, ObjectId, Outside};
 pub(super) const MAIN: usize = 0;
 
 const SIGKILL: u32 = 9;
-pub(in crate::worlds::real) const SIGTERM: u32 = 15;
+const SIGTERM: u32 = 15;
 
 pub(super) struct Task {
     /// The simulated id of its process.

@@ -15,7 +15,7 @@ use redrill_node::{CommandLine, Message, MessageKind, Reply, bus, key_of_command
 use super::programs::Transaction;
 use crate::client::observed::{ClosedBy, TLS_HANDSHAKE};
 use crate::machine::network::{Port, Route};
-use crate::worlds::real::addresses::PROGRAM_IP;
+use crate::worlds::real::PROGRAM_IP;
 use crate::worlds::real::kernel::{Layer, ObjectId, Tap};
 
 #[derive(Default)]

@@ -18,8 +18,7 @@ use crate::machine::network::HostNumber;
 use crate::machine::sockets::{SocketError, SocketId};
 use crate::worlds::program::host::{Opening, ProgramHost, ProgramNetwork};
 use crate::worlds::program::runtime::ProgramRuntime;
-use crate::worlds::real::addresses::PROGRAM_IP;
-use crate::worlds::real::{Owner, Shared, TICK_US};
+use crate::worlds::real::{Owner, PROGRAM_IP, Shared, TICK_US};
 
 /// What a pipe holds, and so what a connection carries in a tick.
 const PIPE_BYTES: usize = 256 << 10;
@@ -99,7 +98,8 @@ impl Tasks {
         self.runtime.tick(TICK_US);
         for (to, opened) in self.network.wanted.take() {
             let (route, sockets) = (run.net.addresses.route(self.host, to), &mut run.net.sockets);
-            let socket = sockets.connect(Owner::Task, route, (PROGRAM_IP, to), run.now_us);
+            let (options, ends) = (Default::default(), (PROGRAM_IP, to));
+            let socket = sockets.connect_with(&options, (Owner::Task, route), ends, run.now_us);
             sockets.set_nodelay(socket, true, run.now_us);
             let (pipe, theirs) = tokio::io::duplex(PIPE_BYTES);
             let (opening, has_sent_all) = (Some((theirs, opened)), false);

@@ -1,0 +1,155 @@
+//! What the event log and messages say about a program: its output, and how it has ended.
+
+use std::collections::VecDeque;
+use std::io;
+use std::path::Path;
+
+use redrill_process::{Ended, Launch};
+use redrill_tracer::{Stuck, Tracer};
+
+use crate::log::recorder::Recorder;
+use crate::log::trace::{ClientNumber, Event};
+use crate::scenario::words::list;
+use crate::worlds::output::last_lines;
+
+/// How much of its output the event log gets.
+const MOST_LINES: usize = 100_000;
+const LINE_BYTES: usize = 4_000;
+
+/// How much of it a message shows.
+const LAST_LINES: usize = 6;
+
+const SIGTERM: i32 = 15;
+
+const USE_SERVE: &str = "`redrill serve` runs the cluster on real ports, for any program";
+
+/// The event log, and the present time.
+type Now<'a> = (&'a mut Recorder, u64);
+
+pub(super) struct Process<'a> {
+    pub(super) client: ClientNumber,
+    name: &'a str,
+    /// Its real path differs between runs.
+    temporary: String,
+    /// What it has printed, and what is not a whole line yet.
+    unread: Vec<u8>,
+    last: VecDeque<String>,
+    lines: usize,
+    got_sigterm: bool,
+}
+
+pub(super) fn cannot_start(launch: &Launch, error: &io::Error) -> String {
+    let why = match error.kind() {
+        io::ErrorKind::NotFound => "the interpreter that it names does not exist".to_owned(),
+        io::ErrorKind::PermissionDenied => "it is not executable. Use chmod +x".to_owned(),
+        _ => format!("{error}. {USE_SERVE}"),
+    };
+    format!("cannot start {}: {why}", launch.program.display())
+}
+
+impl<'a> Process<'a> {
+    /// `folder` is that of the tracer.
+    pub(super) fn new(client: ClientNumber, name: &'a str, folder: &Path) -> Self {
+        Self {
+            client,
+            name,
+            temporary: folder.join("tmp").display().to_string(),
+            unread: Vec::new(),
+            last: VecDeque::new(),
+            lines: 0,
+            got_sigterm: false,
+        }
+    }
+
+    pub(super) fn terminate(&mut self, tracer: &mut Tracer) {
+        self.got_sigterm = true;
+        tracer.terminate(self.client);
+    }
+
+    /// Records what is new, and returns whether it still runs.
+    pub(super) fn record(&mut self, tracer: &mut Tracer, (recorder, now_us): Now<'_>) -> bool {
+        let (client, ended) = (self.client, tracer.ended(self.client));
+        self.record_output(tracer, ended.is_some(), (recorder, now_us));
+        let what = match ended {
+            None => return true,
+            Some(Ended::Exit(0)) => None,
+            Some(Ended::Exit(code)) if code == 128 + SIGTERM && self.got_sigterm => None,
+            Some(Ended::Signal(SIGTERM)) if self.got_sigterm => None,
+            Some(Ended::Exit(code)) => Some(format!("it exited with code {code}")),
+            Some(Ended::Signal(signal)) => Some(format!("signal {signal} ended it")),
+        };
+        let error = what.map(|it| self.failure(&it, tracer));
+        if let Some(refused) = self.refused(tracer).filter(|_| error.is_none()) {
+            recorder.remark(now_us, format!("client {}: {refused}", self.name));
+        }
+        recorder.record(now_us, Event::ProgramEnded { client, error });
+        false
+    }
+
+    pub(super) fn record_output(&mut self, tracer: &mut Tracer, is_last: bool, now: Now<'_>) {
+        let ((recorder, now_us), client) = (now, self.client);
+        self.unread.extend(tracer.take_output(client));
+        let whole = memchr::memrchr(b'\n', &self.unread).map_or(0, |last| last + 1);
+        let takes_all = is_last || self.unread.len() - whole > LINE_BYTES;
+        let end = if takes_all { self.unread.len() } else { whole };
+        for line in self.unread[..end].split_inclusive(|byte| *byte == b'\n') {
+            let line = String::from_utf8_lossy(line[..line.len().min(LINE_BYTES)].trim_ascii_end());
+            let line = line.replace(&self.temporary, "$TMPDIR");
+            self.lines += 1;
+            if self.lines <= MOST_LINES {
+                let line = line.as_str().into();
+                recorder.record(now_us, Event::Printed { client, line });
+            } else if self.lines == MOST_LINES + 1 {
+                let text = format!("the output of a client is left out after {MOST_LINES} lines");
+                recorder.remark(now_us, text);
+            }
+            self.last.extend(Some(line).filter(|it| !it.is_empty()));
+            self.last
+                .drain(..self.last.len().saturating_sub(LAST_LINES));
+        }
+        self.unread.drain(..end);
+    }
+
+    fn refused(&self, tracer: &Tracer) -> Option<String> {
+        let tried = Vec::from_iter(tracer.refused(self.client).iter().map(String::as_str));
+        let tried = (!tried.is_empty()).then(|| list(&tried))?;
+        let tried = tried.replace(&self.temporary, "$TMPDIR");
+        Some(format!(
+            "it tried to {tried}, which the simulation does not offer"
+        ))
+    }
+
+    pub(super) fn failure(&self, what: &str, tracer: &Tracer) -> String {
+        let refused =
+            (self.refused(tracer)).map(|it| format!("; {it}. If it needs that: {USE_SERVE}"));
+        format!(
+            "{what}{}. {}",
+            refused.unwrap_or_default(),
+            last_lines(&self.last)
+        )
+    }
+
+    /// `None` if another program is stuck.
+    pub(super) fn why_stuck(
+        &mut self,
+        stuck: &Stuck,
+        tracer: &mut Tracer,
+        now: Now<'_>,
+    ) -> Option<String> {
+        let what = match *stuck {
+            Stuck::Spins(program) if program == self.client => {
+                "computes for many seconds without a look at the clock".to_owned()
+            }
+            Stuck::Hangs(program, call) if program == self.client => {
+                format!("waits in `{call}` for something that redrill does not simulate")
+            }
+            Stuck::Spins(_) | Stuck::Hangs(..) => return None,
+        };
+        let seconds = now.1 as f64 / 1e6;
+        self.record_output(tracer, true, now);
+        let (name, lines) = (self.name, last_lines(&self.last));
+        Some(format!(
+            "client {name} {what} (at {seconds:.3} s). {lines}\n{USE_SERVE}."
+        ))
+    }
+}
