@@ -349,3 +349,16 @@ fn a_sweep_counts_the_failures_of_a_program_and_does_not_mix_two_versions_of_it(
             .contains("a program (--client)")
     );
 }
+
+#[test]
+fn a_worker_that_shuts_down_its_blocking_connection_has_not_failed() {
+    let drill = Drill::new("");
+    let program = "import time
+link = socket.create_connection(os.environ['REDRILL_NODES'].split(':'))
+link.sendall(b'SET a 1\\r\\nBLPOP jobs 0\\r\\n')
+link.shutdown(socket.SHUT_WR)
+while link.recv(99): pass
+link.close()
+time.sleep(99)";
+    assert!(!drill.with_program(0, "run", program).contains("failed"));
+}

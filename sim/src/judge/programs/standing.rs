@@ -165,6 +165,12 @@ fn is_served(attempt: &Attempt, is_recent: bool, stop_us: u64) -> Option<bool> {
     match attempt.end {
         End::Succeeded | End::Rejected | End::Unread => Some(true),
         End::Open | End::TimedOut if attempt.may_block => Some(true),
+        // It was still open then.
+        End::Failed | End::Disconnected
+            if attempt.ended_us > Some(stop_us) && (is_recent || attempt.may_block) =>
+        {
+            attempt.may_block.then_some(true)
+        }
         End::Open | End::TimedOut if is_cut_short => {
             (!is_recent && attempt.purpose != Purpose::Connect).then_some(false)
         }

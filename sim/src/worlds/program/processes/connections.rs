@@ -39,6 +39,8 @@ struct ToNode {
     socket: sockets::SocketId,
     observed: ObservedConnection,
     is_connected: bool,
+    /// Whether the program has ended its side first. Then the node closes too, and that is no failure.
+    has_left: bool,
 }
 
 #[derive(Default)]
@@ -160,6 +162,7 @@ impl<Owner: Copy + From<Traced>> Network for OnNet<'_, Owner> {
             socket,
             observed: ObservedConnection::new(net.addresses.node_at(route), &mut log),
             is_connected: false,
+            has_left: false,
         };
         all.to_nodes.insert(id, connection);
         Some(net.sockets.get(socket).local)
@@ -241,7 +244,9 @@ impl<Owner: Copy> redrill_tracer::Connections for OnNet<'_, Owner> {
 
     fn shut_down(&mut self, id: SocketId) {
         let Self(all, net) = self;
-        if let Some(connection) = all.to_nodes.get(&id) {
+        if let Some(connection) = all.to_nodes.get_mut(&id) {
+            let socket = net.sockets.get(connection.socket);
+            connection.has_left |= !socket.is_at_end && socket.error.is_none();
             net.sockets.shut_down(connection.socket, net.now_us);
         }
     }
@@ -257,7 +262,7 @@ impl<Owner: Copy> redrill_tracer::Connections for OnNet<'_, Owner> {
             let socket = sockets.get(it.socket);
             let by = match socket.error {
                 Some(SocketError::Broken(ConnectionError::TimedOut)) => ClosedBy::Client,
-                None if !socket.is_at_end => ClosedBy::Client,
+                None if !socket.is_at_end || it.has_left => ClosedBy::Client,
                 Some(_) | None => ClosedBy::Peer,
             };
             it.observed.closed(by, log);
