@@ -114,3 +114,15 @@ fn every_tactic_writes_a_drill_that_hits_its_target() {
         "{reasons:?}"
     );
 }
+
+#[test]
+fn a_hunt_says_what_it_cannot_check() {
+    let drill = drill("").client("shop", |cluster| async move {
+        let _ = Link::to(0, &cluster).send("SUBSCRIBE news").await;
+    });
+    assert!(
+        hunt(&drill, 1)
+            .1
+            .contains("No program failed in 1 drill. Not checked: whether shop receives")
+    );
+}

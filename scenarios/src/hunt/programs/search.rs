@@ -36,6 +36,8 @@ pub struct ProgramHunted {
     pub report: Option<PathBuf>,
     /// Why the programs cannot be judged even without further faults, with their last output.
     unjudged: Option<String>,
+    /// What the runs cannot show about the programs.
+    not_checked: Vec<String>,
     /// Of regressions that passed, and why the others show nothing.
     regressions: (u64, Vec<String>),
 }
@@ -152,6 +154,15 @@ impl ProgramHunt {
         let (drill, seed) = (self.base.clone(), seed_of_drill(number));
         let case = Case { drill, seed };
         let (run, moments) = self.run_and_watch(&case).map_err(ProgramHuntError::Run)?;
+        let notes = run
+            .measures
+            .iter()
+            .flat_map(|it| &it.programs)
+            .flat_map(|it| &it.notes);
+        found.not_checked = notes
+            .filter(|it| it.starts_with("Not checked"))
+            .cloned()
+            .collect();
         found.failure = self.failure(&case, &run);
         match &mut found.failure {
             Some(failure) => failure.number = Some(number),
@@ -279,6 +290,9 @@ impl fmt::Display for ProgramHunted {
                 (*passed > 0).then(|| format!(" and {}", counted(*passed, "regression")));
             let drills = counted(judged, "drill") + &regressions.unwrap_or_default();
             writeln!(formatter, "No program failed in {drills}.")?;
+            self.not_checked
+                .iter()
+                .try_for_each(|it| writeln!(formatter, "{}", line(it)))?;
         } else {
             let why = self
                 .hunted
