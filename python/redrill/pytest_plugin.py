@@ -115,8 +115,6 @@ def _marked(test: pytest.Item) -> tuple[str | Path | None, int | None, dict[str,
 
 def _plan(test: pytest.Item) -> _simulated.Plan:
     name, max_lost_writes, options = _marked(test)
-    if not options.get("server"):
-        raise DrillError('simulated=True needs a real server, such as server="redis-server"')
     first, seeds, only = options.pop("seed", 0), options.pop("seeds", 1), os.environ.get("REDRILL_SEED")
     if only and not only.strip().isdecimal():
         raise DrillError(f"REDRILL_SEED is {only!r}, but it must be a seed such as 17")

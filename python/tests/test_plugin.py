@@ -100,7 +100,7 @@ import socket, pytest
 
 ONE_NODE = {"cluster.masters": 1, "cluster.replicas-per-master": 0, "duration": "1s"}
 
-@pytest.mark.drill(server="redis-server", hunt=1, overrides=ONE_NODE)
+@pytest.mark.drill(hunt=1, overrides=ONE_NODE)
 def test_counts(drill):
     assert not drill.is_over()
     with socket.create_connection((drill.host, drill.port), timeout=8) as link:

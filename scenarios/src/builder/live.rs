@@ -243,10 +243,8 @@ impl LiveDrill {
 }
 
 fn has_processes(scenario: &Scenario) -> bool {
-    scenario
-        .servers
-        .as_ref()
-        .is_some_and(|it| !it.clients.is_empty())
+    let of_servers = scenario.servers.as_ref().map_or(0, |it| it.clients.len());
+    of_servers + scenario.processes.len() > 0
 }
 
 /// Adds what a stall without `for` lacks. `DEBUG SLEEP` could not be interrupted.
