@@ -10,7 +10,7 @@ use crate::linux::call::{Answer, Call, returns};
 use crate::{Keepalive, Network, SocketId, TcpOptions};
 
 /// The options that are simulated or make no difference here, with their defaults in Linux.
-const KNOWN: [(i32, i32, i32); 24] = [
+const KNOWN: [(i32, i32, i32); 25] = [
     (SOL_SOCKET, libc::SO_REUSEADDR, 0),
     (SOL_SOCKET, libc::SO_REUSEPORT, 0),
     (SOL_SOCKET, libc::SO_KEEPALIVE, 0),
@@ -19,6 +19,7 @@ const KNOWN: [(i32, i32, i32); 24] = [
     (SOL_SOCKET, libc::SO_SNDTIMEO, 0),
     (SOL_SOCKET, libc::SO_BROADCAST, 0),
     (SOL_SOCKET, libc::SO_OOBINLINE, 0),
+    (SOL_SOCKET, libc::SO_INCOMING_NAPI_ID, 0),
     (IPPROTO_TCP, libc::TCP_NODELAY, 0),
     (IPPROTO_TCP, libc::TCP_KEEPIDLE, 7_200),
     (IPPROTO_TCP, libc::TCP_KEEPINTVL, 75),

@@ -118,9 +118,22 @@ pub(crate) fn image() -> Vec<u8> {
     let loaded = [1 | 5 << 32, 0, 0, 0, END, END, 4096];
     let dynamic = [2 | 4 << 32, DYNAMIC, DYNAMIC, DYNAMIC, 112, 112, 8];
     let size = strings.len() as u64;
-    // DT_SONAME, DT_HASH, DT_STRTAB, DT_SYMTAB, DT_STRSZ and DT_SYMENT.
+    // DT_SONAME, DT_HASH, DT_STRTAB, DT_SYMTAB, DT_STRSZ and DT_VERDEF. Go needs a list of versions, and the empty symbol serves as one.
     let entries = [
-        14, 1, 4, HASH, 5, STRINGS, 6, SYMBOLS, 10, size, 11, 24, 0, 0,
+        14,
+        1,
+        4,
+        HASH,
+        5,
+        STRINGS,
+        6,
+        SYMBOLS,
+        10,
+        size,
+        0x6fff_fffc,
+        SYMBOLS,
+        0,
+        0,
     ];
     // One bucket, whose chain has the symbols 1, 2 and 3.
     let hash = [1 | 4 << 32, 1, 2 | 3 << 32, 0];
