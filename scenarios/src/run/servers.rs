@@ -78,7 +78,7 @@ impl RealServers {
             .any(|it| ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>&1"].contains(&it.as_str()))
         {
             return Err(refused(
-                "no shell runs the command of a client. Give one program with its arguments",
+                "no shell runs the command of a client. Put it into sh -c '...'",
             ));
         }
         if words

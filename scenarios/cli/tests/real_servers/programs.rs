@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{Drill, KILL};
 use crate::support::redrill;
 
-const PYTHON_BEGINS: &str = "import asyncio, os, random, socket, subprocess, sys, threading, time, redis\n\
+const PYTHON_BEGINS: &str = "import asyncio, os, random, socket, sys, threading, time, redis\n\
     URL = os.environ['REDRILL_URL']\n";
 
 /// m3, which has the slot of `{a}`, cannot reach its replica for a second, and then dies.
@@ -157,15 +157,9 @@ fn a_program_that_ignores_sigterm_is_reported_with_its_unanswered_command() {
 fn a_program_reaches_no_real_service_and_the_message_names_serve() {
     let (drill, service) = (Drill::new(KILL), TcpListener::bind("127.0.0.1:0").unwrap());
     let port = service.local_addr().unwrap().port();
-    let code = format!(
-        "try: subprocess.run(['true'])\nexcept OSError: socket.create_connection(('localhost', {port}))"
-    );
+    let code = format!("socket.create_connection(('localhost', {port}))");
     let error = drill.with_client(100, &drill.python(&code))["client_errors"].to_string();
-    for part in [
-        &format!("connect to 127.0.0.1:{port}"),
-        "start `true`",
-        "redrill serve",
-    ] {
+    for part in [&format!("connect to 127.0.0.1:{port}"), "redrill serve"] {
         assert!(error.contains(part), "{error}");
     }
     service.set_nonblocking(true).unwrap();
@@ -173,20 +167,30 @@ fn a_program_reaches_no_real_service_and_the_message_names_serve() {
 }
 
 #[test]
-fn a_script_is_followed_to_its_program_and_others_are_refused_before_the_run() {
-    let drill = Drill::new(KILL);
-    let code = "#include <stdio.h>\n#include <stdlib.h>\nint main() { return puts(getenv(\"WORD\")) < 0; }";
-    drill.compile("program", "-O0", code);
-    drill.with_client(103, "sh -c 'export WORD=$(echo found); exec ./program'");
-    assert_eq!(drill.read("o/logs/program.log"), "found\n");
-    drill.compile("static", "-static", code);
-    for (command, why) in [("./static", "statically"), ("sh -c 'true; true'", "`exec`")] {
-        let printed = drill.ends_with(2, &["--client", command]);
-        assert!(
-            printed.contains(why) && printed.contains("redrill serve"),
-            "{printed}"
-        );
-    }
+fn a_script_and_its_children_work_without_a_real_server_and_their_folder_has_one_name() {
+    let drill = Drill::new("");
+    let command = "sh -c 'redis-cli -c -u $REDRILL_URL incr a > $TMPDIR/n; grep -H . $TMPDIR/n'";
+    let done = super::redrill(drill.0.path(), &["run", "d.toml", "--client", command, "--out", "o"]);
+    assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+    assert_eq!(drill.read("o/logs/program.log"), "$TMPDIR/n:1\n");
+}
+
+#[test]
+fn keep_alive_ends_a_read_from_a_master_without_power() {
+    let drill = Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nhow = 'power-off'\nrestart-after = '6s'\n");
+    let command = drill.python(
+        "options = {socket.TCP_KEEPIDLE: 2, socket.TCP_KEEPINTVL: 1, socket.TCP_KEEPCNT: 2}
+host, port = os.environ['REDRILL_NODES'].split(',')[2].split(':')
+it = redis.Connection(host=host, port=port, socket_timeout=None, socket_keepalive=True, socket_keepalive_options=options)
+it.send_command('BLPOP', '{a}jobs', 0)
+began = time.monotonic()
+try: it.read_response()
+except redis.RedisError: print(round(time.monotonic() - began))
+time.sleep(4)
+redis.RedisCluster.from_url(URL).get('a')",
+    );
+    drill.with_client(0, &command);
+    assert_eq!(drill.read("o/logs/program.log"), "4\n");
 }
 
 #[test]
