@@ -113,6 +113,15 @@ fn a_script_with_pipes_and_children_sleeps_in_simulated_time() {
 }
 
 #[test]
+fn either_end_of_a_named_pipe_can_come_first() {
+    let done = run(
+        0,
+        &["mkfifo a b; (sleep 1; echo one > a; echo two > b) & cat a; sleep 1; cat b"],
+    );
+    assert_eq!((&*done.output, done.seconds), ("one\ntwo\n", 2));
+}
+
+#[test]
 fn ids_times_random_numbers_and_the_order_of_threads_follow_the_seed() {
     let code = python(
         "import random, threading

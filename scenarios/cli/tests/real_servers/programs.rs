@@ -170,14 +170,18 @@ fn a_program_reaches_no_real_service_and_the_message_names_serve() {
 fn a_script_and_its_children_work_without_a_real_server_and_their_folder_has_one_name() {
     let drill = Drill::new("");
     let command = "sh -c 'redis-cli -c -u $REDRILL_URL incr a > $TMPDIR/n; grep -H . $TMPDIR/n'";
-    let done = super::redrill(drill.0.path(), &["run", "d.toml", "--client", command, "--out", "o"]);
+    let done = super::redrill(
+        drill.0.path(),
+        &["run", "d.toml", "--client", command, "--out", "o"],
+    );
     assert_eq!(done.code, 0, "{}{}", done.out, done.err);
     assert_eq!(drill.read("o/logs/program.log"), "$TMPDIR/n:1\n");
 }
 
 #[test]
 fn keep_alive_ends_a_read_from_a_master_without_power() {
-    let drill = Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nhow = 'power-off'\nrestart-after = '6s'\n");
+    let drill =
+        Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nhow = 'power-off'\nrestart-after = '6s'\n");
     let command = drill.python(
         "options = {socket.TCP_KEEPIDLE: 2, socket.TCP_KEEPINTVL: 1, socket.TCP_KEEPCNT: 2}
 host, port = os.environ['REDRILL_NODES'].split(',')[2].split(':')

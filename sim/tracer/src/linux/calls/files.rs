@@ -2,11 +2,13 @@
 
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::FileTypeExt;
+use std::path::Path;
 
 use crate::Network;
-use crate::linux::call::{Answer, Call, Outcome, returns};
+use crate::linux::call::{Answer, Call, Event, OnSignal, Outcome, returns, waits};
 use crate::linux::loader::SCRATCH;
-use crate::linux::{Errno, FIRST_PID, Tracer};
+use crate::linux::{Errno, FIRST_PID, NEVER, Tracer};
 
 impl Tracer {
     /// The argument with this index is a path.
@@ -30,12 +32,30 @@ impl Tracer {
         if path.starts_with("/tmp/hsperfdata_") {
             return Err(libc::EACCES);
         }
+        if matches!(call.number, libc::SYS_open | libc::SYS_openat)
+            && waits_at_fifo(call, index, &path)
+        {
+            return self.open_fifo(call, index + 1);
+        }
         let Some(mut other) = self.replacement(call, &path, network)? else {
             return Ok(Outcome::Passes);
         };
         other.push(0);
         call.put(SCRATCH, &other)?;
         returns(call.make_with(index, SCRATCH)?)
+    }
+
+    /// A writer waits for a reader, as in Linux. A reader waits only in its first `read`.
+    fn open_fifo(&mut self, call: &mut Call, index: usize) -> Answer {
+        let flags = call.arguments[index];
+        match call.make_with(index, flags | libc::O_NONBLOCK as u64) {
+            Err(libc::ENXIO) => waits(Event::Local, NEVER, OnSignal::Restarts),
+            result => {
+                self.schedule.local_changes += 1;
+                call.make(libc::SYS_fcntl, &[result?, libc::F_SETFL as u64, flags])?;
+                returns(result?)
+            }
+        }
     }
 
     fn replacement(
@@ -73,6 +93,19 @@ impl Tracer {
         });
         Some(format!("/proc/{}", Vec::from_iter(parts).join("/"))).filter(|it| it != path)
     }
+}
+
+/// Whether Linux would let this `open` wait for the other end of a named pipe.
+fn waits_at_fifo(call: &Call, index: usize, path: &str) -> bool {
+    let never_waits = libc::O_NONBLOCK | libc::O_RDWR | libc::O_PATH | libc::O_DIRECTORY;
+    let folder = match (index, call.int(0)) {
+        (0, _) | (_, libc::AT_FDCWD) => format!("/proc/{}/cwd", call.thread.0),
+        (_, fd) => format!("/proc/{}/fd/{fd}", call.thread.0),
+    };
+    call.int(index + 1) & never_waits == 0
+        && !path.starts_with("/proc/")
+        && !path.starts_with("/dev/")
+        && fs::metadata(Path::new(&folder).join(path)).is_ok_and(|it| it.file_type().is_fifo())
 }
 
 fn hosts(network: &dyn Network) -> String {

@@ -78,6 +78,15 @@ impl Tracer {
                     call.quiet_at = Some(self.schedule.local_changes);
                     return self.wait_locally(call, transfer.writes, is_socket);
                 }
+                // Nobody has opened the other end of a named pipe yet.
+                Ok(0)
+                    if blocks
+                        && !is_socket
+                        && transfer.length() > 0
+                        && !is_ready(call, call.int(0), wanted)? =>
+                {
+                    return self.wait_locally(call, false, false);
+                }
                 Err(error) => return done_or(call, error),
                 Ok(count) => call.done += count as usize,
             }
