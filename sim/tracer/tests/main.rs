@@ -136,6 +136,50 @@ print(os.getpid(), hash('a'), os.urandom(4), open('/dev/urandom', 'rb').read(4))
     assert_ne!(first.output, run(2, &[&code]).output);
 }
 
+/// Refuses these calls to this thread and its children, as containers do.
+fn forbid(calls: &[i64]) {
+    let rule = |code, jf, k| libc::sock_filter { code, jt: 0, jf, k };
+    let refuse = |it: &i64| {
+        [
+            rule(0x15, 1, *it as u32),
+            rule(6, 0, libc::SECCOMP_RET_ERRNO | 1),
+        ]
+    };
+    let rules = [rule(0x20, 0, 0)]
+        .into_iter()
+        .chain(calls.iter().flat_map(refuse));
+    let mut rules = Vec::from_iter(rules.chain([rule(6, 0, libc::SECCOMP_RET_ALLOW)]));
+    let (len, filter) = (rules.len() as u16, rules.as_mut_ptr());
+    let program = libc::sock_fprog { len, filter };
+    #[allow(unsafe_code, reason = "there is no safe way to install a filter")]
+    // SAFETY: the program and its rules outlive the calls.
+    unsafe {
+        assert_eq!(
+            libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1_i64, 0_i64, 0_i64, 0_i64),
+            0
+        );
+        assert_eq!(
+            libc::prctl(libc::PR_SET_SECCOMP, 2_i64, &raw const program),
+            0
+        );
+    }
+}
+
+#[test]
+fn in_a_container_addresses_and_the_random_numbers_of_openssl_repeat() {
+    forbid(&[
+        libc::SYS_unshare,
+        libc::SYS_pidfd_getfd,
+        libc::SYS_personality,
+    ]);
+    let code = python(
+        "import ssl\nlong = bytearray(1 << 20)\nlong *= 2\nprint(ssl.RAND_bytes(8), id(long), len(long))",
+    );
+    let first = run(0, &[&code]);
+    assert_eq!(first.ended, Some(Ended::Exit(0)), "{first:?}");
+    assert_eq!(first, run(0, &[&code]));
+}
+
 #[test]
 fn programs_reach_each_other_by_loopback_unix_sockets_and_files() {
     let addresses = "[(2, ('127.0.0.1', 80)), (1, 'path'), (1, '\\0abstract')]";

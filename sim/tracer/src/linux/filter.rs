@@ -3,9 +3,11 @@
 use libc::{BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_LD, BPF_RET, BPF_W};
 use redrill_process::system_calls_named;
 
+use super::calls::memory;
+
 /// None of these waits for another process, reads a clock, takes a process id or reaches a network.
 const PASSING: &str = "\
-    brk mmap munmap mremap mprotect madvise mincore msync mlock mlock2 munlock mlockall munlockall membarrier \
+    munmap mprotect madvise mincore msync mlock mlock2 munlock mlockall munlockall membarrier \
     get_mempolicy set_mempolicy mbind pkey_alloc pkey_free pkey_mprotect mseal map_shadow_stack memfd_create shmget \
     shmat shmdt shmctl \
     creat pread64 preadv pwrite64 pwritev lseek fstat statfs fstatfs getdents getdents64 getcwd chdir fchdir mkdir \
@@ -25,7 +27,7 @@ const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 const X32: u32 = 0x4000_0000;
 
 /// Each word is a `sock_filter`.
-pub(super) fn rules() -> Vec<u64> {
+pub(super) fn rules(places_memory: bool) -> Vec<u64> {
     let rule = |code: u32, [if_true, if_false]: [u64; 2], value: u32| {
         u64::from(code) | if_true << 16 | if_false << 24 | u64::from(value) << 32
     };
@@ -40,7 +42,8 @@ pub(super) fn rules() -> Vec<u64> {
         rule(BPF_JMP | BPF_JGE, [0, 1], X32),
         refuse,
     ];
-    for number in system_calls_named(PASSING) {
+    let for_memory = system_calls_named(memory::CALLS).filter(|_| !places_memory);
+    for number in for_memory.chain(system_calls_named(PASSING)) {
         rules.extend([
             rule(BPF_JMP | BPF_JEQ, [0, 1], number),
             decide(libc::SECCOMP_RET_ALLOW),

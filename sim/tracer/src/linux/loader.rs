@@ -3,6 +3,7 @@
 use std::os::unix::ffi::OsStrExt;
 
 use super::call::{result_in, set_arguments};
+use super::calls::memory::are_addresses_random;
 use super::sys::vdso::{self, CLOCK_PAGE};
 use super::sys::{Registers, Stop, Thread};
 use super::{Errno, Tracer, filter};
@@ -102,7 +103,7 @@ impl Borrowed {
     }
 
     fn install_filter(&self) -> Result<(), Errno> {
-        let rules = filter::rules();
+        let rules = filter::rules(are_addresses_random(self.0));
         let words = [rules.len() as u64, SCRATCH + 16].into_iter().chain(rules);
         (self.0).write(SCRATCH, &Vec::from_iter(words.flat_map(u64::to_ne_bytes)))?;
         let arguments = [

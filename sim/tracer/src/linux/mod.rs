@@ -21,6 +21,7 @@ use redrill_process::{Ended, Launch};
 
 use crate::{Host, Network, ProgramId, SocketId};
 use call::{Call, Wait};
+use calls::memory::Layout;
 use calls::timers::Timers;
 use descriptors::{Descriptor, Objects};
 use sys::{Clock, Stop, Thread};
@@ -74,6 +75,7 @@ struct Process {
     /// For each signal, who has sent it last. Really, we have.
     senders: BTreeMap<i32, Pid>,
     busy_ns: i64,
+    layout: Layout,
 }
 
 /// A thread.
@@ -120,7 +122,7 @@ impl Ids {
 }
 
 impl Process {
-    const fn new(real: Thread, program: ProgramId, parent: Pid) -> Self {
+    fn new(real: Thread, program: ProgramId, parent: Pid) -> Self {
         Self {
             real,
             program,
@@ -129,6 +131,7 @@ impl Process {
             is_stopped: false,
             senders: BTreeMap::new(),
             busy_ns: 0,
+            layout: Layout::default(),
         }
     }
 }

@@ -11,6 +11,7 @@ mod files;
 pub(super) mod futex;
 pub(super) mod local;
 mod machine;
+pub(super) mod memory;
 mod poll;
 pub(super) mod signals;
 mod tasks;
@@ -100,6 +101,7 @@ impl Tracer {
             SYS_getrandom | SYS_sched_getaffinity | SYS_getcpu | SYS_sysinfo => {
                 self.describe_machine(call)
             }
+            SYS_brk | SYS_mmap | SYS_mremap => self.place_memory(call),
             SYS_prctl => self.prctl(call),
             // Libraries only try these, and have another way.
             SYS_clone3 | SYS_rseq | SYS_io_uring_setup | SYS_pidfd_open | SYS_openat2 => {

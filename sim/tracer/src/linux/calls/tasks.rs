@@ -67,12 +67,9 @@ impl Tracer {
         task.may_have_signals = true;
         if flags & libc::CLONE_THREAD == 0 {
             let mut process = Process::new(real, call.program, call.pid);
-            process.descriptors.extend(
-                self.processes
-                    .get(&call.pid)
-                    .into_iter()
-                    .flat_map(|it| it.descriptors.clone()),
-            );
+            if let Some(parent) = self.processes.get(&call.pid) {
+                (process.descriptors, process.layout) = (parent.descriptors.clone(), parent.layout);
+            }
             self.processes.insert(tid, process);
             task.pid = tid;
         }
@@ -132,6 +129,7 @@ impl Tracer {
             ..Task::new(leader, pid)
         };
         self.tasks.insert(pid, task);
+        self.processes.get_mut(&pid).ok_or(libc::ESRCH)?.layout = Default::default();
         call.thread = leader;
         call.is_lost = call
             .finish_real()
