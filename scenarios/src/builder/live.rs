@@ -57,9 +57,10 @@ impl LiveDrill {
             scenario.duration_us = scenario.duration_us.saturating_add(OVERTIME_US);
         } else {
             scenario.workload.clients.clear();
-            client::add(&mut scenario, name, 0);
+            client::add(&mut scenario, name, None, 0);
             scenario.duration_us = LONGEST_US;
         }
+        (scenario.workload.clients.iter_mut()).for_each(|it| it.must_work = false);
         let keys = drill.keys();
         let written = keys
             .get("step")
@@ -242,10 +243,8 @@ impl LiveDrill {
 }
 
 fn has_processes(scenario: &Scenario) -> bool {
-    scenario
-        .servers
-        .as_ref()
-        .is_some_and(|it| !it.clients.is_empty())
+    let of_servers = scenario.servers.as_ref().map_or(0, |it| it.clients.len());
+    of_servers + scenario.processes.len() > 0
 }
 
 /// Adds what a stall without `for` lacks. `DEBUG SLEEP` could not be interrupted.

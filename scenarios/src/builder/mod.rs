@@ -48,7 +48,8 @@ pub struct Drill {
 #[derive(Clone, Debug)]
 struct TestClient {
     name: String,
-    zone: usize,
+    /// `None`: that of the drill's `[[program]]`, or the first one.
+    zone: Option<usize>,
     program: Program,
 }
 
@@ -117,7 +118,7 @@ impl Drill {
         Self::read_for(file, overrides, RealServers::default())
     }
 
-    fn read_for(
+    pub(crate) fn read_for(
         file: DrillFile,
         overrides: &[String],
         servers: RealServers,
@@ -182,18 +183,32 @@ impl Drill {
         self.parse_again()
     }
 
+    /// Another drill with the same servers and clients.
+    pub(crate) fn with_text(&self, file: &Path, text: String) -> Result<Self, InvalidDrill> {
+        let file = DrillFile::new(&file.to_string_lossy(), &self.file.default_name, text);
+        let overrides = Vec::new();
+        Self {
+            file,
+            overrides,
+            ..self.clone()
+        }
+        .parse_again()
+    }
+
     fn parse_again(mut self) -> Result<Self, InvalidDrill> {
         self.loaded = self.servers.parse(&self.file, &self.overrides)?;
-        for client in &self.clients {
-            client::add(&mut self.loaded.scenario, &client.name, client.zone);
+        for (given, client) in (self.servers.commands().len()..).zip(&self.clients) {
+            client::add(&mut self.loaded.scenario, &client.name, client.zone, given);
         }
         Ok(self)
     }
 
-    /// Adds a client with your own code. It starts when the load of the drill starts, in the first zone, and runs in
-    /// simulated time, in the turmoil world or beside real servers. `code` is called once per seed.
+    /// Adds a client with your own code. It starts when the load of the drill starts, and runs in simulated time, in the
+    /// turmoil world or beside real servers. If the drill has a `[[program]]` with this name, its steps can name the client.
+    /// `code` is called once per seed, and again whenever a step starts the program again.
     ///
-    /// The run fails if the code returns an error, panics, or has not returned at the end of the drill.
+    /// The run fails if the code returns an error, panics, has not returned at the end of the drill, or does not work again
+    /// after the faults.
     #[must_use]
     pub fn client<F, R>(
         self,
@@ -204,7 +219,7 @@ impl Drill {
         F: Future<Output = R> + 'static,
         R: ClientResult + 'static,
     {
-        self.add_client(name, 0, client::program(code))
+        self.add_client(name, None, client::program(code))
     }
 
     /// Adds a client as [`Drill::client`] does, in a zone of the drill.
@@ -231,11 +246,12 @@ impl Drill {
                 zones.join(", ")
             );
         };
-        self.add_client(name, index, client::program(code))
+        self.add_client(name, Some(index), client::program(code))
     }
 
-    fn add_client(mut self, name: &str, zone: usize, program: Program) -> Self {
-        client::add(&mut self.loaded.scenario, name, zone);
+    fn add_client(mut self, name: &str, zone: Option<usize>, program: Program) -> Self {
+        let given = self.servers.commands().len() + self.clients.len();
+        client::add(&mut self.loaded.scenario, name, zone, given);
         self.world = WorldKind::Turmoil;
         let name = name.to_owned();
         self.clients.push(TestClient {
@@ -337,7 +353,7 @@ impl Drill {
     }
 
     /// The drill as it was written, with its overrides.
-    fn keys(&self) -> toml::Table {
+    pub(crate) fn keys(&self) -> toml::Table {
         drill::resolved(&self.file.shown, &self.file.text, &self.overrides)
     }
 
@@ -485,13 +501,13 @@ impl Drill {
     }
 
     /// The number of threads that get enough memory.
-    fn threads(&self) -> Result<usize, RunError> {
+    pub(crate) fn threads(&self) -> Result<usize, RunError> {
         let threads = memory::threads(self.scenario(), self.jobs);
         threads.map_err(|error| RunError::Threads(error.to_string()))
     }
 
     /// Runs a seed again and writes its report. Returns the path; `None` if that is impossible.
-    fn write_report(&self, seed: u64) -> Option<PathBuf> {
+    pub(crate) fn write_report(&self, seed: u64) -> Option<PathBuf> {
         let folder = target_folder()?.join("redrill");
         let path = folder
             .join(format!("{}-{seed}", self.file_name()))

@@ -78,7 +78,7 @@ impl RealServers {
             .any(|it| ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>&1"].contains(&it.as_str()))
         {
             return Err(refused(
-                "no shell runs the command of a client. Give one program with its arguments",
+                "no shell runs the command of a client. Put it into sh -c '...'",
             ));
         }
         if words
@@ -97,6 +97,14 @@ impl RealServers {
         self.arguments
             .extend(["--client".to_owned(), command.to_owned()]);
         Ok(self)
+    }
+
+    /// The commands of [`Self::client`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn commands(&self) -> Vec<String> {
+        let own = self.arguments.chunks(2).filter(|it| it[0] == "--client");
+        own.map(|it| it[1].clone()).collect()
     }
 
     pub(crate) fn without_clients(&self) -> Self {
@@ -120,12 +128,19 @@ impl RealServers {
         &self.arguments
     }
 
-    /// Real servers have a world of their own.
+    /// Whether it has more than clients.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_servers(&self) -> bool {
+        self.arguments.len() > 2 * self.clients.len()
+    }
+
+    /// Real servers have a world of their own, and programs need one with sockets.
     pub(crate) const fn world_instead_of(&self, chosen: WorldKind) -> WorldKind {
-        if self.is_empty() {
-            chosen
-        } else {
-            WorldKind::Real
+        match (self.has_servers(), self.is_empty()) {
+            (true, _) => WorldKind::Real,
+            (false, false) => WorldKind::Turmoil,
+            (false, true) => chosen,
         }
     }
 
@@ -135,15 +150,17 @@ impl RealServers {
         file: &DrillFile,
         overrides: &[String],
     ) -> Result<ParsedDrill, InvalidDrill> {
-        if self.is_empty() {
-            return file.parse(overrides);
+        if !self.has_servers() {
+            let mut parsed = file.parse_for(Nodes::BuiltIn, self.clients.len(), overrides)?;
+            parsed.scenario.processes = self.clients.as_slice().into();
+            return Ok(parsed);
         }
         let main = self.main.iter().map(|it| (it.build.engine, it.clone()));
         let engine = main
             .clone()
             .map(|(engine, _)| format!("engine={}", engine.name()));
         let overrides = Vec::from_iter(engine.chain(overrides.iter().cloned()));
-        let mut parsed = file.parse_for(Nodes::Real, &overrides)?;
+        let mut parsed = file.parse_for(Nodes::Real, self.clients.len(), &overrides)?;
         let by_engine = main.chain(self.named.iter().cloned()).collect();
         let servers = Servers {
             by_engine,
@@ -156,13 +173,6 @@ impl RealServers {
             .check(&parsed.scenario)
             .map_err(|why| refused(&why))?;
         parsed.scenario.servers = Some(Arc::new(servers));
-        for number in 1..=self.clients.len() {
-            let name = match self.clients.len() {
-                1 => "program".to_owned(),
-                _ => format!("program-{number}"),
-            };
-            crate::run::client::add(&mut parsed.scenario, &name, 0);
-        }
         let ignored = ignored_settings(&parsed.scenario).into_iter();
         parsed.warnings.extend(ignored.map(|(name, why)| {
             Diagnostic::warning_without_position(

@@ -5,8 +5,9 @@ use std::net::TcpListener;
 use serde_json::Value;
 
 use super::{Drill, KILL};
+use crate::support::redrill;
 
-const PYTHON_BEGINS: &str = "import asyncio, os, random, socket, subprocess, sys, threading, time, redis\n\
+const PYTHON_BEGINS: &str = "import asyncio, os, random, socket, sys, threading, time, redis\n\
     URL = os.environ['REDRILL_URL']\n";
 
 /// m3, which has the slot of `{a}`, cannot reach its replica for a second, and then dies.
@@ -98,6 +99,36 @@ asyncio.run(main())",
 }
 
 #[test]
+fn writes_that_a_script_has_deleted_without_declaring_their_keys_are_not_lost() {
+    let drill = Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nrestart-after = '5s'\n");
+    let command = drill.python(
+        "client = redis.RedisCluster.from_url(URL)
+for job in range(40): client.set(f'{{a}}job:{job}', 1)
+client.eval(\"for job = 0, 39 do redis.call('del', '{a}job:' .. job) end\", 1, '{a}jobs')",
+    );
+    let run = drill.with_client(0, &command);
+    assert_eq!(run["lost_acked_writes"], 0);
+    assert_eq!(run["lower_bounds"]["lost-acked-writes"], Value::Null);
+}
+
+#[test]
+fn steps_pause_and_kill_a_process_and_it_starts_again_with_other_random_numbers() {
+    let drill = Drill::new(
+        "[[program]]\nname = 'web'\n[[step]]\nat = '500ms'\nstall = 'web'\nfor = '2s'\n\
+         [[step]]\nat = '3s'\ncrash = 'web'\nrestart-after = '1s'\n",
+    );
+    let command = drill.python(
+        "client, began = redis.RedisCluster.from_url(URL), time.monotonic()
+print(client.incr('a'), client.sadd('ids', random.random()))
+time.sleep(1)
+print(int(time.monotonic() - began))
+time.sleep(100)",
+    );
+    drill.with_client(0, &command);
+    assert_eq!(drill.read("o/logs/web.log"), "1 1\n2\n2 1\n1\n");
+}
+
+#[test]
 fn a_program_that_fails_misses_an_expectation_and_the_report_has_its_output() {
     let drill = Drill::new(KILL);
     let command = drill.python("time.sleep(2); print('<b>paid</b>'); sys.exit(3)");
@@ -126,15 +157,9 @@ fn a_program_that_ignores_sigterm_is_reported_with_its_unanswered_command() {
 fn a_program_reaches_no_real_service_and_the_message_names_serve() {
     let (drill, service) = (Drill::new(KILL), TcpListener::bind("127.0.0.1:0").unwrap());
     let port = service.local_addr().unwrap().port();
-    let code = format!(
-        "try: subprocess.run(['true'])\nexcept OSError: socket.create_connection(('localhost', {port}))"
-    );
+    let code = format!("socket.create_connection(('localhost', {port}))");
     let error = drill.with_client(100, &drill.python(&code))["client_errors"].to_string();
-    for part in [
-        &format!("connect to 127.0.0.1:{port}"),
-        "start `true`",
-        "redrill serve",
-    ] {
+    for part in [&format!("connect to 127.0.0.1:{port}"), "redrill serve"] {
         assert!(error.contains(part), "{error}");
     }
     service.set_nonblocking(true).unwrap();
@@ -142,20 +167,34 @@ fn a_program_reaches_no_real_service_and_the_message_names_serve() {
 }
 
 #[test]
-fn a_script_is_followed_to_its_program_and_others_are_refused_before_the_run() {
-    let drill = Drill::new(KILL);
-    let code = "#include <stdio.h>\n#include <stdlib.h>\nint main() { return puts(getenv(\"WORD\")) < 0; }";
-    drill.compile("program", "-O0", code);
-    drill.with_client(0, "sh -c 'export WORD=$(echo found); exec ./program'");
-    assert_eq!(drill.read("o/logs/program.log"), "found\n");
-    drill.compile("static", "-static", code);
-    for (command, why) in [("./static", "statically"), ("sh -c 'true; true'", "`exec`")] {
-        let printed = drill.ends_with(2, &["--client", command]);
-        assert!(
-            printed.contains(why) && printed.contains("redrill serve"),
-            "{printed}"
-        );
-    }
+fn a_script_and_its_children_work_without_a_real_server_and_their_folder_has_one_name() {
+    let drill = Drill::new("");
+    let command = "sh -c 'redis-cli -c -u $REDRILL_URL incr a > $TMPDIR/n; grep -H . $TMPDIR/n'";
+    let done = super::redrill(
+        drill.0.path(),
+        &["run", "d.toml", "--client", command, "--out", "o"],
+    );
+    assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+    assert_eq!(drill.read("o/logs/program.log"), "$TMPDIR/n:1\n");
+}
+
+#[test]
+fn keep_alive_ends_a_read_from_a_master_without_power() {
+    let drill =
+        Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nhow = 'power-off'\nrestart-after = '6s'\n");
+    let command = drill.python(
+        "options = {socket.TCP_KEEPIDLE: 2, socket.TCP_KEEPINTVL: 1, socket.TCP_KEEPCNT: 2}
+host, port = os.environ['REDRILL_NODES'].split(',')[2].split(':')
+it = redis.Connection(host=host, port=port, socket_timeout=None, socket_keepalive=True, socket_keepalive_options=options)
+it.send_command('BLPOP', '{a}jobs', 0)
+began = time.monotonic()
+try: it.read_response()
+except redis.RedisError: print(round(time.monotonic() - began))
+time.sleep(4)
+redis.RedisCluster.from_url(URL).get('a')",
+    );
+    drill.with_client(0, &command);
+    assert_eq!(drill.read("o/logs/program.log"), "4\n");
 }
 
 #[test]
@@ -191,9 +230,22 @@ while True:
 }
 
 #[test]
+fn a_program_that_sends_nothing_after_an_outage_is_not_late() {
+    let drill = Drill::new(KILL);
+    let command = drill.python(
+        "for wait in (9, 0):
+    client = redis.RedisCluster.from_url(URL)
+    for _ in range(5): client.get('b')
+    time.sleep(wait)",
+    );
+    let printed = drill.ends_with(0, &["--set", "duration=11s", "--client", &command]);
+    assert!(!printed.contains("No operation"), "{printed}");
+}
+
+#[test]
 fn a_program_that_dies_silently_is_neither_late_nor_given_an_old_output() {
     let drill = Drill::new(KILL);
-    drill.with_client(0, &drill.python("print('earlier')"));
+    drill.with_client(103, &drill.python("print('earlier')"));
     let command = drill.python(
         "client = redis.RedisCluster.from_url(URL)
 while time.sleep(0.05) is None:
@@ -201,7 +253,7 @@ while time.sleep(0.05) is None:
     except Exception: os._exit(7)",
     );
     let printed = drill.ends_with(100, &["--set", "duration=11s", "--client", &command]);
-    let first = "missed The client program failed: it exited with code 7. Shard";
+    let first = "your program failed The client program failed: it exited with code 7. Shard";
     assert!(
         printed.contains(first) && !printed.contains("No operation"),
         "{printed}"
@@ -219,4 +271,102 @@ fn node_js_runs_in_simulated_time() {
     let printed: Value = serde_json::from_str(&drill.read("o/logs/program.log")).unwrap();
     assert!(printed["writes"].as_u64() > Some(100), "{printed}");
     assert_eq!(printed["writes"], run["operations"]["ok"]);
+}
+
+/// Fails if it has counted an order twice.
+const COUNTS_TWICE: &str = "def send(command):
+    while True:
+        try:
+            with socket.create_connection(os.environ['REDRILL_NODES'].split(':'), timeout=0.5) as link:
+                link.sendall(command)
+                return int(link.recv(99).split()[-1][1:])
+        except OSError: pass
+assert send(b'INCR orders\\r\\n') == 1, 'counted twice'";
+
+impl Drill {
+    /// What a hunt or a sweep prints, with one node and a program that needs only the standard library.
+    #[track_caller]
+    fn with_program(&self, code: i32, arguments: &str, program: &str) -> String {
+        let command = self.python("");
+        let file = self.0.path().join("service.py");
+        std::fs::write(file, format!("import os, socket\n{program}")).unwrap();
+        let fixed = "d.toml --server redis-server --set workload.clients=[] --set cluster.masters=1 \
+                     --set cluster.replicas-per-master=0 --set duration=1s --client";
+        let words = arguments.split(' ').chain(fixed.split_whitespace());
+        let done = redrill(self.0.path(), &Vec::from_iter(words.chain([&*command])));
+        assert_eq!(done.code, code, "{}{}", done.out, done.err);
+        Vec::from_iter(
+            done.out
+                .split_whitespace()
+                .chain(done.err.split_whitespace()),
+        )
+        .join(" ")
+    }
+}
+
+#[test]
+fn a_hunt_prints_a_command_that_repeats_the_failure_of_a_program() {
+    let drill = Drill::new("");
+    let printed = drill.with_program(
+        100,
+        "hunt --seeds 50..56 --set program=[{name='web'}]",
+        COUNTS_TWICE,
+    );
+    assert!(
+        printed.contains("| AssertionError: counted twice"),
+        "{printed}"
+    );
+    let repeat = printed
+        .split("repeat redrill ")
+        .nth(1)
+        .unwrap()
+        .split(" --client")
+        .next()
+        .unwrap();
+    let command = drill.python(COUNTS_TWICE);
+    let done = redrill(
+        drill.0.path(),
+        &Vec::from_iter(repeat.split(' ').chain(["--client", &command])),
+    );
+    assert!(
+        done.out.contains("counted twice"),
+        "{}{}",
+        done.out,
+        done.err
+    );
+    assert!(
+        !drill
+            .read("redrill-regressions.toml")
+            .contains("service.py")
+    );
+}
+
+#[test]
+fn a_sweep_counts_the_failures_of_a_program_and_does_not_mix_two_versions_of_it() {
+    let drill =
+        Drill::new("[[step]]\nat = '0s'\nblock = { from = 'm1', to = 'program' }\nfor = '1ms'\n");
+    let sweep = "sweep --seeds 1 --out o --set step.1.at=0s,900ms";
+    let printed = drill.with_program(100, sweep, "raise SystemExit(3)");
+    assert!(
+        printed.contains("2 x client program failed: it exited with code 3"),
+        "{printed}"
+    );
+    assert!(
+        drill
+            .with_program(2, sweep, "")
+            .contains("a program (--client)")
+    );
+}
+
+#[test]
+fn a_worker_that_shuts_down_its_blocking_connection_has_not_failed() {
+    let drill = Drill::new("");
+    let program = "import time
+link = socket.create_connection(os.environ['REDRILL_NODES'].split(':'))
+link.sendall(b'SET a 1\\r\\nBLPOP jobs 0\\r\\n')
+link.shutdown(socket.SHUT_WR)
+while link.recv(99): pass
+link.close()
+time.sleep(99)";
+    assert!(!drill.with_program(0, "run", program).contains("failed"));
 }

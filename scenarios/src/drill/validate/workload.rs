@@ -148,7 +148,7 @@ fn add_group(
             None => free_name(clients.len(), taken),
         };
         let is_taken = !taken.insert(name.clone());
-        report_invalid_name(&name, group, is_taken, checker);
+        report_invalid_name(&name, group.name.as_ref(), is_taken, checker);
         clients.push(ClientSpec {
             name,
             zone,
@@ -158,6 +158,7 @@ fn add_group(
             only_slots_of,
             sticky: group.sticky.as_ref().is_some_and(|flag| flag.value),
             is_program: false,
+            must_work: false,
         });
     }
 }
@@ -271,13 +272,13 @@ fn slots_of(
     found.map(|(index, _)| index)
 }
 
-fn report_invalid_name(
+pub(super) fn report_invalid_name(
     name: &str,
-    group: &schema::Clients,
+    written: Option<&Spanned<String>>,
     is_taken: bool,
     checker: &mut Checker<'_, '_>,
 ) {
-    let Some(written) = &group.name else {
+    let Some(written) = written else {
         return;
     };
     if is_taken || name.is_empty() || name.contains([':', ',']) {

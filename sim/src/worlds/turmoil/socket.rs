@@ -12,10 +12,14 @@ use redrill_server::{Accepted, Listener, Network, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::kernel::{Descriptor, Kernel, Owner};
+use crate::log::trace::NodeNumber;
 use crate::machine::network::HostNumber;
 use crate::machine::sockets::{SocketError, SocketId};
 use crate::machine::tcp::ConnectionError;
 use crate::worlds::program::host::{Opening, ProgramNetwork};
+
+/// The default of `tcp-backlog`.
+const BACKLOG: usize = 511;
 
 /// The network as one host sees it.
 #[derive(Clone)]
@@ -63,7 +67,7 @@ impl Network for HostNetwork {
     async fn listen(&self, port: u16) -> io::Result<ListeningSocket> {
         let kernel = &mut *self.kernel.borrow_mut();
         let descriptor = kernel.new_descriptor();
-        (kernel.net.sockets).listen(self.host, port, Owner::Task(descriptor));
+        (kernel.net.sockets).listen(self.host, port, BACKLOG, Owner::Task(descriptor));
         Ok(ListeningSocket {
             network: self.clone(),
             descriptor,
@@ -91,12 +95,27 @@ impl ProgramNetwork for HostNetwork {
 
     fn open(&self, to: SocketAddr) -> Opening<'_> {
         Box::pin(async move {
-            let mut socket = self.connect(to).await?;
+            let mut socket = self.socket(|Kernel { net, .. }, owner| {
+                let (route, from) = (
+                    net.addresses.route(self.host, to),
+                    net.addresses.ip_of(self.host),
+                );
+                (net.sockets).connect_with(
+                    &Default::default(),
+                    (owner, route),
+                    (from, to),
+                    net.now_us,
+                )
+            });
+            poll_fn(|context| socket.poll_connected(context)).await?;
             socket.set_nodelay(true)?;
-            let net = &self.kernel.borrow().net;
-            let node = net.addresses.node_at(net.sockets.route(socket.id));
-            Ok((Box::new(socket) as _, node))
+            Ok(Box::new(socket) as _)
         })
+    }
+
+    fn node_at(&self, address: SocketAddr) -> Option<NodeNumber> {
+        let addresses = &self.kernel.borrow().net.addresses;
+        addresses.node_at(addresses.route(self.host, address))
     }
 }
 
@@ -114,6 +133,7 @@ impl Listener for ListeningSocket {
         let (peer, local) = (socket.peer, socket.local);
         drop(kernel);
         let stream = self.network.socket(|kernel, owner| {
+            kernel.net.sockets.accept(id);
             kernel.net.sockets.adopt(id, owner);
             id
         });
