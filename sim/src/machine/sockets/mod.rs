@@ -81,6 +81,8 @@ pub(crate) struct Socket<Owner> {
 struct Entry<Owner> {
     route: Route,
     opening: Option<Opening>,
+    /// Whether the acceptor has left the address to which the SYNs go.
+    has_old_address: bool,
     stream: Option<ByteStream>,
     liveness: Liveness,
     /// By [`Side`].

@@ -8,7 +8,7 @@ use redrill_tracer::TcpOptions;
 use super::liveness::Liveness;
 use super::stream::ByteStream;
 use super::{Entry, Listener, News, Socket, SocketError, SocketId, Sockets};
-use crate::machine::network::{Network, Route, Transit};
+use crate::machine::network::{HostNumber, Network, Route, Transit};
 use crate::machine::tcp::{Connection, ConnectionError, Handshake, NEVER, Side, SynAnswer};
 
 /// The default of `ip_local_port_range`: its first port and their number.
@@ -130,6 +130,7 @@ impl<Owner: Copy> Sockets<Owner> {
         let index = self.connections.insert(Entry {
             route: handshake.route(),
             opening: Some(Opening::send_syn(handshake, now_us, &mut self.network)),
+            has_old_address: false,
             stream: None,
             liveness,
             ends: [
@@ -140,6 +141,13 @@ impl<Owner: Copy> Sockets<Owner> {
         });
         self.update(index, now_us);
         SocketId(index, Side::Opener)
+    }
+
+    /// A host has a new address, so nobody answers the connections that are still being opened to it.
+    pub(crate) fn leave_address(&mut self, host: HostNumber) {
+        for (_, entry) in &mut self.connections {
+            entry.has_old_address |= entry.route.acceptor == host;
+        }
     }
 
     pub(super) fn continue_opening(&mut self, index: usize, now_us: u64) {
@@ -166,6 +174,9 @@ impl<Owner: Copy> Sockets<Owner> {
             self.news.extend(opener.owner.map(News::Changed));
         };
         match opening {
+            Opening::SynArrives(_, handshake) if entry.has_old_address => {
+                return Some(Opening::NoAnswer(handshake));
+            }
             Opening::SynArrives(_, handshake) => {
                 return Some(Opening::answer_syn(
                     handshake,

@@ -147,6 +147,13 @@ fn connect_gives_up_after_its_retries_or_after_the_user_timeout() {
 }
 
 #[test]
+fn a_syn_to_an_old_address_gets_no_answer() {
+    let (mut sockets, client) = connecting(true);
+    sockets.leave_address(1);
+    assert_eq!(breaks(&mut sockets, client), Some((131, TIMED_OUT)));
+}
+
+#[test]
 fn a_full_backlog_drops_the_syn_until_the_server_accepts() {
     let (mut sockets, [_, first]) = connected(TcpOptions::default());
     let later = [(); 2].map(|()| connect(&mut sockets, &TcpOptions::default(), 1_000));

@@ -4,7 +4,7 @@
 mod addresses;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::task::Poll;
 
 pub(super) use addresses::AddressBook;
@@ -13,7 +13,7 @@ use redrill_node::formats::resp::{ReplyDecoder, encode_command};
 use redrill_node::{CommandLine, Reply};
 
 use super::clients::{Caller, Clients, Timer, Transport};
-use crate::log::trace::ProcessChange;
+use crate::log::trace::{NodeNumber, ProcessChange};
 use crate::machine::network::{HostNumber, Network};
 use crate::machine::sockets::{SocketId, Sockets};
 use crate::machine::tcp::NEVER;
@@ -71,6 +71,11 @@ impl<Owner: Copy + From<Caller>> Net<Owner> {
         } else if change == ProcessChange::Started {
             self.sockets.network.set_powered_off(host, false);
         }
+    }
+
+    pub(super) fn change_address(&mut self, node: NodeNumber, address: SocketAddr) {
+        self.addresses.change(node, address);
+        self.sockets.leave_address(node);
     }
 
     pub(super) fn run_timers(&mut self, clients: &mut Clients<Caller>) {

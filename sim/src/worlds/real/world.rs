@@ -107,7 +107,7 @@ impl World for RealWorld<'_> {
         self.on_host(node, |host, run| {
             change.apply(&mut host.config, address);
             if change.new_address {
-                run.net.addresses.change(node, address);
+                run.net.change_address(node, address);
             }
             match change.empty_disk {
                 true => host.folder.erase().map_err(folder_error),

@@ -244,7 +244,7 @@ impl World for TurmoilWorld<'_> {
         let mut config = host.config.borrow_mut();
         change.apply(&mut config, address);
         if change.new_address {
-            self.kernel.borrow_mut().net.addresses.change(node, address);
+            self.kernel.borrow_mut().net.change_address(node, address);
         }
         if change.empty_disk {
             host.disk.borrow_mut().erase();
