@@ -74,6 +74,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
         converge_within_us: 0,
         has_exam: false,
         servers: None,
+        processes: Default::default(),
     }
 }
 
