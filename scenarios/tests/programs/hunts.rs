@@ -89,7 +89,10 @@ fn a_regression_whose_command_is_never_sent_does_not_count_as_passed() {
         .hunt(0, file)
         .unwrap();
     assert!(
-        !found.passed() && found.to_string().contains("A regression was not repeated"),
+        !found.passed()
+            && found.to_string().contains(
+                "A regression was not repeated: step 1 did not run: \"shop writes carts\" did not"
+            ),
         "{found}"
     );
 }

@@ -504,7 +504,13 @@ impl Director<'_> {
         self.enter(now_us, Phase::Heal, u64::MAX);
         self.is_repairing = false;
         for waiting in std::mem::take(&mut self.triggers) {
-            let why = format!("no log line contained {:?} often enough", waiting.text);
+            let mut clients = self.scenario.workload.clients.iter();
+            let why = match clients
+                .any(|it| it.is_program && attempt::is_about(&waiting.text, &it.name))
+            {
+                true => format!("{:?} did not happen often enough", waiting.text),
+                false => format!("no log line contained {:?} often enough", waiting.text),
+            };
             self.missed(now_us, waiting.step, why);
         }
         for (at_us, due) in std::mem::take(&mut self.due) {
