@@ -88,12 +88,19 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> (Vec
         varies: turn >= moments.kinds.len().max(1) as u64,
         steps: Vec::new(),
         until_ms: 0,
+        longest_ms: 0,
     };
     drill.add(tactic, turn);
     if drill.varies && rounds > 0 && drill.dice.below(3) == 0 {
         let (first, second) = (drill.steps.len(), *drill.dice.one_of(&SECOND));
         let turn = drill.dice.below(u64::MAX);
+        let (until_ms, longest_ms) = (
+            std::mem::take(&mut drill.until_ms),
+            std::mem::take(&mut drill.longest_ms),
+        );
         drill.add(second, turn);
+        // The earlier fault delays the command for which the later one waits.
+        drill.until_ms = (until_ms + drill.longest_ms).max(drill.until_ms + longest_ms);
         // After the first fault, the program may not get that far.
         for step in &mut drill.steps[first..] {
             step.insert("optional".into(), true.into());
@@ -146,6 +153,8 @@ struct Writer<'a> {
     steps: Vec<Table>,
     /// When the faults are over, and programs that end by themselves have caught up.
     until_ms: u64,
+    /// The length of the longest fault.
+    longest_ms: u64,
 }
 
 impl Writer<'_> {
@@ -244,7 +253,9 @@ impl Writer<'_> {
         step.extend(lasts.map(|(key, ms)| (key.to_owned(), time(ms))));
         self.steps.push(step);
         let from_ms = (moment.at_ms + delay_ms).max(self.moments.ended_ms.unwrap_or(0));
-        self.until_ms = self.until_ms.max(from_ms + lasts.map_or(0, |it| it.1));
+        let lasts_ms = lasts.map_or(0, |it| it.1);
+        self.until_ms = self.until_ms.max(from_ms + lasts_ms);
+        self.longest_ms = self.longest_ms.max(lasts_ms);
     }
 
     /// At first an early command, which makes a short run.
