@@ -332,7 +332,7 @@ mod tests {
 
     #[test]
     fn an_old_log_gets_the_evidence_of_its_release() {
-        let now = r#""schema-version":3"#;
+        let now = &format!(r#""schema-version":{SCHEMA_VERSION}"#);
         let of_0_3 = with_header(now, r#""schema-version":2,"simulation":6"#).header;
         assert_eq!(of_0_3.lacks(Evidence::ALL), [Evidence::Packets]);
         let of_0_2 = with_header(now, r#""schema-version":1"#).header;
