@@ -107,10 +107,10 @@ pub(crate) fn run_conducted(
         WorldKind::Turmoil => worlds::turmoil::run(scenario, &plan, hosts, programs, conductor),
         WorldKind::Real => worlds::real::run(scenario, &plan, hosts, programs, conductor),
     };
-    let has_programs = scenario.program_clients().next().is_some();
-    let secret = has_programs
-        .then(|| passwords::of(scenario, &plan))
-        .unwrap_or_default();
+    let secret = match scenario.program_clients().next() {
+        Some(_) => passwords::of(scenario, &plan),
+        None => Vec::new(),
+    };
     let mut ended = ended.map_err(|why| {
         let why = passwords::hidden(&why, &secret);
         RunError::World { world, why }

@@ -39,10 +39,12 @@ pub(super) struct Process<'a> {
 }
 
 pub(super) fn cannot_start(launch: &Launch, error: &io::Error) -> String {
-    let why = match error.kind() {
-        io::ErrorKind::NotFound => "the interpreter that it names does not exist".to_owned(),
-        io::ErrorKind::PermissionDenied => "it is not executable. Use chmod +x".to_owned(),
-        _ => format!("{error}. {USE_SERVE}"),
+    let why = if error.kind() == io::ErrorKind::NotFound {
+        "the interpreter that it names does not exist".to_owned()
+    } else if error.kind() == io::ErrorKind::PermissionDenied {
+        "it is not executable. Use chmod +x".to_owned()
+    } else {
+        format!("{error}. {USE_SERVE}")
     };
     format!("cannot start {}: {why}", launch.program.display())
 }
