@@ -256,7 +256,7 @@ fn a_full_master_evicts_keys_and_replicates_it() {
         lone.attach_replica();
         lone.ask("FLUSHALL");
         lone.ask(&format!("CONFIG SET maxmemory-policy {policy}"));
-        lone.ask("CONFIG SET maxmemory 20000");
+        lone.ask("CONFIG SET repl-backlog-size 20000 maxmemory 40000");
         let mut deleted = 0;
         for number in 0..500 {
             let answer = lone.ask(&format!("SET key:{number} value EX {}", 1000 + number));
@@ -267,8 +267,8 @@ fn a_full_master_evicts_keys_and_replicates_it() {
                 .filter(|line| line.starts_with("DEL "))
                 .count();
         }
-        let used = lone.node.data.store.used_bytes();
-        assert!((19_000..21_000).contains(&used), "{policy}: {used}");
+        let used = crate::data::eviction::used_bytes(&lone.node.data);
+        assert!(deleted > 0 && (39_000..41_000).contains(&used), "{policy}: {used}");
         let stats = lone.ask("INFO stats");
         deleted += lone.stream().len();
         assert_eq!(500 - deleted, lone.node.data.store.len(), "{policy}");
