@@ -198,6 +198,25 @@ print(os.listdir(os.environ['TMPDIR']), socket.gethostbyname('redis-0'))"
 }
 
 #[test]
+fn a_socket_outside_of_tmpdir_belongs_to_its_run_and_leaves_no_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let code = python(&format!(
+        "os.chdir({:?})
+it = socket.create_server('app', family=1); os.chmod('app', 0o600)
+socket.socket(1).connect(os.path.abspath('app'))
+print(it.getsockname(), oct(os.stat('app').st_mode))
+os.unlink('app'); socket.create_server('app', family=1)",
+        folder.path()
+    ));
+    let done = run(0, &[&code]);
+    assert_eq!(
+        (done.ended, &*done.output),
+        (Some(Ended::Exit(0)), "app 0o140600\n")
+    );
+    assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 0);
+}
+
+#[test]
 fn no_real_socket_is_reached_and_each_attempt_is_named() {
     let folder = tempfile::tempdir().unwrap();
     let (path, name) = (folder.path().join("socket"), folder.path().display());

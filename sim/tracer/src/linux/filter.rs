@@ -11,8 +11,8 @@ const PASSING: &str = "\
     get_mempolicy set_mempolicy mbind pkey_alloc pkey_free pkey_mprotect mseal map_shadow_stack memfd_create shmget \
     shmat shmdt shmctl \
     creat pread64 preadv pwrite64 pwritev lseek fstat statfs fstatfs getdents getdents64 getcwd chdir fchdir mkdir \
-    mkdirat rmdir rename renameat renameat2 link linkat symlink symlinkat unlink unlinkat mknod mknodat truncate \
-    ftruncate fallocate fadvise64 readahead chmod fchmod fchmodat fchmodat2 chown fchown lchown fchownat umask utime \
+    mkdirat rmdir rename renameat renameat2 link linkat symlink symlinkat mknod mknodat truncate \
+    ftruncate fallocate fadvise64 readahead fchmod fchown umask utime \
     utimes futimesat utimensat fsync fdatasync sync_file_range syncfs getxattr lgetxattr fgetxattr setxattr lsetxattr \
     fsetxattr listxattr llistxattr flistxattr removexattr lremovexattr fremovexattr \
     pipe pipe2 socketpair eventfd eventfd2 signalfd signalfd4 epoll_create epoll_create1 inotify_init inotify_init1 \

@@ -32,12 +32,17 @@ impl Tracer {
         if path.starts_with("/tmp/hsperfdata_") {
             return Err(libc::EACCES);
         }
+        let folder = match (index, call.int(0)) {
+            (0, _) | (_, libc::AT_FDCWD) => format!("/proc/{}/cwd", call.thread.0),
+            (_, fd) => format!("/proc/{}/fd/{fd}", call.thread.0),
+        };
         if matches!(call.number, libc::SYS_open | libc::SYS_openat)
-            && waits_at_fifo(call, index, &path)
+            && waits_at_fifo(call.int(index + 1), &folder, &path)
         {
             return self.open_fifo(call, index + 1);
         }
-        let Some(mut other) = self.replacement(call, &path, network)? else {
+        let socket = self.socket_instead_of(&folder, path.as_bytes());
+        let Some(mut other) = self.replacement(call, &path, network)?.or(socket) else {
             return Ok(Outcome::Passes);
         };
         other.push(0);
@@ -96,16 +101,11 @@ impl Tracer {
 }
 
 /// Whether Linux would let this `open` wait for the other end of a named pipe.
-fn waits_at_fifo(call: &Call, index: usize, path: &str) -> bool {
-    let never_waits = libc::O_NONBLOCK | libc::O_RDWR | libc::O_PATH | libc::O_DIRECTORY;
-    let folder = match (index, call.int(0)) {
-        (0, _) | (_, libc::AT_FDCWD) => format!("/proc/{}/cwd", call.thread.0),
-        (_, fd) => format!("/proc/{}/fd/{fd}", call.thread.0),
-    };
-    call.int(index + 1) & never_waits == 0
+fn waits_at_fifo(flags: i32, folder: &str, path: &str) -> bool {
+    flags & (libc::O_NONBLOCK | libc::O_RDWR | libc::O_PATH | libc::O_DIRECTORY) == 0
         && !path.starts_with("/proc/")
         && !path.starts_with("/dev/")
-        && fs::metadata(Path::new(&folder).join(path)).is_ok_and(|it| it.file_type().is_fifo())
+        && fs::metadata(Path::new(folder).join(path)).is_ok_and(|it| it.file_type().is_fifo())
 }
 
 fn hosts(network: &dyn Network) -> String {

@@ -51,11 +51,12 @@ impl Tracer {
             SYS_fcntl => self.fcntl(call),
             SYS_ioctl => self.ioctl(call, network),
             SYS_flock => self.flock(call),
-            SYS_open | SYS_stat | SYS_lstat | SYS_access | SYS_readlink => {
-                self.on_path(call, 0, network)
-            }
+            SYS_open | SYS_stat | SYS_lstat | SYS_access | SYS_readlink | SYS_unlink
+            | SYS_chmod | SYS_chown | SYS_lchown => self.on_path(call, 0, network),
             SYS_openat | SYS_newfstatat | SYS_statx | SYS_faccessat | SYS_faccessat2
-            | SYS_readlinkat => self.on_path(call, 1, network),
+            | SYS_readlinkat | SYS_unlinkat | SYS_fchmodat | SYS_fchmodat2 | SYS_fchownat => {
+                self.on_path(call, 1, network)
+            }
             _ => self.attempt_without_descriptor(call),
         }
     }
