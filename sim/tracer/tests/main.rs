@@ -57,7 +57,8 @@ struct Done {
     seconds: u64,
 }
 
-/// Runs commands of the shell side by side, until the last one ends or nothing can happen.
+/// Runs commands of the shell side by side, until the last one ends or nothing can happen. It gets `SIGTERM` if it prints
+/// `ready`.
 fn run(seed: u64, commands: &[&str]) -> Done {
     let folder = tempfile::tempdir().unwrap();
     let host = Host {
@@ -78,13 +79,19 @@ fn run(seed: u64, commands: &[&str]) -> Done {
         tracer.start(program, &launch, seed).unwrap();
     }
     let last = commands.len() as ProgramId - 1;
+    let mut output = Vec::new();
     while tracer.ended(last).is_none() && tracer.next_us() != u64::MAX {
         now_us = tracer.next_us().max(now_us);
         tracer.run(now_us, &mut Nothing).unwrap();
+        let printed = tracer.take_output(last);
+        if printed.starts_with(b"ready") {
+            tracer.terminate(last);
+        }
+        output.extend(printed);
     }
     Done {
         ended: tracer.ended(last),
-        output: String::from_utf8_lossy(&tracer.take_output(last)).into_owned(),
+        output: String::from_utf8_lossy(&output).into_owned(),
         refused: tracer.refused(last).to_vec(),
         seconds: now_us / 1_000_000,
     }
@@ -110,6 +117,17 @@ fn a_script_with_pipes_and_children_sleeps_in_simulated_time() {
     let done = run(0, &["(sleep 3600; date -u +%H:%M) | tr : . & wait; exit 3"]);
     assert_eq!((done.ended, done.seconds), (Some(Ended::Exit(3)), 3_600));
     assert_eq!(done.output, "23.13\n");
+}
+
+#[test]
+fn a_script_that_dies_of_sigterm_does_not_hide_the_exit_code_of_its_service() {
+    for (code, ended) in [(1, Ended::Exit(1)), (0, Ended::Signal(libc::SIGTERM))] {
+        let service = format!("trap \"exit {code}\" TERM; echo ready; sleep 99 & wait");
+        assert_eq!(
+            run(0, &[&format!("sh -c '{service}'; true")]).ended,
+            Some(ended)
+        );
+    }
 }
 
 #[test]

@@ -56,6 +56,10 @@ struct Program {
     first: Pid,
     /// How its first process has ended.
     ended: Option<Ended>,
+    is_terminated: bool,
+    /// How the first process has failed that lost its parent after `SIGTERM`. A start script dies of that signal, and
+    /// cannot pass on the exit code of its service.
+    failed_orphan: Option<Ended>,
     is_paused: bool,
     /// The file behind its standard output. It stays empty, because we take what is written.
     output_inode: u64,
@@ -192,6 +196,8 @@ impl Tracer {
         let started = Program {
             first,
             ended: None,
+            is_terminated: false,
+            failed_orphan: None,
             is_paused: false,
             output_inode,
             output: Vec::new(),
@@ -246,7 +252,9 @@ impl Tracer {
 
     /// Sends `SIGTERM` to its first process. The others get it when that one has ended.
     pub fn terminate(&mut self, program: ProgramId) {
-        if let Some(first) = self.programs.get(&program).map(|it| it.first) {
+        if let Some(program) = self.programs.get_mut(&program) {
+            program.is_terminated = true;
+            let first = program.first;
             self.send_signal(1, (first, None), libc::SIGTERM, None);
             self.schedule.next_ns = 0;
         }
@@ -264,10 +272,15 @@ impl Tracer {
         program.map_or(Vec::new(), |it| std::mem::take(&mut it.output))
     }
 
-    /// How its first process has ended, once all of them have.
+    /// How its first process has ended, once all of them have. If that only followed `SIGTERM`, the failure of a child counts.
     #[must_use]
     pub fn ended(&self, program: ProgramId) -> Option<Ended> {
-        let ended = self.programs.get(&program)?.ended?;
+        let it = self.programs.get(&program)?;
+        let ended = it.ended?;
+        let ended = it
+            .failed_orphan
+            .filter(|_| follows_sigterm(ended))
+            .unwrap_or(ended);
         self.processes_of(program).is_empty().then_some(ended)
     }
 
@@ -318,6 +331,12 @@ impl Tracer {
         bytes.truncate(count);
         bytes
     }
+}
+
+/// Whether a process that was asked to end has simply done so.
+fn follows_sigterm(ended: Ended) -> bool {
+    let by_signal = |it| ended == Ended::Signal(it) || ended == Ended::Exit(128 + it);
+    ended == Ended::Exit(0) || by_signal(libc::SIGTERM) || by_signal(libc::SIGPIPE)
 }
 
 fn explain_refusal(error: io::Error) -> io::Error {

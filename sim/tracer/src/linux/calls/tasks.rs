@@ -8,7 +8,7 @@ use super::futex::Place;
 use crate::linux::call::{Answer, Call, Event, OnSignal, Outcome, returns, waits};
 use crate::linux::sys::{Stop, Thread};
 use crate::linux::watchdog::state_of;
-use crate::linux::{Errno, NEVER, Pid, Process, Task, Tracer};
+use crate::linux::{Errno, NEVER, Pid, Process, Task, Tracer, follows_sigterm};
 
 /// The other processes of a program have this long to end after its first one.
 const GRACE_NS: i64 = 10_000_000_000;
@@ -184,14 +184,25 @@ impl Tracer {
         self.timers.forget_those_of(pid, true);
         self.release_parent(pid);
         self.expect_signal(process.parent, None);
-        if let Some(program) = self
-            .programs
-            .get_mut(&process.program)
-            .filter(|it| it.first == pid)
-        {
-            program.ended = Some(ended);
-            for other in self.processes_of(process.program) {
-                self.send_signal(1, (other, None), libc::SIGTERM, None);
+        self.note_end(pid, &process, ended);
+    }
+
+    fn note_end(&mut self, pid: Pid, process: &Process, ended: Ended) {
+        let is_orphan = !self.processes.contains_key(&process.parent);
+        let Some(program) = self.programs.get_mut(&process.program) else {
+            return;
+        };
+        if program.first != pid {
+            let counts = program.is_terminated && is_orphan && !follows_sigterm(ended);
+            program.failed_orphan = program.failed_orphan.or(counts.then_some(ended));
+            return;
+        }
+        program.ended = Some(ended);
+        // Who has asked for the end also decides how long it may take.
+        let has_grace = !program.is_terminated;
+        for other in self.processes_of(process.program) {
+            self.send_signal(1, (other, None), libc::SIGTERM, None);
+            if has_grace {
                 self.timers.kill_at(other, self.clock.now_ns() + GRACE_NS);
             }
         }
