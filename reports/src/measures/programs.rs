@@ -23,6 +23,8 @@ pub struct ProgramResult {
     pub succeeded: u64,
     /// Its commands and connects that failed.
     pub failed: u64,
+    /// Its commands that got an error about themselves, such as `WRONGTYPE`. As operations, they were served.
+    pub rejected: u64,
     /// The longest time from a failed attempt to the end of the last one that followed it without a success, ms.
     pub failing_ms: f64,
     /// Its writes that a node executed, although the program got no reply.
@@ -49,11 +51,14 @@ impl ProgramResult {
     /// `shop: 512 commands succeeded; 41 attempts failed, for up to 8.3 s in a row`
     #[must_use]
     pub fn words(&self) -> String {
-        let succeeded = format!(
+        let mut succeeded = format!(
             "{}: {} succeeded",
             self.name,
             counted(self.succeeded, "command")
         );
+        if self.rejected > 0 {
+            succeeded += &format!(", {} got an error reply", grouped(self.rejected));
+        }
         match self.failed {
             0 => succeeded,
             1 => format!("{succeeded}; 1 attempt failed"),
@@ -168,6 +173,10 @@ impl Program<'_> {
                         .push(format!("client {name} failed: {why}. {output}"));
                 }
             }
+        } else if self.standing.is_silent_since_start && self.standing.life != Life::Down {
+            result.unknown = Some(format!(
+                "client {name} sent no command after it was started again, so the run does not show that it works. {output}"
+            ));
         }
         Some(result)
     }
@@ -191,6 +200,10 @@ impl Program<'_> {
             let attempt = fate.attempt;
             result.executed_unanswered +=
                 u64::from(fate.is_executed_unanswered() && !fate.is_cut_short);
+            let is_error = attempt.reply.as_deref().is_some_and(|it| it != "nil");
+            result.rejected += u64::from(
+                attempt.purpose == Purpose::Work && attempt.end == End::Rejected && is_error,
+            );
             if attempt.has_failed() && !fate.is_cut_short {
                 let from_us = *since_us.get_or_insert(fate.sent_us);
                 let lasted_us = attempt.ended_us.unwrap_or(0).saturating_sub(from_us);
@@ -260,11 +273,18 @@ impl Program<'_> {
             .records
             .iter()
             .find(|it| it.event.fault().is_some() && it.at_us >= self.times.formed_us);
-        if let Life::Ended(ended_us) = self.standing.life
-            && self.standing.has_worked
-            && first_fault.is_some_and(|it| it.at_us > ended_us)
-        {
+        let last = (self.fates.iter()).rfind(|it| it.attempt.purpose == Purpose::Work);
+        let is_before =
+            |at_us: u64| self.standing.has_worked && first_fault.is_some_and(|it| it.at_us > at_us);
+        if matches!(self.standing.life, Life::Ended(ended_us) if is_before(ended_us)) {
             notes.push(format!("{name} had ended before the first fault."));
+        } else if self.standing.unread.is_none()
+            && self.standing.failing.is_none()
+            && last
+                .and_then(|it| it.attempt.ended_us)
+                .is_some_and(is_before)
+        {
+            notes.push(format!("{name} sent no command after the first fault."));
         }
         notes
     }

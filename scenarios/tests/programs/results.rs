@@ -42,7 +42,79 @@ fn an_idle_program_has_failed_only_if_its_last_attempt_did() {
             pause(100).await;
         }
     };
-    assert_eq!(run(&drill(CUT).client("shop", once)).0.outcome(), Pass);
+    let (result, page) = run(&drill(CUT).client("shop", once));
+    assert_eq!(result.outcome(), Pass);
+    let note = "shop sent no command after the first fault.";
+    assert!(page.contains(note));
+    assert!(
+        !run(&drill(CUT).client("shop", |it| count(it, 100)))
+            .1
+            .contains(note)
+    );
+}
+
+#[test]
+fn a_program_that_does_not_load_its_script_again_has_failed() {
+    let script = |loads_again: bool| {
+        let code = move |cluster: Cluster| async move {
+            let (mut link, load) = (Link::to(0, &cluster), "SCRIPT LOAD 'return 1'");
+            let loaded = link.send(load).await.unwrap();
+            let command = format!("EVALSHA {} 1 a", loaded.lines().last().unwrap());
+            while !cluster.is_over() {
+                if link.send(&command).await.is_err() && loads_again {
+                    link.send(load).await.unwrap();
+                }
+                pause(100).await;
+            }
+        };
+        run(&drill("step = [{ at = '1s', on = 'm1', run = 'SCRIPT FLUSH' }]").client("shop", code))
+            .0
+    };
+    let error = script(false).client_errors.concat();
+    assert!(
+        error.contains("never worked again") && error.contains("NOSCRIPT"),
+        "{error}"
+    );
+    assert_eq!(script(true).outcome(), Pass);
+}
+
+#[test]
+fn a_busy_worker_that_dies_of_a_refused_connect_has_failed_although_its_library_lives() {
+    let drill = drill("step = [{ at = '1s', crash = 'm1', restart-after = '1s' }]");
+    let worker = |cluster: Cluster| async move {
+        while Link::to(0, &cluster).send("INCR orders").await.is_ok() {
+            pause(70).await;
+        }
+        while !cluster.is_over() {
+            let _ = Link::to(0, &cluster).send("PING").await;
+            pause(3_000).await;
+        }
+    };
+    let error = run(&drill.set("duration=9s").unwrap().client("shop", worker))
+        .0
+        .client_errors
+        .concat();
+    assert!(
+        error.contains("never worked again") && error.contains("connect"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_program_that_sends_nothing_after_its_restart_is_no_pass() {
+    let drill = drill("step = [{ at = '1s', crash = 'shop', restart-after = '1s' }]");
+    let has_run = std::sync::atomic::AtomicBool::new(false);
+    let (result, page) = run(&drill.client("shop", move |cluster| {
+        let is_stale = has_run.swap(true, std::sync::atomic::Ordering::Relaxed);
+        async move {
+            while is_stale && !cluster.is_over() {
+                pause(100).await;
+            }
+            count(cluster, 100).await;
+        }
+    }));
+    assert_eq!(result.outcome(), Inconclusive);
+    assert!(page.contains("sent no command after it was started again"));
 }
 
 #[test]

@@ -25,6 +25,9 @@ const REGULAR: u32 = 3;
 /// A program that has not tried to connect for this long has no command for that node.
 const RETRIES_US: u64 = 5_000_000;
 
+/// These errors say that a node lacks what the program has set up, as a replica does after a failover.
+const LACKS_SETUP: [&str; 4] = ["NOSCRIPT", "NOGROUP", "NOPERM", "WRONGPASS"];
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Life {
     Runs,
@@ -43,6 +46,8 @@ pub struct Standing<'a> {
     /// Whether it has sent more than upkeep, or failed.
     pub has_tried: bool,
     pub has_worked: bool,
+    /// Whether it had worked before a step started it again, and has tried nothing since.
+    pub is_silent_since_start: bool,
     /// The command after which we could not read a connection.
     pub unread: Option<&'a str>,
     /// Its last attempt that did not succeed.
@@ -93,6 +98,8 @@ struct Streaks<'a> {
     /// Of connects and upkeep. Any success ends it, because an idle library connects again by itself.
     contact: Option<Failing<'a>>,
     shards: BTreeMap<NodeNumber, Shard<'a>>,
+    /// When it last sent work, and its longest pause between two such commands.
+    pace: Option<(u64, u64)>,
 }
 
 #[derive(Default)]
@@ -111,7 +118,11 @@ impl<'a> Standing<'a> {
         program: ClientNumber,
         now_us: u64,
     ) -> Self {
-        let life = Life::of(records, program);
+        let life = match Life::of(records, program) {
+            // The end of the drill has ended it.
+            Life::Ended(at_us) if at_us >= now_us => Life::Runs,
+            life @ (Life::Runs | Life::Stops(_) | Life::Down | Life::Ended(_)) => life,
+        };
         let (stop_us, patience_us) = match life {
             Life::Ended(at_us) => (at_us, GIVES_UP_US),
             Life::Runs | Life::Stops(_) | Life::Down => (now_us, HANGS_US),
@@ -121,6 +132,7 @@ impl<'a> Standing<'a> {
             has_connected: false,
             has_tried: false,
             has_worked: false,
+            is_silent_since_start: false,
             unread: None,
             last_failure: None,
             failing: None,
@@ -138,7 +150,8 @@ impl<'a> Standing<'a> {
                 }
             } else if matches!(record.event, Event::ProgramChanged { client, change: ProcessChange::Started } if client == program)
             {
-                streaks = Streaks::default();
+                (streaks, standing.is_silent_since_start) =
+                    (Streaks::default(), standing.has_worked);
             }
         }
         standing.failing = streaks.worst(stop_us).filter(|_| life != Life::Down);
@@ -149,6 +162,7 @@ impl<'a> Standing<'a> {
         let is_work = attempt.purpose == Purpose::Work;
         self.has_connected |= is_served;
         self.has_tried |= is_work || !is_served;
+        self.is_silent_since_start &= !is_work && is_served;
         if attempt.end == End::Unread {
             self.unread = self.unread.filter(|_| !is_work).or(Some(&attempt.command));
         } else if !is_served || is_work && attempt.end == End::Rejected {
@@ -162,7 +176,9 @@ impl<'a> Standing<'a> {
 /// `None` if the attempt shows nothing, because the program was interrupted at `stop_us`.
 fn is_served(attempt: &Attempt, is_recent: bool, stop_us: u64) -> Option<bool> {
     let is_cut_short = (attempt.ended_us).is_none_or(|it| it.saturating_add(ENDS_US) >= stop_us);
+    let lacks_setup = (attempt.reply.as_deref()).is_some_and(|it| LACKS_SETUP.contains(&it));
     match attempt.end {
+        End::Rejected if lacks_setup && attempt.purpose == Purpose::Work => Some(false),
         End::Succeeded | End::Rejected | End::Unread => Some(true),
         End::Open | End::TimedOut if attempt.may_block => Some(true),
         // It was still open then.
@@ -201,7 +217,13 @@ impl<'a> Streaks<'a> {
                 shard,
             });
         };
+        // We never see the command for which a connect has failed, but a busy program had one.
+        let is_due = |(last_us, pause_us): (u64, u64)| at_us <= last_us + 2 * pause_us;
         if attempt.purpose == Purpose::Work {
+            let pause_us = self.pace.map_or(0, |it| it.1.max(at_us - it.0));
+            self.pace = Some((at_us, pause_us));
+        }
+        if attempt.purpose == Purpose::Work || !wanted.is_empty() && self.pace.is_some_and(is_due) {
             update(&mut self.work, None);
         }
         if attempt.purpose != Purpose::Work || is_served {
