@@ -268,7 +268,10 @@ fn a_full_master_evicts_keys_and_replicates_it() {
                 .count();
         }
         let used = crate::data::eviction::used_bytes(&lone.node.data);
-        assert!(deleted > 0 && (39_000..41_000).contains(&used), "{policy}: {used}");
+        assert!(
+            deleted > 0 && (39_000..41_000).contains(&used),
+            "{policy}: {used}"
+        );
         let stats = lone.ask("INFO stats");
         deleted += lone.stream().len();
         assert_eq!(500 - deleted, lone.node.data.store.len(), "{policy}");
