@@ -53,7 +53,7 @@ pub(super) struct Window<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Gap {
     pub(super) length_us: u64,
-    /// Whether it is only a lower bound: the load ended first, or nobody tried in a part of the outage.
+    /// Whether it is only a lower bound: the load ended first, or clients sent no request during a part of the outage.
     pub(super) is_open: bool,
 }
 

@@ -123,7 +123,7 @@ impl Attempt {
             || self.end == End::TimedOut && !self.may_block
     }
 
-    /// No operation stands for such a failure, because we never see the command that the program wanted to send.
+    /// The log has no operation for a failed connect, because the program never sent its command.
     #[must_use]
     pub fn is_failed_connect(&self) -> bool {
         self.purpose == Purpose::Connect && self.has_failed()

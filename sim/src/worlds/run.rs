@@ -45,7 +45,7 @@ pub enum RunError {
     /// The code of a client needs sockets.
     #[error("clients with their own code do not run in the event world")]
     NeedsSockets,
-    /// The drill has a `[[program]]` for which nobody has given code.
+    /// A `[[program]]` of the drill has neither a command nor async code.
     #[doc(hidden)]
     #[error(
         "nothing runs as the program `{0}` of the drill. Add --client COMMAND, or in Rust .client({0:?}, ...)"

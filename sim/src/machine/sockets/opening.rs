@@ -143,7 +143,7 @@ impl<Owner: Copy> Sockets<Owner> {
         SocketId(index, Side::Opener)
     }
 
-    /// A host has a new address, so nobody answers the connections that are still being opened to it.
+    /// A host has a new address, so it no longer answers the SYNs that go to its old one.
     pub(crate) fn leave_address(&mut self, host: HostNumber) {
         for (_, entry) in &mut self.connections {
             entry.has_old_address |= entry.route.acceptor == host;

@@ -193,7 +193,7 @@ impl ConnectionTable {
         ends
     }
 
-    /// A node has left its address, so nobody answers the connections that are still being opened to it.
+    /// A node has left its address, so it no longer answers the SYNs that go there.
     pub(super) fn leave_address(&mut self, node: NodeNumber) {
         for (handle, side) in self.ends_on_host(node) {
             if let Some(entry) = self.get_mut(handle).filter(|_| side == Side::Acceptor) {

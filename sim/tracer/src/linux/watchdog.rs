@@ -1,6 +1,6 @@
 //! Ends a thread that never gives its turn back. The tracer cannot do that, because it waits for the thread.
 //!
-//! We count looks and ticks of the processor, not real time, so that a busy or suspended machine blames nobody.
+//! We count our checks and the thread's CPU time, not real time. So a busy or suspended machine does not make a thread look stuck.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};

@@ -78,7 +78,7 @@ impl Tracer {
                     call.quiet_at = Some(self.schedule.local_changes);
                     return self.wait_locally(call, transfer.writes, is_socket);
                 }
-                // Nobody has opened the other end of a named pipe yet.
+                // No writer has opened this named pipe yet.
                 Ok(0)
                     if blocks
                         && !is_socket
