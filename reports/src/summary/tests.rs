@@ -75,6 +75,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
         has_exam: false,
         servers: None,
         processes: Default::default(),
+        deployment: Default::default(),
     }
 }
 

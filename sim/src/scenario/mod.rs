@@ -4,6 +4,8 @@
 //! microseconds, as the names say (`_us`).
 
 mod action;
+#[doc(hidden)]
+pub mod deployment;
 pub(crate) mod hosts;
 pub(crate) mod latency;
 pub mod limits;
@@ -46,6 +48,9 @@ pub struct Scenario {
     /// The servers that the drill names, but that redrill does not know.
     pub unknown_servers: Vec<UnknownServer>,
     pub cluster: Cluster,
+    /// What runs the nodes.
+    #[doc(hidden)]
+    pub deployment: deployment::Deployment,
     pub network: Network,
     pub disk: Disk,
     /// Size of the data of each shard that no client uses, bytes. It only takes time to save and load.

@@ -108,6 +108,7 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
         has_exam: false,
         servers: None,
         processes: Default::default(),
+        deployment: Default::default(),
     }
 }
 

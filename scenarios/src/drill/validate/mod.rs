@@ -232,6 +232,7 @@ pub(super) fn scenario(
         has_exam: drill.exam.as_ref().is_some_and(|exam| exam.value),
         servers: None,
         processes: Default::default(),
+        deployment: Default::default(),
     };
     report_newer_values(drill, &scenario.engines(), &mut checker);
     if !checker.diagnostics.any() {
