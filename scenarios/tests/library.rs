@@ -189,7 +189,8 @@ fn faults_in(drill: &Drill, world: WorldKind) -> Vec<(FaultKind, Vec<u16>)> {
 
 #[test]
 fn the_weather_can_begin_every_fault_that_a_step_can() {
-    let is_fault = |it: &&Syntax| !["poll", "wait", "preload"].contains(&it.name());
+    let only_steps = "poll wait preload delete-pod drain rolling-update scale-down";
+    let is_fault = |it: &&Syntax| only_steps.split(' ').all(|name| name != it.name());
     for syntax in FAULTS.iter().map(|fault| &fault.syntax).filter(is_fault) {
         let lasts = if syntax.lasts == Lasts::Never {
             ""

@@ -26,6 +26,7 @@ mod released;
 mod replay;
 mod shutdowns;
 mod simulation;
+mod supervisors;
 mod weather_rates;
 
 /// Each `nth` of a long comparison, or all of it with `LONG_TESTS`, as in `.ci/long`. `PROPTEST_RNG_SEED` chooses the sample.

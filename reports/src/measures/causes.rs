@@ -6,6 +6,7 @@
 
 use redrill_node::{FailoverObstacle, VoteRefusal};
 use redrill_sim::trace::{FaultKind, NodeNumber};
+use redrill_sim::weather::WeatherKind;
 
 use super::node_outages::NodeOutage;
 use super::outages::{Evidence, OpenOutage, OutageReason, ShardOutage, StepFault};
@@ -46,6 +47,7 @@ impl Explanation<'_> {
                 format!("step {}: {}", step + 1, self.fault_words(fault))
             }
             (Some(step), None, _) => format!("step {}", step + 1),
+            (_, _, Some(WeatherKind::Probe)) => format!("a probe stopped {}", shard.shard),
             (_, _, Some(kind)) => format!("{} by the weather", kind.words()),
             (_, _, None) => (self.outage.pause.and_then(own_work))
                 .map_or_else(String::new, |work| format!("{} {work}", shard.shard)),

@@ -23,6 +23,7 @@ pub mod programs;
 mod side_effects;
 mod stories;
 mod stranded_clients;
+mod supervised;
 mod takeovers;
 #[cfg(test)]
 mod tests;
@@ -280,6 +281,7 @@ impl Measures {
                         &times,
                     ),
                     replicas.end(&model, &times),
+                    supervised::find(&trace.records, &model, &times),
                     Vec::from_iter(unprotected.end(&model, &times)),
                 ]
                 .concat(),
@@ -333,6 +335,7 @@ impl RunTimes {
             }
         } else if let Event::FaultBegan { step, targets, .. } = &record.event
             && !targets.is_empty()
+            && self.steps.iter().all(|it| it.0 != *step)
         {
             self.steps.push((*step, record.at_us));
         }

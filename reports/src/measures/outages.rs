@@ -299,7 +299,14 @@ impl OutageRecorder {
             known_bug: None,
             explanation: String::new(),
         };
-        let fault = self.steps.iter().find(|it| Some(it.step) == shard.step);
+        // A rolling update stops one node after another.
+        let of_step = self.steps.iter().filter(|it| Some(it.step) == shard.step);
+        let fault = of_step.min_by_key(|it| {
+            (
+                !it.nodes.contains(&outage.master),
+                it.kind == FaultKind::Run,
+            )
+        });
         let explanation = Explanation {
             evidence,
             outage,

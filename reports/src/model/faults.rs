@@ -143,7 +143,10 @@ fn notable(trace: &Trace, bands: &[(FaultBand, Option<WeatherKind>)]) -> BTreeSe
         let FaultSource::Weather(number) = band.source else {
             continue;
         };
-        let grave = matches!(kind, Some(WeatherKind::ZoneOutage | WeatherKind::Crash));
+        let grave = matches!(
+            kind,
+            Some(WeatherKind::ZoneOutage | WeatherKind::Crash | WeatherKind::Probe)
+        );
         let length_us = band.span.length_us();
         if grave || length_us >= timeout_us {
             found.push((grave, length_us, number));
@@ -170,8 +173,8 @@ fn all(trace: &Trace, run: Span) -> Vec<(FaultBand, Option<WeatherKind>)> {
             }) => {
                 open.entry(source).or_default().push(bands.len());
                 let words = match weather {
+                    None | Some(WeatherKind::Probe) => targets.words.to_string(),
                     Some(_) => format!("{} (weather)", targets.words),
-                    None => targets.words.to_string(),
                 };
                 let band = FaultBand {
                     source,

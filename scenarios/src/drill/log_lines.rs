@@ -174,7 +174,8 @@ mod tests {
             formation: Formation::Formed,
             starts_apart_us: None,
         };
-        let names = Names::new(&cluster, &[], true);
+        let deployment = Default::default();
+        let names = Names::new(&cluster, &deployment, &[], true);
         is_ever_logged(text, &names)
     }
 

@@ -74,6 +74,8 @@ section! {
         converge_within: Duration = "converge-within",
         exam: bool = "exam",
         cluster: Cluster = "cluster",
+        supervisors: OneOrMany<Supervisor> = "supervisor",
+        budgets: OneOrMany<Budget> = "budget",
         network: Network = "network",
         disk: Disk = "disk",
         data: Data = "data",
@@ -98,6 +100,7 @@ section! {
         formation: String = "formation",
         starts_apart: Duration = "starts-apart",
         engines: Table = "engines",
+        hosts: Table = "hosts",
         nodes: Vec<Spanned<ClusterNode>> = "node",
     }
 }
@@ -109,6 +112,7 @@ section! {
         id: String = "id",
         address: String = "address",
         zone: String = "zone",
+        host: String = "host",
         slots: OneOrMany<AnyValue> = "slots",
         replica_of: String = "replica-of",
         config_epoch: u64 = "config-epoch",
@@ -117,6 +121,64 @@ section! {
         state: String = "state",
         importing: OneOrMany<AnyValue> = "importing",
         address_is_unknown: bool = "address-is-unknown",
+    }
+}
+
+section! {
+    /// `[[supervisor]]`
+    Supervisor, "[[supervisor]]" {
+        kind: String = "kind",
+        name: String = "name",
+        nodes: OneOrMany<String> = "nodes",
+        namespace: String = "namespace",
+        container: String = "container",
+        labels: String = "labels",
+        cli: String = "cli",
+        password_from: String = "password-from",
+        update: String = "update",
+        start_order: String = "start-order",
+        partition: u64 = "partition",
+        revisions: Table = "revision",
+        ..template = Template::keys(),
+    }
+}
+
+section! {
+    /// The keys of a `[[supervisor]]` that a revision can change.
+    Template, "a revision" {
+        restart: String = "restart",
+        back_off: Duration = "back-off",
+        longest_back_off: Duration = "longest-back-off",
+        grace_period: Duration = "grace-period",
+        pre_stop: String = "pre-stop",
+        starts_in: Duration = "starts-in",
+        min_ready: Duration = "min-ready",
+        volume: String = "volume",
+        spread: String = "spread",
+        liveness: AnyValue = "liveness",
+        readiness: AnyValue = "readiness",
+        startup: AnyValue = "startup",
+    }
+}
+
+section! {
+    /// `liveness = { ... }`
+    Probe, "a probe" {
+        check: OneOrMany<String> = "check",
+        initial_delay: Duration = "initial-delay",
+        period: Duration = "period",
+        timeout: Duration = "timeout",
+        failures: u64 = "failures",
+        successes: u64 = "successes",
+    }
+}
+
+section! {
+    /// `[[budget]]`
+    Budget, "[[budget]]" {
+        name: String = "name",
+        nodes: OneOrMany<String> = "nodes",
+        max_unavailable: u64 = "max-unavailable",
     }
 }
 
@@ -324,6 +386,7 @@ pub(super) fn hint_for_misplaced_key(key: &str) -> Option<String> {
         (WeatherSpell::keys(), "in a [[weather.spell]]"),
         (WeatherOutage::keys(), "in a [[weather.zone-outage]]"),
         (Sweep::keys(), "under [sweep]"),
+        (Template::keys(), "under [supervisor]"),
         (
             Drill::keys(),
             "at the top of the drill, before the first [table]",
@@ -361,6 +424,9 @@ pub(super) fn keys() -> impl Iterator<Item = &'static str> {
         Drill::keys(),
         Cluster::keys(),
         ClusterNode::keys(),
+        Supervisor::keys(),
+        Probe::keys(),
+        Budget::keys(),
         Network::keys(),
         Disk::keys(),
         Data::keys(),

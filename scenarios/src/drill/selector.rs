@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use redrill_node::key_slot;
+use redrill_sim::scenario::deployment::Deployment;
 use redrill_sim::scenario::{ClientSpec, Cluster, NodeSpec, Selector};
 
 use super::diagnostic::{Diagnostics, Draft};
@@ -34,6 +35,7 @@ impl Scope {
 pub(crate) struct Names<'a> {
     pub(crate) cluster: &'a Cluster,
     pub(crate) clients: &'a [ClientSpec],
+    pub(crate) deployment: &'a Deployment,
     /// False if the cluster definition has errors. Unknown names are then not reported.
     pub(crate) complete: bool,
     by_name: BTreeMap<&'a str, Member>,
@@ -55,7 +57,7 @@ const WORDS: &[&str] = &[
 
 const ADD_PROGRAM: &str = "add --client, or a [[program]] with a name";
 
-const PREFIXES: &[&str] = &["zone", "master-of", "replica-of", "one"];
+const PREFIXES: &[&str] = &["zone", "host", "master-of", "replica-of", "one"];
 
 /// Parses a list of selectors into one selector.
 pub(crate) fn read_all(
@@ -170,6 +172,7 @@ pub(crate) fn fixed_members(selector: &Selector, names: &Names<'_>) -> Option<BT
             members
         }
         Selector::MasterOfSlot(_)
+        | Selector::Host(_)
         | Selector::ReplicaOf(_)
         | Selector::MasterOf(_)
         | Selector::Masters
@@ -182,7 +185,12 @@ pub(crate) fn fixed_members(selector: &Selector, names: &Names<'_>) -> Option<BT
 }
 
 impl<'a> Names<'a> {
-    pub(crate) fn new(cluster: &'a Cluster, clients: &'a [ClientSpec], complete: bool) -> Self {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        deployment: &'a Deployment,
+        clients: &'a [ClientSpec],
+        complete: bool,
+    ) -> Self {
         let nodes = cluster.nodes.iter().map(|node| node.name.as_str());
         let nodes = nodes.zip((0..).map(Member::Node));
         let all = clients.iter().map(|client| client.name.as_str());
@@ -190,6 +198,7 @@ impl<'a> Names<'a> {
         Self {
             cluster,
             clients,
+            deployment,
             complete,
             by_name: all.collect(),
         }
@@ -346,6 +355,7 @@ impl Reader<'_> {
     fn prefixed(&self, prefix: &str, rest: &str) -> Result<Selector, SelectorError> {
         match prefix {
             "zone" | "zones" => self.zones(rest),
+            "host" => self.host(rest),
             "master-of" => match rest.split_once(':') {
                 Some(("slot", slot)) => slot_number(slot).map(Selector::MasterOfSlot),
                 Some(("key", key)) => Ok(Selector::MasterOfSlot(key_slot(key.as_bytes()))),
@@ -405,8 +415,8 @@ impl Reader<'_> {
         if self.names.find(name).is_some() {
             return Ok(Selector::Name(name.to_owned()));
         }
-        if !self.names.complete {
-            return Err(SelectorError::ClusterInvalid);
+        if let found @ (Ok(_) | Err(SelectorError::ClusterInvalid)) = self.host(name) {
+            return found;
         }
         let zone = (self.names.cluster.zones.iter()).find(|zone| *zone == name);
         let help = match zone {
@@ -434,6 +444,25 @@ impl Reader<'_> {
             "unknown name",
         )
         .help(help))
+    }
+
+    fn host(&self, name: &str) -> Result<Selector, SelectorError> {
+        let known = || {
+            self.names
+                .deployment
+                .hosts
+                .iter()
+                .map(|it| it.name.as_str())
+        };
+        if known().any(|it| it == name) {
+            return Ok(Selector::Host(name.to_owned()));
+        }
+        if !self.names.complete {
+            return Err(SelectorError::ClusterInvalid);
+        }
+        let help = did_you_mean(name, known()).filter(|_| known().next().is_some());
+        let help = help.unwrap_or_else(|| "give each [[cluster.node]] a `host`".to_owned());
+        Err(invalid(format!("there is no host `{name}`"), "unknown name").help(Some(help)))
     }
 
     fn zones(&self, list: &str) -> Result<Selector, SelectorError> {
@@ -498,6 +527,7 @@ impl Reader<'_> {
             Selector::Union(parts) => parts.iter().try_for_each(|part| self.check_scope(part)),
             Selector::Name(_)
             | Selector::Zones(_)
+            | Selector::Host(_)
             | Selector::MasterOfSlot(_)
             | Selector::Masters
             | Selector::Replicas
@@ -541,6 +571,7 @@ impl Reader<'_> {
             Selector::MasterOf(of) | Selector::One(of) => self.check_matches(of),
             Selector::Union(parts) => parts.iter().try_for_each(|part| self.check_matches(part)),
             Selector::Name(_)
+            | Selector::Host(_)
             | Selector::MasterOfSlot(_)
             | Selector::Masters
             | Selector::Replicas

@@ -104,6 +104,7 @@ impl Director<'_> {
             || (state.nodes.iter().flatten())
                 .any(|it| !(2..=nodes.len()).contains(&(it.knows as usize)))
             || self.steps.iter().any(is_foreign)
+            || self.supervision.has_interfered()
             || self
                 .scenario
                 .workload

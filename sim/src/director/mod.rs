@@ -23,6 +23,7 @@ mod snapshot;
 mod spares;
 mod stage;
 pub mod status;
+mod supervisor;
 #[cfg(test)]
 mod tests;
 pub mod weather;
@@ -105,6 +106,7 @@ pub struct Director<'a> {
     next_command_id: u32,
     load_factors: BTreeMap<FaultSource, f64>,
     weather: WeatherState,
+    supervision: supervisor::Supervision<'a>,
     /// For each process that is paused by a signal, the faults that pause it.
     paused_by: BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
     /// For each process that was stopped, the faults that keep it down.
@@ -169,6 +171,9 @@ struct SentCommand {
 enum Sender {
     Formation,
     Fault(FaultSource),
+    Probe(supervisor::Asked),
+    /// A `preStop`. It goes on whatever the reply is.
+    Hook,
     /// The reply does not matter.
     Nobody,
 }
@@ -235,6 +240,7 @@ impl<'a> Director<'a> {
             next_command_id: 0,
             load_factors: BTreeMap::new(),
             weather: WeatherState::default(),
+            supervision: supervisor::Supervision::of(scenario),
             paused_by: BTreeMap::new(),
             stopped_by: BTreeMap::new(),
             gone: BTreeSet::new(),
@@ -343,6 +349,9 @@ impl<'a> Director<'a> {
         if self.next_check_us <= now_us || self.phase_until_us <= now_us {
             self.next_check_us = now_us + CHECK_EVERY_US;
             self.spares.watch(world, self.hosts.nodes);
+            if matches!(self.phase, Phase::Disturb | Phase::Heal | Phase::Converge) {
+                self.supervise(now_us, world);
+            }
             self.check_phase(now_us, world);
         }
     }
@@ -532,8 +541,10 @@ impl Director<'_> {
             self.stage(now_us, source, world).end();
         }
         self.stopped_by.clear();
+        self.supervision.open_all_hosts();
         for node in 0..self.hosts.nodes {
-            if !world.runs(node) && !self.gone.contains(&node) {
+            let is_ours = !self.gone.contains(&node) && !self.supervision.decides_start_of(node);
+            if is_ours && !world.runs(node) {
                 self.start(now_us, node, world);
             }
         }
@@ -543,7 +554,11 @@ impl Director<'_> {
     /// `DEBUG SLEEP` cannot be interrupted. The phase lasts until all sleeping processes have
     /// answered.
     fn wait_for_stalled(&mut self, now_us: u64) {
-        if self.sent.values().all(|it| it.sender == Sender::Formation) {
+        if self
+            .sent
+            .values()
+            .all(|it| matches!(it.sender, Sender::Formation | Sender::Probe(_)))
+        {
             let until_us = match self.scenario.has_exam {
                 true => u64::MAX,
                 false => now_us + self.scenario.converge_within_us,
@@ -767,6 +782,8 @@ impl Director<'_> {
                         creation.answered(reply.node, &reply.command, answer.failed, &answer.text);
                     }
                 }
+                Sender::Probe(asked) => self.probe_answered(reply.node, asked, &reply.answer),
+                Sender::Hook => self.record(now_us, reply.event(true)),
                 Sender::Nobody => (),
             }
         }

@@ -87,6 +87,7 @@ impl Director<'_> {
         if let Some(client) = self.program_at(node) {
             return self.change_program(now_us, client, ProcessChange::Started, world);
         }
+        self.prepare_start(now_us, node);
         if let Some(change) = self.changes.remove(&node) {
             if change.new_address {
                 *self.moves.entry(node).or_default() += 1;
@@ -113,7 +114,8 @@ impl Director<'_> {
         node: NodeNumber,
         world: &mut dyn World,
     ) {
-        if self.stopped_by.contains_key(&node) || self.gone.contains(&node) {
+        let is_held = self.stopped_by.contains_key(&node) || self.gone.contains(&node);
+        if is_held || self.supervision.decides_start_of(node) {
             return;
         }
         if let Some(client) = self.program_at(node) {
@@ -144,6 +146,16 @@ impl Director<'_> {
                 .retain(|host, _| *host != node || how == CrashKind::Shutdown);
             return self.change_program(now_us, client, ProcessChange::Crashed(how), world);
         }
+        self.end_process(now_us, node, how, world);
+    }
+
+    pub(super) fn end_process(
+        &mut self,
+        now_us: u64,
+        node: NodeNumber,
+        how: CrashKind,
+        world: &mut dyn World,
+    ) {
         // The process may wait for its replicas and save its data first. The world records its end.
         if how != CrashKind::Shutdown {
             self.paused_by.remove(&node);
@@ -161,6 +173,11 @@ impl Director<'_> {
             let fact = Fact::Keyspace { version, why };
             self.record(now_us, Event::Node { node, fact });
         }
+    }
+
+    /// This fault no longer keeps the process down, but does not start it either.
+    pub(super) fn release_stop(&mut self, node: NodeNumber, source: FaultSource) {
+        release(&mut self.stopped_by, node, source);
     }
 
     /// Ends the outage of a process by one fault. It starts when no other fault keeps it down.

@@ -34,6 +34,8 @@ impl Selection {
 #[derive(Clone, Debug)]
 pub struct Roles {
     nodes: Vec<Role>,
+    /// By node, its present host among those that the drill names.
+    hosts: Vec<Option<usize>>,
 }
 
 #[derive(Clone, Debug)]
@@ -59,7 +61,22 @@ impl Roles {
         });
         Self {
             nodes: nodes.collect(),
+            hosts: scenario.deployment.host_of.clone(),
         }
+    }
+
+    pub(crate) fn host(&self, node: NodeNumber) -> Option<usize> {
+        *self.hosts.get(usize::from(node))?
+    }
+
+    /// Returns the host before.
+    pub(crate) fn set_host(&mut self, node: NodeNumber, host: Option<usize>) -> Option<usize> {
+        std::mem::replace(self.hosts.get_mut(usize::from(node))?, host)
+    }
+
+    pub(crate) fn on_host(&self, host: usize) -> Vec<NodeNumber> {
+        let there = self.numbers().filter(|it| self.host(*it) == Some(host));
+        there.collect()
     }
 
     /// Updates the role of a running node.
@@ -140,6 +157,7 @@ impl Selector {
             Self::Union(parts) => parts.iter().any(|it| it.is_random(rest)),
             Self::Name(_)
             | Self::Zones(_)
+            | Self::Host(_)
             | Self::MasterOfSlot(_)
             | Self::Masters
             | Self::Replicas
@@ -153,6 +171,7 @@ impl Selector {
     pub fn depends_on_roles(&self) -> bool {
         match self {
             Self::MasterOfSlot(_)
+            | Self::Host(_)
             | Self::ReplicaOf(_)
             | Self::MasterOf(_)
             | Self::Masters
@@ -175,6 +194,14 @@ impl Selector {
         match self {
             Self::Name(name) => hosts_with(scenario, |it, _| it == name),
             Self::Zones(zones) => hosts_with(scenario, |_, zone| zones.contains(&zone)),
+            Self::Host(name) => {
+                let host = scenario
+                    .deployment
+                    .hosts
+                    .iter()
+                    .position(|it| it.name == *name);
+                of_nodes(host.map_or_else(Vec::new, |it| roles.on_host(it)))
+            }
             Self::MasterOfSlot(slot) => of_nodes(roles.owner(*slot).into_iter().collect()),
             Self::ReplicaOf(masters) => {
                 let masters = masters.resolve(scenario, roles, choices).nodes;

@@ -103,6 +103,14 @@ impl Reply {
 }
 
 impl<'a> Director<'a> {
+    pub(super) fn record_end_of(&self, now_us: u64, source: FaultSource) {
+        let ended = match source {
+            FaultSource::Step(step) => Event::FaultEnded { step },
+            FaultSource::Weather(weather) => Event::WeatherEnded { weather },
+        };
+        self.record(now_us, ended);
+    }
+
     pub(super) fn stage<'s>(
         &'s mut self,
         now_us: u64,
@@ -204,11 +212,7 @@ impl Stage<'_, '_> {
     }
 
     fn record_end(&mut self) {
-        let ended = match self.source {
-            FaultSource::Step(step) => Event::FaultEnded { step },
-            FaultSource::Weather(weather) => Event::WeatherEnded { weather },
-        };
-        self.director.record(self.now_us, ended);
+        self.director.record_end_of(self.now_us, self.source);
         self.task_is_done();
     }
 

@@ -11,5 +11,7 @@ pub mod recorder;
 #[doc(hidden)]
 pub mod server_lines;
 pub mod state;
+#[doc(hidden)]
+pub mod supervised;
 pub mod trace;
 pub mod trace_io;

@@ -280,6 +280,9 @@ pub enum Event {
         /// As in [`Event::WeatherBegan`].
         weather: u32,
     },
+    /// A supervisor has seen or done something.
+    #[doc(hidden)]
+    Supervised(Box<super::supervised::Supervised>),
     /// Some hosts can no longer reach others, or can again.
     Contact(Box<ContactChange>),
     /// An operator's command was answered, or timed out.

@@ -56,6 +56,8 @@ pub enum Purpose {
     Exam = 21,
     /// Repeated faults. Entity: the entry of the drill for the times, and a drawn number for the targets.
     WeatherFault = 22,
+    /// When probes run, within their period. Entity: the node.
+    Probe = 30,
 }
 
 /// All streams of one seed.

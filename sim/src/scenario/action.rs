@@ -33,6 +33,10 @@ macro_rules! faults {
         preload::Preload { target: Selector }
         move_slots::MoveSlots { slots: Vec<SlotRange>, from: Selector, to: Selector }
         load::Load { factor: f64 }
+        delete_pod::DeletePod { target: Selector, is_forced: bool, revision: Option<String> }
+        drain::Drain { target: Selector }
+        rolling_update::RollingUpdate { target: Selector, revision: Option<String> }
+        scale_down::ScaleDown { set: String, replicas: usize }
     } };
 }
 pub(crate) use faults;
@@ -63,6 +67,7 @@ impl StepAction {
     #[must_use]
     pub const fn is_task(&self) -> bool {
         self.is_waiting()
+            || self.is_about_pods()
             || matches!(
                 self,
                 Self::Run { .. }
@@ -78,6 +83,19 @@ impl StepAction {
         matches!(
             self,
             Self::Poll { .. } | Self::Wait {} | Self::Preload { .. }
+        )
+    }
+
+    /// Whether Kubernetes carries it out, in a time that is unknown before the run.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_about_pods(&self) -> bool {
+        matches!(
+            self,
+            Self::DeletePod { .. }
+                | Self::Drain { .. }
+                | Self::RollingUpdate { .. }
+                | Self::ScaleDown { .. }
         )
     }
 

@@ -31,6 +31,8 @@ pub struct Supervisor {
     pub names: Names,
     /// Whether a new revision waits until somebody deletes the pods.
     pub is_on_delete: bool,
+    /// `OrderedReady`: a pod is created only if those before it are ready.
+    pub is_ordered: bool,
     /// A rolling update leaves so many of the first pods alone.
     pub partition: usize,
     pub template: Template,

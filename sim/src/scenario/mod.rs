@@ -289,6 +289,8 @@ pub enum Selector {
     Name(String),
     /// All nodes and clients in these zones (indexes).
     Zones(Vec<usize>),
+    /// The nodes on the host with this name when the step runs.
+    Host(String),
     /// The master that owns this slot when the step runs.
     MasterOfSlot(u16),
     /// The replicas of the selected masters when the step runs.

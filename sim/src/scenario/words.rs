@@ -53,6 +53,7 @@ pub fn selector_text(selector: &Selector, zones: &[String]) -> String {
                 many => format!("zones {}", many.join(" and ")),
             }
         }
+        Selector::Host(name) => format!("host {name}"),
         Selector::MasterOfSlot(slot) => format!("the master of slot {slot}"),
         Selector::ReplicaOf(of) => format!("the replicas of {}", selector_text(of, zones)),
         Selector::MasterOf(of) => format!("the master of {}", selector_text(of, zones)),
@@ -134,11 +135,11 @@ impl Wording<'_> {
         singular: &'v str,
         plural: &'v str,
     ) -> &'v str {
-        use Selector::{MasterOf, MasterOfSlot, Minority, Name, One, Zones};
+        use Selector::{Host, MasterOf, MasterOfSlot, Minority, Name, One, Zones};
         let is_one = match (&self.targets, target) {
             (Some((_, count)), _) => *count <= 1,
             (None, Zones(zones)) => zones.len() == 1,
-            (None, Name(_) | MasterOfSlot(_) | MasterOf(_) | One(_) | Minority) => true,
+            (None, Name(_) | Host(_) | MasterOfSlot(_) | MasterOf(_) | One(_) | Minority) => true,
             (None, _) => false,
         };
         if is_one { singular } else { plural }

@@ -222,8 +222,8 @@ fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: 
     });
     Header {
         schema_version: match scenario.program_clients().next() {
-            Some(_) => SCHEMA_VERSION,
-            None => VERSION_WITHOUT_PROGRAMS,
+            None if scenario.deployment.supervisors.is_empty() => VERSION_WITHOUT_PROGRAMS,
+            _ => SCHEMA_VERSION,
         },
         drill: scenario.name.clone(),
         question: scenario.question.clone(),

@@ -351,7 +351,7 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
         Event::FaultEnded { step } => worst_of_run(
             EventKind::FaultEnded,
             Importance::High,
-            format!("ended: {}", words_of_step(trace, *step)),
+            format!("ended: {}", words_of_step(trace, *step, at_us)),
         ),
         Event::FaultMissed { step, why, .. } => worst_of_run(
             EventKind::FaultMissed,
@@ -380,6 +380,12 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
             EventKind::StateFile,
             Importance::High,
             "the state file cannot be read".to_owned(),
+        ),
+        Event::Supervised(it) => of_node(
+            it.node,
+            EventKind::Remark,
+            Importance::High,
+            it.words.clone(),
         ),
         Event::DiskErased { node } => of_node(
             *node,
@@ -429,9 +435,10 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
     })
 }
 
-/// The description of the fault that a step caused.
-fn words_of_step(trace: &Trace, ended: u16) -> String {
-    let began = trace.records.iter().find_map(|record| {
+/// The description of the last fault that a step has caused until this time.
+fn words_of_step(trace: &Trace, ended: u16, at_us: u64) -> String {
+    let earlier = &trace.records[..trace.records.partition_point(|it| it.at_us <= at_us)];
+    let began = earlier.iter().rev().find_map(|record| {
         let Event::FaultBegan { step, targets, .. } = &record.event else {
             return None;
         };

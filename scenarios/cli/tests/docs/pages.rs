@@ -109,7 +109,9 @@ fn the_reference_shows_every_fault_with_its_example_which_is_a_valid_step() {
         .split_once("| action | effect |\n| --- | --- |\n")
         .unwrap();
     let rows = table.lines().take_while(|line| line.starts_with('|'));
-    let mut drill = "[cluster]\nzones = [\"a\", \"b\"]\n".to_owned();
+    let mut drill = "[cluster]\nzones = ['a', 'b']\nhosts = { worker-1 = 'a', worker-2 = 'b' }\n\
+                     [supervisor]\nkind = 'statefulset'\n"
+        .to_owned();
     let mut faults = redrill::sim::fault::FAULTS.iter();
     for row in rows {
         let action = row.split(" | ").next().unwrap();

@@ -131,6 +131,10 @@ pub(super) fn action(
         StepAction::MoveSlots { .. } => {
             hint("move the slots with `redis-cli --cluster reshard`.", "")
         }
+        StepAction::DeletePod { .. }
+        | StepAction::Drain { .. }
+        | StepAction::RollingUpdate { .. }
+        | StepAction::ScaleDown { .. } => hint("use `kubectl`.", ""),
         StepAction::Load { factor } => Action {
             begin: format!("Multiply the load of your clients by {factor}.\n"),
             end: Some("Return to the usual load.\n".to_owned()),

@@ -13,8 +13,16 @@ use crate::drill::tree::{self, Entry, Table, Value};
 use crate::drill::validate::{has_long_lists, layout};
 
 /// What a cluster is. If its file lacks one of these, the default applies, and not the value of the drill.
-const OF_CLUSTER: [&str; 7] = [
-    "engine", "runs-on", "bugs", "fixes", "cluster", "network", "config",
+const OF_CLUSTER: [&str; 9] = [
+    "engine",
+    "runs-on",
+    "bugs",
+    "fixes",
+    "cluster",
+    "supervisor",
+    "budget",
+    "network",
+    "config",
 ];
 
 /// An import does not always know these, and some drills are about them.

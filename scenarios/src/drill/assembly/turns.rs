@@ -6,11 +6,15 @@ use redrill_sim::scenario::NodeSpec;
 use super::layout::with_names;
 use super::times::{time_text, time_us};
 use crate::drill::diagnostic::{Diagnostics, Draft};
-use crate::drill::source::Sources;
-use crate::drill::tree::{Node, Table, Value};
+use crate::drill::source::{Sources, Spanned};
+use crate::drill::tree::{Entry, Node, Table, Value};
 use crate::drill::validate::layout;
 
 const EACH: &str = "each";
+
+/// The steps whose length is unknown before the run.
+const WAITS: [&str; 3] = ["poll", "wait", "preload"];
+const OF_PODS: [&str; 4] = ["delete-pod", "drain", "rolling-update", "scale-down"];
 
 /// Rewrites the steps with names in place of `each`, and `at` in place of `then`, until a step waits for an unknown time.
 pub(super) fn expand(drill: &mut Table, sources: &Sources, diagnostics: &mut Diagnostics) {
@@ -32,11 +36,14 @@ pub(super) fn expand(drill: &mut Table, sources: &Sources, diagnostics: &mut Dia
         // One more than the limit is enough for the message.
         steps.extend(turns.take((STEPS.most as usize + 1).saturating_sub(steps.len())));
     }
+    if drill.get("duration").is_none() {
+        steps.extend(steps.last().and_then(wait_after));
+    }
     let (mut previous_us, mut has_waited) = (Some(0.0), false);
     for step in steps.iter_mut().filter_map(|it| it.value.as_table_mut()) {
         let has = |key: &str| step.get(key).is_some();
         let follows = has_waited && has("then") && !has("at") && !has("after");
-        has_waited = follows || (has("poll") || has("wait") || has("preload")) && !has("before");
+        has_waited = follows || (WAITS.into_iter().chain(OF_PODS).any(has)) && !has("before");
         if !follows && !has("before") {
             previous_us = set_time(step, previous_us, diagnostics);
         } else if has("before") && previous_us != Some(0.0) {
@@ -46,6 +53,25 @@ pub(super) fn expand(drill: &mut Table, sources: &Sources, diagnostics: &mut Dia
     if let Some(entry) = drill.get_mut("step") {
         entry.value.value = Value::List(steps);
     }
+}
+
+/// A drill whose last step is about pods ends when the cluster has settled after it.
+fn wait_after(step: &Node) -> Option<Node> {
+    let keys = step
+        .value
+        .as_table()
+        .filter(|it| it.get("before").is_none())?;
+    let span = OF_PODS.into_iter().find_map(|it| keys.get(it))?.value.span;
+    let entries = [("then", "0s"), ("wait", "settled")].map(|(key, value)| Entry {
+        key: Spanned::new(key.to_owned(), span),
+        value: Node::new(Value::Text(value.to_owned()), span),
+    });
+    Some(Node::new(
+        Value::Table(Table {
+            entries: entries.into(),
+        }),
+        step.span,
+    ))
 }
 
 fn each(step: &Node) -> Option<&Node> {

@@ -1,5 +1,6 @@
 //! Describes a drill as text, for `redrill check`.
 
+mod deployment;
 mod weather;
 
 use std::fmt::Write;
@@ -21,6 +22,10 @@ pub(crate) fn describe(scenario: &Scenario) -> String {
         let _ = writeln!(text, "  {question}");
     }
     let _ = writeln!(text, "\nCluster\n{}", cluster(scenario));
+    let deployment = deployment::deployment(scenario);
+    if !deployment.is_empty() {
+        let _ = writeln!(text, "What runs the nodes\n{deployment}");
+    }
     let _ = writeln!(text, "Workload\n{}", load(scenario));
     let programs = scenario.workload.clients.iter().filter(|it| it.is_program);
     let programs = String::from_iter(programs.map(|it| {

@@ -169,7 +169,9 @@ fn each(target: &Selector, scenario: &Scenario) -> String {
         Selector::Masters => "each master".to_owned(),
         Selector::Replicas => "each replica".to_owned(),
         Selector::Clients => "each client".to_owned(),
-        Selector::Zones(_) => format!("each node of {}", selector_text(target, zones)),
+        Selector::Zones(_) | Selector::Host(_) => {
+            format!("each node of {}", selector_text(target, zones))
+        }
         Selector::MasterOfSlot(_) | Selector::MasterOf(_) | Selector::ReplicaOf(_) => {
             selector_text(target, zones)
         }

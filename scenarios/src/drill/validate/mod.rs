@@ -4,11 +4,13 @@ mod actions;
 mod cluster;
 mod cluster_nodes;
 pub(super) mod conditions;
+mod deployment;
 mod network;
 pub(crate) mod programs;
 mod recording;
 mod sizes;
 mod steps;
+pub(crate) mod template;
 mod values;
 mod weather;
 mod workload;
@@ -177,7 +179,13 @@ pub(super) fn scenario(
         &mut workload.clients,
         &mut checker,
     );
-    let names = Names::new(&cluster, &workload.clients, !checker.cluster_is_invalid);
+    let deployment = deployment::deployment(drill, &cluster, &mut checker);
+    let names = Names::new(
+        &cluster,
+        &deployment,
+        &workload.clients,
+        !checker.cluster_is_invalid,
+    );
     let steps = steps::steps(drill.steps.as_ref(), &names, &mut checker);
     let (troubles, causes) = conditions::read(drill.cluster.as_ref(), &cluster, &mut checker);
     let weather = weather::weather(drill.weather.as_ref(), traces, &names, &mut checker);
@@ -232,7 +240,7 @@ pub(super) fn scenario(
         has_exam: drill.exam.as_ref().is_some_and(|exam| exam.value),
         servers: None,
         processes: Default::default(),
-        deployment: Default::default(),
+        deployment,
     };
     report_newer_values(drill, &scenario.engines(), &mut checker);
     if !checker.diagnostics.any() {
@@ -436,7 +444,8 @@ fn duration(
                 .filter(|step| may_fail_over(step, node_timeout_us))
                 .map(start_us);
             let waiting_us = |step: &Step| {
-                WAITING_US * u64::from(step.action.is_waiting() && step.trigger != Trigger::Before)
+                let waits = step.action.is_waiting() || step.action.is_about_pods();
+                WAITING_US * u64::from(waits && step.trigger != Trigger::Before)
             };
             let steps = steps
                 .iter()

@@ -15,6 +15,9 @@ use crate::drill::tree::{Node, Table, Value};
 const LISTS: &[(&[&str], Limit)] = &[
     (&["cluster", "node"], NODES),
     (&["cluster", "zones"], ZONES),
+    (&["cluster", "hosts"], NODES),
+    (&["supervisor"], NODES),
+    (&["budget"], NODES),
     (&["workload", "clients"], CLIENTS),
     (&["step"], STEPS),
     (&["weather", "pause"], WEATHER_ENTRIES),

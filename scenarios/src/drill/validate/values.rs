@@ -120,6 +120,12 @@ impl KeyReader<'_> {
                 Selector(set(&checker.read(node)?, Scope::Programs, names, checker)?)
             }
             Type::Hosts => Selector(set(&checker.read(node)?, Scope::Links, names, checker)?),
+            Type::Pods | Type::Hosted => {
+                self.report_missing_pods(matches!(key.value, Type::Hosted), checker);
+                Selector(set(&checker.read(node)?, Scope::Processes, names, checker)?)
+            }
+            Type::Set | Type::Revision => Text(self.of_set(key, node, checker)?),
+            Type::Count(most) => Number(checker.read::<u64>(node)?.value.min(most) as f64),
             Type::Pair => Pair(self.pair(name, node, checker)?),
             Type::Groups => Groups(self.groups(node, checker)?),
             Type::Command => Text(self.command(node, checker)?),
@@ -148,6 +154,54 @@ impl KeyReader<'_> {
             }
             Type::Table(_) => return None,
         })
+    }
+
+    /// Returns whether the drill has a StatefulSet.
+    fn report_missing_pods(&self, needs_hosts: bool, checker: &mut Checker<'_, '_>) -> bool {
+        let (deployment, name, span) = (self.names.deployment, self.fault.value, self.fault.span);
+        let has_set = deployment.stateful_sets().next().is_some();
+        if !has_set {
+            let draft = Draft::error(
+                format!("`{name}` needs pods"),
+                span,
+                "the drill has no StatefulSet",
+            );
+            checker.add(
+                draft.help(
+                    "add [supervisor] with kind = \"statefulset\", or a --cluster that has one",
+                ),
+            );
+        } else if needs_hosts && deployment.host_of.is_empty() {
+            let draft = Draft::error(
+                format!("`{name}` needs hosts"),
+                span,
+                "the drill names none",
+            );
+            checker.add(draft.help("give each [[cluster.node]] a `host`"));
+        }
+        has_set
+    }
+
+    /// The name of a StatefulSet, or of a revision of one.
+    fn of_set(&self, key: &Key, node: &Node, checker: &mut Checker<'_, '_>) -> Option<String> {
+        let (written, sets) = (
+            checker.read::<String>(node)?,
+            self.names.deployment.stateful_sets(),
+        );
+        let known: Vec<&str> = match matches!(key.value, Type::Set) {
+            true if !self.report_missing_pods(false, checker) => return None,
+            true => sets.map(|it| it.name.as_str()).collect(),
+            false => sets
+                .flat_map(|it| it.revisions.keys().map(String::as_str))
+                .collect(),
+        };
+        if known.is_empty() {
+            let draft = Draft::error("the drill has no revision", node.span, "unknown name");
+            checker.add(draft.help("add [supervisor.revision.NAME] with the keys that differ"));
+            return None;
+        }
+        let words = Vec::from_iter(known.into_iter().map(|it| (it, it)));
+        Some(checker.choice(&written, key.name, &words).to_owned())
     }
 
     fn one_node(&self, key: &str, node: &Node, checker: &mut Checker<'_, '_>) -> Option<Selector> {
@@ -285,7 +339,7 @@ impl Checker<'_, '_> {
         }
     }
 
-    fn read<T: FromNode>(&mut self, node: &Node) -> Option<Spanned<T>> {
+    pub(super) fn read<T: FromNode>(&mut self, node: &Node) -> Option<Spanned<T>> {
         let value = T::from_node(node, &mut self.context())?;
         Some(Spanned::new(value, node.span))
     }

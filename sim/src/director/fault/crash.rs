@@ -83,12 +83,23 @@ impl Fault for Crash {
 
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
         stage.lasts_us = self.restart_after_us.or(stage.lasts_us);
-        let nodes = stage.hit_processes(self, &self.target, Stage::can_stop)?;
+        let mut nodes = stage.hit_processes(self, &self.target, Stage::can_stop)?;
         for &node in &nodes {
             stage.change_at_start(node, self.change);
             stage.stop(node, self.how);
         }
-        Ending::undo_each(nodes, |stage, node| stage.restart(node))
+        if self.how == CrashKind::PowerOff {
+            stage.cut_power(&stage.select_processes(&self.target)?.nodes, &self.target);
+        } else if stage.lasts_us.is_none() && !self.change.is_gone {
+            nodes.retain(|&node| !stage.leave_to_supervisor(node));
+        }
+        let is_gone = self.change.is_gone;
+        Ending::undo(move |stage| {
+            if !is_gone {
+                stage.restore_power();
+            }
+            nodes.into_iter().for_each(|node| stage.restart(node));
+        })
     }
 
     fn words(&self, wording: &Wording<'_>) -> String {

@@ -7,6 +7,8 @@ mod block;
 mod clock;
 mod crash;
 mod degrade;
+mod delete_pod;
+mod drain;
 mod edit_config;
 mod full_disk;
 mod hang_disk;
@@ -22,7 +24,9 @@ mod poll;
 mod preload;
 mod restart;
 mod resync;
+mod rolling_update;
 mod run;
+mod scale_down;
 mod slow_disk;
 mod stall;
 #[doc(hidden)]

@@ -81,6 +81,16 @@ pub enum Type {
     Processes,
     /// A selector of nodes and clients.
     Hosts,
+    /// A selector of nodes, in a drill with a StatefulSet.
+    Pods,
+    /// The same, if its nodes have a `host`.
+    Hosted,
+    /// The name of a StatefulSet.
+    Set,
+    /// The name of a revision of one.
+    Revision,
+    /// A whole number up to this one.
+    Count(u64),
     /// Two selectors of hosts.
     Pair,
     /// Two or more groups of hosts that do not overlap.

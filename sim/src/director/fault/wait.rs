@@ -145,7 +145,7 @@ fn refuses(state: &ClusterState) -> bool {
         .any(|(_, node)| node.lacks.is_some() && !node.slots.is_empty())
 }
 
-/// Also returns whether a node is busy with work that will end. One that a fault has paused does not count as running.
+/// Also returns whether a node or a supervisor is busy with work that will end. One that a fault has paused does not count as running.
 fn look(director: &Director<'_>, world: &dyn World) -> (Look, bool) {
     let nodes = || 0..director.hosts.nodes;
     let is_paused = |node: NodeNumber| director.paused_by.contains_key(&node);
@@ -161,7 +161,10 @@ fn look(director: &Director<'_>, world: &dyn World) -> (Look, bool) {
     });
     let views = views.collect();
     let is_loading = nodes().any(|it| world.runs(it) && !world.answers(it) && !is_paused(it));
-    (Look { state, views }, is_loading)
+    (
+        Look { state, views },
+        is_loading || director.supervision.is_busy(),
+    )
 }
 
 impl Watcher for Settling {

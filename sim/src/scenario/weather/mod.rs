@@ -202,6 +202,8 @@ pub enum WeatherKind {
     Disturbance,
     /// A [`RepeatedFault`] by an operator: a restart, a command or a move of slots.
     Maintenance,
+    /// No weather of the drill: a supervisor stops a node, because a probe has failed.
+    Probe,
 }
 
 impl WeatherKind {
@@ -219,7 +221,7 @@ impl WeatherKind {
             | Self::Swap
             | Self::AofFsync
             | Self::Disturbance => true,
-            Self::ZoneOutage | Self::Crash | Self::Maintenance => false,
+            Self::ZoneOutage | Self::Crash | Self::Maintenance | Self::Probe => false,
         }
     }
 }
@@ -306,6 +308,7 @@ impl WeatherKind {
             Self::Crash => "host crash",
             Self::Disturbance => "disturbance",
             Self::Maintenance => "maintenance task",
+            Self::Probe => "stop by a probe",
         }
     }
 
@@ -323,6 +326,7 @@ impl WeatherKind {
             Self::Crash => "host crashes",
             Self::Disturbance => "disturbances",
             Self::Maintenance => "maintenance tasks",
+            Self::Probe => "stops by probes",
         }
     }
 }

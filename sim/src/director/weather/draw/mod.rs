@@ -237,6 +237,7 @@ fn may_select(target: &Selector, name: &str, zone: usize) -> bool {
         Selector::Union(parts) => parts.iter().any(|part| may_select(part, name, zone)),
         Selector::Clients | Selector::Rest => false,
         Selector::All
+        | Selector::Host(_)
         | Selector::MasterOfSlot(_)
         | Selector::ReplicaOf(_)
         | Selector::MasterOf(_)
