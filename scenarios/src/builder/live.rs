@@ -52,6 +52,9 @@ impl LiveDrill {
             node.ip = Some(address.ip());
             node.port = address.port();
         }
+        if !addresses.is_empty() {
+            scenario.announce_own_addresses();
+        }
         if has_processes(&scenario) {
             scenario.workload.clients.retain(|it| it.is_program);
             scenario.duration_us = scenario.duration_us.saturating_add(OVERTIME_US);

@@ -23,7 +23,6 @@ const SET_BY_SIMULATION: &[(&str, &str)] = &[
     ),
     ("bind", "set `address` in [[cluster.node]]"),
     ("cluster-enabled", "every node of a drill is a cluster node"),
-    ("cluster-announce-ip", "set `address` in [[cluster.node]]"),
     (
         "cluster-config-file",
         "each node has its own simulated nodes.conf",

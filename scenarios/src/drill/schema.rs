@@ -190,6 +190,8 @@ section! {
         mss: Size = "mss",
         mss_between_zones: Size = "mss-between-zones",
         bandwidth: Bandwidth = "bandwidth",
+        addresses: String = "addresses",
+        clients_reach: String = "clients-reach",
         links: Vec<Spanned<ZoneLink>> = "link",
     }
 }
@@ -229,6 +231,8 @@ section! {
         wait_for_replicas: u64 = "wait-for-replicas",
         refresh_interval: Duration = "refresh-interval",
         ttl: Duration = "ttl",
+        service: String = "service",
+        publish_not_ready: bool = "publish-not-ready",
     }
 }
 

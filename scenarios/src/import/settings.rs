@@ -14,6 +14,7 @@ const NOT_COPIED: &[&str] = &[
     "masteruser",
     // Addresses and paths of the real hosts. Host names come from the list of nodes.
     "cluster-announce-hostname",
+    "cluster-announce-ip",
     "cluster-announce-port",
     "cluster-announce-bus-port",
     "replica-announce-ip",

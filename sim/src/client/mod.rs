@@ -11,6 +11,8 @@
 //!   with which we measured real clusters. While it waits, it asks another node after each `hedge`,
 //!   and takes the first acknowledgement. After an outage it does not send the missed operations in
 //!   a burst. A sticky writer without `hedge` just waits, and leaves its node only for `MOVED`.
+//!
+//! If the drill has a Service, both kinds look its name up again when an address fails.
 
 mod connections;
 mod in_flight;
@@ -20,12 +22,12 @@ mod operations;
 pub mod operator;
 mod pipeline;
 pub(crate) mod slots;
+mod sources;
 #[cfg(test)]
 mod tests;
 mod writer;
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 
 use redrill_node::Word;
 use redrill_node::{CommandLine, Reply, Slot};
@@ -37,6 +39,7 @@ pub use redrill_node::key_digest;
 use writer::Writer;
 
 use crate::log::trace::{ClientNumber, NodeNumber, Operation};
+use crate::machine::addresses::Addresses;
 use crate::machine::rng::{Purpose, Streams};
 use crate::scenario::{ClientSpec, NodeSpec, Workload};
 
@@ -61,13 +64,8 @@ pub struct Setup<'a> {
     pub spec: &'a ClientSpec,
     pub workload: &'a Workload,
     pub nodes: &'a [NodeSpec],
-    /// The client addresses of the nodes, in the same order, and then those that they can get later
-    /// ([`crate::plan::Plan::addresses`]). A client does not know nodes but addresses: where the client
-    /// has a [`NodeNumber`], it is an index of this list.
-    pub addresses: &'a [SocketAddr],
-    /// The host names of the nodes, in the same order. Their indexes follow those of the addresses: a
-    /// host name leads to the present address of its node.
-    pub hostnames: &'a [Option<Box<str>>],
+    /// A client does not know nodes but addresses: where it has a [`NodeNumber`], that is the number of an address.
+    pub addresses: &'a Addresses,
     pub streams: &'a Streams,
     /// When it starts, in microseconds since the run began.
     pub start_us: u64,
@@ -93,7 +91,7 @@ pub enum ClientAction {
     /// Open a connection with `TCP_NODELAY`. The answer is `Connected` or `Broken`.
     Connect {
         connection: ConnectionId,
-        /// Index of [`Setup::addresses`], and then of [`Setup::hostnames`].
+        /// See [`Setup::addresses`].
         address: NodeNumber,
     },
     /// Send a command on an established connection.
@@ -103,7 +101,7 @@ pub enum ClientAction {
     },
     /// Close a connection, whether it is established or not. There is no answer.
     Close { connection: ConnectionId },
-    /// An operation has ended.
+    /// An operation has ended. Its `node` is still the number of an address.
     Done(Operation),
 }
 

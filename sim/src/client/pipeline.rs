@@ -9,9 +9,11 @@ use redrill_node::{CommandLine, Reply};
 use super::connections::Connections;
 use super::in_flight::TasksInFlight;
 use super::operations::{OperationGenerator, PlannedOperation};
-use super::slots::{Addresses, ErrorReply, Slots};
+use super::slots::{ErrorReply, Slots};
+use super::sources::Sources;
 use super::{ClientAction, ClientInput, Pace, Setup};
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use crate::machine::addresses::Addresses;
 use crate::machine::rng::Purpose;
 
 /// The most redirects that an operation follows.
@@ -37,9 +39,7 @@ pub(super) struct Pipeline {
     timeout_us: u64,
     wait_for_replicas: u16,
     addresses: Addresses,
-    node_count: NodeNumber,
-    /// The spare nodes that no slot map has named yet. They may belong to another cluster.
-    unknown: BTreeSet<NodeNumber>,
+    sources: Sources,
     slots: Slots,
     connections: Connections,
     /// For each node, the requests without a reply, oldest first. Redis replies in order.
@@ -93,28 +93,21 @@ struct Refresh {
     /// The node that was asked, and when its reply is due.
     asking: Option<(NodeNumber, u64)>,
     not_before_us: u64,
-    next_node: NodeNumber,
 }
 
 impl Pipeline {
     pub(super) fn new(setup: &Setup<'_>, operations: OperationGenerator) -> Self {
-        let node_count = setup.nodes.len() as NodeNumber;
         Self {
             pace: Pace::new(setup),
             operations,
             number: setup.number,
             timeout_us: setup.spec.timeout_us,
             wait_for_replicas: setup.workload.wait_for_replicas,
-            addresses: Addresses::new(setup.addresses, setup.hostnames),
-            node_count,
-            unknown: ((0..).zip(setup.nodes))
-                .filter_map(|(number, node)| node.is_spare.then_some(number))
-                .collect(),
+            addresses: setup.addresses.clone(),
+            sources: Sources::new(setup),
             slots: Slots::unknown(),
             connections: Connections::default(),
-            asked: (0..setup.addresses.len() + setup.hostnames.len())
-                .map(|_| VecDeque::new())
-                .collect(),
+            asked: Vec::new(),
             in_flight: TasksInFlight::default(),
             deadlines: VecDeque::new(),
             retries: BTreeSet::new(),
@@ -122,7 +115,6 @@ impl Pipeline {
                 wanted: true,
                 asking: None,
                 not_before_us: setup.start_us,
-                next_node: setup.number % node_count.max(1),
             },
             refresh_period_us: setup.workload.refresh_interval_us.map(|interval_us| {
                 let interval_us = interval_us.max(REFRESH_EVERY_US);
@@ -258,6 +250,9 @@ impl Pipeline {
         readonly: bool,
         actions: &mut Vec<ClientAction>,
     ) {
+        if self.asked.len() <= usize::from(node) {
+            self.asked.resize_with(usize::from(node) + 1, VecDeque::new);
+        }
         let asked = &mut self.asked[usize::from(node)];
         if readonly && !self.connections.is_readonly(node) {
             asked.push_back(Asked::Ignored);
@@ -468,7 +463,7 @@ impl Pipeline {
             write: task.work.write,
             key: task.work.key_digest,
             slot: task.work.slot,
-            node: task.node.map(|address| address % self.node_count),
+            node: task.node,
             requests: task.requests,
             outcome,
         }));
@@ -494,23 +489,12 @@ impl Pipeline {
                 .get(&node)
                 .is_some_and(|&until| until > now_us)
         };
-        let nodes =
-            (0..self.node_count).map(|turn| (self.refresh.next_node + turn) % self.node_count);
-        let nodes = nodes.filter(|node| !self.unknown.contains(node));
-        // If all nodes have failed recently, ask any of them.
-        let node = nodes
-            .clone()
-            .find(|&node| !suspect(node))
-            .or_else(|| nodes.clone().next());
-        let Some(node) = node else {
+        self.refresh.not_before_us = now_us + REFRESH_EVERY_US;
+        let Some(node) = self.sources.next(&self.slots, suspect) else {
             return;
         };
-        self.refresh = Refresh {
-            wanted: false,
-            asking: Some((node, now_us + REFRESH_TIMEOUT_US)),
-            not_before_us: now_us + REFRESH_EVERY_US,
-            next_node: (node + 1) % self.node_count,
-        };
+        self.refresh.wanted = false;
+        self.refresh.asking = Some((node, now_us + REFRESH_TIMEOUT_US));
         self.ask(
             now_us,
             node,
@@ -526,9 +510,7 @@ impl Pipeline {
             self.refresh.asking = None;
         }
         if self.slots.learn(reply, &self.addresses) {
-            for address in self.slots.nodes() {
-                self.unknown.remove(&(address % self.node_count));
-            }
+            self.sources.learned(&self.slots);
             if let Some((interval_us, offset_us)) = self.refresh_period_us {
                 self.refresh.wanted = true;
                 self.refresh.not_before_us =

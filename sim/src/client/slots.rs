@@ -1,11 +1,11 @@
 //! The slot cache of a client, and the errors that change it. The audit uses it too.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 
 use redrill_node::{Reply, SLOT_COUNT, Slot};
 
 use crate::log::trace::NodeNumber;
+use crate::machine::addresses::Addresses;
 use crate::scenario::NodeSpec;
 
 /// The value for "no node". An `Option` would double the two bytes per slot.
@@ -16,15 +16,6 @@ const NO_NODE: NodeNumber = NodeNumber::MAX;
 pub(crate) struct Slots {
     masters: Box<[NodeNumber; SLOT_COUNT]>,
     replicas: BTreeMap<NodeNumber, Vec<NodeNumber>>,
-}
-
-/// Maps client addresses to their index in [`super::Setup::addresses`]. For the nodes as they started,
-/// that is the number of the node. Host names have the next indexes.
-#[derive(Clone, Debug)]
-pub(crate) struct Addresses {
-    by_ip: BTreeMap<SocketAddr, NodeNumber>,
-    /// By host name and port.
-    by_name: BTreeMap<(Box<str>, u16), NodeNumber>,
 }
 
 /// The error replies that clients handle.
@@ -127,52 +118,28 @@ impl Slots {
         let (first, last) = (usize::try_from(*first).ok()?, usize::try_from(*last).ok()?);
         let masters = self.masters.get_mut(first..=last)?;
         // Ignore nodes with an unknown address.
-        let Some(master) = addresses.of_entry(master) else {
+        let Some(master) = node_in(master, addresses) else {
             return Some(());
         };
         masters.fill(master);
         let replicas = replicas
             .iter()
-            .filter_map(|entry| addresses.of_entry(entry))
+            .filter_map(|entry| node_in(entry, addresses))
             .collect();
         self.replicas.insert(master, replicas);
         Some(())
     }
 }
 
-impl Addresses {
-    pub(crate) fn new(addresses: &[SocketAddr], hostnames: &[Option<Box<str>>]) -> Self {
-        let named = addresses.iter().zip(hostnames).zip(addresses.len()..);
-        let named = named.filter_map(|((address, name), index)| {
-            let name = name.clone()?;
-            Some(((name, address.port()), index as NodeNumber))
-        });
-        Self {
-            by_ip: addresses.iter().copied().zip(0..).collect(),
-            by_name: named.collect(),
-        }
-    }
-
-    pub(crate) fn find(&self, address: &str) -> Option<NodeNumber> {
-        let (host, port) = address.rsplit_once(':')?;
-        let port = port.parse().ok()?;
-        let found = match host.parse() {
-            Ok(ip) => self.by_ip.get(&SocketAddr::new(ip, port)),
-            Err(_) => self.by_name.get(&(host.into(), port)),
-        };
-        found.copied()
-    }
-
-    /// The node in an entry of `CLUSTER SLOTS`, which begins with host and port.
-    fn of_entry(&self, entry: &Reply) -> Option<NodeNumber> {
-        let Reply::Array(parts) = entry else {
-            return None;
-        };
-        let [Reply::Bulk(host), Reply::Integer(port), ..] = parts.as_slice() else {
-            return None;
-        };
-        self.find(&format!("{}:{port}", std::str::from_utf8(host).ok()?))
-    }
+/// The node in an entry of `CLUSTER SLOTS`, which begins with host and port.
+fn node_in(entry: &Reply, addresses: &Addresses) -> Option<NodeNumber> {
+    let Reply::Array(parts) = entry else {
+        return None;
+    };
+    let [Reply::Bulk(host), Reply::Integer(port), ..] = parts.as_slice() else {
+        return None;
+    };
+    addresses.find(&format!("{}:{port}", std::str::from_utf8(host).ok()?))
 }
 
 impl ErrorReply {

@@ -116,8 +116,7 @@ fn client(spec: &ClientSpec, workload: &Workload) -> Client {
         spec,
         workload,
         nodes: &nodes(),
-        addresses: &addresses(),
-        hostnames: &[],
+        addresses: &Addresses::plain(&addresses()),
         streams: &Streams::new(5),
         start_us: 0,
     })

@@ -6,9 +6,10 @@ use redrill_node::{Reply, Slot};
 
 use super::connections::Connections;
 use super::operations::{OperationGenerator, PlannedOperation};
-use super::slots::{Addresses, ErrorReply, Slots};
+use super::slots::{ErrorReply, Slots};
 use super::{ClientAction, ClientInput, Pace, Setup};
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use crate::machine::addresses::Addresses;
 
 /// The most owners that an operation is sent to, one after the other.
 const ROUNDS: u8 = 6;
@@ -91,7 +92,7 @@ impl Writer {
             number: setup.number,
             timeout_us: setup.spec.timeout_us,
             hedge_us: setup.spec.hedge_us,
-            addresses: Addresses::new(setup.addresses, setup.hostnames),
+            addresses: setup.addresses.clone(),
             shards: Slots::initial(setup.nodes),
             owners: (0..setup.nodes.len() as NodeNumber).collect(),
             others: ((0..).zip(setup.nodes))
@@ -280,7 +281,10 @@ impl Writer {
                     | ErrorReply::Other => {
                         self.finish(Outcome::Error, actions);
                     }
-                    ErrorReply::ClusterDown => self.finish(Outcome::ClusterDown, actions),
+                    ErrorReply::ClusterDown => {
+                        self.start_from_service();
+                        self.finish(Outcome::ClusterDown, actions);
+                    }
                 }
             }
             TargetEvent::Reply(_) => self.finish(Outcome::Ok, actions),
@@ -296,12 +300,36 @@ impl Writer {
         if self.hedge_us.is_some() {
             self.probe(now_us, actions);
         } else {
+            self.start_from_service();
             self.finish(outcome, actions);
+        }
+    }
+
+    /// From now on, the other nodes are those to which the Service leads. Returns false if there are none.
+    fn look_up(&mut self) -> bool {
+        let found = self.addresses.look_up();
+        if !found.is_empty() {
+            self.others.retain(|it| found.contains(it));
+            let known = self.others.clone();
+            self.others
+                .extend(found.iter().filter(|it| !known.contains(it)));
+        }
+        !found.is_empty()
+    }
+
+    /// The next operation for this shard goes to any node of the Service, which redirects it.
+    fn start_from_service(&mut self) {
+        if self.look_up()
+            && let Some(task) = &self.task
+        {
+            self.others.rotate_left(1);
+            self.owners[usize::from(task.shard)] = self.others[0];
         }
     }
 
     /// Asks another node, in turn.
     fn probe(&mut self, now_us: u64, actions: &mut Vec<ClientAction>) {
+        self.look_up();
         let turns = self.others.len();
         self.probe_next(now_us, turns, actions);
     }
@@ -349,7 +377,9 @@ impl Writer {
         };
         let Reply::Error(text) = reply else {
             self.leave_target(actions);
-            self.set_owner(slot, node);
+            if !self.addresses.is_service(node) {
+                self.set_owner(slot, node);
+            }
             return self.finish(Outcome::Ok, actions);
         };
         match ErrorReply::of(text, &self.addresses) {
@@ -433,7 +463,7 @@ impl Writer {
             write: task.work.write,
             key: task.work.key_digest,
             slot: task.work.slot,
-            node: Some(task.asked_last % self.owners.len() as NodeNumber),
+            node: Some(task.asked_last),
             requests: task.requests,
             outcome,
         }));

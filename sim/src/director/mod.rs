@@ -7,6 +7,7 @@
 //! Note that the sentences which it records, in `health.rs` and in the faults too, are part of
 //! the event log. Changing one changes the trace hashes.
 
+mod addresses;
 mod audit;
 mod exam;
 pub mod fault;
@@ -37,7 +38,6 @@ use std::rc::Rc;
 use redrill_node::{NodeId, SlotSet};
 
 use crate::client::WrittenKey;
-use crate::client::slots::Addresses;
 use crate::director::plan::Plan;
 use crate::director::select::Roles;
 use crate::director::world::{CommandId, Hosts, World};
@@ -45,6 +45,7 @@ use crate::judge::exam::{Limits, Task};
 use crate::log::attempt;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Phase};
+use crate::machine::addresses::Addresses;
 use crate::scenario::{Formation, NodeChange, Scenario, Step, Trigger};
 use audit::KeyReader;
 use exam::Exam;
@@ -119,8 +120,9 @@ pub struct Director<'a> {
     old_keys: Vec<WrittenKey>,
     /// What will be different when a process starts again.
     changes: BTreeMap<NodeNumber, NodeChange>,
-    /// How often each node got a new address.
-    moves: BTreeMap<NodeNumber, usize>,
+    /// The fault that asked for the last change of each node.
+    changed_by: BTreeMap<NodeNumber, FaultSource>,
+    addresses: Addresses,
     exam: Option<Exam>,
     /// Whether the drill has an exam, or the cluster has got its last chance.
     is_examined: bool,
@@ -194,6 +196,7 @@ impl<'a> Director<'a> {
         scenario: &'a Scenario,
         plan: &'a Plan,
         hosts: Hosts,
+        addresses: Addresses,
         recorder: Rc<RefCell<Recorder>>,
     ) -> Self {
         let ids: Vec<NodeId> = plan.nodes.iter().map(|node| node.id).collect();
@@ -248,7 +251,8 @@ impl<'a> Director<'a> {
             is_repairing: false,
             old_keys: Vec::new(),
             changes: BTreeMap::new(),
-            moves: BTreeMap::new(),
+            changed_by: BTreeMap::new(),
+            addresses,
             exam: None,
             is_examined: scenario.has_exam,
             is_exam_over: false,
@@ -352,6 +356,7 @@ impl<'a> Director<'a> {
             if matches!(self.phase, Phase::Disturb | Phase::Heal | Phase::Converge) {
                 self.supervise(now_us, world);
             }
+            self.publish(world);
             self.check_phase(now_us, world);
         }
     }
@@ -655,7 +660,7 @@ impl Director<'_> {
                     );
                     keys.append(&mut self.old_keys);
                     let nodes = &self.scenario.cluster.nodes;
-                    let addresses = Addresses::new(&self.plan.addresses(), &self.plan.hostnames());
+                    let addresses = self.addresses.clone();
                     let mut reading = KeyReader::new(keys, nodes, addresses, now_us);
                     reading.outside.clone_from(&self.spares.outside);
                     self.audit = Audit::Reading(Box::new(reading));
@@ -863,8 +868,7 @@ impl Director<'_> {
 
     /// The present client address of a node.
     fn address(&self, node: NodeNumber) -> SocketAddr {
-        let moves = self.moves.get(&node).copied().unwrap_or(0);
-        self.plan.address_after(node, moves)
+        self.addresses.of(node)
     }
 }
 

@@ -12,12 +12,11 @@ use redrill_node::{
 use crate::client::Logins;
 use crate::director::weather::{self, TooManyWeatherFaults, WeatherFault};
 use crate::log::trace::NodeNumber;
+use crate::machine::addresses::Addresses;
 use crate::machine::rng::{Purpose, Streams};
+use crate::scenario::addressing::{Announcement, BUS_PORT_ABOVE};
 use crate::scenario::limits::NODES;
 use crate::scenario::{Formation, NodeSpec, Scenario, Trigger};
-
-/// Distance between the client port and the bus port (`CLUSTER_PORT_INCR`).
-const BUS_PORT_ABOVE: u16 = 10_000;
 
 /// By default, nodes start at random times within one period of their cron, so that their crons do
 /// not run in step.
@@ -49,8 +48,6 @@ pub struct Plan {
     /// Random background faults, ordered by time.
     pub weather_faults: Arc<[WeatherFault]>,
     pub logins: Logins,
-    /// How many faults give nodes a new address.
-    moves: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -95,9 +92,14 @@ pub enum PlanError {
         second: String,
         id: NodeId,
     },
-    /// Each step could move every node, and all addresses are numbered with 16 bits.
-    #[error("{steps} faults give nodes a new address, which is too many for {nodes} nodes")]
-    TooManyMoves { nodes: usize, steps: usize },
+    #[error(
+        "nodes {first} and {second} both announce {address}: give each its own cluster-announce-port and cluster-announce-bus-port"
+    )]
+    SameAnnouncement {
+        first: String,
+        second: String,
+        address: SocketAddr,
+    },
     #[error(transparent)]
     Weather(#[from] TooManyWeatherFaults),
 }
@@ -121,7 +123,7 @@ impl Plan {
             .collect();
         let known = ClusterTables {
             ids: &ids,
-            addresses: &addresses,
+            announced: &announced(scenario, &addresses)?,
             slots: &slots,
             shard_ids: &shard_ids(scenario, &streams),
         };
@@ -166,7 +168,6 @@ impl Plan {
             nodes: nodes.collect(),
             steps: steps.collect(),
             logins: Logins::of(scenario),
-            moves: moves(scenario, &weather_faults)?,
             weather_faults: weather_faults.into(),
         })
     }
@@ -178,8 +179,7 @@ impl Plan {
     pub fn check(scenario: &Scenario) -> Result<(), PlanError> {
         let specs = &scenario.cluster.nodes;
         check_count(specs)?;
-        moves(scenario, &[])?;
-        addresses(specs)?;
+        announced(scenario, &addresses(specs)?)?;
         ids(specs, &Streams::new(0))?;
         Ok(())
     }
@@ -192,53 +192,11 @@ impl Plan {
         Seed(self.streams.stream(Purpose::NodeSeed, entity).bytes())
     }
 
-    /// The client addresses of all nodes, and then those that they can get later: each step with a new
-    /// address has one for every node. So the node of an address is its index modulo the number of
-    /// nodes.
+    /// The addresses of a run that starts.
     #[must_use]
-    pub fn addresses(&self) -> Vec<SocketAddr> {
-        let nodes = (0..).zip(&self.nodes);
-        let moved = (1..=self.moves).flat_map(|count| {
-            let nodes = nodes.clone();
-            nodes.map(move |(node, planned)| self.moved_address(node, planned, count))
-        });
+    pub fn addresses(&self, scenario: &Scenario) -> Addresses {
         let first = self.nodes.iter().map(|node| node.address);
-        first.chain(moved).collect()
-    }
-
-    /// The host names that the nodes announce. As in a real DNS, a name always leads to the present
-    /// address of its node.
-    #[must_use]
-    pub fn hostnames(&self) -> Vec<Option<Box<str>>> {
-        let nodes = self.nodes.iter();
-        nodes
-            .map(|node| node.config.announce_hostname.clone())
-            .collect()
-    }
-
-    /// The client address that a node has after it got a new one `count` times.
-    #[must_use]
-    pub fn address_after(&self, node: NodeNumber, count: usize) -> SocketAddr {
-        let planned = &self.nodes[usize::from(node)];
-        match count {
-            0 => planned.address,
-            _ => self.moved_address(node, planned, count),
-        }
-    }
-
-    fn moved_address(&self, node: NodeNumber, planned: &NodePlan, count: usize) -> SocketAddr {
-        let index = (count - 1) * self.nodes.len() + usize::from(node);
-        let [high, low] = (index as u16).to_be_bytes();
-        // Real clients can reach the whole network 127.0.0.0/8, see `redrill serve`.
-        let network = if planned.address.ip().is_loopback() {
-            127
-        } else {
-            10
-        };
-        SocketAddr::new(
-            Ipv4Addr::new(network, 254, high, low).into(),
-            planned.address.port(),
-        )
+        Addresses::new(scenario, &Vec::from_iter(first))
     }
 }
 
@@ -253,20 +211,23 @@ impl NodePlan {
     }
 }
 
-/// How many steps and faults of the weather give nodes a new address.
-fn moves(scenario: &Scenario, weather: &[WeatherFault]) -> Result<usize, PlanError> {
-    let of_steps = scenario.steps.iter().map(|step| step.action.change());
-    let of_weather = weather
-        .iter()
-        .map(|it| it.action.occurrence(scenario)?.action.change());
-    let changes = of_steps.chain(of_weather).flatten();
-    let steps = changes.filter(|change| change.new_address).count();
-    let nodes = scenario.cluster.nodes.len();
-    // Clients number all addresses and host names with 16 bits.
-    match nodes * (steps + 2) < usize::from(NodeNumber::MAX) {
-        true => Ok(steps),
-        false => Err(PlanError::TooManyMoves { nodes, steps }),
+/// The addresses that each node announces at the start, for clients and for the bus.
+fn announced(scenario: &Scenario, own: &[SocketAddr]) -> Result<Vec<[SocketAddr; 2]>, PlanError> {
+    let own = own.iter().enumerate();
+    let all = Vec::from_iter(own.map(|(node, &own)| Announcement::of(scenario, node, own).at(own)));
+    let name = |node: usize| scenario.cluster.nodes[node].name.clone();
+    for port in 0..2 {
+        if let Some((first, second)) =
+            first_duplicate(&Vec::from_iter(all.iter().map(|it| it[port])))
+        {
+            return Err(PlanError::SameAnnouncement {
+                first: name(first),
+                second: name(second),
+                address: all[first][port],
+            });
+        }
     }
+    Ok(all)
 }
 
 fn check_count(specs: &[NodeSpec]) -> Result<(), PlanError> {
@@ -346,9 +307,7 @@ fn config(scenario: &Scenario, index: usize, address: SocketAddr) -> Config {
     config.protected_mode = false;
     // What `CONFIG REWRITE` writes there is kept by the world, for the next start.
     config.host.config_file = Some("redis.conf".into());
-    config.announce_ip = Some(address.ip());
-    config.port = address.port();
-    config.bus_port = address.port() + BUS_PORT_ABOVE;
+    Announcement::of(scenario, index, address).configure(&mut config, address);
     config
 }
 
@@ -356,7 +315,7 @@ fn config(scenario: &Scenario, index: usize, address: SocketAddr) -> Config {
 #[derive(Clone, Copy)]
 struct ClusterTables<'a> {
     ids: &'a [NodeId],
-    addresses: &'a [SocketAddr],
+    announced: &'a [[SocketAddr; 2]],
     slots: &'a [Arc<SlotSet>],
     /// The shard id of each master at the start; empty if no engine has shard ids.
     shard_ids: &'a [NodeId],
@@ -380,7 +339,7 @@ fn shard_ids(scenario: &Scenario, streams: &Streams) -> Vec<NodeId> {
 fn state(scenario: &Scenario, index: usize, known: &ClusterTables<'_>) -> SavedState {
     let ClusterTables {
         ids,
-        addresses,
+        announced,
         slots,
         shard_ids,
     } = *known;
@@ -408,9 +367,9 @@ fn state(scenario: &Scenario, index: usize, known: &ClusterTables<'_>) -> SavedS
         SavedNode {
             id: ids[other],
             address: Address {
-                ip: Some(addresses[other].ip()),
-                port: addresses[other].port(),
-                bus_port: addresses[other].port() + BUS_PORT_ABOVE,
+                ip: Some(announced[other][0].ip()),
+                port: announced[other][0].port(),
+                bus_port: announced[other][1].port(),
             },
             hostname: scenario.config_of(other).announce_hostname.clone(),
             shard_id: shard_ids.get(master.unwrap_or(other)).copied(),

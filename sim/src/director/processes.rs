@@ -78,6 +78,7 @@ impl Stage<'_, '_> {
         self.director.gone.extend(change.is_gone.then_some(node));
         if change != NodeChange::default() {
             self.director.changes.insert(node, change);
+            self.director.changed_by.insert(node, self.source);
         }
     }
 }
@@ -88,19 +89,16 @@ impl Director<'_> {
             return self.change_program(now_us, client, ProcessChange::Started, world);
         }
         self.prepare_start(now_us, node);
-        if let Some(change) = self.changes.remove(&node) {
-            if change.new_address {
-                *self.moves.entry(node).or_default() += 1;
-            }
-            if change.empty_disk {
-                self.record(now_us, Event::DiskErased { node });
-            }
-            let address = self.address(node);
-            if change.new_address {
-                let address = address.to_string();
-                self.record(now_us, Event::AddressChanged { node, address });
-            }
-            world.change_node(node, change, address);
+        let mut change = self.changes.remove(&node).unwrap_or_default();
+        change.new_address |= !self.addresses.has_address(node);
+        if change.empty_disk {
+            self.record(now_us, Event::DiskErased { node });
+        }
+        if change.new_address {
+            self.move_node(now_us, node, change, world);
+        }
+        if change != NodeChange::default() {
+            world.change_node(node, change);
         }
         let started = ProcessChange::Started;
         self.recorder.borrow_mut().process(now_us, node, started);

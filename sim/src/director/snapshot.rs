@@ -12,7 +12,9 @@ use crate::director::world::World;
 use crate::judge::dead_ends::MANY_COPIES;
 use crate::judge::succession::{Link, Settings};
 use crate::log::state::{ClusterState, NodeState, Shortage, SilentMaster};
-use crate::log::trace::Event;
+use crate::log::trace::{Event, NodeNumber};
+use crate::machine::addresses::Addresses;
+use crate::machine::network::Port;
 
 impl Director<'_> {
     pub(super) fn record_state(&self, now_us: u64, world: &dyn World) {
@@ -27,7 +29,7 @@ impl Director<'_> {
             world.look(node, &mut |status| {
                 let myself = status.myself();
                 let now = Running {
-                    address: self.address(node),
+                    node,
                     slots: Arc::clone(myself.slots),
                     is_alone: status.node_count() == 1,
                 };
@@ -40,7 +42,7 @@ impl Director<'_> {
                 state_of(
                     status,
                     config,
-                    &running,
+                    (&running, &self.addresses),
                     self.spares.outside.contains(&node),
                 )
             })
@@ -53,7 +55,7 @@ impl Director<'_> {
 
 /// What is true about a node, whatever others think.
 struct Running {
-    address: SocketAddr,
+    node: NodeNumber,
     slots: Arc<SlotSet>,
     is_alone: bool,
 }
@@ -61,7 +63,7 @@ struct Running {
 fn state_of(
     status: &dyn NodeStatus,
     config: &Config,
-    running: &BTreeMap<NodeId, Running>,
+    (running, addresses): (&BTreeMap<NodeId, Running>, &Addresses),
     is_outside: bool,
 ) -> NodeState {
     let (own, info) = (status.myself(), status.info());
@@ -92,8 +94,8 @@ fn state_of(
                 id: peer.id,
                 slots: peer.slots.ranges(),
                 has_moved: running.get(&peer.id).is_some_and(|now| {
-                    (Some(now.address.ip()), now.address.port())
-                        != (peer.address.ip, peer.address.port)
+                    let known = (peer.address.ip).map(|ip| SocketAddr::new(ip, peer.address.port));
+                    known.and_then(|it| addresses.node_at(it)) != Some((now.node, Port::Client))
                 }),
             })
             .collect(),

@@ -2,7 +2,6 @@
 //! the simulations that carry it out.
 
 use std::fmt;
-use std::net::SocketAddr;
 use std::str::FromStr;
 
 use redrill_node::{CommandLine, Config};
@@ -67,8 +66,8 @@ pub trait World {
     /// blocked.
     fn answers(&self, node: NodeNumber) -> bool;
 
-    /// Changes a node that does not run. `address` is its new client address.
-    fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr);
+    /// Changes a node that does not run. If it has a new address, the addresses and its settings have that already.
+    fn change_node(&mut self, node: NodeNumber, change: NodeChange);
 
     /// Changes the settings with which a node will start.
     fn edit_config(&mut self, node: NodeNumber, edit: &mut dyn FnMut(&mut Config));

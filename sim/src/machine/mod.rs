@@ -1,5 +1,6 @@
 //! What a simulated host has: network, TCP, disk, clocks, processor and random numbers.
 
+pub mod addresses;
 pub mod clock;
 pub mod disk;
 pub mod network;

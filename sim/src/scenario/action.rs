@@ -1,7 +1,5 @@
 //! What a step of a drill does, as data. `director/fault` has the keys, behaviour and words of each action.
 
-use std::net::SocketAddr;
-
 use redrill_node::{Config, Engine, SlotRange};
 use serde::{Deserialize, Serialize};
 
@@ -146,6 +144,9 @@ pub struct NodeChange {
     pub engine: Option<Engine>,
     /// It has another IP address, as a pod that was scheduled again.
     pub new_address: bool,
+    /// The new address is the last one that this node gave up. Index into [`super::Cluster::nodes`].
+    #[doc(hidden)]
+    pub address_of: Option<u16>,
     /// All its files are gone, `nodes.conf` too. So it is a new node with a new id.
     pub empty_disk: bool,
     /// It does not start when the drill undoes its faults. Only a `restart` starts it.
@@ -153,13 +154,9 @@ pub struct NodeChange {
 }
 
 impl NodeChange {
-    /// Changes the settings of a node that has this client address from now on.
-    pub(crate) fn apply(self, config: &mut Config, address: SocketAddr) {
+    pub(crate) fn apply(self, config: &mut Config) {
         if let Some(engine) = self.engine {
             config.set_engine(engine);
-        }
-        if self.new_address {
-            config.announce_ip = Some(address.ip());
         }
     }
 }

@@ -1,6 +1,6 @@
 //! How the user's own clients get into the cluster of a drill.
 
-use std::net::SocketAddr;
+use std::fmt::Display;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
@@ -43,7 +43,7 @@ impl Login {
 
     /// `redis://user:password@address`.
     #[must_use]
-    pub fn url(&self, address: SocketAddr) -> String {
+    pub fn url(&self, address: impl Display) -> String {
         let encoded = |text| utf8_percent_encode(text, NON_ALPHANUMERIC);
         let user = encoded(self.user.as_deref().unwrap_or_default());
         let login = (self.password.as_deref()).map(|it| format!("{user}:{}@", encoded(it)));

@@ -5,6 +5,8 @@
 
 mod action;
 #[doc(hidden)]
+pub mod addressing;
+#[doc(hidden)]
 pub mod deployment;
 pub(crate) mod hosts;
 pub(crate) mod latency;
@@ -52,6 +54,8 @@ pub struct Scenario {
     #[doc(hidden)]
     pub deployment: deployment::Deployment,
     pub network: Network,
+    #[doc(hidden)]
+    pub addressing: addressing::Addressing,
     pub disk: Disk,
     /// Size of the data of each shard that no client uses, bytes. It only takes time to save and load.
     pub cold_bytes: u64,

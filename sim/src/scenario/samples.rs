@@ -71,6 +71,7 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
             formation: Formation::Formed,
             starts_apart_us: None,
         },
+        addressing: Default::default(),
         network: Network {
             within_zone: Latency::Constant { value_us: 50.0 },
             between_zones: Latency::Constant { value_us: 50.0 },

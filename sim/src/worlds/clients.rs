@@ -16,6 +16,8 @@ use crate::client::{Client, ClientAction, ClientInput, ConnectionId, Logins, Set
 use crate::director::plan::Plan;
 use crate::director::world::Hosts;
 use crate::log::recorder::{Answer, CommandId, Recorder};
+use crate::log::trace::NodeNumber;
+use crate::machine::addresses::Addresses;
 use crate::machine::network::HostNumber;
 use crate::machine::tcp::NEVER;
 use crate::scenario::Scenario;
@@ -45,9 +47,6 @@ pub(super) trait Transport {
 
     fn now_us(&self) -> u64;
 
-    /// The host at an address or host name that a client knows by its index, see [`Setup::addresses`].
-    fn host_at(&self, address: u16) -> HostNumber;
-
     /// Begins to connect to a client port, with `TCP_NODELAY`. [`Clients::on_connected`] or
     /// [`Clients::on_connect_failed`] follows.
     fn open(&mut self, caller: Caller, from: HostNumber, to: HostNumber) -> Self::Connection;
@@ -75,6 +74,7 @@ pub(super) struct Clients<C> {
     clients: Vec<ClientHost<C>>,
     /// The operator's commands without an answer.
     requests: BTreeMap<CommandId, Request<C>>,
+    addresses: Addresses,
     recorder: Rc<RefCell<Recorder>>,
     // These two are empty between calls. We keep them to save allocations.
     actions: Vec<ClientAction>,
@@ -88,6 +88,8 @@ struct ClientHost<C> {
     host: HostNumber,
     /// By [`ConnectionId`].
     connections: Vec<Option<C>>,
+    /// By the number of an address, the node that had it when the client last connected there.
+    nodes: Vec<NodeNumber>,
     /// What its timer is set to; [`NEVER`] if it is not set.
     wake_at_us: u64,
 }
@@ -102,10 +104,11 @@ struct Request<C> {
 
 /// What the director wants.
 impl<C: Copy + PartialEq> Clients<C> {
-    pub(super) const fn new(recorder: Rc<RefCell<Recorder>>) -> Self {
+    pub(super) const fn new(addresses: Addresses, recorder: Rc<RefCell<Recorder>>) -> Self {
         Self {
             clients: Vec::new(),
             requests: BTreeMap::new(),
+            addresses,
             recorder,
             actions: Vec::new(),
             written: Vec::new(),
@@ -119,7 +122,6 @@ impl<C: Copy + PartialEq> Clients<C> {
         logins: &Logins,
         net: &mut T,
     ) {
-        let (addresses, hostnames) = (plan.addresses(), plan.hostnames());
         let clients = (0..).zip(&scenario.workload.clients);
         for (number, spec) in clients.filter(|(_, spec)| !(spec.is_program && T::RUNS_PROGRAMS)) {
             let mut client = Client::new(Setup {
@@ -127,8 +129,7 @@ impl<C: Copy + PartialEq> Clients<C> {
                 spec,
                 workload: &scenario.workload,
                 nodes: &scenario.cluster.nodes,
-                addresses: &addresses,
-                hostnames: &hostnames,
+                addresses: &self.addresses,
                 streams: &plan.streams,
                 start_us: net.now_us(),
             });
@@ -143,6 +144,7 @@ impl<C: Copy + PartialEq> Clients<C> {
             client,
             host,
             connections: Vec::new(),
+            nodes: Vec::new(),
             wake_at_us: NEVER,
         });
         self.clients[usize::from(index)].schedule(index, net);
@@ -291,8 +293,11 @@ impl<C: Copy + PartialEq> Clients<C> {
                     connection: id,
                     address,
                 } => {
-                    let opened =
-                        net.open(Caller::Client(index, id), host.host, net.host_at(address));
+                    let to = self.addresses.host_at(address);
+                    let opened = net.open(Caller::Client(index, id), host.host, to);
+                    host.nodes
+                        .resize(host.nodes.len().max(usize::from(address) + 1), 0);
+                    host.nodes[usize::from(address)] = self.addresses.last_node(address);
                     let count = host.connections.len().max(id.0 as usize + 1);
                     host.connections.resize(count, None);
                     host.connections[id.0 as usize] = Some(opened);
@@ -314,7 +319,10 @@ impl<C: Copy + PartialEq> Clients<C> {
                         net.disconnect(connection);
                     }
                 }
-                ClientAction::Done(done) => self.recorder.borrow_mut().operation(now_us, done),
+                ClientAction::Done(mut done) => {
+                    done.node = done.node.map(|address| host.nodes[usize::from(address)]);
+                    self.recorder.borrow_mut().operation(now_us, done);
+                }
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Turns a parsed drill into a scenario, and checks all rules that concern more than one key.
 
 mod actions;
+mod addressing;
 mod cluster;
 mod cluster_nodes;
 pub(super) mod conditions;
@@ -168,6 +169,7 @@ pub(super) fn scenario(
     let directives = config(drill, engine, &mut cluster, &mut checker);
     report_unowned_slots(&directives.config, &mut checker);
     let network = network::network(drill.network.as_ref(), &cluster, &mut checker);
+    let addressing = addressing::addressing(drill, &cluster, &mut checker);
     let disk = network::disk(drill.disk.as_ref());
     let data = network::data(drill.data.as_ref());
     let mut workload = workload::workload(drill.workload.as_ref(), &cluster, &mut checker);
@@ -220,6 +222,7 @@ pub(super) fn scenario(
         unknown_servers: unknown_servers(drill, engine, &mut checker),
         cluster,
         network,
+        addressing,
         disk,
         cold_bytes: data.0,
         config: Config {

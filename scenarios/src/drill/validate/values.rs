@@ -128,6 +128,7 @@ impl KeyReader<'_> {
             Type::Count(most) => Number(checker.read::<u64>(node)?.value.min(most) as f64),
             Type::Pair => Pair(self.pair(name, node, checker)?),
             Type::Groups => Groups(self.groups(node, checker)?),
+            Type::Address => self.address(node, checker)?,
             Type::Command => Text(self.command(node, checker)?),
             Type::Setting => syntax::Value::Setting(self.setting(node, checker)?),
             Type::Slots => Slots(self.slots(node, checker)?),
@@ -212,6 +213,31 @@ impl KeyReader<'_> {
             checker.add(self.error(message, node.span, format!("this selects {count}")));
         }
         Some(selector)
+    }
+
+    fn address(&self, node: &Node, checker: &mut Checker<'_, '_>) -> Option<syntax::Value> {
+        let written = checker.read::<String>(node)?.value;
+        let draft = match written.trim().strip_prefix("of:").map(str::trim) {
+            None if written.trim() == "new" => return Some(syntax::Value::Text(written)),
+            None => {
+                let message = format!("unknown value `{written}` for `address`");
+                Draft::error(message, node.span, "expected `new`, or `of:` and a node")
+            }
+            Some(name) => {
+                if let Some(selector::Member::Node(other)) = self.names.find(name) {
+                    return Some(syntax::Value::Node(other as u16));
+                }
+                self.names.complete.then_some(())?;
+                Draft::error(
+                    format!("there is no node `{name}`"),
+                    node.span,
+                    "not a node of this drill",
+                )
+                .help_if(did_you_mean(name, self.names.node_names()))
+            }
+        };
+        checker.add(draft);
+        None
     }
 
     fn pair(&self, key: &str, node: &Node, checker: &mut Checker<'_, '_>) -> Option<[Selector; 2]> {

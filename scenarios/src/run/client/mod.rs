@@ -45,7 +45,7 @@ impl<T, E: Debug> ClientResult for Result<T, E> {
 }
 
 impl Cluster {
-    /// The addresses of the nodes when the drill began.
+    /// The addresses of the nodes when the drill began, or that of its Service.
     #[must_use]
     pub fn addresses(&self) -> &[SocketAddr] {
         self.0.addresses()

@@ -10,10 +10,11 @@ use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::client::WrittenKey;
-use crate::client::slots::{Addresses, ErrorReply, Slots};
+use crate::client::slots::{ErrorReply, Slots};
 use crate::director::world::{KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
 use crate::log::trace::NodeNumber;
+use crate::machine::addresses::Addresses;
 use crate::scenario::{Keys, NodeSpec};
 
 #[cfg(test)]
@@ -177,9 +178,13 @@ impl KeyReader {
                     continue;
                 }
             };
-            // A node can have had several addresses.
-            let node_at = |address: NodeNumber| address % self.nodes;
+            let node_at = |address| self.addresses.last_node(address);
+            let is_stranger =
+                |it| self.addresses.is_reused(it) && self.outside.contains(&node_at(it));
             match ErrorReply::of(&text, &self.addresses) {
+                ErrorReply::Moved(_, to) | ErrorReply::Ask(to) if is_stranger(to) => {
+                    return Outcome::NotYet;
+                }
                 ErrorReply::Moved(_, owner) if Some(node_at(owner)) == at.silent => {
                     return Outcome::NotYet;
                 }

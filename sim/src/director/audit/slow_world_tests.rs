@@ -50,7 +50,7 @@ impl World for SlowWorld {
     fn take_written(&mut self) -> Vec<WrittenKey> {
         Vec::new()
     }
-    fn change_node(&mut self, _: NodeNumber, _: NodeChange, _: SocketAddr) {}
+    fn change_node(&mut self, _: NodeNumber, _: NodeChange) {}
     fn edit_config(&mut self, _: NodeNumber, _: &mut dyn FnMut(&mut redrill_node::Config)) {}
     fn start(&mut self, _: NodeNumber) {}
     fn crash(&mut self, _: NodeNumber, _: CrashKind) {}
@@ -74,7 +74,7 @@ fn audit(reply: fn(NodeNumber, KeyRequest) -> KeyReply) -> (u64, Option<u64>, Op
     };
     let addresses = [7000, 7001, 7002].map(|port| SocketAddr::from(([10, 0, 0, 1], port)));
     let nodes = cluster(3, 0).cluster.nodes;
-    let mut reader = KeyReader::new(vec![key], &nodes, Addresses::new(&addresses, &[]), 0);
+    let mut reader = KeyReader::new(vec![key], &nodes, Addresses::plain(&addresses), 0);
     let (mut world, recorder) = (SlowWorld { reply, open: None }, RefCell::default());
     let mut times_ms = (0..10_000).step_by(100);
     let done_ms = times_ms.find(|ms| reader.continue_reading(ms * 1000, &mut world, &recorder));

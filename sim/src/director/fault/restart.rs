@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::prelude::*;
 use super::{CrashKind, NodeChange, RESTART_TAKES_US};
 
-pub(super) const ADDRESS: Key = Key::optional("address", Type::Word(&["new"]));
+pub(super) const ADDRESS: Key = Key::optional("address", Type::Address);
 pub(super) const ENGINE: Key = Key::optional("engine", Type::Engine);
 
 impl NodeChange {
@@ -13,6 +13,7 @@ impl NodeChange {
         Self {
             engine: values.engine("engine"),
             new_address: values.has("address"),
+            address_of: values.node("address"),
             empty_disk: values.text("disk").is_some_and(|disk| disk == "empty"),
             is_gone: values.has("returns"),
         }
@@ -23,7 +24,10 @@ impl NodeChange {
     pub fn in_words(self) -> String {
         let changes = [
             self.engine.map(|engine| engine.name().to_owned()),
-            self.new_address.then(|| "a new address".to_owned()),
+            self.new_address.then(|| match self.address_of {
+                Some(_) => "the old address of another node".to_owned(),
+                None => "a new address".to_owned(),
+            }),
             self.empty_disk.then(|| "an empty disk".to_owned()),
         ];
         let changes: Vec<String> = changes.into_iter().flatten().collect();

@@ -96,6 +96,8 @@ pub enum Type {
     /// Two or more groups of hosts that do not overlap.
     Groups,
     Word(&'static [&'static str]),
+    /// `new`, or `of:` and the name of a node.
+    Address,
     /// A command line with placeholders.
     Command,
     /// A line of `redis.conf`.
@@ -153,6 +155,7 @@ values! {
     time_us: Time(i64),
     latency: Latency(Latency),
     number: Number(f64),
+    node: Node(u16),
 }
 
 impl Values {

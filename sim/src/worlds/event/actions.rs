@@ -195,11 +195,12 @@ impl Simulation {
 
     /// The node and port at an address, if there is one.
     pub(super) fn resolve(&self, address: SocketAddr) -> Option<(NodeNumber, Port)> {
-        let known = self.addresses.get(&address);
-        known.copied()
+        self.addresses.node_at(address)
     }
 
     pub(super) fn host_ip(&self, host: u16) -> IpAddr {
-        self.ips[usize::from(host)]
+        let [high, low] = host.to_be_bytes();
+        let of_client = IpAddr::from([10, 255, high, low]);
+        self.addresses.ip_of(host).unwrap_or(of_client)
     }
 }

@@ -32,19 +32,6 @@ impl Transport for Simulation {
         self.now_us
     }
 
-    fn host_at(&self, address: u16) -> HostNumber {
-        if let Some(node) = usize::from(address).checked_sub(self.client_addresses.len()) {
-            return node as HostNumber;
-        }
-        if !self.has_moved_nodes {
-            return address;
-        }
-        let address = self.client_addresses.get(usize::from(address));
-        let node = address.and_then(|address| self.addresses.get(address));
-        let nowhere = self.network.host_count() as HostNumber - 1;
-        node.map_or(nowhere, |(node, _)| *node)
-    }
-
     fn open(&mut self, caller: Caller, from: HostNumber, to: HostNumber) -> ConnectionHandle {
         self.connect(from, to, Port::Client, Owner::Caller(caller), true)
     }

@@ -7,7 +7,6 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -23,7 +22,8 @@ use super::host::{FileEvent, Host, LoopState};
 use crate::director::world::CommandId;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{NodeNumber, StateLoad};
-use crate::machine::network::{Network, Port};
+use crate::machine::addresses::Addresses;
+use crate::machine::network::Network;
 use crate::machine::tcp::Side;
 use crate::worlds::clients::{Clients, Timer};
 
@@ -56,14 +56,7 @@ pub(super) struct Simulation {
     pub(super) disks: Vec<Disk>,
     /// Shared only so that they can use the simulation as their transport.
     pub(super) clients: Rc<RefCell<Clients<ConnectionHandle>>>,
-    /// Every address at which a node listens.
-    pub(super) addresses: BTreeMap<SocketAddr, (NodeNumber, Port)>,
-    /// The IP address of each host: nodes, then clients, then the operator.
-    pub(super) ips: Vec<IpAddr>,
-    /// The addresses that clients know by their index, see [`crate::client::Setup::addresses`].
-    pub(super) client_addresses: Vec<SocketAddr>,
-    /// Whether a node has another address than at the start.
-    pub(super) has_moved_nodes: bool,
+    pub(super) addresses: Addresses,
     /// Unix time at which the run begins, ms.
     pub(super) epoch_ms: i64,
     /// Node ids, which all nodes share to save memory.
@@ -82,9 +75,7 @@ impl Simulation {
     pub(super) fn new(
         network: Network,
         disks: Vec<Disk>,
-        addresses: BTreeMap<SocketAddr, (NodeNumber, Port)>,
-        ips: Vec<IpAddr>,
-        client_addresses: Vec<SocketAddr>,
+        addresses: Addresses,
         epoch_ms: i64,
     ) -> Self {
         let recorder = Rc::new(RefCell::new(Recorder::new()));
@@ -95,11 +86,11 @@ impl Simulation {
             network,
             hosts: disks.iter().map(|_| Host::new()).collect(),
             disks,
-            clients: Rc::new(RefCell::new(Clients::new(Rc::clone(&recorder)))),
+            clients: Rc::new(RefCell::new(Clients::new(
+                addresses.clone(),
+                Rc::clone(&recorder),
+            ))),
             addresses,
-            ips,
-            client_addresses,
-            has_moved_nodes: false,
             epoch_ms,
             directory: Arc::default(),
             recorder,
@@ -164,22 +155,6 @@ impl Simulation {
             mono: Mono(self.now_us),
             wall: WallMillis(wall_ms),
         }
-    }
-
-    /// Gives a node's host another IP address.
-    pub(super) fn move_node(&mut self, node: NodeNumber, ip: IpAddr) {
-        let old = std::mem::replace(&mut self.ips[usize::from(node)], ip);
-        let ports: Vec<_> = (self.addresses.iter())
-            .filter(|(address, (owner, _))| *owner == node && address.ip() == old)
-            .map(|(address, port)| (*address, *port))
-            .collect();
-        for (address, port) in ports {
-            self.addresses.remove(&address);
-            self.addresses
-                .insert(SocketAddr::new(ip, address.port()), port);
-        }
-        self.connections.leave_address(node);
-        self.has_moved_nodes = true;
     }
 
     pub(super) fn node(&self, node: NodeNumber) -> Option<&Node> {

@@ -18,6 +18,7 @@ use crate::director::Command;
 use crate::director::status::{Info, NodeStatus, ServerStatus};
 use crate::director::world::CommandId;
 use crate::log::trace::{Event, Outcome, Record};
+use crate::machine::addresses::Addresses;
 use crate::machine::disk::HostDisk;
 use crate::machine::network::Network;
 use crate::machine::network::Port;
@@ -124,27 +125,14 @@ pub(super) fn world(seed: u64, rate_per_s: f64) -> Simulation {
             HostDisk::new(node.into(), fsync, &streams),
         )
     };
-    let mut addresses = BTreeMap::new();
-    for node in 0..NODES {
-        addresses.insert(SocketAddr::new(ip(node), 7000 + node), (node, Port::Client));
-        addresses.insert(SocketAddr::new(ip(node), 17000 + node), (node, Port::Bus));
-    }
-    let ips = (0..NODES + 3).map(ip).collect();
-    let mut simulation = Simulation::new(
-        network,
-        (0..NODES).map(disk).collect(),
-        addresses,
-        ips,
-        Vec::new(),
-        1_700_000_000_000,
-    );
+    let first = (0..NODES).map(|node| SocketAddr::new(ip(node), 7000 + node));
+    let addresses = Addresses::plain(&Vec::from_iter(first));
+    let disks = (0..NODES).map(disk).collect();
+    let mut simulation = Simulation::new(network, disks, addresses.clone(), 1_700_000_000_000);
     for node in 0..NODES {
         start(&mut simulation, node, &streams);
     }
     let nodes = specs();
-    let addresses: Vec<SocketAddr> = (0..NODES)
-        .map(|node| SocketAddr::new(ip(node), 7000 + node))
-        .collect();
     let spec = ClientSpec {
         name: "c".into(),
         zone: 0,
@@ -172,7 +160,6 @@ pub(super) fn world(seed: u64, rate_per_s: f64) -> Simulation {
         workload: &workload,
         nodes: &nodes,
         addresses: &addresses,
-        hostnames: &[],
         streams: &streams,
         start_us: 4_000_000,
     };

@@ -1,8 +1,6 @@
 //! Connects the simulation to the director, which decides what happens in a run.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
 use redrill_node::{CommandLine, Config};
@@ -17,7 +15,7 @@ use crate::director::world::{CommandId, Hosts, KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
 use crate::log::trace::{Evidence, NodeNumber, StateLoad};
 use crate::machine::disk::HostDisk;
-use crate::machine::network::{FaultNumber, HostNumber, Network, Port};
+use crate::machine::network::{FaultNumber, Network};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::worlds::built_in;
 use crate::worlds::run::Ended;
@@ -26,7 +24,8 @@ use crate::worlds::run::Ended;
 pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Ended {
     let mut world = EventWorld::new(scenario, plan, hosts);
     let recorder = Rc::clone(&world.recorder);
-    let mut director = Director::new(scenario, plan, world.hosts, Rc::clone(&recorder));
+    let addresses = world.simulation.addresses.clone();
+    let mut director = Director::new(scenario, plan, hosts, addresses, Rc::clone(&recorder));
     let most_events_per_s = most_events_per_s(scenario);
     while !director.is_done() {
         let until_us = director.next_wake_us();
@@ -89,22 +88,8 @@ impl<'a> EventWorld<'a> {
             let disk = HostDisk::new(node.into(), scenario.disk.fsync, &plan.streams);
             Disk::new(state, disk)
         });
-        let mut ports = BTreeMap::new();
-        for (node, planned) in (0..).zip(&plan.nodes) {
-            let (ip, bus_port) = (planned.address.ip(), planned.config.bus_port);
-            ports.insert(planned.address, (node, Port::Client));
-            ports.insert(SocketAddr::new(ip, bus_port), (node, Port::Bus));
-        }
-        let clients = (hosts.nodes..hosts.count() as u16).map(client_ip);
-        let nodes = plan.nodes.iter().map(|node| node.address.ip());
-        let simulation = Simulation::new(
-            network,
-            disks.collect(),
-            ports,
-            nodes.chain(clients).collect(),
-            plan.addresses(),
-            plan.epoch_ms,
-        );
+        let addresses = plan.addresses(scenario);
+        let simulation = Simulation::new(network, disks.collect(), addresses, plan.epoch_ms);
         let recorder = Rc::clone(&simulation.recorder);
         recorder.borrow_mut().reserve_for(scenario);
         Self {
@@ -134,10 +119,10 @@ impl World for EventWorld<'_> {
         self.simulation.can_run(node)
     }
 
-    fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr) {
-        self.edit_config(node, &mut |config| change.apply(config, address));
+    fn change_node(&mut self, node: NodeNumber, change: NodeChange) {
+        self.edit_config(node, &mut |config| change.apply(config));
         if change.new_address {
-            self.simulation.move_node(node, address.ip());
+            self.simulation.connections.leave_address(node);
         }
         if change.empty_disk {
             self.simulation.disks[usize::from(node)].erase();
@@ -243,10 +228,4 @@ impl World for EventWorld<'_> {
     fn take_written(&mut self) -> Vec<WrittenKey> {
         self.simulation.clients.borrow_mut().take_written()
     }
-}
-
-/// The address from which a client or the operator connects.
-fn client_ip(host: HostNumber) -> IpAddr {
-    let [high, low] = host.to_be_bytes();
-    IpAddr::V4(Ipv4Addr::new(10, 255, high, low))
 }

@@ -4,7 +4,7 @@
 mod addresses;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::task::Poll;
 
 pub(super) use addresses::AddressBook;
@@ -13,7 +13,7 @@ use redrill_node::formats::resp::{ReplyDecoder, encode_command};
 use redrill_node::{CommandLine, Reply};
 
 use super::clients::{Caller, Clients, Timer, Transport};
-use crate::log::trace::{NodeNumber, ProcessChange};
+use crate::log::trace::ProcessChange;
 use crate::machine::network::{HostNumber, Network};
 use crate::machine::sockets::{SocketId, Sockets};
 use crate::machine::tcp::NEVER;
@@ -73,11 +73,6 @@ impl<Owner: Copy + From<Caller>> Net<Owner> {
         }
     }
 
-    pub(super) fn change_address(&mut self, node: NodeNumber, address: SocketAddr) {
-        self.addresses.change(node, address);
-        self.sockets.leave_address(node);
-    }
-
     pub(super) fn run_timers(&mut self, clients: &mut Clients<Caller>) {
         while let Some(&(_, timer)) = self.timers.first().filter(|it| it.0 <= self.now_us) {
             self.timers.pop_first();
@@ -107,10 +102,6 @@ impl<Owner: Copy + From<Caller>> Transport for Net<Owner> {
 
     fn now_us(&self) -> u64 {
         self.now_us
-    }
-
-    fn host_at(&self, address: u16) -> HostNumber {
-        self.addresses.host_at(address.into())
     }
 
     fn open(&mut self, caller: Caller, from: HostNumber, to: HostNumber) -> Caller {

@@ -21,7 +21,9 @@ use super::{ClusterAccess, Program};
 use crate::client::observed::{ClosedBy, Log, ObservedClient, ObservedConnection};
 use crate::director::plan::Plan;
 use crate::log::recorder::Recorder;
-use crate::log::trace::{ClientNumber, Event, NodeNumber};
+use crate::log::trace::{ClientNumber, Event};
+use crate::machine::addresses::{Addresses, Target};
+use crate::machine::network::HostNumber;
 use crate::scenario::{NodeSpec, Scenario};
 use crate::worlds::panics;
 
@@ -30,10 +32,7 @@ pub(crate) trait ProgramNetwork: Debug {
     fn now_us(&self) -> u64;
 
     /// The connection has `TCP_NODELAY`, as client libraries set it. Our streams have no such method for them.
-    fn open(&self, to: SocketAddr) -> Opening<'_>;
-
-    /// The node that has this address now.
-    fn node_at(&self, address: SocketAddr) -> Option<NodeNumber>;
+    fn open(&self, to: Target) -> Opening<'_>;
 }
 
 pub(crate) type Opening<'a> = Pin<Box<dyn Future<Output = io::Result<Box<dyn Socket>>> + 'a>>;
@@ -51,6 +50,8 @@ thread_local! {
 #[derive(Debug)]
 pub(crate) struct ProgramHost {
     pub(crate) client: ClientNumber,
+    host: HostNumber,
+    addresses: Addresses,
     program: Program,
     cluster: RefCell<ClusterAccess>,
     observed: RefCell<ObservedClient>,
@@ -120,17 +121,23 @@ pub(crate) fn clear() {
 
 impl ProgramHost {
     /// The programs belong to the last clients of the scenario.
-    pub(crate) fn all(scenario: &Scenario, plan: &Plan, programs: &[Program]) -> Vec<Rc<Self>> {
-        let addresses: Vec<SocketAddr> = plan.nodes.iter().map(|node| node.address).collect();
+    pub(crate) fn all(
+        scenario: &Scenario,
+        plan: &Plan,
+        addresses: &Addresses,
+        programs: &[Program],
+    ) -> Vec<Rc<Self>> {
         let (password, seed) = (scenario.config.requirepass.as_deref(), plan.streams.seed());
         let clients: Vec<ClientNumber> = scenario.program_clients().collect();
         let clients = &clients[clients.len().saturating_sub(programs.len())..];
         let hosts = clients.iter().zip(programs).map(|(&client, program)| {
             Rc::new(Self {
                 client,
+                host: plan.nodes.len() as HostNumber + client,
+                addresses: addresses.clone(),
                 program: program.clone(),
                 cluster: RefCell::new(ClusterAccess::new(
-                    addresses.clone(),
+                    addresses.of_programs(),
                     password,
                     plan.epoch_ms,
                     seed,
@@ -221,9 +228,8 @@ impl ProgramHost {
         let Some(Running { network, .. }) = self.running.get() else {
             return;
         };
-        let Some(mut connection) =
-            self.observe(|log| ObservedConnection::new(network.node_at(to), log))
-        else {
+        let to = self.addresses.connect(self.host, to);
+        let Some(mut connection) = self.observe(|log| ObservedConnection::new(to.node, log)) else {
             return;
         };
         let opened = tokio::select! {

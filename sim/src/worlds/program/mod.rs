@@ -125,7 +125,7 @@ impl ClusterAccess {
         SystemTime::UNIX_EPOCH + Duration::from_millis(self.epoch_ms.unsigned_abs()) + elapsed
     }
 
-    /// The client addresses of the nodes when the drill began.
+    /// The client addresses of the nodes when the drill began, or that of its Service.
     #[must_use]
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses

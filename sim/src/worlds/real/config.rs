@@ -116,8 +116,8 @@ fn tls_lines(config: &Config) -> Vec<String> {
         (true, _) => vec![
             format!("tls-port {own}"),
             format!("port {plain}"),
-            format!("cluster-announce-port {own}"),
-            format!("cluster-announce-tls-port {own}"),
+            format!("cluster-announce-port {}", config.announced_port()),
+            format!("cluster-announce-tls-port {}", config.announced_port()),
         ],
     };
     lines.extend(

@@ -45,6 +45,7 @@ use crate::director::world::{Hosts, World};
 use crate::log::evidence::Evidence;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{NodeNumber, Phase};
+use crate::machine::addresses::Addresses;
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{HostNumber, Network};
@@ -162,16 +163,30 @@ pub(crate) fn run(
     servers.check(scenario)?;
     let (_core, folder) = (OneCore::take(), RunFolder::new().map_err(folder_error)?);
     let recorder = Rc::new(RefCell::new(Recorder::new()));
-    let mut director = Director::new(scenario, plan, hosts, Rc::clone(&recorder));
+    let addresses = plan.addresses(scenario);
+    let mut director = Director::new(
+        scenario,
+        plan,
+        hosts,
+        addresses.clone(),
+        Rc::clone(&recorder),
+    );
     for (name, why) in ignored_settings(scenario) {
         recorder
             .borrow_mut()
             .remark(0, format!("`{name}` is not passed to the server: {why}"));
     }
-    let shared = Shared::new(scenario, plan, servers, hosts, Rc::clone(&recorder));
+    let shared = Shared::new(
+        scenario,
+        plan,
+        servers,
+        addresses.clone(),
+        Rc::clone(&recorder),
+    );
     let certificate = Some(folder.path().join(config::CERTIFICATE_FILE));
     let processes = Processes::new(
         (scenario, plan, hosts),
+        &addresses,
         &recorder,
         certificate,
         conductor.is_some(),
@@ -182,7 +197,7 @@ pub(crate) fn run(
     while !director.is_done() {
         world.run_until(director.next_wake_us().min(tick_us));
         if let Some(conductor) = conductor.as_mut().filter(|_| tick_us <= world.run.now_us) {
-            let address = |node| world.run.net.addresses.of(node);
+            let address = |node| addresses.of(node);
             conduct(
                 *conductor,
                 &mut director,
@@ -217,14 +232,14 @@ impl<'a> Shared<'a> {
         scenario: &'a Scenario,
         plan: &'a Plan,
         servers: &'a Servers,
-        hosts: Hosts,
+        addresses: Addresses,
         recorder: Rc<RefCell<Recorder>>,
     ) -> Self {
         // Later servers know which connections are ours.
         let hides_debug = scenario.program_clients().next().is_some()
             && (servers.by_engine.iter()).any(|it| config::is_redis_6(it.1.build.engine));
         let access = Rc::new(Access::new(servers, &plan.logins, hides_debug));
-        let addresses = AddressBook::new(plan, hosts, PROGRAM_IP, config::plain_port);
+        let addresses = AddressBook::new(plan, addresses, PROGRAM_IP, config::plain_port);
         let mut net = Net::new(Network::of(scenario, &plan.streams), addresses);
         let names = Rc::clone(&access);
         net.encode = Box::new(move |command, bytes| encode_command(&names.renamed(command), bytes));
@@ -272,7 +287,7 @@ impl<'a> RealWorld<'a> {
         Ok(Self {
             hosts: hosts.collect::<io::Result<_>>()?,
             wakes_us: vec![u64::MAX; run.plan.nodes.len()],
-            clients: Clients::new(Rc::clone(&run.recorder)),
+            clients: Clients::new(run.net.addresses.all.clone(), Rc::clone(&run.recorder)),
             run,
             numbers,
             programs,

@@ -43,10 +43,10 @@ impl Rewrites {
 
     /// Directives that redrill does not know are lost, and so are those that it sets itself.
     pub(super) fn save(&mut self, config: &mut Config) {
-        let own = (config.port, config.bus_port, config.announce_ip);
+        let own = (config.port, config.bus_port);
         for [name, value] in self.rewritten.drain(..) {
             let _ = config.set(&name, &value);
         }
-        (config.port, config.bus_port, config.announce_ip) = own;
+        (config.port, config.bus_port) = own;
     }
 }

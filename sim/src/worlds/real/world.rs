@@ -1,7 +1,5 @@
 //! What the director can do to real servers.
 
-use std::net::SocketAddr;
-
 use redrill_node::{CommandLine, Reply, Word, write_digest_of};
 
 use super::host::{Host, Running};
@@ -103,11 +101,11 @@ impl World for RealWorld<'_> {
             .is_some_and(|it| !it.is_frozen && it.status.is_some() && it.kernel.can_be_asked())
     }
 
-    fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr) {
+    fn change_node(&mut self, node: NodeNumber, change: NodeChange) {
         self.on_host(node, |host, run| {
-            change.apply(&mut host.config, address);
+            change.apply(&mut host.config);
             if change.new_address {
-                run.net.change_address(node, address);
+                run.net.sockets.leave_address(node);
             }
             match change.empty_disk {
                 true => host.folder.erase().map_err(folder_error),

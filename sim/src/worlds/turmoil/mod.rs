@@ -10,7 +10,7 @@ mod socket;
 mod time;
 
 use std::cell::{Cell, RefCell};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -24,6 +24,7 @@ use crate::director::status::NodeStatus;
 use crate::director::world::{CommandId, Hosts, KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, Evidence, NodeNumber, PauseKind, ProcessChange};
+use crate::machine::addresses::Addresses;
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, HostNumber, Network};
@@ -64,8 +65,10 @@ pub(crate) fn run(
         .build();
     let recorder = Rc::new(RefCell::new(Recorder::new()));
     let _core = (!scenario.launches().is_empty()).then(OneCore::take);
+    let addresses = plan.addresses(scenario);
     let processes = Processes::new(
         (scenario, plan, hosts),
+        &addresses,
         &recorder,
         None,
         conductor.is_some(),
@@ -73,15 +76,21 @@ pub(crate) fn run(
     let mut world = TurmoilWorld::new(
         scenario,
         plan,
-        hosts,
+        (hosts, &addresses),
         (programs, processes),
         &recorder,
         &mut sim,
     );
-    let mut director = Director::new(scenario, plan, hosts, Rc::clone(&recorder));
+    let mut director = Director::new(
+        scenario,
+        plan,
+        hosts,
+        addresses.clone(),
+        Rc::clone(&recorder),
+    );
     loop {
         if let Some(conductor) = &mut conductor {
-            let address = |node| world.kernel.borrow().net.addresses.of(node);
+            let address = |node| addresses.of(node);
             conduct(
                 *conductor,
                 &mut director,
@@ -141,13 +150,15 @@ impl<'a> TurmoilWorld<'a> {
     fn new(
         scenario: &'a Scenario,
         plan: &'a Plan,
-        hosts: Hosts,
+        (hosts, addresses): (Hosts, &Addresses),
         (programs, processes): (&[Program], Processes<'a>),
         recorder: &Rc<RefCell<Recorder>>,
         sim: &mut turmoil::Sim<'_>,
     ) -> Self {
-        let addresses = AddressBook::new(plan, hosts, Ipv4Addr::LOCALHOST.into(), |it| it.port);
-        let net = Net::new(Network::of(scenario, &plan.streams), addresses);
+        let book = AddressBook::new(plan, addresses.clone(), Ipv4Addr::LOCALHOST.into(), |it| {
+            it.port
+        });
+        let net = Net::new(Network::of(scenario, &plan.streams), book);
         let kernel = Rc::new(RefCell::new(Kernel::new(net)));
         let network = |host| HostNetwork {
             kernel: Rc::clone(&kernel),
@@ -167,7 +178,7 @@ impl<'a> TurmoilWorld<'a> {
                 host::run_host(host, network(number), plan, recorder),
             );
         }
-        let programs = ProgramHost::all(scenario, plan, programs);
+        let programs = ProgramHost::all(scenario, plan, addresses, programs);
         let runtimes = Vec::from_iter(programs.iter().map(|program| {
             let network = Box::new(network(hosts.client(program.client)));
             ProgramRuntime::new(Rc::clone(program), network, Rc::clone(recorder))
@@ -180,7 +191,7 @@ impl<'a> TurmoilWorld<'a> {
             kernel,
             recorder: Rc::clone(recorder),
             nodes,
-            clients: Clients::new(Rc::clone(recorder)),
+            clients: Clients::new(addresses.clone(), Rc::clone(recorder)),
             programs,
             runtimes,
             processes,
@@ -239,12 +250,12 @@ impl World for TurmoilWorld<'_> {
         host.runs.get() && is_awake && control.is_running()
     }
 
-    fn change_node(&mut self, node: NodeNumber, change: NodeChange, address: SocketAddr) {
+    fn change_node(&mut self, node: NodeNumber, change: NodeChange) {
         let host = self.node(node);
         let mut config = host.config.borrow_mut();
-        change.apply(&mut config, address);
+        change.apply(&mut config);
         if change.new_address {
-            self.kernel.borrow_mut().net.change_address(node, address);
+            self.kernel.borrow_mut().net.sockets.leave_address(node);
         }
         if change.empty_disk {
             host.disk.borrow_mut().erase();

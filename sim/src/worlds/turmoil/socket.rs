@@ -12,7 +12,7 @@ use redrill_server::{Accepted, Listener, Network, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::kernel::{Descriptor, Kernel, Owner};
-use crate::log::trace::NodeNumber;
+use crate::machine::addresses::Target;
 use crate::machine::network::HostNumber;
 use crate::machine::sockets::{SocketError, SocketId};
 use crate::machine::tcp::ConnectionError;
@@ -77,9 +77,10 @@ impl Network for HostNetwork {
 
     fn connect(&self, to: SocketAddr) -> impl Future<Output = io::Result<Socket>> + 'static {
         let socket = self.socket(|Kernel { net, .. }, owner| {
-            let route = net.addresses.route(self.host, to);
+            let to = net.addresses.all.connect(self.host, to);
             let from = net.addresses.ip_of(self.host);
-            net.sockets.connect(owner, route, (from, to), net.now_us)
+            net.sockets
+                .connect(owner, to.route, (from, to.address), net.now_us)
         });
         async move {
             poll_fn(|context| socket.poll_connected(context)).await?;
@@ -93,17 +94,14 @@ impl ProgramNetwork for HostNetwork {
         self.kernel.borrow().net.now_us
     }
 
-    fn open(&self, to: SocketAddr) -> Opening<'_> {
+    fn open(&self, to: Target) -> Opening<'_> {
         Box::pin(async move {
             let mut socket = self.socket(|Kernel { net, .. }, owner| {
-                let (route, from) = (
-                    net.addresses.route(self.host, to),
-                    net.addresses.ip_of(self.host),
-                );
+                let from = net.addresses.ip_of(self.host);
                 (net.sockets).connect_with(
                     &Default::default(),
-                    (owner, route),
-                    (from, to),
+                    (owner, to.route),
+                    (from, to.address),
                     net.now_us,
                 )
             });
@@ -111,11 +109,6 @@ impl ProgramNetwork for HostNetwork {
             socket.set_nodelay(true)?;
             Ok(Box::new(socket) as _)
         })
-    }
-
-    fn node_at(&self, address: SocketAddr) -> Option<NodeNumber> {
-        let addresses = &self.kernel.borrow().net.addresses;
-        addresses.node_at(addresses.route(self.host, address))
     }
 }
 

@@ -145,22 +145,20 @@ impl<Owner: Copy + From<Traced>> Network for OnNet<'_, Owner> {
             exchanges.insert(id, Exchange::default());
             return Some(CONTROL);
         }
-        net.addresses.is_of_cluster(to).then_some(())?;
-        let (route, now_us) = (
-            net.addresses.route(all.hosts.client(client), to),
-            net.now_us,
-        );
+        net.addresses.all.is_of_cluster(to).then_some(())?;
+        let to = net.addresses.all.connect(all.hosts.client(client), to);
+        let (route, now_us) = (to.route, net.now_us);
         let mut log = Log {
             client: all.clients.get_mut(&client)?,
             recorder: &mut all.recorder.borrow_mut(),
             now_us,
         };
-        let (owner, ends) = (Traced(id).into(), (super::PROGRAM_IP, to));
+        let (owner, ends) = (Traced(id).into(), (super::PROGRAM_IP, to.address));
         let socket = (net.sockets).connect_with(options, (owner, route), ends, now_us);
         let connection = ToNode {
             client,
             socket,
-            observed: ObservedConnection::new(net.addresses.node_at(route), &mut log),
+            observed: ObservedConnection::new(to.node, &mut log),
             is_connected: false,
             has_left: false,
         };
@@ -176,7 +174,7 @@ impl<Owner: Copy + From<Traced>> Network for OnNet<'_, Owner> {
     }
 
     fn names(&self) -> Vec<(String, IpAddr)> {
-        self.1.addresses.names()
+        self.1.addresses.all.names()
     }
 }
 

@@ -18,6 +18,7 @@ use crate::director::plan::Plan;
 use crate::director::world::Hosts;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, ProcessChange};
+use crate::machine::addresses::Addresses;
 use crate::machine::tcp::NEVER;
 use crate::scenario::login::Login;
 use crate::scenario::{CrashKind, Scenario};
@@ -48,11 +49,12 @@ impl<'a> Processes<'a> {
     /// `certificate` is that of servers with TLS.
     pub(in crate::worlds) fn new(
         (scenario, plan, hosts): (&'a Scenario, &'a Plan, Hosts),
+        addresses: &Addresses,
         recorder: &Rc<RefCell<Recorder>>,
         certificate: Option<PathBuf>,
         has_conductor: bool,
     ) -> Self {
-        let mut variables = variables(scenario, plan);
+        let mut variables = variables(scenario, plan, addresses);
         let certificate = certificate.filter(|_| Login::of(scenario).tls);
         variables.extend(certificate.map(|it| ("REDRILL_CERTIFICATE", it.into())));
         let control = has_conductor.then(|| format!("http://{CONTROL}"));
@@ -212,11 +214,23 @@ fn new_tracer(plan: &Plan) -> Result<(Tracer, RunFolder), String> {
 }
 
 /// How a program finds its cluster.
-fn variables(scenario: &Scenario, plan: &Plan) -> Vec<(&'static str, OsString)> {
-    let addresses = Vec::from_iter(plan.nodes.iter().map(|it| it.address.to_string()));
+fn variables(
+    scenario: &Scenario,
+    plan: &Plan,
+    addresses: &Addresses,
+) -> Vec<(&'static str, OsString)> {
+    let login = Login::of(scenario);
+    let addresses = match addresses.service() {
+        Some((name, address)) => vec![format!("{name}:{}", address.port())],
+        None => Vec::from_iter(addresses.of_programs().iter().map(ToString::to_string)),
+    };
     // Drills mostly kill masters, so a replica is the better node to start from.
     let replica = (scenario.cluster.nodes.iter()).rposition(|it| it.replica_of.is_some());
-    let url = Login::of(scenario).url(plan.nodes[replica.unwrap_or(0)].address);
+    let url = login.url(
+        replica
+            .and_then(|it| addresses.get(it))
+            .unwrap_or(&addresses[0]),
+    );
     vec![
         ("REDRILL_URL", url.into()),
         ("REDRILL_NODES", addresses.join(",").into()),

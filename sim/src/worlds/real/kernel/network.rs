@@ -121,10 +121,9 @@ impl Kernel {
         let to = decode(address);
         match (self.objects.get_mut(object), to) {
             (Some(fresh @ &mut Object::Fresh { nodelay, .. }), Some(to)) => {
-                let (route, from) = (
-                    outside.addresses.route(self.host, to),
-                    outside.addresses.ip_of(self.host),
-                );
+                let target = outside.addresses.all.connect(self.host, to);
+                let (route, to) = (target.route, target.address);
+                let from = outside.addresses.ip_of(self.host);
                 let owner = Owner::Process(self.host, object);
                 let socket = outside
                     .sockets
@@ -246,7 +245,7 @@ impl Kernel {
 
     pub(super) fn resolve(&mut self, name: &[u8], outside: &Outside<'_>) -> i64 {
         let name = String::from_utf8_lossy(name);
-        let ip = outside.addresses.resolve(&name);
+        let ip = outside.addresses.all.resolve(&name);
         if ip.is_none() && name.parse::<IpAddr>().is_err() {
             self.refuse(format!("look up {name}"));
         }

@@ -28,7 +28,7 @@ impl<'a> Programs<'a> {
     ) -> Self {
         Self {
             hosts,
-            of_tasks: ProgramHost::all(run.scenario, run.plan, programs),
+            of_tasks: ProgramHost::all(run.scenario, run.plan, &run.net.addresses.all, programs),
             processes,
             tasks: Vec::new(),
         }

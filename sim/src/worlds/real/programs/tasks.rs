@@ -5,7 +5,6 @@
 
 use std::cell::{Cell, RefCell};
 use std::io;
-use std::net::SocketAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
@@ -13,7 +12,8 @@ use std::task::{Context, Poll, Waker};
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 use tokio::sync::oneshot;
 
-use crate::log::trace::{NodeNumber, ProcessChange};
+use crate::log::trace::ProcessChange;
+use crate::machine::addresses::Target;
 use crate::machine::network::HostNumber;
 use crate::machine::sockets::{SocketError, SocketId};
 use crate::worlds::program::host::{Opening, ProgramHost, ProgramNetwork};
@@ -38,9 +38,7 @@ pub(super) struct Tasks {
 #[derive(Debug, Default)]
 struct Network {
     now_us: Cell<u64>,
-    /// The client address of each node.
-    addresses: RefCell<Vec<SocketAddr>>,
-    wanted: RefCell<Vec<(SocketAddr, Opened)>>,
+    wanted: RefCell<Vec<(Target, Opened)>>,
 }
 
 struct Connection {
@@ -57,15 +55,10 @@ impl ProgramNetwork for Rc<Network> {
         self.now_us.get()
     }
 
-    fn open(&self, to: SocketAddr) -> Opening<'_> {
+    fn open(&self, to: Target) -> Opening<'_> {
         let (opened, result) = oneshot::channel();
         self.wanted.borrow_mut().push((to, opened));
         Box::pin(async { Ok(Box::new(result.await.map_err(io::Error::other)??) as _) })
-    }
-
-    fn node_at(&self, address: SocketAddr) -> Option<NodeNumber> {
-        let index = self.addresses.borrow().iter().position(|it| *it == address);
-        index.map(|it| it as NodeNumber)
     }
 }
 
@@ -93,12 +86,10 @@ impl Tasks {
         self.network.now_us.set(run.now_us);
         self.tick_us += TICK_US;
         self.move_bytes(run);
-        let nodes = 0..run.plan.nodes.len() as NodeNumber;
-        (self.network.addresses.borrow_mut()).splice(.., nodes.map(|it| run.net.addresses.of(it)));
         self.runtime.tick(TICK_US);
         for (to, opened) in self.network.wanted.take() {
-            let (route, sockets) = (run.net.addresses.route(self.host, to), &mut run.net.sockets);
-            let (options, ends) = (Default::default(), (PROGRAM_IP, to));
+            let (route, sockets) = (to.route, &mut run.net.sockets);
+            let (options, ends) = (Default::default(), (PROGRAM_IP, to.address));
             let socket = sockets.connect_with(&options, (Owner::Task, route), ends, run.now_us);
             sockets.set_nodelay(socket, true, run.now_us);
             let (pipe, theirs) = tokio::io::duplex(PIPE_BYTES);
