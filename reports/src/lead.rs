@@ -121,6 +121,9 @@ impl Lead {
         let headline = match (broken, stops, has_stopped) {
             (Some(words), ..) => format!("An invariant broke: {}.", words.trim_end_matches('.')),
             _ if is_down => "The cluster does not recover by itself.".to_owned(),
+            _ if runs.iter().any(|it| it.has_lost_clients()) => {
+                "The cluster serves, but clients do not find all of its nodes.".to_owned()
+            }
             (_, _, Some(stops)) => format!("Writes stopped for {}{losses}.", stops.words()),
             (_, Some(_), None) => format!("Writes never stopped{losses}."),
             (_, None, None) => "No run could be measured.".to_owned(),

@@ -12,7 +12,7 @@ use super::sections::{Column, card, table};
 use super::{POLICY, RunReport, SCRIPT, events_section, head, outcome_words, timeline_section};
 use crate::lead::Lead;
 use crate::model::Model;
-use crate::summary::{DrillOutcome, Failure, PASSED, Summary, by_result, measure_key};
+use crate::summary::{DrillOutcome, Failure, Summary, by_result, measure_key};
 use crate::text::{counted, grouped};
 
 /// The failed seeds that are visible at once. Further ones must be unfolded.
@@ -130,7 +130,7 @@ fn verdicts(summary: &Summary) -> Markup {
                 div class=(format!("value {class}")) { (sign) " " (words) }
                 div.more {
                     @if summary.outcome == DrillOutcome::Pass {
-                        (PASSED)
+                        (summary.passed())
                     } @else {
                         (grouped(failed)) " of " (counted(runs, "seed")) " failed"
                     }

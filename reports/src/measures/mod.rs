@@ -236,6 +236,7 @@ impl Measures {
                 nodes.observe(&model, record);
                 let is_outage = shards.observe(&model, record);
                 states.observe(record);
+                stranded.observe(&record.event);
                 recorder.observe(&model, record);
                 takeovers.observe(&model, record, is_outage);
                 detector.observe(&model, &nodes, record);

@@ -21,6 +21,10 @@ pub struct SideEffect {
     pub lasted_ms: f64,
     /// What happened and why, in one or two sentences.
     pub explanation: String,
+    /// Whether clients still had not found a node when the run ended, although all faults were over.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_lost_clients: bool,
 }
 
 impl SideEffect {
@@ -35,7 +39,14 @@ impl SideEffect {
             from_ms: times.drill_ms(from_us),
             lasted_ms,
             explanation: explain(&rough_time(lasted_ms)),
+            has_lost_clients: false,
         }
+    }
+}
+
+impl super::Measures {
+    pub(crate) fn has_lost_clients(&self) -> bool {
+        self.side_effects.iter().any(|it| it.has_lost_clients)
     }
 }
 
@@ -43,6 +54,7 @@ impl SideEffect {
 pub(super) fn longest(mut all: Vec<SideEffect>) -> Vec<SideEffect> {
     const MOST: usize = 10;
     all.sort_by(|one, other| other.lasted_ms.total_cmp(&one.lasted_ms));
+    all.sort_by_key(|it| !it.has_lost_clients);
     all.truncate(MOST);
     all
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::checkers::{ClusterModel, UnservedSlots};
 use redrill_sim::contact::Pair;
-use redrill_sim::trace::{ClientNumber, NodeNumber, Operation, Outcome};
+use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
 
 use super::RunTimes;
 use super::outages::MIN_OUTAGE_US;
@@ -16,6 +16,9 @@ use super::stories::list;
 
 /// Fewer failures in a row can be bad luck.
 const MIN_FAILURES: u32 = 3;
+
+/// A run ends a second after the cluster is healthy. A client that has failed for less than this may only be late.
+const LOST_AFTER_US: u64 = 3_000_000;
 
 #[derive(Debug)]
 pub(super) struct StrandedClients<'a> {
@@ -26,6 +29,10 @@ pub(super) struct StrandedClients<'a> {
     /// By client, master, and whether the operations are writes.
     open: BTreeMap<(ClientNumber, NodeNumber, bool), Failures>,
     ended: Vec<Failures>,
+    /// By client, whether an operation has succeeded.
+    has_worked: Vec<bool>,
+    /// The clients that have worked, each with the nodes that have moved and not answered it since.
+    outdated: BTreeSet<(ClientNumber, NodeNumber)>,
 }
 
 /// Operations of a client that failed in a row.
@@ -39,11 +46,29 @@ struct Failures {
     from_us: u64,
     /// When the last one was due.
     to_us: u64,
+    /// Whether no success followed.
+    is_open: bool,
+}
+
+impl Failures {
+    fn is_lost(&self, times: &RunTimes) -> bool {
+        use Obstacle::{NoAddress, NoConnection, OldAddress, WrongNode};
+        self.is_open
+            && matches!(
+                self.obstacle,
+                OldAddress | WrongNode | NoAddress | NoConnection
+            )
+            && times
+                .healed_us
+                .is_some_and(|healed_us| self.to_us > healed_us)
+            && self.to_us - self.from_us >= LOST_AFTER_US
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Obstacle {
     NoContact,
+    OldAddress,
     WrongNode,
     NoAddress,
     NoConnection,
@@ -58,6 +83,53 @@ impl<'a> StrandedClients<'a> {
             begun: Vec::new(),
             open: BTreeMap::new(),
             ended: Vec::new(),
+            has_worked: Vec::new(),
+            outdated: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn observe(&mut self, event: &Event) {
+        if let Event::AddressChanged { node, .. } = event {
+            let clients = (0..).zip(&self.has_worked).filter(|it| *it.1);
+            self.outdated.extend(clients.map(|it| (it.0, *node)));
+        }
+    }
+
+    fn note_reply(&mut self, operation: &Operation) {
+        let client = usize::from(operation.client);
+        if operation.outcome == Outcome::Ok {
+            self.has_worked
+                .resize(self.has_worked.len().max(client + 1), false);
+            self.has_worked[client] = true;
+        }
+        if !self.outdated.is_empty()
+            && !matches!(
+                operation.outcome,
+                Outcome::Unreachable | Outcome::Timeout | Outcome::Lost
+            )
+            && let Some(node) = operation.node
+        {
+            self.outdated.remove(&(operation.client, node));
+        }
+    }
+
+    fn obstacle(
+        &self,
+        model: &ClusterModel<'_>,
+        unreachable: &BTreeSet<Pair>,
+        operation: &Operation,
+        master: NodeNumber,
+    ) -> Obstacle {
+        let host = (model.header().nodes.len() as u16).saturating_add(operation.client);
+        let is_outdated = |node| {
+            self.outdated.contains(&(operation.client, node))
+                && !unreachable.contains(&(host, node))
+                && model.running().any(|it| it.0 == node)
+        };
+        match operation.outcome {
+            _ if unreachable.contains(&(host, master)) => Obstacle::NoContact,
+            Outcome::Unreachable if operation.node.is_some_and(is_outdated) => Obstacle::OldAddress,
+            _ => Obstacle::of(operation, master),
         }
     }
 
@@ -74,6 +146,7 @@ impl<'a> StrandedClients<'a> {
             operation.write.is_some(),
             operation.issued_us,
         );
+        self.note_reply(operation);
         if operation.outcome == Outcome::Ok {
             if !self.open.is_empty()
                 && let Some(node) = operation.node
@@ -88,8 +161,7 @@ impl<'a> StrandedClients<'a> {
         } else if !self.is_in_outage(operation, at_us)
             && let Some(master) = master_of(model, operation.slot)
         {
-            let host = (model.header().nodes.len() as u16).saturating_add(client);
-            let obstacle = Obstacle::of(operation, master, unreachable.contains(&(host, master)));
+            let obstacle = self.obstacle(model, unreachable, operation, master);
             let first = Failures {
                 client,
                 master,
@@ -98,6 +170,7 @@ impl<'a> StrandedClients<'a> {
                 count: 0,
                 from_us: due_us,
                 to_us: due_us,
+                is_open: false,
             };
             let is_interrupted = |it: &Failures| {
                 self.begun
@@ -112,6 +185,9 @@ impl<'a> StrandedClients<'a> {
                 .or_insert(first);
             if is_interrupted(failures) {
                 self.ended.push(std::mem::replace(failures, first));
+            }
+            if obstacle == Obstacle::OldAddress {
+                failures.obstacle = obstacle;
             }
             failures.count += 1;
             failures.to_us = failures.to_us.max(due_us);
@@ -138,13 +214,19 @@ impl<'a> StrandedClients<'a> {
 
     /// Failures with the same obstacle at the same time share a sentence.
     pub(super) fn end(self, model: &ClusterModel<'_>, times: &RunTimes) -> Vec<SideEffect> {
-        let all = self.ended.into_iter().chain(self.open.into_values());
+        let open = self.open.into_values().map(|it| Failures {
+            is_open: true,
+            ..it
+        });
+        let all = self.ended.into_iter().chain(open);
         let mut all: Vec<Failures> = all
             .filter(|it| it.count >= MIN_FAILURES && it.to_us - it.from_us >= MIN_OUTAGE_US)
             .collect();
-        all.sort_by_key(|it| (it.obstacle, it.from_us));
-        let groups =
-            all.chunk_by(|one, next| one.obstacle == next.obstacle && next.from_us <= one.to_us);
+        all.sort_by_key(|it| (it.obstacle, it.is_lost(times), it.from_us));
+        let groups = all.chunk_by(|one, next| {
+            (one.obstacle, one.is_lost(times)) == (next.obstacle, next.is_lost(times))
+                && next.from_us <= one.to_us
+        });
         groups
             .filter_map(|group| explain(group, model, times))
             .collect()
@@ -179,21 +261,26 @@ fn explain(group: &[Failures], model: &ClusterModel<'_>, times: &RunTimes) -> Op
         _ => "use",
     };
     let why = longest.obstacle.words();
-    Some(SideEffect::new(
-        times,
-        (longest.from_us, longest.to_us),
-        |time| {
-            format!(
-                "{clients} could not {verb} {masters} for {time}, although the slots were served: {why}."
-            )
-        },
-    ))
+    let has_lost_clients = longest.is_lost(times);
+    let end = if has_lost_clients {
+        ", until the run ended"
+    } else {
+        ""
+    };
+    let effect = SideEffect::new(times, (longest.from_us, longest.to_us), |time| {
+        format!(
+            "{clients} could not {verb} {masters} for {time}{end}, although the slots were served: {why}."
+        )
+    });
+    Some(SideEffect {
+        has_lost_clients,
+        ..effect
+    })
 }
 
 impl Obstacle {
-    fn of(operation: &Operation, master: NodeNumber, is_unreachable: bool) -> Self {
+    fn of(operation: &Operation, master: NodeNumber) -> Self {
         match operation.outcome {
-            _ if is_unreachable => Self::NoContact,
             _ if operation.node.is_some_and(|node| node != master) => Self::WrongNode,
             Outcome::Unreachable if operation.node.is_none() => Self::NoAddress,
             Outcome::Unreachable => Self::NoConnection,
@@ -207,6 +294,7 @@ impl Obstacle {
     const fn words(self) -> &'static str {
         match self {
             Self::NoContact => "the network did not let requests or replies pass",
+            Self::OldAddress => "the requests went to an old address",
             Self::WrongNode => "the requests went to another node",
             Self::NoAddress => "no slot map with a usable address arrived",
             Self::NoConnection => "no connection was established",

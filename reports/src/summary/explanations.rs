@@ -148,7 +148,10 @@ fn lines(run: &Measures) -> impl Iterator<Item = Line> {
         (0.0, format!("{new} replaced {old}, although {old} had not failed: its replies to pings came too late."))
     }));
     let side_effects = run.side_effects.iter();
-    lines.extend(side_effects.map(|it| (it.lasted_ms - DOWN, it.explanation.clone())));
+    lines.extend(side_effects.map(|it| match it.has_lost_clients {
+        true => (DOWN, it.explanation.clone()),
+        false => (it.lasted_ms - DOWN, it.explanation.clone()),
+    }));
     lines.sort_by(|one, other| other.0.total_cmp(&one.0));
     lines.into_iter()
 }

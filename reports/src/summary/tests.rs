@@ -34,6 +34,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
             formation: Formation::Formed,
             starts_apart_us: None,
         },
+        addressing: Default::default(),
         network: Network {
             within_zone: latency,
             between_zones: latency,

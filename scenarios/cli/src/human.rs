@@ -8,7 +8,7 @@ use redrill::TextStyle;
 use redrill::reports::expectations::{EvaluatedExpectation, ExpectationOutcome};
 use redrill::reports::measures::{Failover, FailoverHow, Measures, programs};
 use redrill::reports::summary::{
-    DrillOutcome, PASSED, RunSummary, Summary, by_result, measure_key, measured,
+    DrillOutcome, RunSummary, Summary, by_result, measure_key, measured,
 };
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, rough_time, time, world, wrapped};
@@ -79,7 +79,7 @@ impl Page {
         let has_failed = program.is_some_and(|it| !it.failures.is_empty());
         let (name, color, words) = match summary.outcome {
             DrillOutcome::ExpectationMissed if has_failed => ("MISSED", RED, "your program failed"),
-            DrillOutcome::Pass => ("PASS", GREEN, PASSED),
+            DrillOutcome::Pass => ("PASS", GREEN, summary.passed()),
             DrillOutcome::Inconclusive => ("INCONCLUSIVE", YELLOW, "not every run could be judged"),
             DrillOutcome::ExpectationMissed => ("MISSED", RED, "an expectation was missed"),
             DrillOutcome::InvariantBroken => ("BROKEN", RED, "an invariant was violated"),
