@@ -8,7 +8,7 @@ use crate::scenario::NodeChange;
 impl Director<'_> {
     /// Whether the Service leads to a node.
     pub(crate) fn is_ready(&self, node: NodeNumber, world: &dyn World) -> bool {
-        self.runs(node, world)
+        self.runs(node, world) && self.supervision.is_ready(node) != Some(false)
     }
 
     /// The Service does not select the nodes of another cluster.

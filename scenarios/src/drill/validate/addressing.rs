@@ -2,12 +2,15 @@
 
 use redrill_sim::scenario::Cluster;
 use redrill_sim::scenario::addressing::{Addressing, ClientsReach, Service};
+use redrill_sim::scenario::deployment::{Deployment, Kind};
 
 use super::Checker;
 use crate::drill::diagnostic::Draft;
 use crate::drill::schema;
 use crate::drill::source::Spanned;
 use crate::drill::tree::{Table, Value};
+
+const SERVICE_OF_PODS: &str = "redis.default.svc";
 
 const REACHES: &[(&str, ClientsReach)] = &[
     ("all", ClientsReach::All),
@@ -18,6 +21,7 @@ const REACHES: &[(&str, ClientsReach)] = &[
 pub(super) fn addressing(
     drill: &schema::Drill,
     cluster: &Cluster,
+    deployment: &Deployment,
     checker: &mut Checker<'_, '_>,
 ) -> Addressing {
     let network = drill.network.as_ref().map(|it| &it.value);
@@ -25,7 +29,7 @@ pub(super) fn addressing(
     let reach = network.and_then(|it| it.clients_reach.as_ref());
     let config = drill.config.as_ref().map(|it| &it.value);
     Addressing {
-        service: service(drill, checker),
+        service: service(drill, deployment, checker),
         reuses: reuses
             .is_some_and(|it| checker.choice(it, "addresses", &[("new", false), ("reused", true)])),
         clients_reach: reach.map_or_else(Default::default, |it| {
@@ -35,11 +39,19 @@ pub(super) fn addressing(
     }
 }
 
-fn service(drill: &schema::Drill, checker: &mut Checker<'_, '_>) -> Option<Service> {
+fn service(
+    drill: &schema::Drill,
+    deployment: &Deployment,
+    checker: &mut Checker<'_, '_>,
+) -> Option<Service> {
     let workload = drill.workload.as_ref().map(|it| &it.value);
     let unready = workload.and_then(|it| it.publish_not_ready.as_ref());
     let name = workload.and_then(|it| it.service.as_ref());
-    let name = name.and_then(|it| host_name(it, checker));
+    let has_pods = (deployment.supervisors.iter()).any(|it| it.kind == Kind::StatefulSet);
+    let name = match name {
+        Some(name) => host_name(name, checker),
+        None => has_pods.then(|| SERVICE_OF_PODS.to_owned()),
+    };
     if let Some(flag) = unready.filter(|it| it.value && name.is_none()) {
         let draft = Draft::error("there is no Service", flag.span, "needs `service`");
         checker.add(draft.help("add `service = \"redis.default.svc\"`"));

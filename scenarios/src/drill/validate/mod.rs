@@ -169,7 +169,6 @@ pub(super) fn scenario(
     let directives = config(drill, engine, &mut cluster, &mut checker);
     report_unowned_slots(&directives.config, &mut checker);
     let network = network::network(drill.network.as_ref(), &cluster, &mut checker);
-    let addressing = addressing::addressing(drill, &cluster, &mut checker);
     let disk = network::disk(drill.disk.as_ref());
     let data = network::data(drill.data.as_ref());
     let mut workload = workload::workload(drill.workload.as_ref(), &cluster, &mut checker);
@@ -182,6 +181,7 @@ pub(super) fn scenario(
         &mut checker,
     );
     let deployment = deployment::deployment(drill, &cluster, &mut checker);
+    let addressing = addressing::addressing(drill, &cluster, &deployment, &mut checker);
     let names = Names::new(
         &cluster,
         &deployment,

@@ -46,7 +46,7 @@ impl<'a> Stage<'_, 'a> {
     }
 
     pub(crate) fn is_ready(&self, node: NodeNumber) -> bool {
-        self.runs(node) && self.director.supervision.is_ready(node) != Some(false)
+        self.director.is_ready(node, self.world)
     }
 
     /// Whether it has been ready for `min-ready`.
