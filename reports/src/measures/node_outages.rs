@@ -33,8 +33,8 @@ pub(super) struct NodeOutage {
     /// The fault that took the node out, if there was one. Later faults do not change it, except
     /// that a node that crashes during a pause has failed after all.
     pub(super) fault: Option<Fault>,
-    /// The node came back with an empty disk, so it is another node now and its shard needs a new master.
-    pub(super) lost_files: bool,
+    /// Another node answers at its address, or it came back as one with an empty disk. So its shard needs a new master.
+    pub(super) is_displaced: bool,
     /// The slots that it served until then, as a master.
     pub(super) slots: Vec<SlotRange>,
 }
@@ -90,7 +90,13 @@ impl NodeOutages {
         } else if let Event::DiskErased { node } = record.event
             && let Some(&Some(outage)) = self.open.get(usize::from(node))
         {
-            self.list[outage].lost_files = true;
+            self.list[outage].is_displaced = true;
+        } else if let Event::AddressChanged { node, address } = &record.event {
+            for other in model.displaced_by(*node, address) {
+                if let Some(&Some(outage)) = self.open.get(usize::from(other)) {
+                    self.list[outage].is_displaced = true;
+                }
+            }
         }
     }
 
@@ -131,7 +137,7 @@ impl NodeOutages {
                         from_us: changed_us,
                         to_us: None,
                         fault: self.cause(model, node),
-                        lost_files: false,
+                        is_displaced: false,
                         slots: match now.replica_of {
                             Some(_) => Vec::new(),
                             None => now.view.slots.ranges_of(node).collect(),
@@ -223,9 +229,9 @@ impl Fault {
 
 impl NodeOutage {
     /// Whether the outage justifies a failover at a time: the node had failed for at least the
-    /// node-timeout, or it lost its files.
+    /// node-timeout, or another one has its place.
     pub(super) fn justifies_failover(&self, at_us: u64, timeout_us: u64) -> bool {
-        self.lost_files
+        self.is_displaced
             || !self.fault.is_some_and(Fault::spares_the_host)
                 && self.length_until_us(at_us) >= timeout_us
     }

@@ -231,8 +231,9 @@ impl FailureMarks {
         let Some(listener) = cluster.node(mark.listener) else {
             return;
         };
-        // From Valkey 8.1 on, a node that came back under another id is FAIL at once (valkey#1191).
-        if cluster.membership.has_left(mark.suspect) {
+        // From Valkey 8.1 on, a node is FAIL at once if another id answers at its address (valkey#1191).
+        let is_displaced = cluster.moves.displaced.contains(&mark.suspect);
+        if cluster.membership.has_left(mark.suspect) || is_displaced && reports.is_empty() {
             return;
         }
         let mut reporters: Vec<NodeNumber> = Vec::new();

@@ -7,6 +7,7 @@
 //! cluster knows about its peers at the start is in the header.
 
 mod certainty;
+mod moves;
 mod view;
 mod vote_requests;
 
@@ -19,6 +20,7 @@ use redrill_node::{
 };
 use rustc_hash::FxBuildHasher;
 
+use self::moves::Moves;
 use self::view::UNKNOWN_PEER;
 pub use self::view::{ClusterView, PeerView};
 use self::vote_requests::VoteRequests;
@@ -52,6 +54,7 @@ pub struct ClusterModel<'t> {
     pub(super) membership: Membership,
     pub(super) followers: Followers,
     vote_requests: VoteRequests,
+    pub(super) moves: Moves,
 }
 
 /// The current state of one node of [`Header::nodes`].
@@ -127,6 +130,7 @@ impl<'t> ClusterModel<'t> {
             membership: Membership::new(&header.nodes),
             followers: Followers::default(),
             vote_requests: VoteRequests::default(),
+            moves: Moves::default(),
         };
         for (node, info) in (0..).zip(&header.nodes) {
             model.nodes.push(NodeModel {
@@ -323,7 +327,8 @@ impl<'t> ClusterModel<'t> {
             self.phase = Some(*phase);
         } else if let Event::DiskErased { node } = &record.event {
             self.membership.leave(*node);
-        } else if let Event::AddressChanged { node, .. } = &record.event {
+        } else if let Event::AddressChanged { node, address } = &record.event {
+            self.note_move(*node, address);
             if let Some(model) = self.nodes.get_mut(usize::from(*node)) {
                 model.has_moved = true;
             }
