@@ -146,6 +146,7 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
         in_sync: true,
         unfinished_copies: 0,
         is_refused: false,
+        has_wrong_address: false,
         may_stand: false,
         lacks: None,
         has_evicted: false,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use redrill_node::{Config, NodeId, SlotRange, SlotSet};
+use redrill_node::{Address, Config, NodeId, SlotRange, SlotSet};
 
 use super::Director;
 use super::status::{Info, NodeStatus, Peer};
@@ -79,6 +79,8 @@ fn state_of(
         in_sync: info.in_sync,
         unfinished_copies: info.unfinished_copies.unwrap_or(0).min(MANY_COPIES),
         is_refused: info.is_refused == Some(true),
+        has_wrong_address: (running.get(&own.id))
+            .is_some_and(|it| is_wrong(own.address, it.node, config, addresses)),
         may_stand: !own.is_master() && may_stand(&info, config),
         slots: own.slots.ranges(),
         was_forgotten: others().any(|peer| running.get(&peer.id).is_some_and(|now| now.is_alone)),
@@ -100,6 +102,15 @@ fn state_of(
             })
             .collect(),
     }
+}
+
+/// An address that no node ever had may be one that Valkey shows only to clients.
+fn is_wrong(own: &Address, node: NodeNumber, config: &Config, addresses: &Addresses) -> bool {
+    own.ip.is_some_and(|ip| {
+        let address = SocketAddr::new(ip, own.port);
+        (config.announce_ip == Some(ip) || addresses.is_of_cluster(address))
+            && addresses.node_at(address) != Some((node, Port::Client))
+    })
 }
 
 fn shortage(info: &Info, config: &Config) -> Option<Shortage> {

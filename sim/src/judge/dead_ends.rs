@@ -48,7 +48,28 @@ pub fn dead_ends(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
             "{replica} cannot replicate {master}, which refuses its password (masterauth)"
         ))
     }));
+    let wrong = state
+        .running()
+        .filter(|it| it.1.has_wrong_address && !it.1.is_outside);
+    found.extend(wrong_addresses(
+        &wrong.map(|it| situation.name_of(it.0)).collect(),
+    ));
     found
+}
+
+/// A node does not notice that its address has changed, and `cluster-announce-ip` may be stale.
+fn wrong_addresses(nodes: &BTreeSet<String>) -> Option<DeadEnd> {
+    let what = match nodes.len() {
+        0 => return None,
+        1 => "announces an address that does not lead to it",
+        _ => "announce addresses that do not lead to them",
+    };
+    Some(DeadEnd {
+        problem: format!("{} {what}", names(nodes)),
+        remedy:
+            "Set cluster-announce-ip to the present address at each start (redrill cannot try that)"
+                .into(),
+    })
 }
 
 /// The replicas that a running master does not let in, each with that master.
@@ -176,8 +197,9 @@ pub fn needs_operator(state: &ClusterState, nodes: &[NodeInfo]) -> bool {
         master.is_some_and(|it| it.slots.is_empty() && state.find(it.id).is_none())
     };
     let mut running = state.running();
-    running.any(|(_, node)| cannot_copy(node) || is_orphan(node) || node.was_forgotten)
-        || all_are_alone(state, nodes)
+    running.any(|(_, node)| {
+        cannot_copy(node) || is_orphan(node) || node.was_forgotten || node.has_wrong_address
+    }) || all_are_alone(state, nodes)
         || !unavoidable(state, nodes).is_empty()
 }
 

@@ -34,6 +34,10 @@ pub struct NodeState {
     /// Whether it is a replica whose master refuses its password.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_refused: bool,
+    /// Whether it names an address as its own that does not lead to it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_wrong_address: bool,
     /// Whether it is a replica that would ask for votes now if its master failed.
     pub may_stand: bool,
     /// The slots that it owns.
