@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-use redrill_node::{Config, Engine, NodeFlags};
+use redrill_node::{Address, Config, Engine, NodeFlags};
 
 use super::settings::{MAIN, has, is_default};
 use super::written::{comment, most_common, quoted};
@@ -100,10 +100,12 @@ impl<'a> ConfigSection<'a> {
         }
         for named in &self.imported.nodes {
             let own = self.own(named);
-            if !own.is_empty() {
+            let forwarded = forwarded(named);
+            if !own.is_empty() || forwarded.is_some() {
                 let _ = writeln!(text, "\n[config.{}]", named.name);
             }
             self.write_values(text, own.into_iter());
+            text.extend(forwarded);
         }
     }
 
@@ -189,5 +191,23 @@ fn toml_value(value: &str) -> String {
     match value.parse::<i64>() {
         Ok(number) => number.to_string(),
         Err(_) => quoted(value),
+    }
+}
+
+/// The lines for a node whose address is forwarded to it, and so stays when it moves.
+fn forwarded(named: &NamedNode) -> Option<String> {
+    let Address { ip, port, bus_port } = named.node.address;
+    let ip = ip.filter(|_| named.has_node_ports() && !named.lacks_address)?;
+    Some(format!(
+        "# These look like NodePorts, so the address stays when the node moves.\n\
+             cluster-announce-ip = \"{ip}\"\ncluster-announce-port = {port}\ncluster-announce-bus-port = {bus_port}\n"
+    ))
+}
+
+impl NamedNode {
+    /// Whether both ports are in the range from which Kubernetes chooses NodePorts.
+    pub(super) fn has_node_ports(&self) -> bool {
+        let ports = [self.node.address.port, self.node.address.bus_port];
+        ports.iter().all(|it| (30_000..=32_767).contains(it)) && ports[0] != ports[1]
     }
 }

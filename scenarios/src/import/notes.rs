@@ -60,5 +60,7 @@ pub(super) fn of_nodes(nodes: &[NamedNode]) -> Vec<String> {
 
 fn has_other_bus_port(named: &NamedNode) -> bool {
     let address = &named.node.address;
-    address.port > 0 && u32::from(address.bus_port) != u32::from(address.port) + 10_000
+    address.port > 0
+        && !named.has_node_ports()
+        && u32::from(address.bus_port) != u32::from(address.port) + 10_000
 }

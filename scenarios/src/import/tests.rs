@@ -101,6 +101,23 @@ fn says(text: &str, words: &str) {
 }
 
 #[test]
+fn node_ports_are_kept_as_announced_addresses_and_other_ports_are_not() {
+    let made = made(&cluster(
+        &list(&[]).replace("0.1:6379@16379", "0.1:30001@31500"),
+    ));
+    let announced = |node| {
+        let config = made.scenario.config_of(node);
+        (
+            config.announce_ip,
+            config.cluster_announce_port,
+            config.cluster_announce_bus_port,
+        )
+    };
+    assert_eq!(announced(0), (Some([10, 0, 0, 1].into()), 30001, 31500));
+    assert_eq!(announced(1), (None, 0, 0));
+}
+
+#[test]
 fn every_setting_in_the_list_reaches_the_nodes() {
     use redrill_node::{Config, Values};
     for name in settings() {
