@@ -8,6 +8,7 @@
     clippy::wildcard_enum_match_arm
 )]
 
+mod addresses;
 mod advice;
 mod arbitrary_input;
 mod calibration;

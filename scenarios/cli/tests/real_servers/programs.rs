@@ -370,3 +370,20 @@ link.close()
 time.sleep(99)";
     assert!(!drill.with_program(0, "run", program).contains("failed"));
 }
+
+#[test]
+fn a_program_finds_a_node_that_has_moved_by_the_name_of_the_service() {
+    let drill = Drill::new("[[step]]\nat = \"1s\"\nrestart = \"r1\"\naddress = \"new\"\n");
+    let command = drill.python(
+        "time.sleep(4)
+ids = {redis.Redis.from_url(URL).execute_command('CLUSTER', 'MYID') for _ in range(6)}
+print(URL, len(ids), redis.RedisCluster.from_url(URL).incr('a'))",
+    );
+    let service = "workload.service=redis.shop.svc";
+    drill.ends_with(0, &["--set", service, "--client", &command]);
+    let output = drill.read("o/logs/program.log");
+    assert!(
+        output.contains("redis://redis.shop.svc:7000 6 1"),
+        "{output}"
+    );
+}
