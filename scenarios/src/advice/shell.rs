@@ -14,7 +14,7 @@ use redrill_sim::scenario::{Scenario, StepAction, passwords};
 use super::change::{Act, Change, Task, Work, set_command};
 
 /// The terminal has 80 columns, and indents commands by 4.
-const COLUMNS: usize = 76;
+pub(super) const COLUMNS: usize = 76;
 
 /// Encloses the index of a piece of shell syntax in a command. It is no part of any text that we quote.
 const MARK: char = '\u{1}';
@@ -27,7 +27,7 @@ pub(crate) struct Shell<'a> {
     pub(crate) have_new_id: BTreeSet<String>,
 }
 
-fn quoted(word: &str) -> String {
+pub(super) fn quoted(word: &str) -> String {
     command_line(&[word.to_owned()])
 }
 
@@ -354,7 +354,7 @@ fn comment(text: &str) -> Vec<String> {
 }
 
 /// A command in lines that end with a backslash.
-fn folded(words: impl IntoIterator<Item = String>, columns: usize) -> Vec<String> {
+pub(super) fn folded(words: impl IntoIterator<Item = String>, columns: usize) -> Vec<String> {
     let words = Vec::from_iter(words);
     if words.iter().map(|it| it.len() + 1).sum::<usize>() <= columns + 1 {
         return vec![words.join(" ")];
