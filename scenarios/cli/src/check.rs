@@ -10,6 +10,7 @@ use redrill_node::ServerVersion;
 use super::{Exit, changes, files, output};
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
+use crate::kubernetes::{self, KubernetesArguments};
 use crate::servers::ServerArguments;
 
 /// Validate drills, and describe what a run will do.
@@ -34,6 +35,8 @@ pub(crate) struct CheckArguments {
     /// --zone in import.
     #[arg(long, value_name = "NAME=NODES")]
     host: Vec<ZoneRule>,
+    #[command(flatten)]
+    kubernetes: KubernetesArguments,
     /// Print only errors and warnings.
     #[arg(long, short)]
     quiet: bool,
@@ -47,8 +50,13 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
         &arguments.set,
     );
     let servers = arguments.servers.find()?;
+    let pods = arguments.kubernetes.read()?;
     for (index, path) in arguments.drills.iter().enumerate() {
-        match check_one(arguments, path, &changes, &servers) {
+        let changes = kubernetes::overrides(pods.as_ref(), path, &changes, arguments.quiet);
+        match changes
+            .map_err(Exit::from)
+            .and_then(|it| check_one(arguments, path, &it, &servers))
+        {
             Ok(None) => {}
             Ok(Some(text)) => {
                 output::result(&format!("{}{text}", if index > 0 { "\n" } else { "" }))

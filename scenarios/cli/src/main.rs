@@ -18,6 +18,7 @@ mod import;
 mod incident;
 mod init;
 mod interrupt;
+mod kubernetes;
 mod markdown;
 mod memory;
 mod merge;

@@ -17,7 +17,7 @@ use redrill::sim::words::list;
 
 use super::import::{self, SourceArguments};
 use super::servers::ServerArguments;
-use super::{Exit, Format, files, interrupt, output};
+use super::{Exit, Format, files, interrupt, kubernetes, output};
 use crate::exit::OrExit;
 
 const IMPORTED: &str = "cluster.toml";
@@ -110,7 +110,12 @@ fn run(arguments: &RehearseArguments) -> Result<Finished, Exit> {
         let text = import::drill_text(&arguments.source, "imported", false)?;
         files::write_text(&file, &text).or_exit(Exit::Usage)?;
     }
-    let cluster = Drill::from_file_on(&file, &arguments.set, servers)?;
+    let pods = source
+        .map(|_| arguments.source.kubernetes.read())
+        .transpose()?
+        .flatten();
+    let changes = kubernetes::overrides(pods.as_ref(), &file, &arguments.set, false)?;
+    let cluster = Drill::from_file_on(&file, &changes, servers)?;
     let style = ProgressStyle::with_template("{spinner} {pos} runs, {elapsed}  {msg}");
     let bar = ProgressBar::no_length()
         .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));

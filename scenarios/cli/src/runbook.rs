@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use redrill::Drill;
 
 use super::completions::DrillPath;
+use super::kubernetes::{self, KubernetesArguments};
 use super::{Exit, files, output};
 
 /// Write a drill as a runbook in Markdown, for a rehearsal on real servers.
@@ -31,19 +32,28 @@ pub(crate) struct PredictionArguments {
     /// Override a value of the drill, for example step.1.crash=m2.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
+    #[command(flatten)]
+    kubernetes: KubernetesArguments,
     /// The number of runs of the drill; 40 by default.
     #[arg(long, value_name = "N")]
     seeds: Option<NonZeroU64>,
 }
 
 impl PredictionArguments {
-    pub(crate) const fn are_given(&self) -> bool {
-        self.cluster.is_some() || !self.set.is_empty() || self.seeds.is_some()
+    pub(crate) fn are_given(&self) -> bool {
+        self.cluster.is_some()
+            || !self.set.is_empty()
+            || self.seeds.is_some()
+            || self.kubernetes.file().is_some()
     }
 
     pub(crate) fn read(&self, drill: &Path) -> Result<Drill, Exit> {
         let changes = super::changes(self.cluster.as_deref(), None, &self.set);
-        let drill = files::checked(Drill::from_file_with(drill, &changes))?;
+        let all = kubernetes::overrides(self.kubernetes.read()?.as_ref(), drill, &changes, false)?;
+        let mut drill = files::checked(Drill::from_file_with(drill, &all))?;
+        if let Some(file) = self.kubernetes.file() {
+            drill = drill.with_kubernetes_option(file, changes);
+        }
         Ok(drill.seeds(0..self.seeds.map_or(40, u64::from)))
     }
 }

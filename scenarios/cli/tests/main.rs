@@ -14,6 +14,7 @@ mod docs;
 mod failures;
 mod import;
 mod incidents;
+mod kubernetes;
 mod library;
 mod passwords;
 mod plans;

@@ -33,6 +33,8 @@ pub struct Drill {
     /// [`Drill::set`] parses its text again with one more override.
     file: DrillFile,
     overrides: Vec<String>,
+    /// The file from which most overrides come, and the others. Commands name the file, because they would be long.
+    kubernetes: Option<(String, Vec<String>)>,
     pub(crate) servers: RealServers,
     loaded: ParsedDrill,
     seeds: Range<u64>,
@@ -128,6 +130,7 @@ impl Drill {
             file,
             servers,
             overrides: overrides.to_vec(),
+            kubernetes: None,
             loaded,
             seeds: 0..1,
             world: WorldKind::Event,
@@ -181,6 +184,14 @@ impl Drill {
     pub fn servers(mut self, servers: RealServers) -> Result<Self, InvalidDrill> {
         self.servers = servers;
         self.parse_again()
+    }
+
+    /// Says that the overrides are those of `--kubernetes file`, followed by `given`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_kubernetes_option(mut self, file: &Path, given: Vec<String>) -> Self {
+        self.kubernetes = Some((file.display().to_string(), given));
+        self
     }
 
     /// Another drill with the same servers and clients.
@@ -335,7 +346,13 @@ impl Drill {
     pub fn runbook(&self) -> Result<String, RunDrillError> {
         let (seeds, jobs) = self.seeds_and_jobs()?;
         let layout = self.layout(&[]).map_err(RunError::Threads)?;
-        let drill = (self.scenario(), &self.invocation());
+        let mut options = self.invocation();
+        options.further.clear();
+        if let Some((file, given)) = &self.kubernetes {
+            options.set.clone_from(given);
+            options.further = vec!["--kubernetes".to_owned(), file.clone()];
+        }
+        let drill = (self.scenario(), &options);
         Ok(runbook::write(drill, &layout, &seeds, jobs)?)
     }
 

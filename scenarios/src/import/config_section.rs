@@ -102,7 +102,14 @@ impl<'a> ConfigSection<'a> {
             let own = self.own(named);
             let forwarded = forwarded(named);
             if !own.is_empty() || forwarded.is_some() {
-                let _ = writeln!(text, "\n[config.{}]", named.name);
+                // The name of a pod can have dots.
+                let is_bare = !named.name.contains(['.', '/']);
+                let key = if is_bare {
+                    named.name.clone()
+                } else {
+                    quoted(&named.name)
+                };
+                let _ = writeln!(text, "\n[config.{key}]");
             }
             self.write_values(text, own.into_iter());
             text.extend(forwarded);

@@ -5,6 +5,7 @@ mod cluster_check;
 mod config_file;
 mod config_section;
 mod diagnosis;
+mod kubernetes;
 mod lists;
 mod names;
 mod notes;
@@ -34,6 +35,8 @@ use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion, SlotSet}
 
 pub use crate::drill::node_patterns::{BadZoneRule, ZoneRule};
 pub use answers::NodeAnswers;
+#[doc(hidden)]
+pub use kubernetes::Kubernetes;
 #[allow(deprecated, reason = "the old name stays")]
 pub use settings::SETTINGS;
 pub use settings::{AVAILABILITY_ZONE, NodeSettings, settings};
@@ -181,6 +184,7 @@ pub struct RealCluster {
     settings: Known<NodeSettings>,
     /// What running nodes said about themselves.
     answers: BTreeMap<NodeId, NodeAnswers>,
+    in_pods: Option<kubernetes::InPods>,
 }
 
 /// A value, and where it comes from.
@@ -188,6 +192,15 @@ pub struct RealCluster {
 struct Known<T> {
     value: T,
     origin: String,
+}
+
+impl<T> Known<T> {
+    fn add_origin(&mut self, source: &str) {
+        self.origin = match self.origin.as_str() {
+            "" => source.to_owned(),
+            earlier => format!("{earlier}, {source}"),
+        };
+    }
 }
 
 /// A drill for a real cluster.
@@ -250,6 +263,7 @@ impl RealCluster {
             version: None,
             settings: Known::default(),
             answers: BTreeMap::new(),
+            in_pods: None,
         })
     }
 
@@ -260,11 +274,7 @@ impl RealCluster {
     /// [`ImportError`] if the text has no settings, or one with an invalid value.
     pub fn with_config(mut self, text: &str, source: &str) -> Result<Self, ImportError> {
         self.settings.value.read(text)?;
-        let origin = &mut self.settings.origin;
-        *origin = match origin.as_str() {
-            "" => source.to_owned(),
-            earlier => format!("{earlier}, {source}"),
-        };
+        self.settings.add_origin(source);
         Ok(self)
     }
 
@@ -310,10 +320,20 @@ impl RealCluster {
         nodes.filter_map(|node| Some((node.id, names::reachable(node)?)))
     }
 
-    /// The `availability-zone` of a node.
+    /// The zone of a node's host, or its `availability-zone`.
     fn zone_of(&self, node: NodeId) -> Option<&str> {
-        let answered = self.answers.get(&node).and_then(NodeAnswers::zone);
-        answered.or_else(|| self.zones.get(&node).map(String::as_str))
+        let answered = || self.answers.get(&node).and_then(NodeAnswers::zone);
+        (self.in_pods.as_ref())
+            .and_then(|it| it.pod(node)?.host.as_ref()?.zone.as_deref())
+            .or_else(answered)
+            .or_else(|| self.zones.get(&node).map(String::as_str))
+    }
+
+    /// What was understood and assumed of its pods, for the terminal.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn kubernetes_summary(&self) -> Option<String> {
+        Some(self.in_pods.as_ref()?.deployed.summary())
     }
 
     /// Creates the drill. It kills a master that can be replaced, if there is one.
@@ -382,6 +402,7 @@ struct NamedNode {
     condition: Option<Condition>,
     importing: SlotSet,
     lacks_address: bool,
+    is_pod: bool,
 }
 
 impl<'a> Imported<'a> {
@@ -403,10 +424,12 @@ impl<'a> Imported<'a> {
                 condition: None,
                 importing: SlotSet::new(),
                 lacks_address: node.address.ip.is_none(),
+                is_pod: false,
                 node,
             })
             .collect();
         nodes.sort_by_key(|named| (named.master.is_some(), order(&named.name)));
+        names::name_after_pods(&mut nodes, known);
         let zones = zones::assign(&mut nodes, rules)?;
         diagnosis::mark_lost(&mut nodes, known);
         diagnosis::mark_conditions(&mut nodes, known);
@@ -415,6 +438,12 @@ impl<'a> Imported<'a> {
             problems
                 .iter()
                 .map(|it| format!("This cluster cannot recover by itself. {it}.")),
+        );
+        notes.extend(
+            known
+                .in_pods
+                .iter()
+                .flat_map(|it| it.deployed.notes.clone()),
         );
         notes.extend(notes::of_nodes(&nodes));
         notes.extend(notes::of_zone_setting(known).filter(|_| zones.len() == 1));

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use redrill_node::{NodeId, SavedNode};
 
-use super::{ImportError, NamedNode};
+use super::{ImportError, NamedNode, RealCluster};
 
 /// Gives a free address to each node without one: the next addresses after the lowest one.
 pub(super) fn assign_addresses(nodes: &mut [NamedNode]) {
@@ -75,6 +75,16 @@ pub(super) fn names(nodes: &[SavedNode]) -> Result<BTreeMap<NodeId, String>, Imp
             master,
         }),
         None => Ok(names),
+    }
+}
+
+pub(super) fn name_after_pods(nodes: &mut [NamedNode], known: &RealCluster) {
+    let pod = |id| Some(known.in_pods.as_ref()?.pod(id)?.name.clone());
+    for named in nodes {
+        named.master = named.node.replica_of.and_then(pod).or(named.master.take());
+        if let Some(name) = pod(named.node.id) {
+            (named.name, named.is_pod) = (name, true);
+        }
     }
 }
 

@@ -31,7 +31,7 @@ pub(super) fn of_nodes(nodes: &[NamedNode]) -> Vec<String> {
     };
     let notes = [
         note(
-            |it| it.node.address.ip.is_none(),
+            |it| it.node.address.ip.is_none() && !it.is_pod,
             "no IP address in the list. The drill uses free ones, and commands have a variable for it",
         ),
         note(

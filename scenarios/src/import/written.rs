@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use indexmap::IndexSet;
-use redrill_node::{Engine, ServerVersion, UnknownServer};
+use redrill_node::{Engine, NodeId, ServerVersion, UnknownServer};
 use redrill_reports::text::{grouped, wrapped};
 
 use redrill_sim::succession::quorum;
 
 use super::config_section::ConfigSection;
+use super::kubernetes::InPods;
 use super::products::product;
 use super::{Imported, NamedNode, NodeAnswers, address};
 use crate::drill::obstacles::no_majority_text;
@@ -49,9 +50,23 @@ pub(super) fn drill(imported: &Imported<'_>, name: &str) -> (String, Vec<String>
     facts.write_server(&mut text);
     let zones: Vec<String> = imported.zones.iter().map(|zone| quoted(zone)).collect();
     let _ = writeln!(text, "\n[cluster]\nzones = [{}]", zones.join(", "));
-    for named in &imported.nodes {
-        named.write(&mut text, facts.own_version(named));
+    let pods = imported.known.in_pods.as_ref();
+    let by_id = |id: &NodeId| imported.nodes.iter().find(|it| it.node.id == *id);
+    let members = Vec::from_iter(pods.iter().flat_map(|it| &it.ids).filter_map(by_id));
+    let hosts = pods.map(|it| {
+        it.deployed
+            .hosts(&Vec::from_iter(members.iter().map(|it| &*it.zone)))
+    });
+    if let Some(hosts) = hosts.filter(|it| !it.is_empty()) {
+        let _ = write!(text, "\n[cluster.hosts]\n{hosts}");
     }
+    for named in &imported.nodes {
+        named.write(&mut text, facts.own_version(named), pods);
+    }
+    text.extend(pods.map(|it| {
+        it.deployed
+            .sections(&Vec::from_iter(members.iter().map(|it| &*it.name)))
+    }));
     facts.write_data(&mut text);
     facts.config.write(&mut text);
     facts.write_workload(&mut text);
@@ -78,6 +93,12 @@ impl<'a> Facts<'a> {
         let answered = || most_common(known.answers.values().filter_map(NodeAnswers::version));
         let version = (known.version.map(|version| (version, "")))
             .or_else(|| Some((answered()?, "from INFO")))
+            .or_else(|| {
+                Some((
+                    known.in_pods.as_ref()?.deployed.version()?,
+                    "from the tag of the image",
+                ))
+            })
             .or_else(|| Some((known.settings.value.needed_engine()?.into(), GUESSED)));
         let engine = version.map_or_else(Engine::default, |(it, _)| it.engine());
         Self {
@@ -93,9 +114,14 @@ impl<'a> Facts<'a> {
 
     /// The version of a node that runs another one than most.
     fn own_version(&self, named: &NamedNode) -> Option<ServerVersion> {
-        let own = self.answers(named)?.version()?;
+        let known = self.imported.known;
+        let of_image = || known.in_pods.as_ref()?.pod(named.node.id)?.version;
+        let own = match known.answers.values().any(|it| it.version().is_some()) {
+            true => self.answers(named)?.version()?,
+            false => of_image()?,
+        };
         let common = self.version.map(|(version, _)| version);
-        (self.imported.known.version.is_none() && Some(own) != common).then_some(own)
+        (known.version.is_none() && Some(own) != common).then_some(own)
     }
 
     /// Where the drill differs from the real cluster.
@@ -295,15 +321,20 @@ impl<'a> Facts<'a> {
 }
 
 impl NamedNode {
-    fn write(&self, text: &mut String, version: Option<ServerVersion>) {
+    fn write(&self, text: &mut String, version: Option<ServerVersion>, pods: Option<&InPods>) {
         let node = &self.node;
         let _ = writeln!(text, "\n[[cluster.node]]\nname = {}", quoted(&self.name));
-        let _ = writeln!(text, "id = {}", quoted(&node.id.to_string()));
+        if !pods.is_some_and(|it| it.is_assumed) {
+            let _ = writeln!(text, "id = {}", quoted(&node.id.to_string()));
+        }
         let _ = writeln!(text, "address = {}", quoted(&address(node)));
         if self.lacks_address {
             text.push_str("address-is-unknown = true\n");
         }
         let _ = writeln!(text, "zone = {}", quoted(&self.zone));
+        if let Some(host) = pods.and_then(|it| it.pod(node.id)?.host.as_ref()) {
+            let _ = writeln!(text, "host = {}", quoted(&host.name));
+        }
         if let Some(version) = version {
             let _ = writeln!(text, "engine = {}", engine_value(version));
         }

@@ -18,6 +18,7 @@ use redrill_node::ServerVersion;
 
 use super::{Exit, engines, init, output};
 use crate::exit::OrExit;
+use crate::kubernetes::KubernetesArguments;
 use access::AccessArguments;
 use target::Target;
 
@@ -43,8 +44,10 @@ pub(crate) struct SourceArguments {
     /// HOST:PORT, a redis:// or rediss:// URL, or a file with what redis-cli printed for CLUSTER NODES, CLUSTER SHARDS,
     /// --cluster check or --cluster call, or a nodes.conf; - reads standard input. Prompts and other text around the
     /// nodes are ignored.
-    #[arg(value_name = "HOST:PORT|FILE")]
-    source: PathBuf,
+    #[arg(value_name = "HOST:PORT|FILE", required_unless_present = "kubernetes")]
+    source: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) kubernetes: KubernetesArguments,
     /// The settings of the nodes: a redis.conf, or the output of CONFIG GET. Can be given several times, for example for
     /// included files.
     #[arg(long, value_name = "redis.conf")]
@@ -66,23 +69,26 @@ impl SourceArguments {
         let target = running_node(self)
             .ok()
             .flatten()
-            .filter(|_| self.source == word);
+            .filter(|_| self.source.as_deref() == Some(word.as_ref()));
         target.map_or_else(|| word.to_string_lossy().into_owned(), |it| it.address)
     }
 
     /// The source, if it is a drill already.
     pub(crate) fn drill(&self) -> Result<Option<&Path>, Exit> {
-        let is_drill = self
-            .source
-            .extension()
-            .is_some_and(|it| it.eq_ignore_ascii_case("toml"));
-        if is_drill && (self.engine.is_some() || !self.config.is_empty() || !self.zone.is_empty()) {
+        let is_drill = |it: &&Path| {
+            it.extension()
+                .is_some_and(|it| it.eq_ignore_ascii_case("toml"))
+        };
+        let drill = self.source.as_deref().filter(is_drill);
+        if drill.is_some()
+            && (self.engine.is_some() || !self.config.is_empty() || !self.zone.is_empty())
+        {
             output::error(
                 "--config, --engine and --zone are for an import. A drill has these in its file",
             );
             return Err(Exit::Usage);
         }
-        Ok(is_drill.then_some(&self.source))
+        Ok(drill)
     }
 }
 
@@ -105,6 +111,11 @@ pub(crate) fn drill_text(
     name: &str,
     prints_repairs: bool,
 ) -> Result<String, Exit> {
+    let stdin = Some(Path::new("-"));
+    if arguments.source.as_deref() == stdin && arguments.kubernetes.file() == stdin {
+        return Err(Exit::Usage
+            .because("only one of the nodes and --kubernetes can come from standard input"));
+    }
     let target = running_node(arguments).or_exit(Exit::Usage)?;
     Ok(imported(arguments, target.as_ref(), name, prints_repairs)?)
 }
@@ -115,15 +126,21 @@ fn imported(
     name: &str,
     prints_repairs: bool,
 ) -> Result<String, InvalidDrill> {
-    let (shown, text, mut cluster) = match target {
-        Some(target) => ask(target, arguments)?,
-        None => read(&arguments.source)?,
+    let pods = arguments.kubernetes.read()?;
+    let (shown, text, mut cluster) = match (target, &arguments.source, &pods) {
+        (Some(target), ..) => ask(target, arguments)?,
+        (None, None, Some(pods)) => (String::new(), String::new(), pods.cluster()?),
+        (None, file, _) => read(file.as_deref().unwrap_or(Path::new("-")))?,
     };
     for path in &arguments.config {
         let settings = configuration(path)?;
         let shown = path.display().to_string();
         cluster = (cluster.with_config(&settings, &shown))
             .map_err(|error| error.explain(&shown, &settings))?;
+    }
+    if let Some(pods) = &pods {
+        cluster = pods.add_to(cluster)?;
+        output::message(&cluster.kubernetes_summary().unwrap_or_default());
     }
     if let Some(version) = arguments.engine {
         cluster = cluster.with_version(version);
@@ -158,10 +175,9 @@ fn imported(
 
 /// The running node that the arguments name, unless there is a file of this name.
 fn running_node(arguments: &SourceArguments) -> Result<Option<Target>, String> {
-    let source = &arguments.source;
-    let target = match source.exists() {
-        true => None,
-        false => Target::parse(&source.to_string_lossy())?,
+    let target = match arguments.source.as_ref().filter(|it| !it.exists()) {
+        Some(source) => Target::parse(&source.to_string_lossy())?,
+        None => None,
     };
     let url_has_tls = target.as_ref().is_some_and(|it| it.has_tls);
     arguments.access.check(url_has_tls)?;

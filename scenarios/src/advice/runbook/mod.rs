@@ -371,6 +371,7 @@ fn afterwards(invocation: &Invocation) -> String {
     .map(str::to_owned)
     .to_vec();
     words.extend(invocation.overrides());
+    words.extend_from_slice(&invocation.further);
     format!(
         "## Afterwards\n\nCopy the logs of all nodes, from the first step on, into a folder `logs`. This says whether it went as predicted:\n\n{}",
         code(&[command_line(&words)])

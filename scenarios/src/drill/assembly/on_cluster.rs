@@ -41,14 +41,20 @@ pub(super) fn merge(
     diagnostics: &mut Diagnostics,
 ) -> Option<String> {
     let named = &drill.get(ON_CLUSTER)?.value;
-    let (Value::Text(path), span) = (&named.value, named.span) else {
+    let (mut cluster, text) = if let Value::Text(path) = &named.value {
+        let folder = if named.span.in_file() {
+            folder
+        } else {
+            Path::new("")
+        };
+        read(&folder.join(path), named.span, sources, diagnostics)?
+    } else if let Value::Table(cluster) = &named.value {
+        // `--kubernetes` has a cluster, but no file of it.
+        let cluster = Some(cluster.clone()).filter(|_| !named.span.in_file())?;
+        (cluster, sources.text(named.span).to_owned())
+    } else {
         return None;
     };
-    let path = match span.in_file() {
-        true => folder.join(path),
-        false => path.into(),
-    };
-    let (mut cluster, text) = read(&path, span, sources, diagnostics)?;
     drill.remove(ON_CLUSTER);
     if has_long_lists(&cluster, diagnostics) || has_long_lists(drill, &mut Diagnostics::default()) {
         return None;

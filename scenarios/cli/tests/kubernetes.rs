@@ -1,0 +1,125 @@
+//! `--kubernetes`, and the commands for nodes that are pods.
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use crate::support::redrill;
+
+const CHART: &str = include_str!("data/kubernetes.yaml");
+
+/// All that a command prints, in a folder with `chart.yaml` and with these files.
+fn says(files: &[(&str, &[u8])], command: &str) -> String {
+    let folder = TempDir::new().unwrap();
+    for (name, bytes) in [("chart.yaml", CHART.as_bytes())].iter().chain(files) {
+        fs::write(folder.path().join(name), bytes).unwrap();
+    }
+    let done = redrill(folder.path(), &Vec::from_iter(command.split(' ')));
+    let text = done.err + &done.out;
+    assert!(done.code == 0 && !text.contains("hunter-two"), "{text}");
+    text
+}
+
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "`{part}` is not in:\n{text}");
+    }
+}
+
+fn runbook(step: &str) -> String {
+    let drill = format!(
+        "duration = '40s'\n[workload]\nclients = {{ rate = '5/s' }}\n[[step]]\nat = '1s'\n{step}"
+    );
+    let command =
+        "runbook mine.toml --kubernetes chart.yaml --seeds 1 --set supervisor.1.starts-in=1s";
+    says(&[("mine.toml", drill.as_bytes())], command)
+}
+
+#[test]
+fn a_chart_gives_the_same_drill_as_powershell_saves_it() {
+    let command = "import --kubernetes chart.yaml";
+    let plain = says(&[], command);
+    let readiness = r#"readiness = { check = "ping", initial-delay = "0s", period = "1s""#;
+    assert_has(
+        &plain,
+        &[
+            "roles are assumed",
+            "engine = \"valkey-8.1\"",
+            "password-from = \"KV_AUTH\"",
+            readiness,
+        ],
+    );
+    let saved = format!("\u{feff}{}", CHART.replace('\n', "\r\n"));
+    let saved = Vec::from_iter(saved.encode_utf16().flat_map(u16::to_le_bytes));
+    assert_eq!(says(&[("chart.yaml", &saved)], command), plain);
+}
+
+#[test]
+fn the_nodes_of_a_drill_keep_their_names_in_pods() {
+    let node = |(index, slots)| {
+        let name = format!(
+            "[[cluster.node]]\nname = 'n{index}'\naddress = '10.0.0.{index}:6379'\nslots = '{slots}'\n"
+        );
+        format!(
+            "{name}[config.n{index}]\ncluster-announce-hostname = 'kv-{}.kv'\n",
+            2 - index
+        )
+    };
+    let nodes = String::from_iter(
+        ["0-5460", "5461-10922", "10923-16383"]
+            .into_iter()
+            .enumerate()
+            .map(node),
+    );
+    let drill = format!("duration = '20s'\n{nodes}[[step]]\nat = '1s'\ndelete-pod = 'n0'");
+    let text = says(
+        &[("mine.toml", drill.as_bytes())],
+        "runbook mine.toml --kubernetes chart.yaml --seeds 1",
+    );
+    assert_has(
+        &text,
+        &[
+            "kubectl -n shop delete pod kv-2\n",
+            "the pods kv-3,",
+            "--against mine.toml --kubernetes chart.yaml\n",
+        ],
+    );
+}
+
+#[test]
+fn a_runbook_reaches_pods_only_through_kubectl() {
+    let text = runbook("run = 'CLUSTER MEET {address:m2}'\non = 'm1'");
+    let password = r#"REDISCLI_AUTH="$KV_AUTH" valkey-cli "$@""#;
+    assert_has(
+        &text,
+        &[
+            "pod_cli() {",
+            password,
+            "pod_cli kv-0 CLUSTER MEET",
+            "get pod kv-1 -o 'jsonpath={.status.podIP}'",
+        ],
+    );
+    assert!(
+        !text.contains("10.0.0.") && !text.contains("keep the supervisor"),
+        "{text}"
+    );
+    assert_has(
+        &runbook("stall = 'm1'\nfor = '3s'"),
+        &[
+            "signal_pod() {",
+            "signal_pod kv-0 STOP",
+            "signal_pod kv-0 CONT",
+        ],
+    );
+    assert_has(
+        &runbook("rolling-update = 'all'"),
+        &[
+            "rollout restart statefulset/kv",
+            "rollout status statefulset/kv",
+        ],
+    );
+    assert_has(
+        &runbook("scale-down = 'kv'\nreplicas = 5"),
+        &["scale statefulset/kv --replicas=5"],
+    );
+}

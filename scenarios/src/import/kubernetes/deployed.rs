@@ -1,0 +1,264 @@
+//! What a file says about the nodes of one cluster, as keys of a drill and in words. It has no secret any more.
+
+use std::collections::BTreeSet;
+use std::fmt::Write;
+
+use indexmap::{IndexMap, IndexSet};
+use redrill_node::ServerVersion;
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
+use serde_json::Value;
+
+use super::Problem;
+use super::budgets::{Budget, budgets};
+use super::hosts::{self, Host};
+use super::keys::Key;
+use super::object::{Fields, is_name};
+use super::pods::Pod;
+use super::sets::{Set, sets};
+use crate::import::written::{comment, most_common, quoted};
+
+/// The pod of a node.
+#[derive(Clone, Debug)]
+pub(in crate::import) struct Placed {
+    /// Among all pods of the file.
+    pub(super) index: usize,
+    pub(in crate::import) name: String,
+    pub(in crate::import) host: Option<Host>,
+    pub(in crate::import) version: Option<ServerVersion>,
+}
+
+#[derive(Clone, Debug)]
+pub(in crate::import) struct Deployed {
+    pub(super) source: String,
+    /// By node.
+    pub(in crate::import) pods: Vec<Option<Placed>>,
+    spare_hosts: Vec<Host>,
+    pub(super) sets: Vec<Set>,
+    budgets: Vec<Budget>,
+    pub(in crate::import) notes: Vec<String>,
+}
+
+impl Deployed {
+    /// `found` has, for each node, an index into `all`.
+    pub(super) fn new(
+        source: &str,
+        objects: &[Value],
+        all: &[Pod<'_>],
+        found: &[Option<usize>],
+        mut notes: Vec<String>,
+    ) -> Result<Self, Problem> {
+        let of_nodes = Vec::from_iter(found.iter().map(|it| all.get((*it)?)));
+        let pods = Vec::from_iter(of_nodes.iter().flatten().copied());
+        if !pods.iter().all(|it| has_valid_names(it)) {
+            return Err(Problem::BadName);
+        }
+        let is_sibling = |pod: &Pod<'_>| {
+            pod.owner.is_some()
+                && pods
+                    .iter()
+                    .any(|it| (it.namespace, it.owner) == (pod.namespace, pod.owner))
+        };
+        let others = all
+            .iter()
+            .enumerate()
+            .filter(|it| !found.contains(&Some(it.0)) && is_sibling(it.1));
+        let others = Vec::from_iter(others.map(|it| it.1.name.as_str()).filter(|it| is_name(it)));
+        if !others.is_empty() {
+            notes.push(format!(
+                "Not in the drill, because no node has their address or name: the pods {}.",
+                others.join(", ")
+            ));
+        }
+        notes.extend(hosts::notes(objects, &pods));
+        let placed = |index: usize| Placed {
+            index,
+            name: all[index].name.clone(),
+            host: hosts::of_pod(&all[index]),
+            version: all[index].version(),
+        };
+        Ok(Self {
+            source: source.to_owned(),
+            pods: found.iter().map(|it| it.map(placed)).collect(),
+            spare_hosts: hosts::spare(objects, &pods),
+            sets: sets(&of_nodes, &mut notes),
+            budgets: budgets(objects, all, &of_nodes, &mut notes),
+            notes: IndexSet::<String>::from_iter(notes).into_iter().collect(),
+        })
+    }
+
+    pub(in crate::import) fn note_nodes_without_pod(&mut self, names: &[&str]) {
+        let lacking = Vec::from_iter(
+            names
+                .iter()
+                .zip(&self.pods)
+                .filter(|it| it.1.is_none())
+                .map(|it| *it.0),
+        );
+        if !lacking.is_empty() {
+            self.notes.push(format!(
+                "No pod has the address or the name of {}, so nothing restarts them in the drill.",
+                lacking.join(", ")
+            ));
+        }
+    }
+
+    pub(in crate::import) fn host(&self, node: usize) -> Option<&Host> {
+        self.pods.get(node)?.as_ref()?.host.as_ref()
+    }
+
+    pub(in crate::import) fn version(&self) -> Option<ServerVersion> {
+        most_common(self.pods.iter().flatten().filter_map(|it| it.version))
+    }
+
+    /// The value of `cluster.hosts`. `zones` has the zone of each node in the drill, where it can have another name. A host
+    /// in a zone without a node is left out, because the drill does not have this zone.
+    pub(in crate::import) fn hosts(&self, zones: &[&str]) -> toml::Table {
+        let used = Vec::from_iter(
+            zones
+                .iter()
+                .enumerate()
+                .filter_map(|(node, zone)| Some((self.host(node)?, *zone))),
+        );
+        let spare = self
+            .spare_hosts
+            .iter()
+            .filter_map(|host| Some((host, used.iter().find(|it| it.0.zone == host.zone)?.1)));
+        let mut all = Vec::from_iter(used.iter().copied().chain(spare));
+        all.sort_by_key(|it| &it.0.name);
+        all.into_iter()
+            .map(|(host, zone)| (host.name.clone(), zone.into()))
+            .collect()
+    }
+
+    /// `[[supervisor]]` and `[[budget]]`, for nodes with these names.
+    pub(in crate::import) fn sections(&self, names: &[&str]) -> String {
+        let nodes =
+            |nodes: &[usize]| Vec::from_iter(nodes.iter().map(|it| quoted(names[*it]))).join(", ");
+        let mut text = String::new();
+        for (set, number) in self.sets.iter().zip(1..) {
+            text.push('\n');
+            comment(
+                &mut text,
+                &format!(
+                    "From {}. Correct a value here, or with --set supervisor.{number}.KEY=VALUE.",
+                    self.source
+                ),
+            );
+            let _ = writeln!(
+                text,
+                "[[supervisor]]\nname = {}\nnodes = [{}]",
+                quoted(&set.name),
+                nodes(&set.nodes)
+            );
+            set.names
+                .iter()
+                .chain(&set.template)
+                .filter(|it| !it.is_missing_probe())
+                .for_each(|it| it.write(&mut text));
+            if !set.pending.is_empty() {
+                text.push_str("\n[supervisor.revision.pending]\n");
+                set.pending.iter().for_each(|it| it.write(&mut text));
+            }
+        }
+        for budget in &self.budgets {
+            let mut covered = budget.nodes.clone();
+            covered.sort_by_key(|it| (names[*it].len(), names[*it]));
+            let (name, most) = (quoted(&budget.name), budget.max_unavailable);
+            let _ = writeln!(
+                text,
+                "\n[[budget]]\nname = {name}\nnodes = [{}]\nmax-unavailable = {most}",
+                nodes(&covered)
+            );
+        }
+        text
+    }
+
+    /// For the terminal.
+    pub(in crate::import) fn summary(&self) -> String {
+        let mut text = wrapped(&self.headline(), TERMINAL_WIDTH) + "\n";
+        let mut row = |label: &str, words: &str| {
+            for (number, line) in wrapped(words, TERMINAL_WIDTH - 11).lines().enumerate() {
+                let _ = writeln!(text, "  {:9}{line}", if number == 0 { label } else { "" });
+            }
+        };
+        // Sets usually differ only in their names.
+        let mut alike: IndexMap<_, Vec<&str>> = IndexMap::new();
+        for set in &self.sets {
+            alike.entry(set.rows()).or_default().push(&set.name);
+        }
+        for (rows, names) in &alike {
+            if alike.len() > 1 {
+                row("for", &names.join(", "));
+            }
+            rows.iter().for_each(|(label, words)| row(label, words));
+        }
+        let budgets = self.budgets.iter().map(|it| {
+            format!(
+                "{}: {} of {} pods may be away",
+                it.name,
+                it.max_unavailable,
+                it.nodes.len()
+            )
+        });
+        row(
+            "budget",
+            &budgets
+                .reduce(|all, next| format!("{all}; {next}"))
+                .unwrap_or_else(|| "none in the file".to_owned()),
+        );
+        self.notes.iter().for_each(|it| row("note", it));
+        text + "  To correct a value, edit the drill or use --set supervisor.1.KEY=VALUE.\n"
+    }
+
+    fn headline(&self) -> String {
+        let counted = |count: usize, what: &str| {
+            format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+        };
+        let hosts = || (0..self.pods.len()).filter_map(|it| self.host(it));
+        let names = BTreeSet::from_iter(hosts().map(|it| &it.name)).len();
+        let zones = BTreeSet::from_iter(hosts().filter_map(|it| it.zone.as_ref())).len();
+        let parts = [
+            Some(format!(
+                "From {}: {}",
+                self.source,
+                counted(self.pods.iter().flatten().count(), "pod")
+            )),
+            (names > 0).then(|| format!(" on {}", counted(names, "host"))),
+            (zones > 0).then(|| format!(" in {}", counted(zones, "zone"))),
+            Some(self.version().map_or_else(
+                || ", with no version in their image".to_owned(),
+                |it| format!(", {it}"),
+            )),
+        ];
+        parts.into_iter().flatten().collect()
+    }
+}
+
+impl Set {
+    fn rows(&self) -> Vec<(&'static str, String)> {
+        let read = self
+            .template
+            .iter()
+            .filter(|it| !it.found.is_assumed && it.name != "restart");
+        let assumed = self
+            .template
+            .iter()
+            .chain(&self.names)
+            .filter(|it| it.found.is_assumed);
+        let assumed = assumed.map(|it| ("assumed", format!("{} ({})", it.brief(), it.found.why)));
+        [("read", Vec::from_iter(read.map(Key::brief)).join(", "))]
+            .into_iter()
+            .chain(assumed)
+            .collect()
+    }
+}
+
+fn has_valid_names(pod: &Pod<'_>) -> bool {
+    let others = [
+        pod.namespace,
+        pod.owner.unwrap_or_default(),
+        pod.host().unwrap_or_default(),
+        pod.container.text("name"),
+    ];
+    is_name(&pod.name) && others.iter().all(|it| it.is_empty() || is_name(it))
+}

@@ -1,0 +1,81 @@
+//! Finds the pod of each node.
+
+use std::cmp::Reverse;
+use std::net::IpAddr;
+
+use serde_json::Value;
+
+use super::access;
+use super::directives::Directives;
+use super::object::Fields;
+use super::pods::Pod;
+
+/// What a list of nodes, or a drill, says about a node.
+pub(in crate::import) struct Member<'a> {
+    pub(in crate::import) name: &'a str,
+    pub(in crate::import) ip: Option<IpAddr>,
+    pub(in crate::import) port: u16,
+    pub(in crate::import) hostname: Option<&'a str>,
+}
+
+/// For each member, an index into `pods`. Names count more than addresses, because an address can be that of another pod
+/// by now.
+pub(super) fn pods_of(members: &[Member<'_>], pods: &[Pod<'_>]) -> Vec<Option<usize>> {
+    let mut pairs = Vec::new();
+    for (index, pod) in pods.iter().enumerate() {
+        let (is_server, ips) = (pod.is_server(), addresses(pod));
+        // All pods on the network of a host have its address.
+        let is_shared = pod.object.is_true("spec.hostNetwork");
+        for (node, member) in members.iter().enumerate() {
+            let mut labels = member.hostname.into_iter().flat_map(|it| it.split('.'));
+            let has_name = member.name == pod.name || labels.next() == Some(&pod.name);
+            let has_ip = member.ip.is_some_and(|it| ips.contains(&it))
+                && (!is_shared
+                    || is_server && access::port(pod, &Directives::of(pod)) == member.port);
+            let has_namespace = labels.any(|it| it == pod.namespace);
+            if has_name || has_ip {
+                pairs.push((
+                    Reverse((has_name, has_namespace, has_ip, is_server)),
+                    node,
+                    index,
+                ));
+            }
+        }
+    }
+    pairs.sort();
+    let mut found = vec![None; members.len()];
+    for (_, node, pod) in pairs {
+        if found[node].is_none() && !found.contains(&Some(pod)) {
+            found[node] = Some(pod);
+        }
+    }
+    found
+}
+
+/// With those of a Service for this pod alone, which a node can announce.
+fn addresses(pod: &Pod<'_>) -> Vec<IpAddr> {
+    let is_its = |it: &&Value| {
+        it.is("Service")
+            && it.is_in(pod.namespace)
+            && it.at("spec.selector")["statefulset.kubernetes.io/pod-name"] == pod.name
+    };
+    let services = pod
+        .objects
+        .iter()
+        .filter(|_| pod.owner.is_some())
+        .filter(is_its);
+    let texts = services.flat_map(|service| {
+        let outside = service
+            .list("status.loadBalancer.ingress")
+            .iter()
+            .map(|it| it.text("ip"));
+        outside.chain([
+            service.text("spec.clusterIP"),
+            service.text("spec.loadBalancerIP"),
+        ])
+    });
+    texts
+        .filter_map(|it| it.parse().ok())
+        .chain(pod.ips())
+        .collect()
+}

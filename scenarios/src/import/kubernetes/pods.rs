@@ -1,0 +1,257 @@
+//! The pods of a file, also those that a StatefulSet would create, and the container of the server in each.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use redrill_node::ServerVersion;
+use redrill_sim::limits::NODES;
+use serde_json::Value;
+
+use super::object::{Fields, named};
+
+#[derive(Clone)]
+pub(super) struct Pod<'a> {
+    pub(super) objects: &'a [Value],
+    pub(super) name: String,
+    pub(super) namespace: &'a str,
+    /// The pod, or the template of its set.
+    pub(super) object: &'a Value,
+    /// The name of its StatefulSet.
+    pub(super) owner: Option<&'a str>,
+    /// That set, if the file has it.
+    pub(super) set: Option<&'a Value>,
+    pub(super) container: &'a Value,
+}
+
+/// In the order of their namespaces, sets and numbers.
+pub(super) fn all(objects: &[Value]) -> Vec<Pod<'_>> {
+    let sets = Vec::from_iter(objects.iter().filter(|it| it.is("StatefulSet")));
+    // A pod that has ended keeps its address, which another pod can have now.
+    let runs =
+        |it: &&Value| it.is("Pod") && !["Succeeded", "Failed"].contains(&it.text("status.phase"));
+    let real = objects.iter().filter(runs).map(|object| {
+        let namespace = object.text("metadata.namespace");
+        let owner = object
+            .list("metadata.ownerReferences")
+            .iter()
+            .find(|it| it.is("StatefulSet"));
+        let owner = owner.map(|it| it.text("name"));
+        let set = sets
+            .iter()
+            .copied()
+            .find(|it| Some(it.name()) == owner && it.is_in(namespace));
+        let (name, container) = (object.name().to_owned(), server(object));
+        Pod {
+            objects,
+            name,
+            namespace,
+            object,
+            owner,
+            set,
+            container,
+        }
+    });
+    let mut pods = BTreeMap::from_iter(real.map(|it| (it.order(), it)));
+    let have_pods = BTreeSet::from_iter(pods.values().map(|it| (it.namespace, it.owner)));
+    let planned = sets.iter().flat_map(|set| {
+        let (first, count) = (
+            set.number("spec.ordinals.start"),
+            set.number("spec.replicas"),
+        );
+        let template = Pod::of_template(objects, set);
+        let is_needed =
+            template.is_server() && !have_pods.contains(&(template.namespace, template.owner));
+        let numbers = (u64::from(first.unwrap_or(0))..).take(if is_needed {
+            count.unwrap_or(1) as usize
+        } else {
+            0
+        });
+        numbers.map(move |number| Pod {
+            name: format!("{}-{number}", set.name()),
+            ..template.clone()
+        })
+    });
+    // One more than a drill can have, so that it is refused and not cut.
+    pods.extend(
+        planned
+            .take(NODES.most as usize + 1)
+            .map(|it| (it.order(), it)),
+    );
+    pods.into_values().collect()
+}
+
+/// The container that is most like a server.
+fn server(pod: &Value) -> &Value {
+    let containers = pod.list("spec.containers").iter().rev();
+    containers
+        .max_by_key(|it| likeness(it))
+        .unwrap_or(&Value::Null)
+}
+
+/// Positive for a server.
+fn likeness(container: &Value) -> i32 {
+    const HELPERS: [&str; 10] = [
+        "exporter",
+        "metrics",
+        "sentinel",
+        "operator",
+        "proxy",
+        "insight",
+        "commander",
+        "agent",
+        "backup",
+        "predixy",
+    ];
+    let has = |text: &str, words: &[&str]| words.iter().any(|it| text.contains(it));
+    let (name, image) = (container.text("name"), image(container).0);
+    let has_port = |port| {
+        container
+            .list("ports")
+            .iter()
+            .any(|it| it.number("containerPort") == Some(port))
+    };
+    let command = command_line(container).join(" ");
+    let signs = [
+        (
+            has(
+                &command,
+                &["redis-server", "valkey-server", "cluster-enabled"],
+            ),
+            4,
+        ),
+        (has_port(6379) || has_port(16379), 3),
+        (has(image, &["redis", "valkey"]), 2),
+        (has(name, &["redis", "valkey"]), 1),
+        (has(name, &HELPERS) || has(image, &HELPERS), -8),
+    ];
+    signs.iter().filter(|it| it.0).map(|it| it.1).sum()
+}
+
+/// The last part of the image's path, and its tag.
+fn image(container: &Value) -> (&str, &str) {
+    let path = container
+        .text("image")
+        .split('@')
+        .next()
+        .unwrap_or_default();
+    let last = path.rsplit('/').next().unwrap_or_default();
+    last.split_once(':').unwrap_or((last, ""))
+}
+
+pub(super) fn command_line(container: &Value) -> Vec<&str> {
+    [container.texts("command"), container.texts("args")].concat()
+}
+
+/// Whether a path is a folder, or is in it.
+pub(super) fn is_under(path: &str, folder: &str) -> bool {
+    let rest = path.strip_prefix(folder.trim_end_matches('/'));
+    !folder.is_empty() && rest.is_some_and(|it| it.is_empty() || it.starts_with('/'))
+}
+
+impl<'a> Pod<'a> {
+    pub(super) fn of_template(objects: &'a [Value], set: &'a Value) -> Self {
+        let object = set.at("spec.template");
+        Self {
+            objects,
+            name: set.name().to_owned(),
+            namespace: set.text("metadata.namespace"),
+            object,
+            owner: Some(set.name()),
+            set: Some(set),
+            container: server(object),
+        }
+    }
+
+    fn order(&self) -> (&'a str, Option<&'a str>, Option<usize>, String) {
+        (self.namespace, self.owner, self.number(), self.name.clone())
+    }
+
+    pub(super) fn number(&self) -> Option<usize> {
+        self.name
+            .strip_prefix(self.owner?)?
+            .strip_prefix('-')?
+            .parse()
+            .ok()
+    }
+
+    pub(super) fn is_server(&self) -> bool {
+        likeness(self.container) > 0
+    }
+
+    pub(super) fn labels(&self) -> &'a Value {
+        self.object.at("metadata.labels")
+    }
+
+    pub(super) fn host(&self) -> Option<&'a str> {
+        Some(self.object.text("spec.nodeName")).filter(|it| !it.is_empty())
+    }
+
+    pub(super) fn ips(&self) -> Vec<IpAddr> {
+        let all = self
+            .object
+            .list("status.podIPs")
+            .iter()
+            .map(|it| it.text("ip"));
+        let all = [self.object.text("status.podIP")].into_iter().chain(all);
+        all.filter_map(|it| it.parse().ok()).collect()
+    }
+
+    /// Another object in the namespace of the pod.
+    pub(super) fn beside(&self, kind: &str, name: &str) -> Option<&'a Value> {
+        let mut objects = self.objects.iter();
+        objects.find(|it| it.is(kind) && it.name() == name && it.is_in(self.namespace))
+    }
+
+    pub(super) fn variable(&self, name: &str) -> Option<&'a str> {
+        named(self.container.list("env"), name).map(|it| it.text("value"))
+    }
+
+    /// A variable that the images of Redis and Valkey have with their own prefix.
+    pub(super) fn server_variable(&self, name: &str) -> Option<&'a str> {
+        ["REDIS", "VALKEY"]
+            .iter()
+            .find_map(|it| self.variable(&format!("{it}_{name}")))
+    }
+
+    pub(super) fn is_valkey(&self) -> bool {
+        image(self.container).0.contains("valkey")
+    }
+
+    pub(super) fn version(&self) -> Option<ServerVersion> {
+        let (name, tag) = image(self.container);
+        let server = ["valkey", "redis"]
+            .into_iter()
+            .find(|it| name.contains(it))?;
+        let numbers = tag.trim_start_matches('v').split(['-', '_']).next()?;
+        // An image of one's own can have a version of its own, or a date.
+        let major: u32 = numbers.split('.').next()?.parse().ok()?;
+        ServerVersion::from_name(&format!("{server}-{numbers}"))
+            .filter(|_| (3..20).contains(&major))
+    }
+
+    /// The files that the container has from ConfigMaps, with their paths.
+    pub(super) fn files(&self) -> Vec<(String, &'a str)> {
+        let mut files = Vec::new();
+        for mount in self.container.list("volumeMounts") {
+            let volume = named(self.object.list("spec.volumes"), mount.text("name"));
+            let Some(source) = volume.and_then(|it| it.get("configMap")) else {
+                continue;
+            };
+            let data = self
+                .beside("ConfigMap", source.text("name"))
+                .and_then(|it| it["data"].as_object());
+            for (key, content) in data.into_iter().flatten() {
+                let item = source.list("items").iter().find(|it| it.text("key") == key);
+                let name = item.map_or(key.as_str(), |it| it.text("path"));
+                let folder = mount.text("mountPath").trim_end_matches('/');
+                let path = match mount.text("subPath") {
+                    "" => format!("{folder}/{name}"),
+                    only if only == name => folder.to_owned(),
+                    _ => continue,
+                };
+                files.push((path, content.text("")));
+            }
+        }
+        files
+    }
+}
