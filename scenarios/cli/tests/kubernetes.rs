@@ -80,7 +80,7 @@ fn the_nodes_of_a_drill_keep_their_names_in_pods() {
         &text,
         &[
             "kubectl -n shop delete pod kv-2\n",
-            "the pods kv-3,",
+            "kv-3, kv-4, kv-5.",
             "--against mine.toml --kubernetes chart.yaml\n",
         ],
     );
@@ -100,7 +100,7 @@ fn a_runbook_reaches_pods_only_through_kubectl() {
         ],
     );
     assert!(
-        !text.contains("10.0.0.") && !text.contains("keep the supervisor"),
+        !text.contains("-h 10.") && !text.contains("keep the supervisor"),
         "{text}"
     );
     assert_has(
@@ -111,15 +111,21 @@ fn a_runbook_reaches_pods_only_through_kubectl() {
             "signal_pod kv-0 CONT",
         ],
     );
-    assert_has(
-        &runbook("rolling-update = 'all'"),
-        &[
-            "rollout restart statefulset/kv",
-            "rollout status statefulset/kv",
-        ],
-    );
-    assert_has(
-        &runbook("scale-down = 'kv'\nreplicas = 5"),
-        &["scale statefulset/kv --replicas=5"],
-    );
+}
+
+#[test]
+fn a_step_that_stops_many_pods_or_none_has_one_command() {
+    let lost_host =
+        "crash = 'm1'\nhow = 'power-off'\n[[step]]\nat = '5s'\ndelete-pod = 'm1'\nhow = 'force'";
+    for (step, command) in [
+        ("rolling-update = 'all'", "rollout restart statefulset/kv"),
+        (
+            "scale-down = 'kv'\nreplicas = 4",
+            "scale statefulset/kv --replicas=4",
+        ),
+        (lost_host, "delete pod kv-0 --force"),
+    ] {
+        let text = runbook(step);
+        assert_eq!(text.matches(command).count(), 1, "{text}");
+    }
 }

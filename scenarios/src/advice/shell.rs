@@ -9,15 +9,21 @@ use std::collections::BTreeSet;
 use redrill_reports::advice::Advice;
 use redrill_reports::summary::command_line;
 use redrill_sim::operator::{self, Placeholder};
+use redrill_sim::scenario::deployment::{Names, Supervisor};
 use redrill_sim::scenario::{Scenario, StepAction, passwords};
 
 use super::change::{Act, Change, Task, Work, set_command};
+use super::kubectl;
 
 /// The terminal has 80 columns, and indents commands by 4.
 pub(super) const COLUMNS: usize = 76;
 
 /// Encloses the index of a piece of shell syntax in a command. It is no part of any text that we quote.
 const MARK: char = '\u{1}';
+
+/// The names of shell functions. In full, each `kubectl` command would take several lines.
+const POD_CLI: &str = "pod_cli";
+const SIGNAL_POD: &str = "signal_pod";
 
 pub(crate) struct Shell<'a> {
     scenario: &'a Scenario,
@@ -74,7 +80,7 @@ impl<'a> Shell<'a> {
         self.explained(lines)
     }
 
-    /// With a comment for each variable that the lines need.
+    /// With a comment for each variable that the lines need, and with the functions that they call.
     pub(crate) fn explained(&self, lines: Vec<String>) -> Vec<String> {
         let has_variable = |name: &String| lines.iter().any(|it| it.contains(&required(name)));
         let variables = self.scenario.cluster.nodes.iter().flat_map(|node| {
@@ -97,7 +103,71 @@ impl<'a> Shell<'a> {
                 "Set {it} to the password that the drill has here."
             ))
         }));
-        [needed, passwords, lines].concat()
+        [needed, passwords, self.functions(&lines), lines].concat()
+    }
+
+    /// The definitions of the functions that these lines call.
+    fn functions(&self, lines: &[String]) -> Vec<String> {
+        let kinds: [(_, fn(&str, &Supervisor) -> String); 2] = [
+            (POD_CLI, kubectl::exec_function),
+            (SIGNAL_POD, kubectl::signal_function),
+        ];
+        let mut needed = indexmap::IndexMap::new();
+        for set in self.scenario.deployment.stateful_sets() {
+            for (kind, define) in kinds {
+                let name = self.function(kind, set);
+                if lines.iter().any(|it| it.contains(&format!("{name} "))) {
+                    needed
+                        .entry(name)
+                        .or_insert_with_key(|name| define(name, set));
+                }
+            }
+        }
+        needed
+            .values()
+            .flat_map(|it| it.lines())
+            .map(str::to_owned)
+            .collect()
+    }
+
+    /// Sets that are reached in the same way share a function.
+    fn function(&self, kind: &str, set: &Supervisor) -> String {
+        let way = |it: &Supervisor| Names {
+            labels: None,
+            ..it.names.clone()
+        };
+        match self
+            .scenario
+            .deployment
+            .stateful_sets()
+            .position(|it| way(it) == way(set))
+        {
+            Some(index @ 1..) => format!("{kind}_{}", index + 1),
+            Some(0) | None => kind.to_owned(),
+        }
+    }
+
+    /// The StatefulSet of a node, and the name of its pod.
+    pub(crate) fn pod(&self, node: usize) -> Option<(&'a Supervisor, String)> {
+        let set = self
+            .scenario
+            .deployment
+            .stateful_sets()
+            .find(|it| it.nodes.contains(&node))?;
+        Some((
+            set,
+            set.pod_name(node, &self.scenario.cluster.nodes[node].name),
+        ))
+    }
+
+    /// Sends a signal to the server in a pod.
+    pub(crate) fn signal_pod(&self, node: usize, signal: &str) -> Option<String> {
+        let (set, pod) = self.pod(node)?;
+        Some(format!(
+            "{} {} {signal}",
+            self.function(SIGNAL_POD, set),
+            quoted(&pod)
+        ))
     }
 
     fn index(&self, name: &str) -> usize {
@@ -117,8 +187,11 @@ impl<'a> Shell<'a> {
         }
     }
 
-    /// As a word for the shell.
+    /// As a word for the shell. That of a pod is looked up, because each new pod has another one.
     pub(crate) fn ip(&self, node: usize) -> String {
+        if let Some((set, pod)) = self.pod(node) {
+            return kubectl::field_of_pod(set, &pod, ".status.podIP");
+        }
         let spec = &self.scenario.cluster.nodes[node];
         match self.lack_address.contains(&spec.name) {
             true => required(&variable("IP", &spec.name)),
@@ -143,6 +216,9 @@ impl<'a> Shell<'a> {
 
     /// The start of a command for a node.
     pub(crate) fn cli(&self, node: usize) -> String {
+        if let Some((set, pod)) = self.pod(node) {
+            return format!("{} {}", self.function(POD_CLI, set), quoted(&pod));
+        }
         format!(
             "{} -h {} -p {}",
             self.program(),
@@ -153,7 +229,9 @@ impl<'a> Shell<'a> {
 
     fn id(&self, node: usize) -> Option<redrill_node::NodeId> {
         let spec = &self.scenario.cluster.nodes[node];
-        spec.id.filter(|_| !self.have_new_id.contains(&spec.name))
+        let keeps_id = self.pod(node).is_none_or(|it| it.0.template.keeps_files());
+        spec.id
+            .filter(|_| keeps_id && !self.have_new_id.contains(&spec.name))
     }
 
     /// The passwords that the steps have, each once.
@@ -244,34 +322,47 @@ impl<'a> Shell<'a> {
                     .flat_map(|act| self.act(act, node, cli, columns)),
             )
         };
-        // A URL with an IPv6 address needs a recent redis-cli.
-        let fits_url = |node: &usize| !self.host(*node).contains([':', '\'']);
         let is_by_hand = task.acts.iter().any(|it| matches!(it, Act::ByHand(_)));
-        if nodes.len() < 3 || is_by_hand || !nodes.iter().all(fits_url) {
+        let in_loop = self
+            .in_loop(&nodes)
+            .filter(|_| nodes.len() >= 3 && !is_by_hand);
+        let Some((items, cli)) = in_loop else {
             return nodes
                 .iter()
                 .flat_map(|node| each(*node, &self.cli(*node), COLUMNS))
                 .collect();
-        }
-        let mut head = Vec::from_iter(
-            ["for node in".to_owned()]
-                .into_iter()
-                .chain(nodes.iter().map(|it| self.address(*it))),
-        );
+        };
+        let mut head = [vec!["for node in".to_owned()], items].concat();
         head.last_mut()
             .into_iter()
             .for_each(|it| it.push_str("; do"));
-        let body = each(
-            nodes[0],
-            &format!("{} -u \"redis://$node\"", self.program()),
-            COLUMNS - 2,
-        );
+        let body = each(nodes[0], &cli, COLUMNS - 2);
         let body = body.into_iter().map(|it| format!("  {it}"));
         folded(head, COLUMNS)
             .into_iter()
             .chain(body)
             .chain(["done".to_owned()])
             .collect()
+    }
+
+    /// The values of `$node` in a loop over these nodes, and the start of a command for it.
+    fn in_loop(&self, nodes: &[usize]) -> Option<(Vec<String>, String)> {
+        let each = |node: &usize| match self.pod(*node) {
+            Some((set, pod)) => Some((
+                quoted(&pod),
+                format!("{} \"$node\"", self.function(POD_CLI, set)),
+            )),
+            // A URL with an IPv6 address needs a recent redis-cli.
+            None if self.host(*node).contains([':', '\'']) => None,
+            None => Some((
+                self.address(*node),
+                format!("{} -u \"redis://$node\"", self.program()),
+            )),
+        };
+        let (items, mut starts): (Vec<_>, Vec<_>) =
+            nodes.iter().map(each).collect::<Option<_>>()?;
+        starts.dedup();
+        Some((items, starts.pop().filter(|_| starts.is_empty())?))
     }
 
     fn act(&self, act: &Act, node: usize, cli: &str, columns: usize) -> Vec<String> {
@@ -287,6 +378,10 @@ impl<'a> Shell<'a> {
                 let id =
                     id.map_or_else(|| required(&variable("OLD_ID", name)), |id| id.to_string());
                 run(vec!["CLUSTER".to_owned(), "FORGET".to_owned(), id])
+            }
+            Act::Import { .. } if self.pod(node).is_some() => {
+                let port = self.scenario.cluster.nodes[node].port;
+                vec![format!("{cli} --cluster fix 127.0.0.1:{port}")]
             }
             Act::Import { .. } => vec![format!(
                 "{} --cluster fix {}",

@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_reports::escape::markdown;
 use redrill_sim::network::Port;
-use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, StepAction};
+use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, Step, StepAction};
 use redrill_sim::trace::FaultTargets;
 
+use super::pods;
+use crate::advice::kubectl;
 use crate::advice::shell::Shell;
 
 /// Paragraphs in Markdown.
@@ -24,7 +26,7 @@ pub(super) fn code(lines: &[String]) -> String {
 pub(super) fn action(
     scenario: &Scenario,
     shell: &Shell<'_>,
-    action: &StepAction,
+    step: &Step,
     targets: &FaultTargets,
 ) -> Action {
     let nodes = Nodes {
@@ -37,7 +39,30 @@ pub(super) fn action(
         begin: format!("On the hosts of {names}: {begin}\n"),
         end: (!end.is_empty()).then(|| format!("On the hosts of {names}: {end}\n")),
     };
-    match action {
+    let all = Vec::from_iter(nodes.all());
+    let once = |begin| Action { begin, end: None };
+    match &step.action {
+        StepAction::Crash {
+            how: how @ (CrashKind::Kill | CrashKind::Shutdown),
+            change,
+            ..
+        } if nodes.are_pods() => Action {
+            begin: nodes.signal(if *how == CrashKind::Kill {
+                "KILL"
+            } else {
+                "TERM"
+            }),
+            end: Some(pods::restart(&names, *change)),
+        },
+        StepAction::Restart { change, .. } if nodes.are_pods() => once(format!(
+            "{}\n{}",
+            nodes.signal("TERM"),
+            pods::restart(&names, *change)
+        )),
+        StepAction::Stall { .. } if nodes.are_pods() => Action {
+            begin: nodes.signal("STOP"),
+            end: Some(nodes.signal("CONT")),
+        },
         StepAction::Crash { how, change, .. } => Action {
             begin: match how {
                 CrashKind::Kill => nodes.signal("KILL"),
@@ -131,10 +156,18 @@ pub(super) fn action(
         StepAction::MoveSlots { .. } => {
             hint("move the slots with `redis-cli --cluster reshard`.", "")
         }
-        StepAction::DeletePod { .. }
-        | StepAction::Drain { .. }
-        | StepAction::RollingUpdate { .. }
-        | StepAction::ScaleDown { .. } => hint("use `kubectl`.", ""),
+        StepAction::DeletePod {
+            is_forced,
+            revision,
+            ..
+        } => once(pods::delete(shell, &all, *is_forced, revision.as_deref())),
+        StepAction::Drain { target } => {
+            once(pods::drain(scenario, shell, (target, &all), step.lasts_us))
+        }
+        StepAction::RollingUpdate { revision, .. } => {
+            once(pods::update(shell, &all, revision.as_deref()))
+        }
+        StepAction::ScaleDown { set, replicas } => once(pods::scale_down(scenario, set, *replicas)),
         StepAction::Load { factor } => Action {
             begin: format!("Multiply the load of your clients by {factor}.\n"),
             end: Some("Return to the usual load.\n".to_owned()),
@@ -192,7 +225,17 @@ impl Nodes<'_> {
         paragraphs(&by_host)
     }
 
+    fn are_pods(&self) -> bool {
+        self.all().all(|it| self.shell.pod(it).is_some())
+    }
+
     fn signal(&self, signal: &str) -> String {
+        if self.are_pods() {
+            let lines = self
+                .all()
+                .filter_map(|it| self.shell.signal_pod(it, signal));
+            return code(&self.shell.explained(lines.collect()));
+        }
         self.on_hosts(|node| {
             let cli = self.shell.cli(node);
             vec![
@@ -252,27 +295,46 @@ impl Nodes<'_> {
                 Vec::from_iter(ports).join(",")
             )
         });
-        let rules = senders.into_iter().map(|(host, from)| {
+        let mut in_pods = Vec::new();
+        let rules = senders.into_iter().filter_map(|(host, from)| {
+            let node = (0..nodes.len()).find(|it| self.host(*it) == host)?;
             let (program, from) = (
-                if host.contains(':') {
+                if nodes[node].ip.is_some_and(|it| it.is_ipv6()) {
                     "ip6tables"
                 } else {
                     "iptables"
                 },
                 Vec::from_iter(from).join(","),
             );
-            let rule = format!(
-                "{program} {change} INPUT -s {from} -d {host}{} -j DROP",
-                ports.as_deref().unwrap_or_default()
-            );
-            (host, vec![rule])
+            let ports = ports.as_deref().unwrap_or_default();
+            let Some((set, pod)) = self.shell.pod(node) else {
+                return Some((
+                    host.clone(),
+                    vec![format!(
+                        "{program} {change} INPUT -s {from} -d {host}{ports} -j DROP"
+                    )],
+                ));
+            };
+            in_pods.push(kubectl::in_network_of(
+                set,
+                &pod,
+                &format!("{program} {change} INPUT -s {from}{ports} -j DROP"),
+            ));
+            None
         });
+        let mut text = paragraphs(&rules.collect());
+        if !in_pods.is_empty() {
+            text += &format!(
+                "\nSet `IMAGE` to an image that has `iptables`. The rules end with their pod.\n\n{}",
+                code(&in_pods)
+            );
+        }
         let clients = if of_clients.is_empty() {
             ""
         } else {
             "\nDo the same for the addresses of the clients that this step cuts off.\n"
         };
-        paragraphs(&rules.collect()) + clients
+        text.trim_start().to_owned() + clients
     }
 }
 

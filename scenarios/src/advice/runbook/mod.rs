@@ -4,8 +4,10 @@
 //! from the seeds that have hit the same nodes. The runs have data from before the drill, as a real cluster has.
 
 mod commands;
+mod deletions;
 mod expected;
 mod hazards;
+mod pods;
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -150,8 +152,9 @@ fn moments_of(scenario: &Scenario, trace: &Trace) -> Vec<Moment> {
             continue;
         };
         let at_us = record.at_us.saturating_sub(began_us);
+        let its = &scenario.steps[usize::from(step)];
         let targets =
-            targets.filter(|_| scenario.steps[usize::from(step)].trigger != Trigger::Before);
+            targets.filter(|_| its.trigger != Trigger::Before && !its.action.is_about_pods());
         moments.extend(targets.map(|targets| Moment {
             at_us,
             step,
@@ -159,6 +162,8 @@ fn moments_of(scenario: &Scenario, trace: &Trace) -> Vec<Moment> {
             targets,
         }));
     }
+    moments.extend(deletions::moments(scenario, &trace.records, began_us));
+    moments.sort_by_key(|it| it.at_us);
     moments
 }
 
@@ -192,7 +197,8 @@ fn before(layout: &Layout, shell: &Shell<'_>) -> String {
     let scenario = &layout.scenario;
     let (nodes, zones) = (&scenario.cluster.nodes, &scenario.cluster.zones);
     let mut text = String::from("## Before\n\n");
-    if nodes.iter().all(|it| it.ip.is_none()) {
+    let has_pods = scenario.deployment.stateful_sets().next().is_some();
+    if !has_pods && nodes.iter().all(|it| it.ip.is_none()) {
         text += "The drill has no addresses, so these are those of a cluster on one machine. Add `--cluster` with a file from `redrill import`.\n\n";
     }
     text.extend(
@@ -228,12 +234,23 @@ fn before(layout: &Layout, shell: &Shell<'_>) -> String {
     checks.push(format!(
         "{first} CONFIG GET cluster-node-timeout | grep -x {timeout_ms}"
     ));
+    let access = match has_pods {
+        true => "Check the context of `kubectl`, and use one shell for all commands",
+        false => "With a password, set `REDISCLI_AUTH`; with TLS, add your options",
+    };
+    let restarts = match scenario.deployment.supervisors.is_empty() {
+        true => ", have a recent backup, and keep the supervisor from restarting nodes by itself",
+        false => ", and have a recent backup",
+    };
     let _ = write!(
         text,
-        "\nEach of these must print a line. If one does not, the cluster is not the one that was simulated: do not begin. With a \
-         password, set `REDISCLI_AUTH`; with TLS, add your options.\n\n{}\nTell the people on call, have a recent backup, and keep \
-         the supervisor from restarting nodes by itself. The servers need `loglevel notice`.\n",
-        code(&checks)
+        "\nEach of these must print a line. If one does not, the cluster is not the one that was simulated: do not begin. \
+         {access}.\n\n{}\nTell the people on call{restarts}. The servers need `loglevel notice`.\n",
+        code(&if has_pods {
+            shell.explained(checks)
+        } else {
+            checks
+        })
     );
     text
 }
@@ -250,8 +267,8 @@ fn steps(
         return text + "\nThe drill has no step that takes place.\n";
     };
     for moment in course.moments {
-        let action = &scenario.steps[usize::from(moment.step)].action;
-        let Action { begin, end } = commands::action(scenario, shell, action, &moment.targets);
+        let step = &scenario.steps[usize::from(moment.step)];
+        let Action { begin, end } = commands::action(scenario, shell, step, &moment.targets);
         let (seconds, number) = (
             (moment.at_us - start_us + 500_000) / 1_000_000,
             moment.step + 1,
@@ -305,7 +322,7 @@ fn waits_after(scenario: &Scenario, shell: &Shell<'_>, step: u16) -> String {
             };
             format!(
                 "\n{}",
-                commands::action(scenario, shell, &step.action, &targets).begin
+                commands::action(scenario, shell, step, &targets).begin
             )
         });
     waits.collect()
