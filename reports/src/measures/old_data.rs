@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use redrill_node::SlotRange;
 use redrill_sim::scenario::old_keys::{OldKey, old_keys};
-use redrill_sim::trace::{Event, Phase, Trace};
+use redrill_sim::state::NodeState;
+use redrill_sim::trace::{Event, NodeNumber, Phase, Trace};
 
 impl super::Measures {
     /// [`Self::lost_shards`] as a sentence.
@@ -33,24 +35,57 @@ pub fn lost_unsaved(trace: &Trace) -> Vec<usize> {
 
 fn masters_without(trace: &Trace, digest: fn(&OldKey) -> u64) -> Vec<usize> {
     let audit = trace.records.iter().rev().map(|it| &it.event);
-    let missing = audit
-        .take_while(|it| !it.begins(Phase::Audit))
-        .filter_map(|event| {
-            let Event::Audited {
-                key,
-                found: None,
-                node: Some(_),
-            } = event
-            else {
-                return None;
-            };
-            Some(*key)
-        });
-    let (missing, nodes) = (BTreeSet::from_iter(missing), &trace.header.nodes);
-    if missing.is_empty() {
+    let (mut missing, mut unread) = (BTreeSet::new(), BTreeSet::new());
+    for event in audit.take_while(|it| !it.begins(Phase::Audit)) {
+        if let Event::Audited {
+            key,
+            found: None,
+            node,
+        } = event
+        {
+            if node.is_some() {
+                &mut missing
+            } else {
+                &mut unread
+            }
+            .insert(*key);
+        }
+    }
+    if missing.is_empty() && unread.is_empty() {
         return Vec::new();
     }
-    let keys = old_keys(nodes.iter().map(|it| &it.slots[..])).into_iter();
-    let lost = keys.filter(|it| missing.contains(&digest(it)));
+    let keys = old_keys(trace.header.nodes.iter().map(|it| &it.slots[..])).into_iter();
+    let lost = keys.filter(|it| {
+        missing.contains(&digest(it))
+            || unread.contains(&digest(it)) && has_no_copy(trace, it.master)
+    });
     lost.map(|it| it.master.into()).collect()
+}
+
+/// Nobody answers for slots without an owner. But their keys are gone if all nodes that have had them have lost their files,
+/// and if no node that could have got them since is down, or follows a master that is.
+fn has_no_copy(trace: &Trace, master: NodeNumber) -> bool {
+    let (nodes, events) = (&trace.header.nodes, || {
+        trace.records.iter().rev().map(|it| &it.event)
+    });
+    let Some(Event::State(state)) = events().find(|it| matches!(it, Event::State(_))) else {
+        return false;
+    };
+    let slots = &nodes[usize::from(master)].slots;
+    let is_of_shard = |range: &SlotRange| {
+        slots
+            .iter()
+            .any(|it| it.first <= range.last && range.first <= it.last)
+    };
+    let may_have_keys = |node: &Option<NodeState>| {
+        node.as_ref().is_none_or(|it| {
+            it.slots.iter().any(is_of_shard)
+                || it.replica_of.is_some_and(|id| state.find(id).is_none())
+        })
+    };
+    let mut members = (0..)
+        .zip(nodes)
+        .filter(|it| it.0 == master || it.1.replica_of == Some(master));
+    !state.nodes.iter().any(may_have_keys)
+        && members.all(|(node, _)| events().any(|it| *it == Event::DiskErased { node }))
 }

@@ -57,7 +57,11 @@ impl Rehearsal {
     fn headline(&self) -> String {
         let broken = self.failures.iter().find(|it| it.result.broken.is_some());
         let of_failures = match (broken, self.failures.is_empty()) {
-            (Some(it), _) => format!("An invariant broke if {}.", it.name),
+            (Some(it), _) => format!(
+                "An invariant broke if {}. {}",
+                it.name,
+                sentence(&verdict(&self.effects()))
+            ),
             (None, true) => "No failure has been rehearsed.".to_owned(),
             (None, false) if self.is_interrupted => {
                 format!("Interrupted. So far, {}.", verdict(&self.effects()))

@@ -76,6 +76,9 @@ pub struct Runs {
     pub effect: Effect,
     /// A broken invariant.
     pub broken: Option<String>,
+    /// What Kubernetes was still at when a run ended, such as a drain that a budget blocks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished: Option<String>,
     /// What happened in the worst seed.
     pub explanation: Option<String>,
 }
@@ -190,7 +193,13 @@ impl Rehearsal {
                     .effect
                     .worse_than(it.result.effect)
                     .into_iter()
-                    .chain(broken),
+                    .chain(broken)
+                    .chain(
+                        after
+                            .unfinished
+                            .clone()
+                            .filter(|_| it.result.unfinished.is_none()),
+                    ),
             );
             (!worse.is_empty()).then(|| {
                 format!(

@@ -21,6 +21,7 @@ pub(crate) fn rehearsal(effects: &[(Stop, Loss)]) -> Rehearsal {
             runs: 1,
             effect: Effect { stop, loss },
             broken: None,
+            unfinished: None,
             explanation: None,
         },
         fix: None,

@@ -1,6 +1,6 @@
 //! A rehearsal in the terminal.
 
-use super::{Effect, Plan, Rehearsal};
+use super::{Effect, Plan, Rehearsal, Runs};
 use crate::advice::HOW_TO_RUN;
 use crate::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, wrapped};
@@ -66,6 +66,12 @@ fn table<'a>(rows: impl Iterator<Item = (&'a str, Effect)>) -> String {
     table.render("  ")
 }
 
+fn unfinished<'a>(rows: impl Iterator<Item = (&'a str, &'a Runs)>) -> Vec<String> {
+    let each =
+        rows.filter_map(|(name, runs)| Some(format!("If {name}: {}.", runs.unfinished.as_ref()?)));
+    each.collect()
+}
+
 impl Rehearsal {
     #[must_use]
     pub fn text(&self) -> String {
@@ -88,6 +94,14 @@ impl Rehearsal {
             format!(
                 "\n{}  Lost: the writes to a shard in this time.\n",
                 table(failures)
+            ),
+            section(
+                "What does not end",
+                sentences(&unfinished(
+                    self.failures
+                        .iter()
+                        .map(|it| (it.name.as_str(), &it.result)),
+                )),
             ),
             section("Broken invariants", sentences(&Vec::from_iter(broken))),
             section(
@@ -133,6 +147,10 @@ impl Rehearsal {
                 "\n{}\n{}",
                 line(&promise),
                 table(self.with_plan().map(|it| (it.0, it.1.effect)))
+            ),
+            section(
+                "What does not end with the plan",
+                sentences(&unfinished(self.with_plan())),
             ),
             section("What gets worse", sentences(&price)),
             rejected,

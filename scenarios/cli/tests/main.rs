@@ -18,6 +18,7 @@ mod kubernetes;
 mod library;
 mod passwords;
 mod plans;
+mod pod_plans;
 mod real_servers;
 mod rehearsals;
 mod released;

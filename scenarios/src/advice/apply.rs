@@ -13,7 +13,8 @@ use redrill_sim::words::list;
 
 use super::change::{Act, Change, Work};
 use super::layout::{Layout, Nodes};
-use super::trial::{Seen, Trial, copy_us, loaded, preload};
+use super::pods;
+use super::trial::{NOTICED_MS, Seen, Trial, copy_us, loaded, preload};
 use crate::drill::written::NewDrill;
 use crate::drill::{Condition, Trouble};
 
@@ -57,6 +58,7 @@ pub(crate) fn limit_us(scenario: &Scenario, change: &Change) -> u64 {
         }
         Act::Import { slots, .. } => slots.iter().map(|it| it.count() as u64 * 100_000).sum(),
         Act::ByHand(_) => copy_us(scenario),
+        Act::Pod(act) => act.pods(scenario) * pods::replacement_us(scenario),
         Act::Poll { .. } | Act::Run(_) | Act::Try(_) | Act::Set { .. } | Act::Forget { .. } => {
             1_000_000
         }
@@ -139,9 +141,9 @@ impl Application {
         };
         let mut after = self.layout.with_nodes(|nodes| {
             take_roles(nodes, &seen.at_end, &seen.nodes);
-            for (spec, trouble) in nodes {
+            for ((spec, trouble), at_end) in nodes.iter_mut().zip(&seen.at_end.nodes) {
                 trouble.lacks_address |= seen.moved.contains(&spec.name);
-                if trouble.condition.is_some_and(|it| !it.runs()) && is_forgotten(&spec.name) {
+                if at_end.is_none() && is_forgotten(&spec.name) {
                     spec.name.clear();
                 }
             }
@@ -149,8 +151,22 @@ impl Application {
         for (name, value) in settings(&self.change).collect::<indexmap::IndexSet<_>>() {
             after = after.with_setting(None, name, value)?;
         }
-        Ok(after)
+        with_patches(after.with_hosts(&seen.hosts)?, &self.change)
     }
+}
+
+/// The cluster as if its pods had what a change gives them. Nothing runs.
+pub(crate) fn as_if(layout: &Layout, change: &Change) -> Result<Layout, String> {
+    with_patches(prepared(layout, change)?, change)
+}
+
+fn with_patches(mut layout: Layout, change: &Change) -> Result<Layout, String> {
+    for (node, act) in change.acts() {
+        if let Act::Pod(act) = act {
+            layout = pods::finish(&layout, node, act)?;
+        }
+    }
+    Ok(layout)
 }
 
 fn worked(trial: &Trial) -> Result<&Seen, String> {
@@ -195,11 +211,12 @@ fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
         match act {
             Act::Set { name, value } => drop(set.insert((*name, value))),
             Act::ByHand(Work::Add { zone }) => {
-                layout = with_spare(&layout, name, zone)?;
+                layout = pods::add_to_set(&with_spare(&layout, name, zone)?, name)?;
                 for (directive, value) in &set {
                     layout = layout.with_setting(Some(name), directive, value)?;
                 }
             }
+            Act::Pod(act) => layout = pods::prepare(&layout, name, act)?,
             Act::ByHand(Work::Reconnect) => layout = with_condition(&layout, None)?,
             Act::ByHand(Work::Find) => layout = with_condition(&layout, Some(Condition::Down))?,
             Act::ByHand(Work::Start)
@@ -215,7 +232,7 @@ fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
 }
 
 /// With an empty node on a host of its own.
-fn with_spare(layout: &Layout, name: &str, zone: &str) -> Result<Layout, String> {
+pub(super) fn with_spare(layout: &Layout, name: &str, zone: &str) -> Result<Layout, String> {
     let zone = layout
         .scenario
         .cluster
@@ -307,7 +324,13 @@ pub(crate) fn take_roles(nodes: &mut Nodes, state: &ClusterState, infos: &[NodeI
 }
 
 impl Cost {
-    pub(crate) fn sentences(&self) -> String {
+    /// Whether clients hardly notice it.
+    pub(crate) fn is_slight(&self) -> bool {
+        self.loss == Loss::Nothing && self.stop_ms.is_some_and(|it| it < NOTICED_MS)
+    }
+
+    /// Such as `takes 5 s, stops no write and loses no key`.
+    pub(crate) fn in_words(&self) -> String {
         let took = match self.took_ms < 1000.0 {
             true => "takes less than a second".to_owned(),
             false => format!("takes {}", rough_time(self.took_ms)),
@@ -324,7 +347,11 @@ impl Cost {
                 Some(format!("loses {}", self.loss.words()))
             }
         };
-        let unknown = if loss.is_none() {
+        list(&Vec::from_iter([took].into_iter().chain(stop).chain(loss)))
+    }
+
+    pub(crate) fn sentences(&self) -> String {
+        let unknown = if self.loss == Loss::Unknown {
             " What is lost is unknown."
         } else {
             ""
@@ -335,10 +362,9 @@ impl Cost {
                 rough_time(self.without_replica_ms)
             )
         });
-        let parts = Vec::from_iter([took].into_iter().chain(stop).chain(loss));
         format!(
             "In the simulation, under load, it {}.{unknown}{}",
-            list(&parts),
+            self.in_words(),
             exposed.unwrap_or_default()
         )
     }

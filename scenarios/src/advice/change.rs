@@ -2,6 +2,7 @@
 
 use redrill_node::{NodeId, SlotRange, SlotSet};
 
+use super::pods::PodAct;
 use crate::drill::written::NewStep;
 
 /// Nodes are named, because their numbers change with their roles.
@@ -50,6 +51,7 @@ pub(crate) enum Act {
         slots: Vec<SlotRange>,
         from: String,
     },
+    Pod(PodAct),
     /// What has no command: each site does it in its own way.
     ByHand(Work),
 }
@@ -116,6 +118,7 @@ impl Act {
                     toml::Table::from_iter(keys.map(|(key, value)| (key.to_owned(), value))),
                 )
             }
+            Self::Pod(act) => return act.step(node),
             Self::ByHand(Work::Start) => NewStep::new("restart", node),
             Self::ByHand(Work::Find) => NewStep::new("restart", node).set("address", "new"),
             Self::ByHand(Work::Reconnect) => NewStep::new("resync", node),

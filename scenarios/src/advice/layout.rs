@@ -161,14 +161,14 @@ impl Layout {
         self.is_well(node) && !self.scenario.config_of(node).cluster_replica_no_failover
     }
 
-    /// Nodes with the same address share a host. One whose address is invented has a host of its own.
+    /// Unless they name one, nodes with the same address share a host. One whose address is invented has a host of its own.
     fn host(&self, node: usize) -> Option<String> {
         let spec = &self.nodes()[node];
         let own = self.troubles[node]
             .lacks_address
             .then(|| format!("of {}", spec.name));
-        self.hosts
-            .get(&spec.name)
+        let named = self.scenario.deployment.host(node).map(|it| &it.name);
+        (self.hosts.get(&spec.name).or(named))
             .cloned()
             .or(own)
             .or_else(|| Some(spec.ip?.to_string()))
@@ -179,7 +179,14 @@ impl Layout {
         let mut places: indexmap::IndexMap<(&'static str, String), BTreeSet<usize>> =
             indexmap::IndexMap::new();
         let mut by_address = self.all(|_| true);
-        by_address.sort_by_key(|it| (self.troubles[*it].lacks_address, self.nodes()[*it].ip));
+        let named = |node| self.scenario.deployment.host(node).map(|it| &it.name);
+        by_address.sort_by_key(|it| {
+            (
+                named(*it),
+                self.troubles[*it].lacks_address,
+                self.nodes()[*it].ip,
+            )
+        });
         for node in by_address {
             self.host(node)
                 .map(|host| places.entry(("host", host)).or_default().insert(node));
@@ -252,21 +259,67 @@ impl Layout {
             .collect();
         change(&mut nodes);
         let zones = &self.scenario.cluster.zones;
-        let listed = nodes
-            .iter()
-            .filter(|it| !it.0.name.is_empty())
-            .map(|it| node_keys(it, &nodes, zones));
+        let listed = nodes.iter().filter(|it| !it.0.name.is_empty()).map(|it| {
+            let host = self
+                .find(&it.0.name)
+                .and_then(|it| self.scenario.deployment.host(it));
+            node_keys(it, &nodes, zones, host.map(|it| it.name.as_str()))
+        });
         let mut keys = self.keys.clone();
         edit(&mut keys, "cluster", |cluster| {
             cluster.retain(|key, _| ["formation", "starts-apart"].contains(&key));
             cluster.insert("zones".to_owned(), zones.clone().into());
+            let hosts = self.scenario.deployment.hosts.iter();
+            let hosts =
+                Table::from_iter(hosts.map(|it| (it.name.clone(), zones[it.zone].as_str().into())));
+            cluster.extend((!hosts.is_empty()).then(|| ("hosts".to_owned(), hosts.into())));
             cluster.insert("node".to_owned(), Value::Array(listed.collect()));
         });
         let has_node = |name: &str| nodes.iter().any(|it| it.0.name == name);
         edit(&mut keys, "config", |config| {
             config.retain(|name, value| !value.is_table() || has_node(name))
         });
+        super::pods::rewrite_lists(&mut keys, self, &has_node);
         Self::read(keys, self.servers.clone(), self.hosts.clone())
+    }
+
+    /// # Errors
+    /// Why the new cluster is invalid.
+    pub(crate) fn with_keys(&self, change: impl FnOnce(&mut Table)) -> Result<Self, String> {
+        let mut keys = self.keys.clone();
+        change(&mut keys);
+        Self::read(keys, self.servers.clone(), self.hosts.clone())
+    }
+
+    /// With these nodes on these hosts, and in their zones. The layout lists its nodes.
+    ///
+    /// # Errors
+    /// Why the new cluster is invalid.
+    pub(crate) fn with_hosts(&self, hosts: &BTreeMap<String, String>) -> Result<Self, String> {
+        let (known, zones) = (
+            &self.scenario.deployment.hosts,
+            &self.scenario.cluster.zones,
+        );
+        self.with_keys(|keys| {
+            let listed = keys
+                .get_mut("cluster")
+                .and_then(|it| it.get_mut("node")?.as_array_mut());
+            for node in listed.into_iter().flatten().filter_map(Value::as_table_mut) {
+                let host = node.get("name").and_then(|it| hosts.get(it.as_str()?));
+                if let Some(host) = known.iter().find(|it| Some(&it.name) == host) {
+                    node.insert("host".to_owned(), host.name.as_str().into());
+                    node.insert("zone".to_owned(), zones[host.zone].as_str().into());
+                }
+            }
+        })
+    }
+
+    /// Whether a StatefulSet runs the node.
+    pub(crate) fn is_pod(&self, node: usize) -> bool {
+        self.scenario
+            .deployment
+            .stateful_sets()
+            .any(|it| it.nodes.contains(&node))
     }
 
     /// With a setting for one node, or else for all.
@@ -314,7 +367,12 @@ fn edit(keys: &mut Table, name: &str, change: impl FnOnce(&mut Table)) {
     keys.insert(name.to_owned(), table.into());
 }
 
-fn node_keys((spec, trouble): &(NodeSpec, Trouble), all: &Nodes, zones: &[String]) -> Value {
+fn node_keys(
+    (spec, trouble): &(NodeSpec, Trouble),
+    all: &Nodes,
+    zones: &[String],
+    host: Option<&str>,
+) -> Value {
     let ranges = |ranges: &[redrill_node::SlotRange]| {
         (!ranges.is_empty())
             .then(|| Value::from(Vec::from_iter(ranges.iter().map(ToString::to_string))))
@@ -323,7 +381,7 @@ fn node_keys((spec, trouble): &(NodeSpec, Trouble), all: &Nodes, zones: &[String
         || format!(":{}", spec.port),
         |ip| std::net::SocketAddr::new(ip, spec.port).to_string(),
     );
-    let keys: [(&str, Option<Value>); 12] = [
+    let keys: [(&str, Option<Value>); 13] = [
         ("name", Some(spec.name.as_str().into())),
         ("id", spec.id.map(|it| it.to_string().into())),
         ("address", Some(address.into())),
@@ -332,6 +390,7 @@ fn node_keys((spec, trouble): &(NodeSpec, Trouble), all: &Nodes, zones: &[String
             trouble.lacks_address.then_some(true.into()),
         ),
         ("zone", Some(zones[spec.zone].as_str().into())),
+        ("host", host.map(Value::from)),
         ("engine", spec.engine.map(|it| it.name().into())),
         (
             "replica-of",

@@ -12,6 +12,7 @@ pub(crate) mod layout;
 pub(crate) mod moves;
 pub(crate) mod now;
 pub(crate) mod placement;
+mod pods;
 pub mod rehearsal;
 pub(crate) mod repair;
 pub(crate) mod repair_rules;

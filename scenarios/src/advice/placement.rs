@@ -36,6 +36,8 @@ struct Search {
     needs: usize,
     /// Whether only failovers are allowed. They are cheap, so a search that begins with them often needs fewer copies.
     keeps_shards: bool,
+    /// The first move that helps is taken, and that of a master may not be the cheapest.
+    begins_with_replicas: bool,
 }
 
 #[derive(Clone, Default)]
@@ -75,9 +77,11 @@ pub(crate) fn weak_places(layout: &Layout) -> Vec<Place> {
 
 /// A better placement of the nodes that exist.
 pub(crate) fn of_existing(layout: &Layout) -> Option<Change> {
-    let each = [true, false].map(|fails_over_first| {
+    let ways = [(true, false), (false, false), (false, true)];
+    let each = ways.map(|(fails_over_first, begins_with_replicas)| {
         let mut search = Search::new(layout);
-        search.keeps_shards = fails_over_first;
+        (search.keeps_shards, search.begins_with_replicas) =
+            (fails_over_first, begins_with_replicas);
         search.improve();
         search.keeps_shards = false;
         search.improve();
@@ -151,6 +155,7 @@ impl Search {
             places: places.len(),
             needs: needs.unwrap_or(0).into(),
             keeps_shards: false,
+            begins_with_replicas: false,
             seats,
         }
     }
@@ -253,7 +258,8 @@ impl Search {
                     let seat = self.seats[*node];
                     seat != self.nodes[*node].first || seat.shard.is_none_or(|it| is_weak[it])
                 };
-                let nodes = Vec::from_iter((0..self.nodes.len()).filter(matters));
+                let mut nodes = Vec::from_iter((0..self.nodes.len()).filter(matters));
+                nodes.sort_by_key(|it| self.begins_with_replicas && self.seats[*it].is_master);
                 let moved = nodes
                     .into_iter()
                     .filter(|it| self.move_node(*it, with_hints));

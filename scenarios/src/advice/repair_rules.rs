@@ -9,9 +9,10 @@ use redrill_sim::succession::quorum;
 use redrill_sim::trace::NodeInfo;
 use redrill_sim::words::list;
 
-use super::change::{Act, Change, meet};
+use super::change::{Act, Change, id_of, meet};
 use super::layout::Layout;
 use super::moves::{self, Mover, Seat};
+use super::pods::PodAct;
 use super::settings::set;
 
 pub(super) struct Situation<'a> {
@@ -28,6 +29,7 @@ impl Situation<'_> {
         let urgent = [
             self.meet_moved(),
             self.promote("FORCE"),
+            self.free_pods(),
             self.promote("TAKEOVER"),
             self.close_slots(),
             self.give_away_slots(),
@@ -35,6 +37,7 @@ impl Situation<'_> {
         let replicas = [
             self.spread_replicas(restores_replicas),
             self.let_copies_end(),
+            self.replicate_again(restores_replicas),
         ];
         let settings = [
             self.end_script(),
@@ -151,6 +154,44 @@ impl Situation<'_> {
             );
         }
         Some(change)
+    }
+
+    /// Kubernetes replaces no pod of a host that does not answer.
+    fn free_pods(&self) -> Option<Change> {
+        let deployment = &self.layout.scenario.deployment;
+        let can_move = |node| {
+            deployment
+                .supervisor_of(node)
+                .is_some_and(|it| it.template.keeps_files())
+        };
+        let is_lost = |node: usize| {
+            self.state.nodes[node].is_none() && self.layout.is_pod(node) && can_move(node)
+        };
+        let lost = self.layout.names(&self.layout.all(is_lost));
+        let mut change = Change::new(format!("Let {} start on other hosts", list(&lost)));
+        change.cautions.push(
+            "Make sure first that their host is off, and give it the taint node.kubernetes.io/out-of-service:NoExecute, so \
+             that their volumes are detached."
+                .to_owned(),
+        );
+        change.on_each(lost.clone(), [Act::Pod(PodAct::Free)]);
+        change.on_each(lost.clone(), [Act::poll("PING", "PONG")]);
+        (!lost.is_empty()).then_some(change)
+    }
+
+    /// A replica may still try the old address of its master.
+    fn replicate_again(&self, restores_replicas: bool) -> Option<Change> {
+        let mut change = Change::new("Tell the replicas that are not in sync their master again");
+        for (replica, node) in self
+            .members()
+            .filter(|it| restores_replicas && !it.1.in_sync)
+        {
+            if let Some(master) = node.replica_of.and_then(|it| self.state.find(it)) {
+                let replicate = Act::Run(format!("CLUSTER REPLICATE {}", id_of(self.name(master))));
+                change.on(self.name(replica), [replicate, Act::until_in_sync()]);
+            }
+        }
+        (!change.tasks.is_empty()).then_some(change)
     }
 
     fn close_slots(&self) -> Option<Change> {

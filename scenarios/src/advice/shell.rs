@@ -25,6 +25,9 @@ const MARK: char = '\u{1}';
 const POD_CLI: &str = "pod_cli";
 const SIGNAL_POD: &str = "signal_pod";
 
+const SETTING_OF_POD: &str = "A new pod forgets the setting, and CONFIG REWRITE is refused if redis.conf is read-only. So go on \
+                              after that refusal, and put the line into your ConfigMap before any pod is replaced.";
+
 pub(crate) struct Shell<'a> {
     scenario: &'a Scenario,
     /// Nodes whose address in the scenario is invented, or out of date.
@@ -69,7 +72,20 @@ impl<'a> Shell<'a> {
         change: &Change,
         notes: impl IntoIterator<Item = String>,
     ) -> Advice {
-        let notes = change.cautions.iter().cloned().chain(notes).collect();
+        let sets_in_pod = |(node, act): (&str, &Act)| {
+            matches!(act, Act::Set { .. }) && self.pod(self.index(node)).is_some()
+        };
+        let of_pods = change
+            .acts()
+            .any(sets_in_pod)
+            .then(|| SETTING_OF_POD.to_owned());
+        let notes = change
+            .cautions
+            .iter()
+            .cloned()
+            .chain(of_pods)
+            .chain(notes)
+            .collect();
         Advice::new(change.title.clone(), notes, self.lines(change))
     }
 
@@ -322,7 +338,10 @@ impl<'a> Shell<'a> {
                     .flat_map(|act| self.act(act, node, cli, columns)),
             )
         };
-        let is_by_hand = task.acts.iter().any(|it| matches!(it, Act::ByHand(_)));
+        let is_by_hand = task
+            .acts
+            .iter()
+            .any(|it| matches!(it, Act::ByHand(_) | Act::Pod(_)));
         let in_loop = self
             .in_loop(&nodes)
             .filter(|_| nodes.len() >= 3 && !is_by_hand);
@@ -388,6 +407,22 @@ impl<'a> Shell<'a> {
                 self.program(),
                 self.address(node)
             )],
+            Act::Pod(act) => {
+                let commands = act.commands(self.scenario, node);
+                commands
+                    .iter()
+                    .flat_map(|it| it.lines())
+                    .map(str::to_owned)
+                    .collect()
+            }
+            Act::ByHand(Work::Add { zone }) if self.pod(node).is_some() => {
+                let pod = self.pod(node).into_iter().flat_map(|(set, pod)| {
+                    let pods = set.nodes.iter().position(|it| *it == node).unwrap_or(0) + 1;
+                    let words = format!("{name} is the pod {pod}. Make sure that it gets a host without another one, in zone {zone}.");
+                    [comment(&words), vec![kubectl::scale(set, pods)]].concat()
+                });
+                pod.collect()
+            }
             Act::ByHand(work) => {
                 comment(&by_hand(work, name, self.scenario.cluster.nodes[node].port))
             }
@@ -439,7 +474,7 @@ fn by_hand(work: &Work, node: &str, port: u16) -> String {
 }
 
 /// zsh has no comments in a terminal, and reads one as a command. So a comment has no character that means anything.
-fn comment(text: &str) -> Vec<String> {
+pub(super) fn comment(text: &str) -> Vec<String> {
     let plain = text.replace(
         |it: char| !it.is_alphanumeric() && !" .,:_-".contains(it),
         "_",

@@ -7,6 +7,7 @@ use redrill_reports::measures::{Aftermath, Measures, longest_without_replica_ms,
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::summary::RunSummary;
 use redrill_sim::checkers::{Findings, LossCause, SlotCoverage};
+use redrill_sim::log::supervised::{Happening, Supervised};
 use redrill_sim::scenario::{Scenario, Trigger};
 use redrill_sim::state::ClusterState;
 use redrill_sim::trace::{Event, NodeInfo, Phase, Trace};
@@ -24,6 +25,9 @@ const RATE: f64 = 20.0;
 
 /// With large shards a drill may take hours. Its clients write less then.
 const MOST_WRITES: f64 = 500_000.0;
+
+/// Planned work should stop writes for less than this.
+pub(crate) const NOTICED_MS: f64 = 1000.0;
 
 /// With `appendfsync no`, Linux writes a file to the disk within this time, ms.
 const WRITEBACK_MS: f64 = 30_000.0;
@@ -55,6 +59,11 @@ pub(crate) struct Seen {
     pub(crate) without_replica_ms: f64,
     /// The nodes that have got another address.
     pub(crate) moved: BTreeSet<String>,
+    /// The last host of each node that has got a new pod.
+    pub(crate) hosts: BTreeMap<String, String>,
+    pub(crate) has_stop_by_probe: bool,
+    /// What Kubernetes was still at when the drill ended.
+    pub(crate) unfinished: Option<String>,
 }
 
 impl Trial {
@@ -134,7 +143,8 @@ impl Seen {
             let event = &record.event;
             // A `poll` leaves a remark, and each change begins with one.
             let is_work = matches!(event, Event::Remark { .. })
-                || worked_us.is_some() && matches!(event, Event::Operator { .. });
+                || worked_us.is_some()
+                    && matches!(event, Event::Operator { .. } | Event::Supervised(_));
             if let Event::State(state) = event {
                 states.push(&**state);
             } else if let Event::AddressChanged { node, .. } = event {
@@ -172,8 +182,50 @@ impl Seen {
             took_ms: worked_us.map_or(0.0, |(from_us, to_us)| (to_us - from_us) as f64 / 1000.0),
             without_replica_ms: longest_without_replica_ms(trace),
             moved,
+            hosts: supervised(trace)
+                .filter_map(|(name, it)| Some((name.to_owned(), it.host.clone()?)))
+                .collect(),
+            has_stop_by_probe: supervised(trace).any(|it| it.1.what == Happening::ProbeFailed),
+            unfinished: unfinished(scenario, trace),
         })
     }
+}
+
+/// What supervisors have done before the faults were undone, with the names of the nodes.
+fn supervised(trace: &Trace) -> impl Iterator<Item = (&str, &Supervised)> {
+    let records = trace
+        .records
+        .iter()
+        .take_while(|it| !it.event.begins(Phase::Heal));
+    records.filter_map(|record| {
+        let Event::Supervised(it) = &record.event else {
+            return None;
+        };
+        Some((
+            trace.header.nodes[usize::from(it.node)].name.as_str(),
+            &**it,
+        ))
+    })
+}
+
+/// A probe that stops a node again and again, or else a step about pods that still waited.
+fn unfinished(scenario: &Scenario, trace: &Trace) -> Option<String> {
+    let mut stops = BTreeMap::<&str, Vec<&str>>::new();
+    for (name, it) in supervised(trace) {
+        if it.what == Happening::ProbeFailed {
+            stops.entry(name).or_default().push(&it.words);
+        }
+    }
+    let endless = stops.into_iter().find(|it| it.1.len() > 2);
+    let endless = endless.map(|(name, stops)| format!("again and again, {name} {}", stops[1]));
+    let waited = trace.records.iter().find_map(|record| {
+        let Event::FaultMissed { step, why, .. } = &record.event else {
+            return None;
+        };
+        let step = scenario.steps.get(usize::from(*step))?;
+        step.action.is_about_pods().then(|| why.clone())
+    });
+    endless.or(waited)
 }
 
 fn obstacle(scenario: &Scenario, trace: &Trace) -> Option<String> {

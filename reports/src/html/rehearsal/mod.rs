@@ -143,6 +143,7 @@ fn details(name: &str, runs: &Runs) -> Markup {
     html! {
         details {
             summary { (name) }
+            @if let Some(what) = &runs.unfinished { p { "This does not end: " (what) "." } }
             @for sentence in runs.broken.iter().chain(&runs.explanation) { p { (sentence) } }
             pre { code { (runs.command) } }
         }

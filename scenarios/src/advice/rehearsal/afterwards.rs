@@ -23,9 +23,11 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
             fault: Fault::Stall | Fault::Partition,
             ..
         } => it.effect.stop == Stop::UntilRepaired,
-        Subject::Node { .. } | Subject::Place(_) | Subject::RollingRestart => {
-            it.effect.stop.stays_down()
-        }
+        Subject::Node { .. }
+        | Subject::Place(_)
+        | Subject::RollingRestart
+        | Subject::RollingUpdate
+        | Subject::Drain => it.effect.stop.stays_down(),
     };
     let mut down = Vec::from_iter(results.iter().filter(has_way_out));
     down.sort_by_key(|it| !matches!(it.failure.subject(), Subject::Place(_)));
@@ -93,6 +95,7 @@ pub(super) fn risks(
             .filter(|_| is_tried && !bench.is_stopped())?;
         let after = layout
             .with_nodes(|nodes| take_roles(nodes, &seen.healed, &seen.nodes))
+            .and_then(|it| it.with_hosts(&seen.hosts))
             .ok()?;
         let survived = |subject: &Subject| {
             results

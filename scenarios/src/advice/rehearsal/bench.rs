@@ -8,9 +8,9 @@ use redrill_sim::in_parallel;
 use redrill_sim::scenario::Scenario;
 
 use super::drills::drill;
-use super::failures::{Failure, Subject, usual};
+use super::failures::{Failure, Fault, Subject, usual};
 use crate::advice::layout::Layout;
-use crate::advice::trial::Trial;
+use crate::advice::trial::{NOTICED_MS, Trial};
 use crate::drill::written::NewDrill;
 
 #[derive(Clone, Copy)]
@@ -176,6 +176,52 @@ impl Tested {
         worst.unwrap_or(&self.trials[0])
     }
 
+    /// Why Kubernetes does not come to an end in some run.
+    pub(super) fn unfinished(&self) -> Option<&str> {
+        self.trials
+            .iter()
+            .find_map(|it| it.seen.as_ref()?.unfinished.as_deref())
+    }
+
+    pub(super) fn has_stop_by_probe(&self) -> bool {
+        let mut seen = self.trials.iter().filter_map(|it| it.seen.as_ref());
+        let is_stall = matches!(
+            self.failure.subject(),
+            Subject::Node {
+                fault: Fault::Stall,
+                ..
+            }
+        );
+        !is_stall && seen.any(|it| it.has_stop_by_probe)
+    }
+
+    /// The harm that only pods can have: work that stops writes or loses some although it is planned, work that does not
+    /// end, and a probe that stops a node which is well.
+    fn needless_harm(&self) -> i64 {
+        let is_noticed = self
+            .effect
+            .stop
+            .worst_ms()
+            .is_some_and(|it| it >= NOTICED_MS);
+        let of_work = 2 * i64::from(is_noticed) + i64::from(self.effect.loss != Loss::Nothing);
+        of_work * i64::from(self.failure.subject().is_planned())
+            + 3 * i64::from(self.unfinished().is_some())
+            + i64::from(self.has_stop_by_probe())
+    }
+
+    pub(super) fn weight(&self) -> i64 {
+        weight(self.effect) + self.needless_harm()
+    }
+
+    /// Whether a plan should do something about it.
+    pub(super) fn is_serious(&self) -> bool {
+        self.effect.is_serious() || self.needless_harm() > 0
+    }
+
+    pub(super) fn is_serious_drain(&self) -> bool {
+        *self.failure.subject() == Subject::Drain && self.is_serious()
+    }
+
     pub(super) fn stands_for(&self, subject: &Subject) -> bool {
         self.failure.all.iter().any(|it| subject.is(&it.1))
     }
@@ -186,12 +232,12 @@ impl Tested {
             .iter()
             .enumerate()
             .filter(|(_, other)| self.failure.all.iter().any(|it| other.stands_for(&it.1)));
-        same.max_by_key(|it| weight(it.1.effect))
+        same.max_by_key(|it| it.1.weight())
     }
 }
 
 /// How bad a result is. Lost data cannot be brought back, so a lost shard counts more than an outage.
-pub(super) fn weight(effect: Effect) -> i64 {
+fn weight(effect: Effect) -> i64 {
     let stop = match effect.stop {
         Stop::Ends { .. } => 0,
         Stop::Unknown => 2,

@@ -10,11 +10,15 @@ use super::failures::{Fault, Named, Subject, kind_of_shard};
 use crate::advice::apply::limit_us;
 use crate::advice::change::{Act, Change, Work};
 use crate::advice::layout::Layout;
+use crate::advice::pods::replacement_us;
 use crate::advice::trial::{client_name, loaded, preload, seconds};
 use crate::drill::written::{NewDrill, NewStep};
 
 /// Clients write for this long before the fault, µs.
 const START_US: u64 = 2_000_000;
+
+/// A host that is drained stays away for so long, µs.
+const MAINTENANCE_US: u64 = 30_000_000;
 
 /// A rolling restart takes the first shards, and one of each further kind.
 const RESTARTED_SHARDS: usize = 3;
@@ -25,6 +29,11 @@ pub(super) fn drill(layout: &Layout, (name, subject): &Named) -> NewDrill {
         Subject::Place(place) => {
             let nodes =
                 layout.names(&layout.all(|it| place.nodes.contains(&it) && layout.runs(it)));
+            // Its hosts without a pod are lost too.
+            let nodes = match place.kind == "zone" && !layout.scenario.deployment.hosts.is_empty() {
+                true => Value::from(format!("zone:{}", place.name)),
+                false => nodes.into(),
+            };
             until_settled(
                 layout,
                 NewStep::new("crash", nodes).set("how", "power-off"),
@@ -32,6 +41,15 @@ pub(super) fn drill(layout: &Layout, (name, subject): &Named) -> NewDrill {
             )
         }
         Subject::RollingRestart => rolling_restart(layout),
+        Subject::RollingUpdate => of_pods(
+            layout,
+            NewStep::new("rolling-update", "all"),
+            layout.nodes().len(),
+        ),
+        Subject::Drain => {
+            let drain = NewStep::new("drain", "all").set("for", seconds(MAINTENANCE_US));
+            of_pods(layout, drain, layout.nodes().len())
+        }
     };
     drill
         .set("question", format!("What happens if {name}?"))
@@ -42,6 +60,8 @@ fn of_node(layout: &Layout, fault: Fault, node: &str) -> NewDrill {
     let crash = NewStep::new("crash", node);
     match fault {
         Fault::Kill | Fault::KillReplica => until_settled(layout, crash, &[]),
+        Fault::DeletePod => of_pods(layout, NewStep::new("delete-pod", node), 1),
+        Fault::Resync => until_settled(layout, NewStep::new("resync", node), &[]),
         Fault::Stall => {
             let longest =
                 seconds(Settling::longest_us(&layout.scenario) + timeout_us(layout) / 2 + START_US);
@@ -86,6 +106,22 @@ fn until_settled(layout: &Layout, fault: NewStep, client: &[(&str, Value)]) -> N
                 .set("jitter", seconds(jitter_us)),
         )
         .step(NewStep::new("wait", "settled").at(&seconds(START_US + jitter_us)))
+}
+
+/// A step that replaces so many pods. If it does not finish, that is a result too.
+fn of_pods(layout: &Layout, step: NewStep, pods: usize) -> NewDrill {
+    let hosts_us = MAINTENANCE_US * layout.scenario.deployment.hosts.len().min(pods) as u64;
+    let work_us = pods as u64 * replacement_us(&layout.scenario) + hosts_us;
+    let step = step
+        .at(&seconds(START_US))
+        .set("jitter", seconds(timeout_us(layout) / 2));
+    loaded(
+        layout,
+        work_us + Settling::longest_us(&layout.scenario),
+        &[],
+    )
+    .step(step.set("optional", true))
+    .step(NewStep::new("wait", "settled").set("then", "0s"))
 }
 
 /// As a careful operator does it: the replicas first, and each master after a replica has taken over.

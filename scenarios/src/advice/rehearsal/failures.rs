@@ -18,6 +18,9 @@ pub(super) enum Fault {
     Stall,
     Partition,
     RestartInPlace,
+    DeletePod,
+    /// A replica copies all data again. Only a probe can make that a failure.
+    Resync,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,6 +33,9 @@ pub(super) enum Subject {
     },
     Place(Place),
     RollingRestart,
+    RollingUpdate,
+    /// All hosts, one after another.
+    Drain,
 }
 
 /// A subject with its name, such as `zone a fails`.
@@ -52,6 +58,27 @@ impl Failure {
 }
 
 impl Subject {
+    /// Whether it replaces or restarts all nodes.
+    pub(super) const fn is_of_all(&self) -> bool {
+        matches!(
+            self,
+            Self::RollingRestart | Self::RollingUpdate | Self::Drain
+        )
+    }
+
+    /// Whether somebody asks Kubernetes for it, so that it need not stop writes at all.
+    pub(super) const fn is_planned(&self) -> bool {
+        matches!(
+            self,
+            Self::RollingUpdate
+                | Self::Drain
+                | Self::Node {
+                    fault: Fault::DeletePod,
+                    ..
+                }
+        )
+    }
+
     /// Whether a failure of another layout is the same one. Shards are compared by their slots.
     pub(super) fn is(&self, other: &Self) -> bool {
         match (self, other) {
@@ -97,6 +124,11 @@ pub(super) fn kind_of_shard(layout: &Layout, master: usize) -> String {
             (
                 layout.scenario.engine_of(node),
                 trouble.condition,
+                layout
+                    .scenario
+                    .deployment
+                    .supervisor_of(node)
+                    .map(|it| &it.template),
                 SETTINGS.map(|it| config.get(it))
             )
         )
@@ -178,7 +210,8 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
             .find(|it| Some(it.0) == only_replica && layout.runs(it.0))
         {
             Some((master, kind))
-                if layout.scenario.config_of(*master).min_replicas_to_write == 0 =>
+                if layout.scenario.config_of(*master).min_replicas_to_write == 0
+                    && layout.scenario.deployment.supervisors.is_empty() =>
             {
                 format!("{:?} {kind}", Fault::KillReplica)
             }
@@ -187,25 +220,72 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
         };
         add((likeness, (name, Subject::Place(place.clone()))));
     }
-    [Fault::Stall, Fault::Partition, Fault::RestartInPlace]
-        .into_iter()
-        .flat_map(of_nodes)
-        .for_each(&mut add);
-    add((
-        String::new(),
+    [
+        Fault::Stall,
+        Fault::Partition,
+        Fault::RestartInPlace,
+        Fault::Resync,
+        Fault::DeletePod,
+    ]
+    .into_iter()
+    .flat_map(of_nodes)
+    .for_each(&mut add);
+    for named in of_all(layout) {
+        add((named.0.clone(), named));
+    }
+    failures.into_values().collect()
+}
+
+/// Nobody restarts pods by hand.
+fn of_all(layout: &Layout) -> Vec<Named> {
+    let deployment = &layout.scenario.deployment;
+    let has_pods = deployment.stateful_sets().next().is_some();
+    let all = [
         (
-            "all nodes restart in turn".to_owned(),
+            !has_pods,
+            "all nodes restart in turn",
             Subject::RollingRestart,
         ),
-    ));
-    failures.into_values().collect()
+        (
+            deployment.stateful_sets().any(|it| !it.is_on_delete),
+            "a rolling update runs",
+            Subject::RollingUpdate,
+        ),
+        (
+            has_pods && !deployment.host_of.is_empty(),
+            "all hosts are drained in turn",
+            Subject::Drain,
+        ),
+    ];
+    let possible = all.into_iter().filter(|it| it.0);
+    possible
+        .map(|(_, name, subject)| (name.to_owned(), subject))
+        .collect()
 }
 
 /// `None` if the shard has no such node that runs.
 fn of_shard(layout: &Layout, master: usize, fault: Fault) -> Option<Named> {
     let node = match fault {
-        Fault::KillReplica => *layout.replicas_of(master).first()?,
-        Fault::Kill | Fault::Stall | Fault::Partition | Fault::RestartInPlace => master,
+        Fault::KillReplica | Fault::Resync => *layout.replicas_of(master).first()?,
+        Fault::Kill
+        | Fault::Stall
+        | Fault::Partition
+        | Fault::RestartInPlace
+        | Fault::DeletePod => master,
+    };
+    let template = layout
+        .scenario
+        .deployment
+        .supervisor_of(node)
+        .map(|it| &it.template);
+    let applies = match fault {
+        // A supervisor makes every crash one with a restart.
+        Fault::RestartInPlace => template.is_none(),
+        Fault::Resync => {
+            template.is_some_and(|it| it.liveness.is_some()) && layout.scenario.cold_bytes > 0
+        }
+        Fault::DeletePod => layout.is_pod(node),
+        Fault::Kill | Fault::KillReplica | Fault::Stall | Fault::Partition => true,
     };
     let name = layout.name(node);
     let name = match fault {
@@ -214,9 +294,9 @@ fn of_shard(layout: &Layout, master: usize, fault: Fault) -> Option<Named> {
         Fault::Stall => format!("{name} stalls"),
         Fault::Partition => format!("{name} is cut off with a client"),
         Fault::RestartInPlace => format!("{name} crashes and restarts at once"),
+        Fault::DeletePod => format!("master {name} is deleted"),
+        Fault::Resync => format!("{name} copies all data again"),
     };
     let slots = layout.nodes()[master].slots.clone();
-    layout
-        .runs(master)
-        .then_some((name, Subject::Node { fault, node, slots }))
+    (applies && layout.runs(master)).then_some((name, Subject::Node { fault, node, slots }))
 }

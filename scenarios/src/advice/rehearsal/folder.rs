@@ -95,6 +95,7 @@ fn runs(tested: &Tested, invocation: &Invocation, report: Option<String>) -> Run
         runs: tested.trials.len(),
         effect: tested.effect,
         broken: worst.violations.first().map(|it| it.words.clone()),
+        unfinished: tested.unfinished().map(str::to_owned),
         explanation: (!sentences.is_empty())
             .then(|| format!("Seed {}: {}", worst.seed, sentences.join(" "))),
     }

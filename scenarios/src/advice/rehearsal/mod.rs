@@ -183,11 +183,7 @@ fn seeds(layout: &Layout, options: &Options<'_>, subject: &Subject) -> u64 {
     let budget = if layout.servers().is_empty() { 180 } else { 18 };
     let seeds = (budget / layout.nodes().len() as u64).min(20);
     // Each run of it has several failovers.
-    let share = if *subject == Subject::RollingRestart {
-        4
-    } else {
-        1
-    };
+    let share = if subject.is_of_all() { 4 } else { 1 };
     options.seeds.unwrap_or(seeds / share).max(1)
 }
 

@@ -1,13 +1,15 @@
-//! The search for a plan: repairs, then a placement, then settings, then further nodes.
+//! The search for a plan: repairs, then a placement, then settings, then patches of pods, then further nodes.
 //!
 //! Each proposal is applied under load to the cluster that the earlier ones have left, and all failures run again. The
 //! search uses few seeds and built-in nodes. The plan as a whole is then applied once more, with all seeds and the servers
 //! of the rehearsal, and only that counts for what we promise.
 
+mod pods;
+
 use redrill_reports::advice::Advice;
 use redrill_reports::rehearsal::{Emergency, Loss};
 
-use super::bench::{Bench, Tested, weight};
+use super::bench::{Bench, Tested};
 use super::failures::Subject;
 use crate::advice::apply::{Application, Applied};
 use crate::advice::change::Change;
@@ -63,16 +65,32 @@ impl<'a> Search<'a> {
         let grown: settings::Rule = |layout, _| placement::with_new_nodes(layout);
         let election = as_it_is.and_then(AsItIs::open_election);
         let [placed, grown] = [placed, grown].map(|it| election.is_none().then_some(it));
-        search.rejected.extend(election.map(|it| {
+        search.rejected.extend(election.as_ref().map(|it| {
             format!("Another placement: its commands depend on which replica takes over for {it}. Rehearse again after that.")
         }));
-        for rule in placed.into_iter().chain(settings::RULES).chain(grown) {
-            let effects = Vec::from_iter(search.results()?.iter().map(|it| it.effect));
+        let has_pods =
+            election.is_none() && layout.scenario.deployment.stateful_sets().next().is_some();
+        search.follow(placed)?;
+        if has_pods {
+            search.move_to_volumes()?;
+        }
+        search.follow(settings::RULES)?;
+        if has_pods {
+            search.patch_pods()?;
+            search.spread_pods()?;
+        }
+        search.follow(grown)?;
+        Ok(search)
+    }
+
+    fn follow(&mut self, rules: impl IntoIterator<Item = settings::Rule>) -> Result<(), String> {
+        for rule in rules {
+            let effects = Vec::from_iter(self.results()?.iter().map(|it| it.effect));
             if effects.iter().any(|it| it.is_serious()) {
-                search.consider(rule(&search.layout, &effects))?;
+                self.consider(rule(&self.layout, &effects))?;
             }
         }
-        Ok(search)
+        Ok(())
     }
 
     /// Returns whether the cluster is up then. A repair needs no failure to justify it.
@@ -130,12 +148,16 @@ impl<'a> Search<'a> {
         Ok(self.results.insert(results))
     }
 
+    fn applied(&self, application: &Application) -> Result<Applied, String> {
+        apply(self.bench, application, 2).and_then(harmless)
+    }
+
     fn consider(&mut self, change: Option<Change>) -> Result<(), String> {
         let Some(change) = change.filter(|_| !self.bench.is_stopped()) else {
             return Ok(());
         };
         let application = Application::new(&self.layout, &change)?;
-        let applied = match apply(self.bench, &application, 2).and_then(harmless) {
+        let applied = match self.applied(&application) {
             Ok(applied) => applied,
             Err(why) => {
                 self.reject(&change, &why);
@@ -227,25 +249,22 @@ fn gain(before: &[Tested], after: &[Tested]) -> (i64, Vec<Subject>) {
         let Some(new) = after.iter().find(|it| it.stands_for(&named.1)) else {
             continue;
         };
-        let difference = weight(old.effect) - weight(new.effect);
+        let difference = old.weight() - new.weight();
         gain += difference;
-        helped.extend((difference > 0 && old.effect.is_serious()).then(|| named.1.clone()));
+        helped.extend((difference > 0 && old.is_serious()).then(|| named.1.clone()));
     }
     let is_new = |subject: &Subject| {
         !before
             .iter()
             .any(|old| old.failure.all.iter().any(|it| it.1.is(subject)))
     };
-    let new = after
-        .iter()
-        .filter(|it| it.effect.is_serious())
-        .flat_map(|new| {
-            new.failure
-                .all
-                .iter()
-                .filter(|it| is_new(&it.1))
-                .map(|_| weight(new.effect))
-        });
+    let new = after.iter().filter(|it| it.is_serious()).flat_map(|new| {
+        new.failure
+            .all
+            .iter()
+            .filter(|it| is_new(&it.1))
+            .map(|_| new.weight())
+    });
     (gain - new.sum::<i64>(), helped)
 }
 
@@ -259,7 +278,7 @@ impl Accepted {
     pub(super) fn explained(mut self, results: &[Tested], is_only: bool) -> Advice {
         let helped = results
             .iter()
-            .filter(|it| it.effect.is_serious() && self.helps_with(it));
+            .filter(|it| it.is_serious() && self.helps_with(it));
         let names = Vec::from_iter(helped.map(|it| it.failure.name()));
         let sentence = match names.len().checked_sub(MOST_NAMED) {
             Some(more @ 2..) => format!(

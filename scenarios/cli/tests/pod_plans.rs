@@ -1,0 +1,163 @@
+//! The rehearsal of pods, and its plan.
+
+use serde_json::Value;
+
+use crate::support::{redrill, sample};
+
+/// Three shards whose pods return before a replica can take over. Keys of the StatefulSet follow.
+const PODS: &str =
+    "config = { cluster-node-timeout = 3000, appendonly = 'yes', repl-diskless-sync-delay = 0 }
+[supervisor]
+kind = 'statefulset'
+start-order = 'parallel'
+starts-in = '1s'
+grace-period = '2s'
+";
+
+/// A host for each pod, and one more.
+const HOSTS: &str =
+    "[cluster]\nhosts = { a = 'a', b = 'a', c = 'a', d = 'a', e = 'a', f = 'a', g = 'a' }\n";
+
+struct Rehearsal(Value);
+
+fn rehearsed(keys: &str) -> Rehearsal {
+    let (folder, drill) = (tempfile::tempdir().unwrap(), format!("{PODS}{keys}"));
+    std::fs::write(folder.path().join("mine.toml"), &drill).unwrap();
+    let done = redrill(
+        folder.path(),
+        &["rehearse", "mine.toml", "--seeds", "1", "--format", "json"],
+    );
+    assert_eq!(
+        done.code, 0,
+        "redrill rehearse --seeds 1 with\n{drill}\n{}{}",
+        done.out, done.err
+    );
+    Rehearsal(serde_json::from_str(&done.out).unwrap())
+}
+
+impl Rehearsal {
+    fn failure(&self, name: &str) -> &Value {
+        let mut all = self.0["failures"].as_array().unwrap().iter();
+        all.find(|it| it["name"] == name)
+            .unwrap_or_else(|| panic!("{name}: {:#}", self.0))
+    }
+
+    fn plan(&self) -> String {
+        self.0["plan"]["changes"].to_string()
+    }
+
+    #[track_caller]
+    fn assert_plan(&self, has: &[&str], lacks: &[&str]) {
+        let plan = self.plan();
+        assert!(
+            has.iter().all(|it| plan.contains(it)),
+            "{has:?}: {:#}",
+            self.0["plan"]
+        );
+        assert!(
+            !lacks.iter().any(|it| plan.contains(it)),
+            "{lacks:?}: {plan}"
+        );
+    }
+
+    #[track_caller]
+    fn assert_plan_hides(&self, name: &str) {
+        let after = &self.failure(name)["with_plan"];
+        assert!(
+            after["stop"]["worst_ms"]
+                .as_f64()
+                .is_some_and(|it| it < 1000.0),
+            "{after}"
+        );
+        assert_eq!(
+            (&after["loss"]["kind"], &after["unfinished"]),
+            (&"nothing".into(), &Value::Null)
+        );
+    }
+}
+
+const UPDATE: &str = "a rolling update runs";
+
+fn pods_with_volumes_get_a_pre_stop_without_a_rolling_update() {
+    let rehearsal = rehearsed(HOSTS);
+    assert!(rehearsal.failure(UPDATE)["stop"]["worst_ms"].as_f64() > Some(2000.0));
+    let has = [
+        "preStop",
+        "readinessProbe",
+        "type: OnDelete",
+        "that update takes",
+        "type: RollingUpdate",
+        "create pdb",
+    ];
+    rehearsal.assert_plan(
+        &has,
+        &["startupProbe", "No patch", "topologySpread", "ConfigMap"],
+    );
+    rehearsal.assert_plan_hides(UPDATE);
+    rehearsal.assert_plan_hides("all hosts are drained in turn");
+}
+
+fn pods_without_volumes_lose_all_in_an_update_and_move_to_a_new_set() {
+    let rehearsal = rehearsed(&format!("volume = 'pod'\n{HOSTS}"));
+    assert_eq!(rehearsal.failure(UPDATE)["loss"]["kind"], "shard");
+    rehearsal.assert_plan(
+        &[
+            "No patch of redis is safe",
+            "statefulset/redis --replicas=0",
+        ],
+        &["patch statefulset/redis "],
+    );
+    rehearsal.assert_plan_hides(UPDATE);
+}
+
+fn a_probe_that_stops_a_node_which_loads_gets_a_patch() {
+    let rehearsal = rehearsed(
+        "liveness = { check = 'ping', period = '1s' }\n[data]\nsize = '1GB'\n[cluster]\nmasters = 3",
+    );
+    let killed = rehearsal.failure("replica r1 is killed");
+    assert!(
+        killed["unfinished"]
+            .as_str()
+            .unwrap()
+            .contains("PING got LOADING"),
+        "{killed}"
+    );
+    assert_eq!(killed["with_plan"]["unfinished"], Value::Null);
+    rehearsal.assert_plan(&["startupProbe", "livenessProbe"], &[]);
+}
+
+fn pods_on_one_of_three_hosts_are_spread() {
+    let nodes = (0..6).map(|it| {
+        let role = match it {
+            0..3 => format!("slots = '{}'", ["0-5460", "5461-10922", "10923-16383"][it]),
+            _ => format!("replica-of = 'redis-{}'", it - 3),
+        };
+        format!("[[cluster.node]]\nname = 'redis-{it}'\naddress = '10.0.0.1{it}:6379'\nhost = 'a'\n{role}\n")
+    });
+    let rehearsal = rehearsed(&format!(
+        "[cluster]\nhosts = {{ a = 'a', b = 'a', c = 'a' }}\n{}",
+        String::from_iter(nodes)
+    ));
+    rehearsal.assert_plan(&["topologySpreadConstraints"], &[]);
+    assert_eq!(
+        rehearsal.failure("host a fails")["with_plan"]["stop"]["kind"],
+        "ends"
+    );
+}
+
+#[test]
+fn a_sample_of_deployments_gets_the_plan_that_helps() {
+    let all: [fn(); 4] = [
+        a_probe_that_stops_a_node_which_loads_gets_a_patch,
+        pods_with_volumes_get_a_pre_stop_without_a_rolling_update,
+        pods_without_volumes_lose_all_in_an_update_and_move_to_a_new_set,
+        pods_on_one_of_three_hosts_are_spread,
+    ];
+    sample(all, 4).for_each(|test| test());
+}
+
+#[test]
+fn pods_that_have_it_all_get_no_plan() {
+    let keys = "pre-stop = 'failover'\nreadiness = { check = ['ping', 'in-sync'], period = '1s' }\n[[budget]]\n";
+    assert_eq!(rehearsed(&format!("{keys}{HOSTS}")).plan(), "[]");
+}
