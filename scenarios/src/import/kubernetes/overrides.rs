@@ -13,12 +13,30 @@ use super::deployed::Deployed;
 use super::matching::Member;
 use super::{Kubernetes, Problem, directives_of, pods};
 use crate::drill::{DrillFile, InvalidDrill, is_of_cluster, resolved};
+use crate::import::written::quoted;
 use crate::import::{NodeSettings, zones};
 
 const SECTIONS: [&str; 2] = ["supervisor", "budget"];
 
 fn text<'a>(table: &'a Value, key: &str) -> Option<&'a str> {
     table.get(key)?.as_str()
+}
+
+/// An inline value with one key in each line, because a warning shows the whole line that it is about.
+fn in_lines(value: &Value) -> String {
+    if let Some(table) = value.as_table() {
+        let entries = table
+            .iter()
+            .map(|(key, it)| format!("{} = {},\n", quoted(key), in_lines(it)));
+        format!("{{\n{}}}", String::from_iter(entries))
+    } else if let Some(items) = value.as_array() {
+        format!(
+            "[{}]",
+            Vec::from_iter(items.iter().map(in_lines)).join(", ")
+        )
+    } else {
+        value.to_string()
+    }
 }
 
 impl Kubernetes {
@@ -78,7 +96,7 @@ impl Kubernetes {
         }
         let summary = cluster.kubernetes_summary().unwrap_or_default();
         Ok((
-            vec![format!("{ON_CLUSTER}={}", Value::from(table))],
+            vec![format!("{ON_CLUSTER}={}", in_lines(&table.into()))],
             summary,
         ))
     }
@@ -109,7 +127,11 @@ impl Kubernetes {
         let mut overrides = places(&deployed, nodes);
         let mut sections: Table = deployed.sections(&names).parse().unwrap_or_default();
         for name in SECTIONS {
-            overrides.extend(sections.remove(name).map(|it| format!("{name}={it}")));
+            overrides.extend(
+                sections
+                    .remove(name)
+                    .map(|it| format!("{name}={}", in_lines(&it))),
+            );
         }
         let own = text(keys, "engine").and_then(ServerVersion::from_name);
         overrides.extend(
@@ -177,7 +199,7 @@ fn places(deployed: &Deployed, nodes: &[Value]) -> Vec<String> {
     }
     let hosts = deployed.hosts(&zones);
     if !hosts.is_empty() {
-        overrides.push(format!("cluster.node={}", Value::from(nodes)));
+        overrides.push(format!("cluster.node={}", in_lines(&nodes.into())));
         overrides.push(format!("cluster.hosts={}", Value::from(hosts)));
     }
     overrides
