@@ -1,6 +1,6 @@
 //! The first sentences of a rehearsal.
 
-use super::{Effect, Loss, Rehearsal, Stop};
+use super::{Effect, Loss, Rehearsal, Runs, Stop};
 use crate::lead::Lead;
 use crate::text::counted;
 
@@ -46,6 +46,16 @@ fn sentence(words: &str) -> String {
     first.chain(letters).chain(['.']).collect()
 }
 
+/// The first thing that does not end. The cluster may serve all slots meanwhile, so no [`Effect`] has it.
+fn endless<'a>(mut rows: impl Iterator<Item = (&'a str, &'a Runs)>) -> Option<String> {
+    rows.find_map(|(name, runs)| {
+        Some(format!(
+            "If {name}, something does not end: {}.",
+            runs.unfinished.as_ref()?
+        ))
+    })
+}
+
 impl Rehearsal {
     fn effects(&self) -> Vec<(&str, Effect)> {
         self.failures
@@ -73,7 +83,12 @@ impl Rehearsal {
                 .first()
                 .cloned()
                 .into_iter()
-                .chain([of_failures]),
+                .chain([of_failures])
+                .chain(endless(
+                    self.failures
+                        .iter()
+                        .map(|it| (it.name.as_str(), &it.result)),
+                )),
         )
         .join(" ")
     }
@@ -82,7 +97,9 @@ impl Rehearsal {
     #[must_use]
     pub fn promise(&self) -> Option<String> {
         let effects = Vec::from_iter(self.with_plan().map(|(name, runs)| (name, runs.effect)));
-        (!self.changes().is_empty()).then(|| format!("With the plan, {}.", verdict(&effects)))
+        let endless = endless(self.with_plan()).map_or(String::new(), |it| format!(" {it}"));
+        (!self.changes().is_empty())
+            .then(|| format!("With the plan, {}.{endless}", verdict(&effects)))
     }
 
     pub(crate) fn what_if_text(&self) -> Option<String> {
@@ -90,15 +107,18 @@ impl Rehearsal {
         (!changes.is_empty()).then(|| format!("What if: {changes}. This is not the cluster as it is, and the plan does not make this change."))
     }
 
+    fn has_trouble(&self) -> bool {
+        let is_bad = |it: &Runs| it.effect.is_serious() || it.unfinished.is_some();
+        !self.wrong_now.is_empty() || self.failures.iter().any(|it| is_bad(&it.result))
+    }
+
     pub(crate) fn to_do(&self) -> String {
-        let has_trouble =
-            !self.wrong_now.is_empty() || self.effects().iter().any(|it| it.1.is_serious());
         let titles = Vec::from_iter(
             (1..)
                 .zip(self.changes())
                 .map(|(number, it)| format!("{number}. {}.", it.title)),
         );
-        match (&self.plan, has_trouble) {
+        match (&self.plan, self.has_trouble()) {
             (None, _) => "No plan was made.".to_owned(),
             (Some(_), _) if !titles.is_empty() => titles.join(" "),
             (Some(_), true) => "redrill found no change that helps.".to_owned(),
@@ -121,8 +141,7 @@ impl Rehearsal {
         let unknown = || "unknown".to_owned();
         Lead {
             headline: self.headline(),
-            is_alarm: !self.wrong_now.is_empty()
-                || effects.iter().any(|it| it.1.is_serious())
+            is_alarm: self.has_trouble()
                 || self.failures.iter().any(|it| it.result.broken.is_some()),
             writes_stopped: worst(&effects, |it| it.stop).map_or_else(
                 unknown,

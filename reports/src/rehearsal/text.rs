@@ -1,6 +1,6 @@
 //! A rehearsal in the terminal.
 
-use super::{Effect, Plan, Rehearsal, Runs};
+use super::{Effect, Plan, Rehearsal};
 use crate::advice::HOW_TO_RUN;
 use crate::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, wrapped};
@@ -66,12 +66,6 @@ fn table<'a>(rows: impl Iterator<Item = (&'a str, Effect)>) -> String {
     table.render("  ")
 }
 
-fn unfinished<'a>(rows: impl Iterator<Item = (&'a str, &'a Runs)>) -> Vec<String> {
-    let each =
-        rows.filter_map(|(name, runs)| Some(format!("If {name}: {}.", runs.unfinished.as_ref()?)));
-    each.collect()
-}
-
 impl Rehearsal {
     #[must_use]
     pub fn text(&self) -> String {
@@ -84,6 +78,13 @@ impl Rehearsal {
             .failures
             .iter()
             .filter_map(|it| Some(format!("If {}: {}", it.name, it.result.broken.as_ref()?)));
+        let unfinished = Vec::from_iter(self.failures.iter().filter_map(|it| {
+            Some(format!(
+                "If {}: {}.",
+                it.name,
+                it.result.unfinished.as_ref()?
+            ))
+        }));
         let emergencies = self
             .on_the_day
             .iter()
@@ -96,12 +97,11 @@ impl Rehearsal {
                 table(failures)
             ),
             section(
-                "What does not end",
-                sentences(&unfinished(
-                    self.failures
-                        .iter()
-                        .map(|it| (it.name.as_str(), &it.result)),
-                )),
+                "Also without an end",
+                first_of(
+                    sentences(unfinished.iter().skip(1)).collect(),
+                    MOST_ON_SCREEN,
+                ),
             ),
             section("Broken invariants", sentences(&Vec::from_iter(broken))),
             section(
@@ -147,10 +147,6 @@ impl Rehearsal {
                 "\n{}\n{}",
                 line(&promise),
                 table(self.with_plan().map(|it| (it.0, it.1.effect)))
-            ),
-            section(
-                "What does not end with the plan",
-                sentences(&unfinished(self.with_plan())),
             ),
             section("What gets worse", sentences(&price)),
             rejected,

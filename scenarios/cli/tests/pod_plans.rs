@@ -87,11 +87,16 @@ fn pods_with_volumes_get_a_pre_stop_without_a_rolling_update() {
         "type: OnDelete",
         "that update takes",
         "type: RollingUpdate",
-        "create pdb",
     ];
     rehearsal.assert_plan(
         &has,
-        &["startupProbe", "No patch", "topologySpread", "ConfigMap"],
+        &[
+            "startupProbe",
+            "No patch",
+            "topologySpread",
+            "ConfigMap",
+            "pdb",
+        ],
     );
     rehearsal.assert_plan_hides(UPDATE);
     rehearsal.assert_plan_hides("all hosts are drained in turn");
@@ -138,7 +143,7 @@ fn pods_on_one_of_three_hosts_are_spread() {
         "[cluster]\nhosts = {{ a = 'a', b = 'a', c = 'a' }}\n{}",
         String::from_iter(nodes)
     ));
-    rehearsal.assert_plan(&["topologySpreadConstraints"], &[]);
+    rehearsal.assert_plan(&["topologySpreadConstraints", "create pdb"], &[]);
     assert_eq!(
         rehearsal.failure("host a fails")["with_plan"]["stop"]["kind"],
         "ends"

@@ -164,9 +164,9 @@ impl Layout {
     /// Unless they name one, nodes with the same address share a host. One whose address is invented has a host of its own.
     fn host(&self, node: usize) -> Option<String> {
         let spec = &self.nodes()[node];
-        let own = self.troubles[node]
-            .lacks_address
-            .then(|| format!("of {}", spec.name));
+        let has_own =
+            self.troubles[node].lacks_address && (spec.ip.is_some() || !self.is_pod(node));
+        let own = has_own.then(|| format!("of {}", spec.name));
         let named = self.scenario.deployment.host(node).map(|it| &it.name);
         (self.hosts.get(&spec.name).or(named))
             .cloned()

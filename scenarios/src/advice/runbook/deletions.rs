@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use redrill_sim::scenario::Scenario;
 use redrill_sim::log::supervised::Happening;
+use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, FaultKind, FaultTargets, Record};
 
 use super::Moment;

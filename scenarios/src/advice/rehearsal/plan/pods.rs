@@ -103,9 +103,14 @@ impl Search<'_> {
             return Ok(());
         };
         let applied = self.applied(&Application::new(&self.layout, &spread)?);
-        let placed = applied
+        let mut placed = applied
             .ok()
             .and_then(|it| placement::of_existing(&it.after));
+        let caution = "The new roles are for the hosts that the simulation chose. Rehearse again when all pods are new, and \
+                       take the roles from that plan.";
+        placed
+            .iter_mut()
+            .for_each(|it| it.cautions.push(caution.to_owned()));
         self.consider(Some(placed.map_or(spread.clone(), |it| spread.then(&it))))
     }
 
