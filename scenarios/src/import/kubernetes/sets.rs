@@ -79,6 +79,12 @@ fn set(members: &[(usize, &Pod<'_>)], notes: &mut Vec<String>) -> Set {
                 .to_owned(),
         );
     }
+    if first
+        .set
+        .is_some_and(|it| !it.list("metadata.ownerReferences").is_empty())
+    {
+        notes.push("An operator owns the StatefulSet. Its repairs are not simulated, and it can undo a patch.".to_owned());
+    }
     let kind = Key::plain(
         "kind",
         if first.owner.is_some() {

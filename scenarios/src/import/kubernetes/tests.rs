@@ -456,6 +456,36 @@ fn a_set_is_ordered_unless_it_is_parallel() {
 }
 
 #[test]
+fn only_a_set_with_an_owner_gets_a_note_about_its_operator() {
+    let mut own = set("kv", 6, &file().spec);
+    assert!(!file().with(own.clone()).drill().contains("An operator"));
+    own["metadata"]["ownerReferences"] = json!([{"kind": "RedisCluster"}]);
+    assert!(file().with(own).drill().contains("An operator"));
+}
+
+#[test]
+fn a_node_can_announce_the_address_of_its_own_service() {
+    let spec = json!({"clusterIP": "10.9.0.2", "selector": {"statefulset.kubernetes.io/pod-name": "kv-2"}});
+    let text = file().with(json!({"kind": "Service", "spec": spec})).text();
+    let drill = imported(
+        &text,
+        Some(&nodes("10.1.0").replace("10.1.0.2", "10.9.0.2")),
+    );
+    assert!(roles(&drill.unwrap()).starts_with("kv-2>kv-5"));
+}
+
+#[test]
+fn pods_of_no_stateful_set_are_only_restarted() {
+    let text = file().text().replace("StatefulSet", "ReplicaSet");
+    let drill = Drill::parse(&imported(&text, Some(&nodes("10.1.0"))).unwrap()).unwrap();
+    let pods = &drill.scenario().deployment.supervisors[0];
+    assert_eq!(
+        (pods.kind, pods.nodes.len(), pods.template.back_off_us),
+        (Kind::Process, 6, 10_000_000)
+    );
+}
+
+#[test]
 fn what_a_patch_sets_is_read_again() {
     let old = file().supervisor();
     let state = Check::Line("cluster_state:ok".to_owned());
