@@ -52,7 +52,9 @@ pub(super) fn action(
             } else {
                 "TERM"
             }),
-            end: Some(pods::restart(&names, *change)),
+            // Without a length, the drill too leaves the start to the supervisor.
+            end: (step.length_us().is_some() || change.is_gone)
+                .then(|| pods::restart(&names, *change)),
         },
         StepAction::Restart { change, .. } if nodes.are_pods() => once(format!(
             "{}\n{}",
