@@ -273,6 +273,20 @@ fn a_drain_never_ends_if_the_budget_waits_for_a_pod_that_no_host_can_take() {
 }
 
 #[test]
+fn a_pod_with_two_budgets_is_never_evicted() {
+    let budgets = "[[budget]]\nmax-unavailable = 6\n[[budget]]\nnodes = 'r1'";
+    let run = story(
+        "duration = '8s'",
+        &format!("{SET}{budgets}"),
+        "drain = 'h1'",
+    );
+    assert_eq!(
+        (run.nodes(Deleted), run.nodes(Refused)),
+        (vec!["m1"], vec!["r1"])
+    );
+}
+
+#[test]
 fn a_lost_host_keeps_its_pods_until_they_are_deleted_by_force() {
     let starts = |how: &str| {
         let steps = format!(
@@ -301,6 +315,13 @@ fn an_ordered_set_creates_no_pod_while_an_earlier_one_is_not_ready() {
 fn a_set_that_is_scaled_down_loses_its_last_pods_for_good() {
     let run = story("", SET, "scale-down = 'redis'\nreplicas = 4");
     assert_eq!((run.nodes(Deleted), run.starts()), (vec!["r3", "r2"], 0));
+    assert!(run.at(Deleted, "r2") > run.at(Deleted, "r3"));
+    let run = story(
+        "",
+        &format!("{SET}start-order = 'parallel'"),
+        "scale-down = 'redis'\nreplicas = 4",
+    );
+    assert_eq!(run.at(Deleted, "r2"), run.at(Deleted, "r3"));
 }
 
 #[test]

@@ -126,10 +126,14 @@ impl<'a> StrandedClients<'a> {
                 && !unreachable.contains(&(host, node))
                 && model.running().any(|it| it.0 == node)
         };
-        match operation.outcome {
-            _ if unreachable.contains(&(host, master)) => Obstacle::NoContact,
-            Outcome::Unreachable if operation.node.is_some_and(is_outdated) => Obstacle::OldAddress,
-            _ => Obstacle::of(operation, master),
+        if unreachable.contains(&(host, master)) {
+            Obstacle::NoContact
+        } else if operation.outcome == Outcome::Unreachable
+            && operation.node.is_some_and(is_outdated)
+        {
+            Obstacle::OldAddress
+        } else {
+            Obstacle::of(operation, master)
         }
     }
 

@@ -124,7 +124,8 @@ impl<'a> Shell<'a> {
 
     /// The definitions of the functions that these lines call.
     fn functions(&self, lines: &[String]) -> Vec<String> {
-        let kinds: [(_, fn(&str, &Supervisor) -> String); 2] = [
+        type Define = fn(&str, &Supervisor) -> String;
+        let kinds: [(_, Define); 2] = [
             (POD_CLI, kubectl::exec_function),
             (SIGNAL_POD, kubectl::signal_function),
         ];

@@ -56,13 +56,13 @@ impl Fault for Drain {
     }
 
     fn words(&self, wording: &Wording<'_>) -> String {
-        match &self.target {
-            Selector::Host(name) => format!("host {name} is drained"),
-            _ => format!(
-                "the hosts of {} are drained in turn",
-                wording.of(&self.target)
-            ),
+        if let Selector::Host(name) = &self.target {
+            return format!("host {name} is drained");
         }
+        format!(
+            "the hosts of {} are drained in turn",
+            wording.of(&self.target)
+        )
     }
 
     fn effect(&self) -> Effect {
@@ -86,14 +86,17 @@ fn pods_on(stage: &Stage<'_, '_>, host: usize) -> Vec<NodeNumber> {
     nodes
 }
 
-/// A pod that is not ready may go if the others are enough.
+/// A pod that is not ready may go if the others are enough. The API server evicts none that has two budgets.
 fn forbidding<'a>(stage: &Stage<'_, 'a>, node: NodeNumber) -> Option<&'a Budget> {
-    stage.deployment().budgets.iter().find(|budget| {
+    let budgets = stage.deployment().budgets.iter();
+    let mut own = budgets.filter(|it| it.nodes.contains(&node.into()));
+    let is_used_up = |budget: &&Budget| {
         let pods = budget.nodes.iter().map(|it| *it as NodeNumber);
         let missing =
             pods.filter(|it| stage.set_of(*it).is_some() && (*it == node || !stage.is_ready(*it)));
-        budget.nodes.contains(&node.into()) && missing.count() > budget.max_unavailable
-    })
+        missing.count() > budget.max_unavailable
+    };
+    own.next().filter(is_used_up).or(own.next())
 }
 
 impl Draining {

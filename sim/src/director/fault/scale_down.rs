@@ -1,4 +1,4 @@
-//! `scale-down`: a StatefulSet deletes its last pods, one after another. Nothing moves their slots, or forgets them.
+//! `scale-down`: a StatefulSet deletes its last pods, one after another if it is ordered. Nothing moves their slots, or forgets them.
 
 use super::prelude::*;
 use crate::director::CHECK_EVERY_US;
@@ -73,12 +73,20 @@ struct Shrinking(Vec<NodeNumber>);
 impl Watcher for Shrinking {
     fn tick(&mut self, stage: &mut Stage<'_, '_>) -> bool {
         self.0.retain(|it| stage.set_of(*it).is_some());
-        if let Some(&next) = self.0.last().filter(|it| !stage.is_terminating(**it)) {
-            stage.delete_pod(
-                next,
-                Successor::Nothing,
-                "loses its pod for good: its set is scaled down",
-            );
+        for &node in self.0.iter().rev() {
+            if !stage.is_terminating(node) {
+                stage.delete_pod(
+                    node,
+                    Successor::Nothing,
+                    "loses its pod for good: its set is scaled down",
+                );
+            }
+            if stage
+                .set_of(node)
+                .is_some_and(|it| stage.deployment().supervisors[it].is_ordered)
+            {
+                break;
+            }
         }
         stage.tick_after(CHECK_EVERY_US);
         self.0.is_empty()

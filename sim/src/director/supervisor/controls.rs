@@ -46,7 +46,7 @@ impl<'a> Stage<'_, 'a> {
     }
 
     pub(crate) fn is_ready(&self, node: NodeNumber) -> bool {
-        self.director.is_ready(node, self.world)
+        self.director.supervision.is_ready(node) == Some(true)
     }
 
     /// Whether it has been ready for `min-ready`.
@@ -55,7 +55,7 @@ impl<'a> Stage<'_, 'a> {
         let long_enough = |since_us| {
             since_us == 0 || self.now_us >= since_us + pod.revision.template.min_ready_us
         };
-        self.runs(node) && pod.ready_since_us.is_some_and(long_enough)
+        pod.ready_since_us.is_some_and(long_enough)
     }
 
     /// Whether its pod has been deleted, and is still there.

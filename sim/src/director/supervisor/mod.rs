@@ -31,8 +31,11 @@ const NOTICE_US: u64 = SECOND_US;
 /// A process that has run for so long begins with the shortest back-off again.
 const FORGIVEN_AFTER_US: u64 = 600 * SECOND_US;
 
-/// Kubernetes notices a lost host within 50 s, and deletes its pods 300 s later. They end only when the host is back.
-const EVICTED_AFTER_US: u64 = 350 * SECOND_US;
+/// The pods of a lost host stay ready until Kubernetes misses it: `node-monitor-grace-period`.
+const MISSED_AFTER_US: u64 = 50 * SECOND_US;
+
+/// It deletes them 300 s later. They end only when the host is back.
+const EVICTED_AFTER_US: u64 = MISSED_AFTER_US + 300 * SECOND_US;
 
 #[derive(Debug)]
 pub(super) struct Supervision<'a> {
@@ -203,7 +206,12 @@ impl<'a> Director<'a> {
     ) {
         match pod.life {
             Life::Running if !world.runs(node) => self.has_ended(now_us, node, pod),
-            _ if !pod.unpowered_by.is_empty() => {}
+            _ if !pod.unpowered_by.is_empty() => {
+                let is_missed = pod
+                    .unpowered_since_us
+                    .is_some_and(|it| now_us - it >= MISSED_AFTER_US);
+                pod.ready_since_us.take_if(|_| is_missed);
+            }
             Life::Running => self.probe(now_us, node, pod, world),
             Life::Stopping(stop) => self.go_on_stopping(now_us, node, pod, stop, world),
             Life::Pending(left) => self.schedule(now_us, node, pod, left),
@@ -213,7 +221,7 @@ impl<'a> Director<'a> {
 
     /// The process has ended, and the supervisor has not asked for that.
     fn has_ended(&mut self, now_us: u64, node: NodeNumber, pod: &mut Pod<'a>) {
-        pod.ready_since_us = None;
+        pod.ready_since_us.take_if(|_| pod.unpowered_by.is_empty());
         if self.stopped_by.contains_key(&node) || self.gone.contains(&node) {
             pod.life = Life::Held;
         } else {

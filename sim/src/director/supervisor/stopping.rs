@@ -70,15 +70,16 @@ impl<'a> Director<'a> {
             FaultSource::Weather(FIRST_OWN_STOP + self.supervision.own_stops)
         });
         pod.ready_since_us = None;
-        pod.life = Life::Stopping(match pod.life {
-            Life::Stopping(stop) => Stop { successor, ..stop },
-            _ => Stop {
-                successor,
-                source,
-                stage: Stage::Begun,
-                next_us: now_us,
-                deadline_us: now_us + pod.revision.template.grace_us,
-            },
+        if let Life::Stopping(stop) = &mut pod.life {
+            stop.successor = successor;
+            return;
+        }
+        pod.life = Life::Stopping(Stop {
+            successor,
+            source,
+            stage: Stage::Begun,
+            next_us: now_us,
+            deadline_us: now_us + pod.revision.template.grace_us,
         });
     }
 
