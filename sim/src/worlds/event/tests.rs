@@ -21,7 +21,6 @@ use crate::log::trace::{Event, Outcome, Record};
 use crate::machine::addresses::Addresses;
 use crate::machine::disk::HostDisk;
 use crate::machine::network::Network;
-use crate::machine::network::Port;
 use crate::machine::rng::{Purpose, Streams};
 use crate::scenario::{ClientSpec, Keys, Latency, Network as Links, NodeSpec, Workload};
 
