@@ -105,7 +105,11 @@ fn has_connections(cluster: &ClusterModel<'_>, node: NodeNumber, now_us: u64) ->
                 .all(|fault| !fault.nodes.contains(&it))
             && !cluster.membership.has_left(it)
     };
-    let mut peers = cluster.running().map(|(peer, _)| peer);
+    // It may know only the old address of a peer that has moved.
+    let mut peers = cluster
+        .running()
+        .filter(|it| !it.1.has_moved)
+        .map(|(peer, _)| peer);
     is_calm(node) && peers.any(|it| it != node && is_calm(it) && links.are_connected(node, it))
 }
 
@@ -147,5 +151,16 @@ mod tests {
             "m3 marked m1 FAIL, but sent no FAIL message"
         );
         assert_eq!(log.sends("m3", message()).said(Check::FailSpreads), "");
+    }
+
+    #[test]
+    fn a_node_whose_peers_have_all_moved_may_have_nobody_to_tell() {
+        let mut log = Log::with_packets(&[]);
+        for node in 0..6 {
+            let address = format!("10.0.1.{node}:6379");
+            log.event(Event::AddressChanged { node, address });
+        }
+        log.marks("m3", "m1", &[], true);
+        assert_eq!(log.said(Check::FailSpreads), "");
     }
 }
