@@ -3,15 +3,12 @@
 use redrill_sim::checkers::Findings;
 use redrill_sim::judge::programs::{Failing, Fate, Life, Routes, Standing, fates};
 use redrill_sim::log::attempt::{Attempt, End, Purpose};
+use redrill_sim::log::output::{LAST_LINES, last_lines};
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Trace};
 use serde::{Deserialize, Serialize};
 
 use super::{RunTimes, ms};
 use crate::text::{counted, grouped, rough_time};
-
-/// How much of its output a message has.
-const LAST_LINES: usize = 6;
-const LINE_CHARACTERS: usize = 200;
 
 /// The result of one program. After their first line, its messages have what it printed last.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -326,17 +323,8 @@ impl Program<'_> {
             let Event::Printed { client, line } = &record.event else {
                 return None;
             };
-            let printable = line.chars().filter(|it| !it.is_control());
-            (*client == self.client && !line.is_empty())
-                .then(|| format!("\n  {}", String::from_iter(printable.take(LINE_CHARACTERS))))
+            (*client == self.client && !line.is_empty()).then_some(line)
         });
-        let lines = Vec::from_iter(lines.take(LAST_LINES));
-        match lines.is_empty() {
-            true => "It printed nothing.".to_owned(),
-            false => format!(
-                "Its last lines:{}",
-                String::from_iter(lines.into_iter().rev())
-            ),
-        }
+        last_lines(Vec::from_iter(lines.take(LAST_LINES)).into_iter().rev())
     }
 }

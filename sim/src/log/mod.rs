@@ -7,6 +7,8 @@ pub mod evidence;
 pub(crate) mod exam;
 pub(crate) mod fault_kind;
 mod old_names;
+#[doc(hidden)]
+pub mod output;
 pub mod recorder;
 #[doc(hidden)]
 pub mod server_lines;

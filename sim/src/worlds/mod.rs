@@ -5,7 +5,6 @@ mod clients;
 pub(crate) mod event;
 pub mod live;
 mod net;
-mod output;
 pub mod panics;
 pub mod program;
 pub(crate) mod real;

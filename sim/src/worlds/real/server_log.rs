@@ -5,10 +5,8 @@ use std::collections::VecDeque;
 use redrill_node::Fact;
 use redrill_process::Ended;
 
+use crate::log::output::{LAST_LINES, last_lines};
 use crate::scenario::passwords::HIDDEN;
-
-/// How many lines a message about a server shows.
-const LAST_LINES: usize = 6;
 
 /// The errors of the system, and what a server says if a write stores only a part.
 const NO_SPACE: [&str; 3] = [
@@ -90,7 +88,7 @@ impl ServerLog {
     }
 
     pub(super) fn last_lines(&self) -> String {
-        crate::worlds::output::last_lines(&self.last)
+        last_lines(&self.last)
     }
 }
 

@@ -7,17 +7,14 @@ use std::path::Path;
 use redrill_process::{Ended, Launch};
 use redrill_tracer::{Stuck, Tracer};
 
+use crate::log::output::{LAST_LINES, last_lines};
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, Event};
 use crate::scenario::words::list;
-use crate::worlds::output::last_lines;
 
 /// How much of its output the event log gets.
 const MOST_LINES: usize = 100_000;
 const LINE_BYTES: usize = 4_000;
-
-/// How much of it a message shows.
-const LAST_LINES: usize = 6;
 
 const SIGTERM: i32 = 15;
 
