@@ -101,21 +101,24 @@ pub(crate) fn run_conducted(
         nodes: plan.nodes.len() as u16,
         clients: scenario.workload.clients.len() as u16,
     };
+    let passwords = passwords::of(scenario, &plan);
     let ended = match world {
         WorldKind::Event if !programs.is_empty() => return Err(RunError::NeedsSockets),
         WorldKind::Event => Ok(worlds::event::run(scenario, &plan, hosts)),
         WorldKind::Turmoil => worlds::turmoil::run(scenario, &plan, hosts, programs, conductor),
-        WorldKind::Real => worlds::real::run(scenario, &plan, hosts, programs, conductor),
+        WorldKind::Real => {
+            worlds::real::run(scenario, &plan, hosts, &passwords, programs, conductor)
+        }
     };
     let secret = match scenario.program_clients().next() {
-        Some(_) => passwords::of(scenario, &plan),
-        None => Vec::new(),
+        Some(_) => &passwords[..],
+        None => &[],
     };
     let mut ended = ended.map_err(|why| {
-        let why = passwords::hidden(&why, &secret);
+        let why = passwords::hidden(&why, secret);
         RunError::World { world, why }
     })?;
-    passwords::hide_in_log(&mut ended.records, &secret);
+    passwords::hide_in_log(&mut ended.records, secret);
     let header = header(scenario, &plan, seed, world, &ended);
     let trace = Trace {
         header,

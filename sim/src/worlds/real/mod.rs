@@ -35,8 +35,8 @@ use redrill_process::OneCore;
 use super::clients::{Caller, Clients};
 use super::live::{Conductor, conduct};
 use super::net::{AddressBook, Net};
+use super::program::Program;
 use super::program::processes::{PROGRAM_IP, Processes, Traced};
-use super::program::{Program, passwords};
 use super::run::Ended;
 use super::run_folder::{RunFolder, folder_error};
 use crate::director::Director;
@@ -95,7 +95,7 @@ struct Shared<'a> {
     net: Net<Owner>,
     access: Rc<Access>,
     history: History,
-    passwords: Vec<String>,
+    passwords: &'a [String],
     /// Whether the drill has filled the disk of a node.
     had_full_disk: bool,
     /// The limits of the kernel that the log has named. All servers have the same code, so once is enough.
@@ -153,6 +153,7 @@ pub(crate) fn run(
     scenario: &Scenario,
     plan: &Plan,
     hosts: Hosts,
+    passwords: &[String],
     programs: &[Program],
     mut conductor: Option<&mut dyn Conductor>,
 ) -> Result<Ended, String> {
@@ -181,6 +182,7 @@ pub(crate) fn run(
         plan,
         servers,
         addresses.clone(),
+        passwords,
         Rc::clone(&recorder),
     );
     let certificate = Some(folder.path().join(config::CERTIFICATE_FILE));
@@ -233,6 +235,7 @@ impl<'a> Shared<'a> {
         plan: &'a Plan,
         servers: &'a Servers,
         addresses: Addresses,
+        passwords: &'a [String],
         recorder: Rc<RefCell<Recorder>>,
     ) -> Self {
         // Later servers know which connections are ours.
@@ -251,7 +254,7 @@ impl<'a> Shared<'a> {
             net,
             access,
             history: History::new(plan.nodes.iter().map(|node| node.id)),
-            passwords: passwords::of(scenario, plan),
+            passwords,
             had_full_disk: false,
             not_simulated: Vec::new(),
             recorder,

@@ -40,7 +40,7 @@ impl Host {
             return;
         };
         server.kernel.read_output(&mut server.log.unread);
-        for line in server.log.take_lines(&run.passwords) {
+        for line in server.log.take_lines(run.passwords) {
             server.observer.explain(message(&line));
             let (node, line) = (self.node, line.into());
             run.recorder
