@@ -55,7 +55,7 @@ impl LiveDrill {
         if !addresses.is_empty() {
             scenario.announce_own_addresses();
         }
-        if has_processes(&scenario) {
+        if !scenario.processes.is_empty() {
             scenario.workload.clients.retain(|it| it.is_program);
             scenario.duration_us = scenario.duration_us.saturating_add(OVERTIME_US);
         } else {
@@ -243,11 +243,6 @@ impl LiveDrill {
         }
         Ok(outcome)
     }
-}
-
-fn has_processes(scenario: &Scenario) -> bool {
-    let of_servers = scenario.servers.as_ref().map_or(0, |it| it.clients.len());
-    of_servers + scenario.processes.len() > 0
 }
 
 /// Adds what a stall without `for` lacks. `DEBUG SLEEP` could not be interrupted.

@@ -150,24 +150,26 @@ impl RealServers {
         file: &DrillFile,
         overrides: &[String],
     ) -> Result<ParsedDrill, InvalidDrill> {
-        if !self.has_servers() {
-            let mut parsed = file.parse_for(Nodes::BuiltIn, self.clients.len(), overrides)?;
+        let parse = |nodes, overrides: &[String]| {
+            let mut parsed = file.parse_for(nodes, self.clients.len(), overrides)?;
             parsed.scenario.processes = self.clients.as_slice().into();
-            return Ok(parsed);
+            Ok::<_, InvalidDrill>(parsed)
+        };
+        if !self.has_servers() {
+            return parse(Nodes::BuiltIn, overrides);
         }
         let main = self.main.iter().map(|it| (it.build.engine, it.clone()));
         let engine = main
             .clone()
             .map(|(engine, _)| format!("engine={}", engine.name()));
         let overrides = Vec::from_iter(engine.chain(overrides.iter().cloned()));
-        let mut parsed = file.parse_for(Nodes::Real, self.clients.len(), &overrides)?;
+        let mut parsed = parse(Nodes::Real, &overrides)?;
         let by_engine = main.chain(self.named.iter().cloned()).collect();
         let servers = Servers {
             by_engine,
             modules: self.modules.clone(),
             lines: std::mem::take(&mut parsed.server_lines),
-            clients: self.clients.clone(),
-            secret: None,
+            ..Servers::default()
         };
         servers
             .check(&parsed.scenario)

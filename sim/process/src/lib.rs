@@ -34,6 +34,7 @@ pub struct Launch {
     pub environment: Vec<(OsString, OsString)>,
     /// Its working directory.
     pub folder: PathBuf,
+    /// Has no effect: servers get the shim and programs the tracer, whatever it says.
     pub role: Role,
 }
 

@@ -18,7 +18,7 @@ pub struct Servers {
     pub modules: Vec<Module>,
     /// What `[config]` has for them alone.
     pub lines: Vec<ConfigLine>,
-    /// The processes of the first clients with [`super::ClientSpec::is_program`].
+    /// Replaces [`Scenario::processes`], unless it is empty. redrill itself leaves it empty.
     pub clients: Vec<Launch>,
     /// The password of redrill's own user, if strangers can reach the servers. Otherwise it is a fixed one, so that runs
     /// repeat.
