@@ -101,7 +101,12 @@ fn page_head(summary: &Summary, command: &str) -> Markup {
         [] => "no seeds".to_owned(),
     };
     let world = crate::text::world(&summary.world);
-    let facts = format!("{} · {world} · {seeds}", summary.engine);
+    let interrupted = if summary.interrupted {
+        " · interrupted"
+    } else {
+        ""
+    };
+    let facts = format!("{} · {world} · {seeds}{interrupted}", summary.engine);
     super::sections::head(&summary.drill, summary.question.as_deref(), &facts, command)
 }
 
@@ -133,6 +138,7 @@ fn verdicts(summary: &Summary) -> Markup {
                         (summary.passed())
                     } @else {
                         (grouped(failed)) " of " (counted(runs, "seed")) " failed"
+                        @if let Some(words) = summary.interruption() { "; " (words) }
                     }
                 }
                 div.more { (by_result(summary.invariants()).join("; ")) }

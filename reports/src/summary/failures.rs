@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{DrillOutcome, Invocation, RunSummary, Summary};
 use crate::expectations::{EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate};
 use crate::measures::{Measures, ShardOutage, Value};
-use crate::text::{bound, rough_time};
+use crate::text::{bound, counted, rough_time};
 
 /// A problem of one run or of all runs.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -233,6 +233,29 @@ pub fn measured(evaluated: &EvaluatedExpectation) -> String {
 }
 
 impl Summary {
+    /// Records that the other seeds did not run. `repeat` is the command that runs all.
+    #[doc(hidden)]
+    pub fn interrupt(&mut self, repeat: String) {
+        let outcome = DrillOutcome::Inconclusive;
+        (self.interrupted, self.outcome) = (true, self.outcome.max(outcome));
+        let failure = self.interruption().map(|words| Failure {
+            outcome,
+            seed: None,
+            words,
+            repeat,
+        });
+        let worse = self.failures.partition_point(|it| it.outcome > outcome);
+        self.failures.splice(worse..worse, failure);
+    }
+
+    /// `None` if all seeds have run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn interruption(&self) -> Option<String> {
+        let seeds = counted(self.seeds.len() as u64, "seed");
+        (self.interrupted).then(|| format!("the run was interrupted after {seeds}"))
+    }
+
     /// The failures of each seed, worst seed first. `None` stands for all runs together.
     #[must_use]
     pub fn failures_by_seed(&self) -> Vec<(Option<u64>, Vec<&Failure>)> {

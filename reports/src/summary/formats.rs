@@ -24,7 +24,8 @@ const SHOWN: [Measure; 4] = [
 const MAX_FAILURES: usize = 10;
 
 impl Summary {
-    /// The results as a JUnit file: one test case for each seed, and one for each expectation over all seeds.
+    /// The results as a JUnit file: one test case for each seed, and one for each expectation over all seeds. An
+    /// interrupt is one more, with an error.
     ///
     /// # Errors
     /// [`JunitError`] if the XML cannot be written.
@@ -42,7 +43,12 @@ impl Summary {
             wall_time: None,
             outcome: self.outcome_of_expectation(expectation),
         });
-        let cases: Vec<Case> = seeds.chain(expectations).collect();
+        let interruption = self.interruption().map(|message| Case {
+            name: "all seeds run".to_owned(),
+            wall_time: None,
+            outcome: Outcome::Inconclusive { message },
+        });
+        let cases: Vec<Case> = seeds.chain(expectations).chain(interruption).collect();
         junit::report(&self.drill, &cases)
     }
 
@@ -64,7 +70,8 @@ impl Summary {
             DrillOutcome::ExpectationMissed => "**missed an expectation**",
             DrillOutcome::InvariantBroken => "**broke an invariant**",
         };
-        let runs = counted(self.runs.len() as u64, "run");
+        let runs = self.interruption();
+        let runs = runs.unwrap_or_else(|| counted(self.runs.len() as u64, "run"));
         let (drill, engine) = (markdown(&self.drill), markdown(&self.engine));
         let mut text = format!("### {drill}: {result}\n\n{runs}, {engine}\n");
         let mut paragraph = |words: String| {

@@ -59,6 +59,9 @@ pub struct Summary {
     #[serde(default)]
     pub explanations: Vec<String>,
     pub seeds: Vec<u64>,
+    /// Whether it was stopped before all seeds had run. Then the outcome is inconclusive at best.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupted: bool,
     /// The runs in the order of the seeds.
     pub runs: Vec<RunSummary>,
     /// The distribution of each measure over all runs. The key is the result of [`measure_key`].
@@ -460,6 +463,7 @@ impl Summary {
             verdict,
             explanations: explanations(&runs),
             seeds,
+            interrupted: false,
             runs,
             quantiles,
             expectations,

@@ -43,12 +43,11 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
     let servers = arguments.servers.find()?;
     let jobs = super::threads(arguments.jobs);
     let mut comparisons = Vec::new();
-    let mut all_ran = true;
+    let (mut all_ran, mut is_interrupted) = (true, false);
     let stop = interrupt::flag();
     for cell in &cells {
         if stop.load(Ordering::Relaxed) {
-            output::message("interrupted: the other experiments were not compared");
-            all_ran = false;
+            (all_ran, is_interrupted) = (false, true);
             break;
         }
         match compare_on(cell, 0..arguments.seeds.get(), jobs, &servers) {
@@ -64,6 +63,9 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
     }
     if !comparisons.is_empty() {
         output::result(&terminal::overview(&comparisons));
+    }
+    if is_interrupted {
+        output::result("interrupted: the other experiments were not compared\n");
     }
     let _lock = arguments.out.as_deref().and_then(files::lock_folder);
     if let Some(folder) = &arguments.out {

@@ -55,6 +55,8 @@ struct Results {
     schema_version: u32,
     servers: Vec<Build>,
     findings: Vec<Row>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    interrupted: bool,
 }
 
 #[derive(Serialize)]
@@ -85,6 +87,7 @@ pub(crate) fn findings(arguments: &FindingsArguments) -> Result<Exit, Exit> {
         schema_version: 1,
         findings: Vec::from_iter(rows.map(|it| row(arguments, *it, &servers, &stop))),
         servers: servers.into_iter().map(|it| it.build).collect(),
+        interrupted: stop.load(Ordering::Relaxed),
     };
     progress.finish_and_clear();
     let mut exit = output::print_as(arguments.format, &results, || results.text());
@@ -93,12 +96,10 @@ pub(crate) fn findings(arguments: &FindingsArguments) -> Result<Exit, Exit> {
         exit = exit.max(output::print_result(written, Exit::Usage));
     }
     let mut shares = results.findings.iter().flat_map(|it| &it.shares).flatten();
-    Ok(
-        match stop.load(Ordering::Relaxed) || shares.any(|it| it.runs == 0) {
-            true => exit.max(Exit::of(DrillOutcome::Inconclusive)),
-            false => exit,
-        },
-    )
+    Ok(match results.interrupted || shares.any(|it| it.runs == 0) {
+        true => exit.max(Exit::of(DrillOutcome::Inconclusive)),
+        false => exit,
+    })
 }
 
 fn row(
@@ -132,6 +133,13 @@ impl Row {
 }
 
 impl Results {
+    fn legend(&self) -> String {
+        match self.interrupted {
+            true => format!("It was interrupted, so runs are missing. {LEGEND}"),
+            false => LEGEND.to_owned(),
+        }
+    }
+
     fn text(&self) -> String {
         let mut columns = vec![("finding", Side::Left)];
         columns.extend(self.servers.iter().map(|it| (&*it.name, Side::Right)));
@@ -142,7 +150,7 @@ impl Results {
             ));
         }
         let table = table.render_within(TERMINAL_WIDTH, "", 1);
-        format!("{table}\n{}\n", wrapped(LEGEND, TERMINAL_WIDTH))
+        format!("{table}\n{}\n", wrapped(&self.legend(), TERMINAL_WIDTH))
     }
 
     fn markdown(&self) -> String {
@@ -151,7 +159,7 @@ impl Results {
         let names = self.servers.iter().map(|it| it.name.replacen('-', " ", 1));
         let mut page = "# Which servers have which finding\n\n".to_owned();
         page += &wrapped(
-            &format!("`redrill findings` wrote this page. {LEGEND}"),
+            &format!("`redrill findings` wrote this page. {}", self.legend()),
             120,
         );
         page += &format!("\n\n{}", line("finding", names.collect()));

@@ -85,7 +85,12 @@ impl Page {
             DrillOutcome::InvariantBroken => ("BROKEN", RED, "an invariant was violated"),
         };
         let name = self.paint(color, name);
-        self.line(&format!("{name}  {words}"));
+        let headline = match (summary.interruption(), summary.outcome) {
+            (None, _) => words.to_owned(),
+            (Some(why), DrillOutcome::Inconclusive) => why,
+            (Some(why), _) => format!("{words}; {why}"),
+        };
+        self.line(&wrapped(&format!("{name}  {headline}"), TERMINAL_WIDTH));
         for explanation in &summary.explanations {
             self.line(&wrapped(explanation, TERMINAL_WIDTH));
             for line in output_behind(explanation, summary) {

@@ -120,16 +120,14 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
                 collector.write_reports(&drill, &outcome.summary, folder);
             }
             collector.progress.finish_and_clear();
-            let exit = report(arguments, &outcome, collector, folder.as_deref());
-            let (done, all) = (outcome.summary.runs.len() as u64, seeds.end - seeds.start);
-            if done == all {
-                return exit;
+            if outcome.summary.interrupted {
+                let (done, all) = (outcome.summary.runs.len() as u64, seeds.end - seeds.start);
+                let (done, all) = (grouped(done), grouped(all));
+                output::message(&format!(
+                    "interrupted: these are the results of {done} of {all} seeds"
+                ));
             }
-            let (done, all) = (grouped(done), grouped(all));
-            output::message(&format!(
-                "interrupted: these are the results of {done} of {all} seeds"
-            ));
-            exit.max(Exit::of(DrillOutcome::Inconclusive))
+            report(arguments, &outcome, collector, folder.as_deref())
         }
         Err(error) => {
             collector.progress.finish_and_clear();

@@ -5,6 +5,7 @@
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use crate::support::redrill;
 use tempfile::TempDir;
@@ -82,14 +83,7 @@ fn an_interrupted_hunt_saves_its_results_and_does_not_pass() {
         "hunt mine.toml --for 1h --jobs 1 --out part",
         Stdio::null(),
     );
-    let pid = child.id().to_string();
-    while !catches_interrupts(&pid) {
-        std::thread::yield_now();
-    }
-    Command::new("sh")
-        .args(["-c", "kill -INT $0", &pid])
-        .status()
-        .unwrap();
+    interrupt(&child);
     assert_eq!(child.wait().unwrap().code(), Some(103));
     let merged = redrill(folder.path(), &["merge", "part", "--out", "all"]);
     assert_eq!(merged.code, 103);
@@ -98,6 +92,58 @@ fn an_interrupted_hunt_saves_its_results_and_does_not_pass() {
         "{}",
         merged.err
     );
+}
+
+#[test]
+fn an_interrupted_run_says_so_in_its_headline_and_its_files() {
+    let folder = folder();
+    let command =
+        "run mine.toml --seeds 100000 --jobs 1 --junit junit.xml --markdown page.md --out all";
+    let child = start(&folder, command, Stdio::piped());
+    // Half a second of CPU time is enough for many seeds.
+    while cpu_ticks(&child) < 50 {
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    interrupt(&child);
+    let done = child.wait_with_output().unwrap();
+    assert_eq!(done.status.code(), Some(103));
+    let out = String::from_utf8(done.stdout).unwrap();
+    assert!(
+        out.contains("\nINCONCLUSIVE  the run was interrupted after"),
+        "{out}"
+    );
+    for (file, words) in [
+        (
+            "junit.xml",
+            r#"<error message="the run was interrupted after"#,
+        ),
+        ("page.md", ": inconclusive\n\nthe run was interrupted after"),
+        ("all/report.html", "failed; the run was interrupted after"),
+        ("all/summary.json", r#""interrupted": true"#),
+        ("all/summary.json", r#""outcome": "inconclusive""#),
+    ] {
+        let text = fs::read_to_string(folder.path().join(file)).unwrap();
+        assert!(text.contains(words), "{file}: {words}");
+    }
+    let whole = redrill(folder.path(), &["run", "mine.toml", "--seeds", "2"]);
+    assert!(whole.code == 0 && !whole.out.contains("interrupted"));
+}
+
+/// The time in user mode, in units of 10 ms.
+fn cpu_ticks(child: &Child) -> u64 {
+    let stat = fs::read_to_string(format!("/proc/{}/stat", child.id())).unwrap();
+    let fields = Vec::from_iter(stat.split(' '));
+    assert_ne!(fields[2], "Z", "it has ended");
+    fields[13].parse().unwrap()
+}
+
+fn interrupt(child: &Child) {
+    let pid = child.id().to_string();
+    while !catches_interrupts(&pid) {
+        std::thread::yield_now();
+    }
+    let mut kill = Command::new("sh");
+    kill.args(["-c", "kill -INT $0", &pid]).status().unwrap();
 }
 
 fn catches_interrupts(pid: &str) -> bool {

@@ -408,7 +408,7 @@ impl Drill {
     }
 
     /// Does the same as [`Drill::run_with`], but starts no more runs once `stop` is true. The outcome is that of the seeds that
-    /// have finished.
+    /// have finished, and inconclusive at best if some are missing.
     ///
     /// # Errors
     /// As [`Drill::run`].
@@ -435,7 +435,11 @@ impl Drill {
             .into_iter()
             .for_each(|it| self.add_repair(it));
         let (world, invocation) = (self.used_world().name(), self.invocation());
-        Ok(Outcome::new(self.scenario(), world, &invocation, runs))
+        let mut outcome = Outcome::new(self.scenario(), world, &invocation, runs);
+        if outcome.summary.runs.len() < count {
+            outcome.summary.interrupt(self.command());
+        }
+        Ok(outcome)
     }
 
     /// Runs some seeds, which need not be a range, and calls `each` as [`Drill::run_with`] does. Runs

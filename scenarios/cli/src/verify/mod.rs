@@ -5,7 +5,7 @@ mod text;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use redrill::reports::summary::DrillOutcome;
 use redrill::{Drill, RealServers};
@@ -90,14 +90,13 @@ fn verify_drill(
             return Exit::NothingRan;
         }
     };
-    let is_interrupted = stop.load(Ordering::Relaxed);
-    if is_interrupted {
+    if comparison.interrupted {
         output::message("interrupted: these are the results of the runs that had finished");
     }
     let page = || text::verdict(&comparison) + &text::tables(&comparison);
     let differs = !comparison.differences().is_empty();
     let printed = output::print_as(arguments.format, &comparison, page);
-    exit(differs, comparison.is_conclusive() && !is_interrupted).max(printed)
+    exit(differs, comparison.is_conclusive()).max(printed)
 }
 
 fn exit(differs: bool, is_conclusive: bool) -> Exit {

@@ -14,6 +14,9 @@ pub(super) fn verdict(comparison: &Comparison) -> String {
         [] if comparison.is_conclusive() => {
             format!("AGREE  {both} behave alike, as far as {seeds} can show.")
         }
+        [] if comparison.interrupted => {
+            format!("INCONCLUSIVE  the comparison of {both} was interrupted after {seeds}.")
+        }
         [] => format!("INCONCLUSIVE  it takes {FEWEST_RUNS} seeds to compare {both}, not {seeds}."),
         [clearest, others @ ..] => {
             let others = match others.len() as u64 {

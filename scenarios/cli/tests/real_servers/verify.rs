@@ -41,3 +41,13 @@ fn a_master_that_shuts_down_waits_for_its_replica_as_long_as_a_real_one() {
     assert!(done.out.starts_with("AGREE"), "{}{}", done.out, done.err);
     assert_eq!(done.code, 0);
 }
+
+#[test]
+fn an_interrupted_verification_does_not_agree() {
+    let servers = redrill::RealServers::default().server("redis-server");
+    let drill = redrill::Drill::from_file_on("kill-master", &[], servers.unwrap()).unwrap();
+    let stopped = redrill_tools::verify::Comparison::of(&drill, 0..8, 1, &true.into());
+    let mut comparison = stopped.unwrap();
+    (comparison.real_runs, comparison.built_in_runs) = (8, 8);
+    assert!(comparison.interrupted && !comparison.is_conclusive());
+}

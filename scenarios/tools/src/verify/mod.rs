@@ -43,6 +43,8 @@ pub struct Comparison {
     pub real_runs: usize,
     pub built_in_runs: usize,
     pub rows: Vec<Row>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub interrupted: bool,
 }
 
 /// The median of a measure, or the share of the runs with an event.
@@ -102,9 +104,9 @@ impl Comparison {
         rows
     }
 
-    /// Whether there are enough runs to see a difference.
+    /// Whether all runs were made, and are enough to see a difference.
     #[must_use]
     pub fn is_conclusive(&self) -> bool {
-        self.real_runs.min(self.built_in_runs) >= FEWEST_RUNS
+        !self.interrupted && self.real_runs.min(self.built_in_runs) >= FEWEST_RUNS
     }
 }

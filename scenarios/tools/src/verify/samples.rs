@@ -120,6 +120,7 @@ impl<'a> Samples<'a> {
             real_runs: self.real.len(),
             built_in_runs: self.built_in.len(),
             rows: Vec::from_iter(rows.filter(|it| it.real.is_some() || it.built_in.is_some())),
+            interrupted: self.stop.load(Ordering::Relaxed),
         }
     }
 }
