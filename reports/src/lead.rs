@@ -5,7 +5,7 @@ use redrill_sim::scenario::{Measure, Unit};
 
 use crate::measures::{Measures, Value, programs};
 use crate::statistics::quantile;
-use crate::text::{counted, grouped, rough_time};
+use crate::text::{counted, grouped, rough_time, span};
 
 /// The beginning of a page.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -64,13 +64,9 @@ impl Spread {
     pub fn range(&self) -> String {
         let [least, worst] = [self.least_ms, self.worst.value].map(rough_time);
         let more = if self.worst.at_least { " or more" } else { "" };
-        let unit = worst.rfind(' ').map_or("", |it| &worst[it..]);
         match least == worst {
             true => format!("{worst}{more}"),
-            false => format!(
-                "{} to {worst}{more}",
-                least.strip_suffix(unit).unwrap_or(&least)
-            ),
+            false => span(&least, " to ", &worst) + more,
         }
     }
 

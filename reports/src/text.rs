@@ -61,6 +61,13 @@ pub fn bound(value: f64, unit: Unit) -> String {
     format!("{number} {unit}").trim_end().to_owned()
 }
 
+/// Joins two formatted values, and writes a common unit once: `5.3 to 8.1 s`, but `950 ms to 1.10 s`.
+#[must_use]
+pub fn span(low: &str, between: &str, high: &str) -> String {
+    let unit = high.find(' ').map_or("", |blank| &high[blank..]);
+    format!("{}{between}{high}", low.strip_suffix(unit).unwrap_or(low))
+}
+
 /// Formats a duration in ms; a gap of length zero is `none`.
 #[must_use]
 pub fn gap(ms: f64) -> String {

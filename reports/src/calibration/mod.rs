@@ -203,14 +203,22 @@ impl Comparison {
     pub fn outside(&self) -> Vec<String> {
         let rows = self.rows.iter().flat_map(|row| {
             let name = row.quantity.name();
-            row.outside.iter().map(move |what| match what {
-                Outside::Median => format!("{name}: median"),
-                Outside::Distribution => format!("{name}: distribution"),
-            })
+            row.outside
+                .iter()
+                .map(move |what| format!("{name}: {}", what.name()))
         });
         let shares = self.shares.iter().filter(|row| row.is_outside);
         rows.chain(shares.map(|row| format!("{}: share", row.share.name())))
             .collect()
+    }
+}
+
+impl Outside {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Median => "median",
+            Self::Distribution => "distribution",
+        }
     }
 }
 

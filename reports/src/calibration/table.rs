@@ -2,8 +2,9 @@
 
 use comfy_table::{CellAlignment, Table, presets};
 
-use super::{Comparison, Kind, Outside, Row, Side};
+use super::{Comparison, Count, Kind, Quantity, Row, Share, Side};
 use crate::escape::markdown;
+use crate::text::percent;
 
 /// The table of one cell, with a heading.
 #[must_use]
@@ -18,27 +19,7 @@ pub fn cell(comparison: &Comparison) -> String {
         "KS p",
         "",
     ]);
-    for row in &comparison.rows {
-        table.add_row(row_cells(row, verdict));
-    }
-    for row in &comparison.shares {
-        let (measured, simulated) = (row.measured, row.simulated);
-        table.add_row([
-            format!("share: {}", row.share.name()),
-            format!(
-                "{}/{} [{:.0} %, {:.0} %]",
-                measured.hits,
-                measured.of,
-                100.0 * row.interval.low,
-                100.0 * row.interval.high
-            ),
-            String::new(),
-            format!("{:.1} %", 100.0 * simulated.share()),
-            String::new(),
-            String::new(),
-            verdict(if row.is_outside { "share" } else { "" }),
-        ]);
-    }
+    table.add_rows(rows(comparison, " %", verdict));
     for column in table.column_iter_mut().skip(1).take(5) {
         column.set_cell_alignment(CellAlignment::Right);
     }
@@ -54,7 +35,6 @@ pub fn cell(comparison: &Comparison) -> String {
 /// differences.
 #[must_use]
 pub fn overview(comparisons: &[Comparison]) -> String {
-    use super::{Quantity, Share};
     let mut table = Table::new();
     table.load_style(presets::ASCII_MARKDOWN).set_header([
         "cell",
@@ -68,30 +48,23 @@ pub fn overview(comparisons: &[Comparison]) -> String {
         "outside",
     ]);
     for comparison in comparisons {
-        let side = |quantity: Quantity, side: fn(&Row) -> &Side| {
-            let row = comparison.rows.iter().find(|row| row.quantity == quantity);
-            row.map_or_else(String::new, |row| {
-                number(side(row).quantiles.p50, quantity.is_count())
-            })
-        };
-        let share = |measured: bool| {
-            let rows = &comparison.shares;
-            let row = rows.iter().find(|row| row.share == Share::Failover);
-            row.map_or_else(String::new, |row| match measured {
-                true => format!("{}/{}", row.measured.hits, row.measured.of),
-                false => format!("{:.0} %", 100.0 * row.simulated.share()),
-            })
-        };
+        let [won, gap] = [Quantity::Won, Quantity::WriteGap]
+            .map(|it| medians(comparison, it).unwrap_or_default());
+        let share = (comparison.shares.iter()).find(|row| row.share == Share::Failover);
         let outside = comparison.outside();
         table.add_row([
             markdown(&comparison.cell),
             comparison.measured_trials.to_string(),
-            side(Quantity::Won, |row| &row.measured),
-            side(Quantity::Won, |row| &row.simulated),
-            side(Quantity::WriteGap, |row| &row.measured),
-            side(Quantity::WriteGap, |row| &row.simulated),
-            share(true),
-            share(false),
+            won.0,
+            won.1,
+            gap.0,
+            gap.1,
+            share.map_or_else(String::new, |it| {
+                format!("{}/{}", it.measured.hits, it.measured.of)
+            }),
+            share.map_or_else(String::new, |it| {
+                format!("{:.0} %", 100.0 * it.simulated.share())
+            }),
             match outside.is_empty() {
                 true => "-".to_owned(),
                 false => outside.join("; "),
@@ -104,8 +77,38 @@ pub fn overview(comparisons: &[Comparison]) -> String {
     format!("{table}\n")
 }
 
-/// `verdict` gets the words for what is outside.
-pub(super) fn row_cells(row: &Row, verdict: fn(&str) -> String) -> [String; 7] {
+/// The measured and the simulated median.
+pub(super) fn medians(comparison: &Comparison, quantity: Quantity) -> Option<(String, String)> {
+    let row = comparison.rows.iter().find(|it| it.quantity == quantity)?;
+    let median = |side: &Side| number(side.quantiles.p50, quantity.is_count());
+    Some((median(&row.measured), median(&row.simulated)))
+}
+
+/// The quantities, and then the shares. `unit` follows the lower end of a share's interval, and `verdict` gets the words for
+/// what is outside.
+pub(super) fn rows(
+    comparison: &Comparison,
+    unit: &str,
+    verdict: fn(&str) -> String,
+) -> Vec<[String; 7]> {
+    let shares = comparison.shares.iter().map(|row| {
+        let (low, high) = (100.0 * row.interval.low, 100.0 * row.interval.high);
+        let Count { hits, of } = row.measured;
+        [
+            format!("share: {}", row.share.name()),
+            format!("{hits}/{of} [{low:.0}{unit}, {high:.0} %]"),
+            String::new(),
+            percent(row.simulated.share()),
+            String::new(),
+            String::new(),
+            verdict(if row.is_outside { "share" } else { "" }),
+        ]
+    });
+    let quantities = comparison.rows.iter().map(|row| row_cells(row, verdict));
+    quantities.chain(shares).collect()
+}
+
+fn row_cells(row: &Row, verdict: fn(&str) -> String) -> [String; 7] {
     let is_count = row.quantity.is_count();
     let number = |value: f64| number(value, is_count);
     let spread = |side: &Side| {
@@ -132,19 +135,10 @@ pub(super) fn row_cells(row: &Row, verdict: fn(&str) -> String) -> [String; 7] {
         spread(&row.simulated),
         format!("{:.3}", row.p_value),
         match row.is_judged || row.quantity.kind() == Kind::Shown {
-            true => verdict(&outside_words(&row.outside)),
+            true => verdict(&Vec::from_iter(row.outside.iter().map(|it| it.name())).join(", ")),
             false => "too few".to_owned(),
         },
     ]
-}
-
-/// For example `median, distribution`; empty if nothing is outside.
-fn outside_words(outside: &[Outside]) -> String {
-    let words = outside.iter().map(|what| match what {
-        Outside::Median => "median",
-        Outside::Distribution => "distribution",
-    });
-    words.collect::<Vec<_>>().join(", ")
 }
 
 fn verdict(outside: &str) -> String {

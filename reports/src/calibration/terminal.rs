@@ -1,7 +1,7 @@
 //! Comparisons as text for the terminal, in at most 80 columns. [`super::table`] has more columns.
 
-use super::table::{number, row_cells};
-use super::{Comparison, Count, Quantity, Row, Side as Sample};
+use super::table::{medians, rows};
+use super::{Comparison, Count, Quantity};
 use crate::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, wrapped};
 
@@ -15,22 +15,9 @@ pub fn cell(comparison: &Comparison) -> String {
         ("KS p", Side::Right),
         ("outside", Side::Left),
     ]);
-    for row in &comparison.rows {
-        let [name, measured, _, simulated, _, p_value, outside] = row_cells(row, str::to_owned);
+    for row in rows(comparison, "", str::to_owned) {
+        let [name, measured, _, simulated, _, p_value, outside] = row;
         table.row(vec![name, measured, simulated, p_value, outside]);
-    }
-    for row in &comparison.shares {
-        let (low, high) = (100.0 * row.interval.low, 100.0 * row.interval.high);
-        table.row(vec![
-            format!("share: {}", row.share.name()),
-            format!(
-                "{}/{} [{low:.0}, {high:.0} %]",
-                row.measured.hits, row.measured.of
-            ),
-            format!("{:.1} %", 100.0 * row.simulated.share()),
-            String::new(),
-            if row.is_outside { "share" } else { "" }.to_owned(),
-        ]);
     }
     let title = format!(
         "{}: medians of {} measured and {} simulated trials",
@@ -75,9 +62,9 @@ pub fn overview(comparisons: &[Comparison]) -> String {
             }),
         ]);
         for comparison in of_server.clone() {
-            let medians = |quantity: Quantity| {
-                let row = comparison.rows.iter().find(|row| row.quantity == quantity);
-                row.map_or_else(|| "-".to_owned(), medians)
+            let medians = |quantity| match medians(comparison, quantity) {
+                Some((measured, simulated)) => format!("{measured} / {simulated}"),
+                None => "-".to_owned(),
             };
             table.row(vec![
                 format!("  {}", fault(comparison)),
@@ -114,9 +101,4 @@ fn fault(comparison: &Comparison) -> String {
 
 fn of(count: Count) -> String {
     format!("{} of {}", count.hits, count.of)
-}
-
-fn medians(row: &Row) -> String {
-    let median = |side: &Sample| number(side.quantiles.p50, row.quantity.is_count());
-    format!("{} / {}", median(&row.measured), median(&row.simulated))
 }

@@ -162,6 +162,17 @@ pub enum DrillOutcome {
 }
 
 impl DrillOutcome {
+    /// The result of a comparison. A difference counts even if there is too little to show that the rest agrees.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn of_comparison(differs: bool, is_conclusive: bool) -> Self {
+        match (differs, is_conclusive) {
+            (true, _) => Self::ExpectationMissed,
+            (false, true) => Self::Pass,
+            (false, false) => Self::Inconclusive,
+        }
+    }
+
     /// The exit code of `redrill`.
     #[must_use]
     pub const fn exit_code(self) -> u8 {

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use redrill_sim::scenario::{Measure, Unit};
 use serde::Serialize;
 
-use super::SweepData;
+use super::{SweepData, paired, values_of_run};
 pub use crate::bad_results::BadResults;
 use crate::measures::Definition;
-use crate::statistics::{Compared, Difference, Finding, compare_paired, compare_unpaired};
+use crate::statistics::{Compared, Difference, Finding, compare_unpaired};
 use crate::summary::{RunSummary, Summary};
 use crate::table::{Side, Table};
-use crate::text::{TERMINAL_WIDTH, grouped, in_unit, time, wrapped};
+use crate::text::{TERMINAL_WIDTH, grouped, in_unit, span, time, wrapped};
 
 /// Version of the format of a comparison.
 pub const SCHEMA_VERSION: u32 = 1;
@@ -199,6 +199,15 @@ impl Comparison {
             configurations,
         })
     }
+
+    /// Whether a measure was compared, and chance can explain all of its differences.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_unclear(&self, measure: Measure) -> bool {
+        let all = self.configurations.iter().flat_map(|it| &it.measures);
+        let mut own = all.filter(|it| it.measure == measure).peekable();
+        own.peek().is_some() && own.all(|it| it.verdict == BetterOrWorse::Inconclusive)
+    }
 }
 
 /// Finds the configurations with equal labels. If both results have a single one, these are
@@ -235,29 +244,17 @@ fn configuration(
     // Results of sweeps have rates, and older ones are converted to them.
     let has_rates = |runs: &[RunSummary]| runs.iter().any(|run| !run.weather_runs.is_empty());
     let is_per_day = has_rates(first) || has_rates(second);
-    let values_of_run = |measure: Measure, run: &RunSummary| match is_per_day {
-        true => super::rates_of_run(measure, run, 1.0),
-        false => super::values_of_run(measure, run),
+    let days = is_per_day.then_some(1.0);
+    let values = |measure: Measure, runs: &[RunSummary]| {
+        Vec::from_iter(runs.iter().map(|run| values_of_run(measure, run, days)))
     };
     let mut measures = Vec::new();
-    let is_complete =
-        |it: &Measure| super::is_complete(*it, first) && super::is_complete(*it, second);
+    let is_complete = |it: &Measure| super::is_complete(*it, first.iter().chain(second));
     for (measure, list) in compared().filter(|it| is_complete(&it.0)) {
         let difference = |compared: Compared| match not_paired {
-            None => {
-                let pairs: Vec<(Vec<f64>, Vec<f64>)> = (common.iter())
-                    .map(|(one, other)| {
-                        (values_of_run(measure, one), values_of_run(measure, other))
-                    })
-                    .collect();
-                compare_paired(&pairs, compared, pairs.len())
-            }
+            None => paired(measure, compared, &common, days, common.len()),
             Some(_) => {
-                let values = |runs: &[RunSummary]| -> Vec<Vec<f64>> {
-                    let runs = runs.iter();
-                    runs.map(|run| values_of_run(measure, run)).collect()
-                };
-                compare_unpaired(&values(first), &values(second), compared)
+                compare_unpaired(&values(measure, first), &values(measure, second), compared)
             }
         };
         let found = list.iter().filter_map(|compared| difference(*compared));
@@ -268,10 +265,7 @@ fn configuration(
             difference,
         }));
     }
-    let has = |measure: Measure, runs: &[RunSummary]| {
-        runs.iter()
-            .any(|run| !values_of_run(measure, run).is_empty())
-    };
+    let has = |measure, runs: &[RunSummary]| values(measure, runs).iter().any(|it| !it.is_empty());
     let only_in = |one: &[RunSummary], other: &[RunSummary]| {
         let measures = compared().map(|it| it.0);
         measures
@@ -361,6 +355,8 @@ fn table(configuration: &ConfigurationComparison) -> String {
     for it in configuration.measures.iter().filter(|it| !is_same(it)) {
         let difference = &it.difference;
         let unit = it.measure.unit();
+        let [estimate, low, high] =
+            [difference.estimate, difference.low, difference.high].map(|it| signed(it, unit));
         table.row(vec![
             it.measure.name().to_owned(),
             match difference.compared {
@@ -370,11 +366,7 @@ fn table(configuration: &ConfigurationComparison) -> String {
                 Compared::Quantile(share) => format!("p{}", (share * 100.0).round()),
             },
             shown(difference.first, unit),
-            format!(
-                "{} [{}]",
-                signed(difference.estimate, unit),
-                interval(difference.low, difference.high, unit)
-            ),
+            format!("{estimate} [{}]", span(&low, ", ", &high)),
             match it.verdict {
                 BetterOrWorse::Better => "better",
                 BetterOrWorse::Worse => "worse",
@@ -384,32 +376,19 @@ fn table(configuration: &ConfigurationComparison) -> String {
             .to_owned(),
         ]);
     }
-    let mut same: Vec<&str> = (configuration.measures.iter())
-        .filter(is_same)
-        .map(|it| it.measure.name())
-        .collect();
+    let same = configuration.measures.iter().filter(is_same);
+    let mut same = Vec::from_iter(same.map(|it| it.measure));
     same.dedup();
     let differing = configuration.measures.iter().any(|it| !is_same(&it));
     let mut notes = Vec::new();
-    if !same.is_empty() {
-        notes.push(format!("  the same: {}", same.join(", ")));
-    }
-    for (measures, which) in configuration.only_in.iter().zip(["first", "second"]) {
-        if !measures.is_empty() {
-            let names: Vec<&str> = measures.iter().map(|it| it.name()).collect();
-            notes.push(format!(
-                "  only the {which} has values of {}",
-                names.join(", ")
-            ));
-        }
-    }
-    if !configuration.incomplete.is_empty() {
-        let names: Vec<&str> = configuration
-            .incomplete
-            .iter()
-            .map(|it| it.name())
-            .collect();
-        notes.push(format!("  not measured completely: {}", names.join(", ")));
+    for (title, measures) in [
+        ("the same:", &same),
+        ("only the first has values of", &configuration.only_in[0]),
+        ("only the second has values of", &configuration.only_in[1]),
+        ("not measured completely:", &configuration.incomplete),
+    ] {
+        let names = Vec::from_iter(measures.iter().map(|it| it.name())).join(", ");
+        notes.extend((!names.is_empty()).then(|| format!("  {title} {names}")));
     }
     let unpaired = configuration.measures.iter().filter(|it| !is_same(it));
     let unpaired = unpaired.filter_map(|it| it.difference.unpaired_runs_as_sure);
@@ -430,15 +409,6 @@ fn shown(value: f64, unit: Unit) -> String {
         (true, Unit::Number) if value >= 100.0 => grouped(value.round() as u64),
         (true, Unit::Number) => format!("{value:.2}"),
         (true, Unit::Time | Unit::Share | Unit::ByteRate) => in_unit(value, unit),
-    }
-}
-
-/// Both ends of an interval. A common unit is written once.
-fn interval(low: f64, high: f64, unit: Unit) -> String {
-    let [low, high] = [low, high].map(|end| signed(end, unit));
-    match (low.split_once(' '), high.split_once(' ')) {
-        (Some((number, one)), Some((_, other))) if one == other => format!("{number}, {high}"),
-        _ => format!("{low}, {high}"),
     }
 }
 

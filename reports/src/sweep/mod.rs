@@ -298,24 +298,32 @@ const fn is_rate(measure: Measure) -> bool {
     matches!(measure, Measure::FalseFailovers | Measure::Mistakes)
 }
 
-/// Like [`values_of_run`], but with a rate for what only the weather does.
-fn rates_of_run(measure: Measure, run: &RunSummary, days: f64) -> Vec<f64> {
-    let rate = || weather_runs::per_year(measure, run).map(|it| it * days / DAYS_PER_YEAR);
-    match is_rate(measure) {
-        true => rate().into_iter().collect(),
-        false => values_of_run(measure, run),
+/// The values of a measure in one run. With `days`, what only the weather does is a rate for this many days.
+fn values_of_run(measure: Measure, run: &RunSummary, days: Option<f64>) -> Vec<f64> {
+    let per_year = || weather_runs::per_year(measure, run);
+    match (days.filter(|_| is_rate(measure)), &run.measures) {
+        (Some(days), _) => Vec::from_iter(per_year().map(|it| it * days / DAYS_PER_YEAR)),
+        (None, Some(measures)) => values(measure, &[measures]),
+        (None, None) => Vec::new(),
     }
 }
 
-/// The values of a measure in one run.
-fn values_of_run(measure: Measure, run: &RunSummary) -> Vec<f64> {
-    let measures = run.measures.as_ref();
-    measures.map_or_else(Vec::new, |measures| values(measure, &[measures]))
+/// Compares runs that have the same seed.
+fn paired(
+    measure: Measure,
+    compared: Compared,
+    runs: &[(&RunSummary, &RunSummary)],
+    days: Option<f64>,
+    independent: usize,
+) -> Option<Difference> {
+    let values = |run| values_of_run(measure, run, days);
+    let pairs = Vec::from_iter(runs.iter().map(|it| (values(it.0), values(it.1))));
+    compare_paired(&pairs, compared, independent)
 }
 
 /// Whether all runs took a measure completely. The difference between lower bounds says nothing.
-fn is_complete(measure: Measure, runs: &[RunSummary]) -> bool {
-    let mut measures = runs.iter().filter_map(|it| it.measures.as_ref());
+fn is_complete<'a>(measure: Measure, runs: impl IntoIterator<Item = &'a RunSummary>) -> bool {
+    let mut measures = runs.into_iter().filter_map(|it| it.measures.as_ref());
     measures.all(|it| !it.lower_bounds.contains_key(&measure))
 }
 
@@ -323,19 +331,14 @@ fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDiffer
     let runs = |index: usize| &data.configurations[index].runs;
     let (base, other) = (runs(base), runs(other));
     let independence = Independence::of(data.recorded_ms, &measures_of(base));
+    let pairs = Vec::from_iter(base.iter().zip(other));
+    let days = data.has_yearly_rates.then_some(DAYS_PER_YEAR);
     COMPARED
         .into_iter()
-        .filter(|(measure, _)| is_complete(*measure, base) && is_complete(*measure, other))
+        .filter(|(measure, _)| is_complete(*measure, base.iter().chain(other)))
         .filter_map(|(measure, compared)| {
-            let values = |measure: Measure, run: &RunSummary| match data.has_yearly_rates {
-                true => rates_of_run(measure, run, DAYS_PER_YEAR),
-                false => values_of_run(measure, run),
-            };
-            let pairs: Vec<(Vec<f64>, Vec<f64>)> = (base.iter().zip(other))
-                .map(|(one, other)| (values(measure, one), values(measure, other)))
-                .collect();
             let independent = independence_of(measure, independence).runs(pairs.len());
-            let difference = compare_paired(&pairs, compared, independent)?;
+            let difference = paired(measure, compared, &pairs, days, independent)?;
             Some(MeasureDifference {
                 measure,
                 difference,

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
 use redrill::calibration::compare_on;
-use redrill::reports::calibration::{Comparison, terminal};
+use redrill::reports::calibration::terminal;
 use redrill::reports::summary::DrillOutcome;
 
 use super::{Exit, files, interrupt, output};
@@ -71,12 +71,6 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
     if let Some(folder) = &arguments.out {
         files::write_calibration(&comparisons, folder).or_exit(Exit::Usage)?;
     }
-    if !all_ran {
-        return Ok(Exit::Failed(DrillOutcome::Inconclusive));
-    }
-    let is_inside = |comparison: &Comparison| comparison.outside().is_empty();
-    Ok(match comparisons.iter().all(is_inside) {
-        true => Exit::Pass,
-        false => Exit::Failed(DrillOutcome::ExpectationMissed),
-    })
+    let differs = all_ran && comparisons.iter().any(|it| !it.outside().is_empty());
+    Ok(Exit::of(DrillOutcome::of_comparison(differs, all_ran)))
 }

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use redrill::Drill;
 use redrill::reports::measures::Value;
 use redrill::reports::summary::Summary;
-use redrill::reports::sweep::compare::{BetterOrWorse, Comparison, Results, Verdict};
+use redrill::reports::sweep::compare::{Comparison, Results};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, time, wrapped};
 use redrill::sim::scenario::{Measure, Statistic, Unit};
@@ -181,7 +181,8 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
         (engines[0].name(), Side::Right),
         (engines[1].name(), Side::Right),
     ]);
-    let (verdicts, mut changes) = (verdicts(summaries), Vec::new());
+    let [first, second] = summaries.clone().map(Results::from);
+    let (compared, mut changes) = (Comparison::of(&first, &second), Vec::new());
     for (measure, name) in MEASURES {
         let [before, after] = medians(measure);
         if before.is_none() && after.is_none() {
@@ -190,10 +191,9 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
         let shown =
             |value: Option<Value>| value.map_or("-".to_owned(), |it| it.cell(measure.unit()));
         table.row(vec![name.to_owned(), shown(before), shown(after)]);
-        let doubt = if is_clear(&verdicts, measure) {
-            ""
-        } else {
-            " (this may be chance)"
+        let doubt = match compared.as_ref().is_ok_and(|it| it.is_unclear(measure)) {
+            true => " (this may be chance)",
+            false => "",
         };
         changes.extend(change(measure, name, [before, after]).map(|it| it + doubt));
     }
@@ -218,23 +218,6 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
             _ => format!("Medians of {seeds} runs each."),
         }
     )
-}
-
-/// What `redrill compare` says about the two versions.
-fn verdicts(summaries: &[Summary; 2]) -> Vec<Verdict> {
-    let [before, after] = summaries.clone().map(Results::from);
-    let compared = Comparison::of(&before, &after).into_iter();
-    let configurations = compared.flat_map(|it| it.configurations);
-    configurations.flat_map(|it| it.measures).collect()
-}
-
-/// Whether the comparison of a measure has a result, or has left the measure out.
-fn is_clear(verdicts: &[Verdict], measure: Measure) -> bool {
-    let mut own = verdicts
-        .iter()
-        .filter(|it| it.measure == measure)
-        .peekable();
-    own.peek().is_none() || own.any(|it| it.verdict != BetterOrWorse::Inconclusive)
 }
 
 /// A part of a sentence, if two medians differ.

@@ -96,13 +96,6 @@ fn verify_drill(
     let page = || text::verdict(&comparison) + &text::tables(&comparison);
     let differs = !comparison.differences().is_empty();
     let printed = output::print_as(arguments.format, &comparison, page);
-    exit(differs, comparison.is_conclusive()).max(printed)
-}
-
-fn exit(differs: bool, is_conclusive: bool) -> Exit {
-    Exit::of(match (differs, is_conclusive) {
-        (true, _) => DrillOutcome::ExpectationMissed,
-        (false, true) => DrillOutcome::Pass,
-        (false, false) => DrillOutcome::Inconclusive,
-    })
+    let outcome = DrillOutcome::of_comparison(differs, comparison.is_conclusive());
+    Exit::of(outcome).max(printed)
 }

@@ -8,6 +8,7 @@ use std::time::Instant;
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::RealServers;
 use redrill::hunt::Hunt;
+use redrill::reports::summary::DrillOutcome;
 use redrill::reports::summary::command_line;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 use redrill::sim::{RunError, in_parallel};
@@ -84,7 +85,8 @@ pub(super) fn verify(arguments: &VerifyArguments, servers: RealServers, stop: &A
     let printed = output::print_as(arguments.format, &searched, || {
         page(&searched, is_conclusive)
     });
-    super::exit(!searched.differences.is_empty(), is_conclusive).max(printed.max(saved))
+    let outcome = DrillOutcome::of_comparison(!searched.differences.is_empty(), is_conclusive);
+    Exit::of(outcome).max(printed.max(saved))
 }
 
 fn search(

@@ -1,7 +1,7 @@
 //! A comparison for the terminal.
 
 use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{TERMINAL_WIDTH, counted, in_unit, wrapped};
+use redrill::reports::text::{TERMINAL_WIDTH, counted, in_unit, span, wrapped};
 use redrill::sim::scenario::Unit;
 use redrill_tools::verify::{Comparison, Estimate, FEWEST_RUNS, Row};
 
@@ -74,12 +74,7 @@ fn value(estimate: Option<Estimate>, unit: Unit) -> String {
     estimate.map_or_else(|| "none".to_owned(), |it| in_unit(it.value, unit))
 }
 
-/// `6.21-6.90 s`, or `950 ms-1.10 s`.
 fn interval(estimate: Option<Estimate>, unit: Unit) -> String {
-    let Some(Estimate { low, high, .. }) = estimate else {
-        return String::new();
-    };
-    let (low, high) = (in_unit(low, unit), in_unit(high, unit));
-    let symbol = high.find(' ').map_or("", |blank| &high[blank..]);
-    format!("{}-{high}", low.strip_suffix(symbol).unwrap_or(&low))
+    let words = |it: Estimate| span(&in_unit(it.low, unit), "-", &in_unit(it.high, unit));
+    estimate.map(words).unwrap_or_default()
 }

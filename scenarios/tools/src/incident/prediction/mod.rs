@@ -156,13 +156,8 @@ fn outcome(rows: &[Row]) -> DrillOutcome {
     let of = |kind| rows.iter().filter(move |it| it.kind == kind);
     let agrees = |it: &Row| it.cells.agrees == Some(true);
     let is_timed = of(Kind::Time).next().is_none() || of(Kind::Time).any(agrees);
-    if rows.iter().any(|it| it.cells.agrees == Some(false)) {
-        DrillOutcome::ExpectationMissed
-    } else if of(Kind::Count).all(agrees) && is_timed {
-        DrillOutcome::Pass
-    } else {
-        DrillOutcome::Inconclusive
-    }
+    let differs = rows.iter().any(|it| it.cells.agrees == Some(false));
+    DrillOutcome::of_comparison(differs, of(Kind::Count).all(agrees) && is_timed)
 }
 
 fn sentence(outcome: DrillOutcome, rows: &[Row]) -> &'static str {
