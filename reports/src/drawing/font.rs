@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use ab_glyph::{Font as _, FontRef, ScaleFont as _};
+use ab_glyph::{Font as _, FontRef, GlyphId, ScaleFont as _};
 
 /// The name of the font in SVG files.
 pub(crate) const FAMILY: &str = "Inter";
@@ -10,10 +10,32 @@ pub(crate) const FAMILY: &str = "Inter";
 const REGULAR_FILE: &[u8] = include_bytes!("../../fonts/Inter-Regular.otf");
 const BOLD_FILE: &[u8] = include_bytes!("../../fonts/Inter-SemiBold.otf");
 
-static REGULAR: LazyLock<Option<FontRef<'static>>> =
-    LazyLock::new(|| FontRef::try_from_slice(REGULAR_FILE).ok());
-static BOLD: LazyLock<Option<FontRef<'static>>> =
-    LazyLock::new(|| FontRef::try_from_slice(BOLD_FILE).ok());
+static REGULAR: LazyLock<Option<Font>> = LazyLock::new(|| Font::parse(REGULAR_FILE));
+static BOLD: LazyLock<Option<Font>> = LazyLock::new(|| Font::parse(BOLD_FILE));
+
+struct Font {
+    file: FontRef<'static>,
+    /// The glyph and the unscaled advance of each ASCII character. A layout measures thousands of texts, and a look-up in the
+    /// file searches and parses its tables.
+    ascii: Vec<(GlyphId, f32)>,
+}
+
+impl Font {
+    fn parse(bytes: &'static [u8]) -> Option<Self> {
+        let (file, ascii) = (FontRef::try_from_slice(bytes).ok()?, Vec::new());
+        let mut font = Self { file, ascii };
+        font.ascii = ('\0'..='\x7f').map(|it| font.glyph(it)).collect();
+        Some(font)
+    }
+
+    fn glyph(&self, character: char) -> (GlyphId, f32) {
+        let known = self.ascii.get(character as usize);
+        known.copied().unwrap_or_else(|| {
+            let id = self.file.glyph_id(character);
+            (id, self.file.h_advance_unscaled(id))
+        })
+    }
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Weight {
@@ -23,7 +45,7 @@ pub(crate) enum Weight {
 
 impl Weight {
     /// The parsed font; `None` only if the embedded file is damaged.
-    fn font(self) -> Option<&'static FontRef<'static>> {
+    fn font(self) -> Option<&'static Font> {
         match self {
             Self::Regular => REGULAR.as_ref(),
             Self::Bold => BOLD.as_ref(),
@@ -43,15 +65,15 @@ pub(crate) fn width(text: &str, size: f64, weight: Weight) -> f64 {
     let Some(font) = weight.font() else {
         return 0.0;
     };
-    let font = font.as_scaled(scale(font, size));
+    let factor = (font.file.as_scaled(scale(&font.file, size))).h_scale_factor();
     let mut width = 0.0;
     let mut before = None;
     for character in text.chars() {
-        let glyph = font.glyph_id(character);
+        let (glyph, advance) = font.glyph(character);
         if let Some(before) = before {
-            width += font.kern(before, glyph);
+            width += factor * font.file.kern_unscaled(before, glyph);
         }
-        width += font.h_advance(glyph);
+        width += factor * advance;
         before = Some(glyph);
     }
     f64::from(width)
@@ -99,7 +121,7 @@ pub(crate) fn draw(
     (x, baseline): (f64, f64),
     mut dot: impl FnMut(i32, i32, f64),
 ) {
-    let Some(font) = weight.font() else {
+    let Some(Font { file: font, .. }) = weight.font() else {
         return;
     };
     let scale = scale(font, size);
@@ -140,9 +162,22 @@ mod tests {
         for weight in [Weight::Regular, Weight::Bold] {
             let font = weight.font().unwrap();
             for sign in "Az09 –—…·×≥≤±→←µ".chars() {
-                assert_ne!(font.glyph_id(sign).0, 0, "no {sign}");
+                assert_ne!(font.glyph(sign).0, GlyphId(0), "no {sign}");
             }
         }
+    }
+
+    #[test]
+    fn a_text_is_as_wide_as_its_glyphs_in_the_file() {
+        let file = &Weight::Bold.font().unwrap().file;
+        let scaled = file.as_scaled(scale(file, 12.0));
+        let advances = "Wi 9→"
+            .chars()
+            .map(|it| scaled.h_advance(file.glyph_id(it)));
+        assert_eq!(
+            width("Wi 9→", 12.0, Weight::Bold),
+            f64::from(advances.sum::<f32>())
+        );
     }
 
     #[test]

@@ -71,12 +71,16 @@ fn a_png_has_the_size_that_was_asked_for() {
     let mut pixels = vec![0; reader.output_buffer_size().unwrap()];
     let info = reader.next_frame(&mut pixels).unwrap();
     assert_eq!(info.width, 1600);
+    assert!(
+        pixels.chunks(4).all(|pixel| pixel[3] == 255),
+        "it is opaque"
+    );
     let dark = pixels
-        .chunks(3)
-        .filter(|pixel| pixel.iter().all(|part| *part < 80))
+        .chunks(4)
+        .filter(|pixel| pixel[..3].iter().all(|part| *part < 80))
         .count();
     assert!(dark > 5000, "the text is missing");
-    let last = pixels.len() - 1;
+    let last = pixels.len() - 2;
     assert_eq!(
         (pixels[0], pixels[last]),
         (255, 255),
