@@ -42,7 +42,7 @@ fn drills_of_the_library_have_the_same_result_when_they_are_replayed() {
         .filter(|it| !it.text.contains("\n[sweep]"));
     drills.for_each(|drill| {
         let drill = Drill::from_library(drill.name).unwrap();
-        for seed in 1..3 {
+        for seed in crate::sample(1..3, 2) {
             assert_same(&drill, seed);
         }
     });

@@ -259,8 +259,10 @@ fn large(configurations: usize, has_second_axis: bool) -> Sweep {
 
 #[test]
 fn labels_are_readable_with_6_to_100_configurations() {
+    let takes_all = std::env::var_os("LONG_TESTS").is_some();
     for configurations in [6, 12, 24, 100] {
-        for has_second_axis in [false, true] {
+        let axes = [false, true].into_iter();
+        for has_second_axis in axes.filter(|it| *it || configurations < 100 || takes_all) {
             let charts = all_of(&large(configurations, has_second_axis));
             charts.iter().for_each(assert_sound);
         }

@@ -21,18 +21,28 @@ fn hunt(folder: &Path, drill: &str, options: &str) -> Done {
 }
 
 #[test]
+#[cfg(unix)]
 fn an_alarm_that_the_other_build_raises_too_is_not_news() {
+    use std::os::unix::fs::PermissionsExt;
     let folder = tempfile::tempdir().unwrap();
     let broken = format!("{BUG}{DRILL}");
-    let before = hunt(folder.path(), &broken, "--out before");
-    assert_eq!(before.code, 102, "{}{}", before.out, before.err);
-    let builds = ["before/hunt.json", env!("CARGO_BIN_EXE_redrill")];
+    // A hunt with news is slow, so the one of the other build also serves as the saved one.
+    let other = folder.path().join("other");
+    let script = format!(
+        "#!/bin/sh\n'{}' \"$@\"\necho $? >code",
+        env!("CARGO_BIN_EXE_redrill")
+    );
+    std::fs::write(&other, script).unwrap();
+    std::fs::set_permissions(other, PermissionsExt::from_mode(0o755)).unwrap();
+    let builds = ["./other", "after/baseline/hunt.json"];
     for build in builds {
         let options = format!("--out after --regressions new.toml --baseline {build}");
         let after = hunt(folder.path(), &broken, &options);
         assert_eq!(after.code, 0, "{build}: {}{}", after.out, after.err);
         assert!(after.out.contains("also in the baseline"), "{}", after.out);
     }
+    let code = std::fs::read_to_string(folder.path().join("code")).unwrap();
+    assert_eq!(code, "102\n", "without a baseline, it is news");
 }
 
 #[test]
