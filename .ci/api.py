@@ -49,8 +49,9 @@ def main() -> int:
     pages = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")) / "doc"
     for crate in ("redrill", "redrill_sim"):
         shutil.rmtree(pages / crate, ignore_errors=True)
-    # The command has no pages. With its features, the dependencies that the lints have checked are used again.
-    command = "cargo doc --quiet --locked --no-deps -p redrill -p redrill-sim -p redrill-cli --all-features"
+    # The other packages and the examples turn on the features that the lints had, so no crate is checked again.
+    packages = "-p redrill -p redrill-sim -p redrill-cli -p redrill-server -p redrill-reports -p your-service"
+    command = f"cargo doc --quiet --locked --no-deps --lib --examples --all-features {packages}"
     subprocess.run(command.split(), cwd=ROOT, check=True)
     # The copy of `sim` in the pages of `redrill` lacks the modules that it re-exports from hidden ones.
     shutil.rmtree(pages / "redrill/sim")
