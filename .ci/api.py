@@ -50,7 +50,7 @@ def main() -> int:
     for crate in ("redrill", "redrill_sim"):
         shutil.rmtree(pages / crate, ignore_errors=True)
     # The other packages and the examples turn on the features that the lints had, so no crate is checked again.
-    packages = "-p redrill -p redrill-sim -p redrill-cli -p redrill-server -p redrill-reports -p your-service"
+    packages = "-p redrill -p redrill-sim -p redrill-cli -p redrill-server -p your-service"
     command = f"cargo doc --quiet --locked --no-deps --lib --examples --all-features {packages}"
     subprocess.run(command.split(), cwd=ROOT, check=True)
     # The copy of `sim` in the pages of `redrill` lacks the modules that it re-exports from hidden ones.
