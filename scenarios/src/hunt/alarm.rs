@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use redrill_sim::checkers::{Findings, Invariant};
+use redrill_sim::checkers::{Check, Findings, Invariant};
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 
@@ -65,6 +65,12 @@ impl Alarm {
         (self.kind, &self.pattern) == (other.kind, &other.pattern)
     }
 
+    /// Whether a server has crashed.
+    #[must_use]
+    pub fn is_crash(&self) -> bool {
+        self.kind == AlarmKind::Broken(Invariant::C) && self.pattern.starts_with("NODE crashed: ")
+    }
+
     pub(super) fn panic(message: String) -> Self {
         Self {
             kind: AlarmKind::Panic,
@@ -84,10 +90,14 @@ impl Alarm {
         }
     }
 
-    /// All alarms of a finished run, each invariant once.
+    /// All alarms of a finished run, each invariant once. No earlier violation hides a crash.
     pub(super) fn all(trace: &Trace, findings: &Findings) -> Vec<Self> {
         let mut alarms: Vec<Self> = Vec::new();
+        let crash = (findings.violations.iter()).find(|it| it.check == Some(Check::NoCrash));
         for violation in &findings.violations {
+            let violation = crash
+                .filter(|it| it.code == violation.code)
+                .unwrap_or(violation);
             let kind = AlarmKind::Broken(violation.code);
             if alarms.iter().all(|alarm| alarm.kind != kind) {
                 alarms.push(Self {

@@ -125,14 +125,18 @@ impl Case {
         let run = match redrill_sim::run(&parsed.scenario, self.seed, world) {
             Ok(run) => run,
             Err(RunError::NotFormed { pending, trace }) => {
+                let mut alarms = Alarm::all(&trace, &check(&trace));
+                alarms.retain(Alarm::is_crash);
                 let words = format!("the cluster did not form: {pending}");
                 // Faults may prevent it, but the settings of a random drill do not.
                 let is_disturbed = (trace.records.iter()).any(|it| it.event.fault().is_some());
-                if is_disturbed {
+                if alarms.is_empty() && is_disturbed {
                     return inconclusive(words, Some(*trace));
+                } else if alarms.is_empty() {
+                    alarms.push(Alarm::not_formed(words, &trace));
                 }
                 return CaseResult {
-                    alarms: vec![Alarm::not_formed(words, &trace)],
+                    alarms,
                     inconclusive: None,
                     trace: Some(*trace),
                 };

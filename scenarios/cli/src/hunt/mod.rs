@@ -56,7 +56,7 @@ pub(crate) struct HuntArguments {
     /// With --client: override a value of the drill, for example config.cluster-node-timeout=5000.
     #[arg(long, value_name = "PATH=VALUE", requires = "client")]
     set: Vec<String>,
-    /// Report only what --server does more often than this one: the same server without your patch.
+    /// Report only crashes, and what --server does more often than this one: the same server without your patch.
     #[arg(long, value_name = "PATH", requires = "server")]
     baseline_server: Option<PathBuf>,
     /// Run only a part, for example 2/8 for the second of eight; `redrill merge` combines them. Slurm

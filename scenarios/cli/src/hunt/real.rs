@@ -36,12 +36,15 @@ impl RealSearch<'_> {
         })
     }
 
-    /// With a baseline, only the alarms that come from the patch stay in the report.
+    /// With a baseline, only crashes and the alarms that come from the patch stay in the report.
     pub(super) fn news(&self, report: &mut HuntReport) -> Result<Vec<Finding>, RunError> {
         let groups = &mut report.hunted.groups;
         let Some(old) = self.old else {
             let unknown = groups.iter_mut().filter(|group| group.cause.is_none());
-            return Ok(unknown.filter_map(|it| self.unless_known(it)).collect());
+            let note = "no known bug of the built-in nodes explains it";
+            return Ok(Vec::from_iter(
+                unknown.filter_map(|it| self.unless_known(it, note)),
+            ));
         };
         let baseline = Baseline {
             new: self.new,
@@ -55,11 +58,19 @@ impl RealSearch<'_> {
             undecided: Vec::new(),
         };
         let mut news = Vec::new();
-        for group in std::mem::take(groups) {
+        for mut group in std::mem::take(groups) {
             let cases = Vec::from_iter(group.seeds.iter().map(|seed| self.hunt.case(*seed)));
-            match baseline.origin(&cases, group.alarm.kind)? {
+            match baseline.origin(&cases, &group.alarm)? {
                 Origin::Patch(index, counts) => {
                     news.push(self.of_patch(baseline, &group, &cases[index], counts)?);
+                    groups.push(group);
+                }
+                origin if group.alarm.is_crash() => {
+                    let known = Known::behind_real(&cases[0], &group.alarm);
+                    group.cause = known.map(|known| known.name.to_owned());
+                    if group.cause.is_none() {
+                        news.extend(self.unless_known(&mut group, unproved(origin)));
+                    }
                     groups.push(group);
                 }
                 Origin::Unknown if Known::behind_real(&cases[0], &group.alarm).is_none() => {
@@ -75,7 +86,7 @@ impl RealSearch<'_> {
     }
 
     /// An alarm can be too rare in its random drill for the built-in nodes to show it, but not in the smallest one.
-    fn unless_known(&self, group: &mut Group) -> Option<Finding> {
+    fn unless_known(&self, group: &mut Group, note: &str) -> Option<Finding> {
         let case = self.hunt.case(*group.seeds.first()?);
         let shrunk = (self.new).shrink(
             case,
@@ -87,7 +98,7 @@ impl RealSearch<'_> {
         let known =
             (group.seeds.len() == 1).then(|| Known::behind_real(&shrunk.case, &shrunk.alarm));
         group.cause = known.flatten().map(|known| known.name.to_owned());
-        let note = "no known bug of the built-in nodes explains it".to_owned();
+        let note = note.to_owned();
         (group.cause.is_none()).then(|| Finding::on(self.new, shrunk, &group.seeds, note))
     }
 
@@ -99,9 +110,8 @@ impl RealSearch<'_> {
         case: &Case,
         mut counts: Counts,
     ) -> Result<Finding, RunError> {
-        let kind = group.alarm.kind;
         let shrink = |tries| {
-            let is_new = |smaller: &Case| !baseline.is_shared(smaller, kind);
+            let is_new = |smaller: &Case| !baseline.is_shared(smaller, &group.alarm);
             (self.new).shrink(
                 case.clone(),
                 group.alarm.clone(),
@@ -112,7 +122,7 @@ impl RealSearch<'_> {
         };
         let mut shrunk = shrink(self.tries(group));
         if shrunk.case != *case {
-            match baseline.origin(std::slice::from_ref(&shrunk.case), kind)? {
+            match baseline.origin(std::slice::from_ref(&shrunk.case), &group.alarm)? {
                 Origin::Patch(_, again) => counts = again,
                 Origin::Both | Origin::Unknown => shrunk = shrink(0),
             }
@@ -130,6 +140,18 @@ impl RealSearch<'_> {
         let kind = group.alarm.kind;
         output::message(&format!("making a drill with the alarm {kind} smaller"));
         SHRINK_TRIES
+    }
+}
+
+/// What the baseline says about a crash that we cannot trace to the patch.
+fn unproved(origin: Origin) -> &'static str {
+    match origin == Origin::Both {
+        true => {
+            "the baseline crashes in the same way. It is not proved that the patch makes this more frequent"
+        }
+        false => {
+            "the crash is real, but it is not proved that the patch is its cause: it came too rarely to compare, or the hunt was interrupted"
+        }
     }
 }
 

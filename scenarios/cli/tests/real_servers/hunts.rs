@@ -51,6 +51,7 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
     ] {
         assert!(printed.contains(wanted), "{wanted}: {printed}");
     }
+    assert!(!printed.contains("not proved"), "{printed}");
     assert_eq!(
         drill
             .read("redrill-hunt/c-1.toml")
@@ -63,17 +64,52 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
 }
 
 #[test]
-fn what_the_baseline_does_too_is_not_reported_and_parts_of_other_servers_are_not_merged() {
+fn a_crash_that_the_baseline_has_too_is_reported_as_such_and_parts_of_other_servers_are_not_merged()
+{
     let drill = patched();
     let printed = hunt(
         &drill,
-        0,
-        "--server ./patched --baseline-server ./patched --out a",
+        102,
+        "--server ./patched --baseline-server ./patched --out a --regressions a.toml",
     );
-    assert!(printed.contains("0 alarms") && printed.contains("it explains 1 further alarm"));
+    assert!(
+        printed.contains("m1 crashed") && printed.contains("the baseline crashes in the same way"),
+        "{printed}"
+    );
     hunt(&drill, 0, "--server redis-server --out b");
     let merged = redrill(drill.0.path(), &["merge", "a", "b", "--out", "all"]);
     assert!(merged.code == 2 && merged.err.contains("different servers"));
+}
+
+#[test]
+fn a_crash_that_came_once_is_reported_and_another_crash_of_the_baseline_does_not_explain_it() {
+    let drill = patched();
+    // The seed decides the process id. So a first run tells us how to crash with this seed only.
+    drill.run("redis-server", &["--seed", "1"]);
+    let log = drill.read("o/logs/m1.log");
+    let pid = log.split(':').next().unwrap();
+    let choice = format!(
+        "return atexit(!strstr(program_invocation_short_name, \"patched\") ? other : getpid() == {pid} ? abort : nothing)"
+    );
+    let functions = "#include <unistd.h>\nvoid _serverAssert(const char *, const char *, int);\n\
+        static void other(void) { _serverAssert(\"other\", \"a.c\", 1); abort(); }\nstatic void nothing(void) {}\nint RedisModule";
+    let (start, _) = PATCH.split_once("return strstr").unwrap();
+    let code = format!(
+        "{}{choice};}}",
+        start.replacen("int RedisModule", functions, 1)
+    );
+    drill.compile("patch.so", "-shared", &code);
+    let printed = hunt(
+        &drill,
+        102,
+        "--server ./patched --baseline-server redis-server",
+    );
+    for wanted in [
+        "m1 crashed: signal",
+        "not proved that the patch is its cause",
+    ] {
+        assert!(printed.contains(wanted), "{wanted}: {printed}");
+    }
 }
 
 #[test]

@@ -12,7 +12,7 @@ use redrill_sim::{RunError, in_parallel};
 use serde::{Deserialize, Serialize};
 
 use super::Real;
-use crate::hunt::{AlarmKind, Case};
+use crate::hunt::{Alarm, Case};
 
 /// The two-sided p-value below which a patch is the cause. 8 of 8 runs against none is below it, and so are 10 of many.
 const SIGNIFICANT: f64 = 0.002;
@@ -96,14 +96,14 @@ impl Counts {
 }
 
 impl Baseline<'_> {
-    /// Compares both servers in the drills in which the new one raised an alarm of this kind.
+    /// Compares both servers in the drills in which the new one raised this alarm.
     ///
     /// # Errors
     /// [`RunError::Threads`] if the threads cannot be started.
-    pub fn origin(&self, cases: &[Case], kind: AlarmKind) -> Result<Origin, RunError> {
+    pub fn origin(&self, cases: &[Case], alarm: &Alarm) -> Result<Origin, RunError> {
         let hits = |servers: &Real, cases: &[Case]| -> Result<u64, RunError> {
             let raised = in_parallel(cases.len(), self.jobs, |index| {
-                !self.stop.load(Ordering::Relaxed) && servers.alarm(&cases[index], kind).is_some()
+                !self.stop.load(Ordering::Relaxed) && servers.raises(&cases[index], alarm)
             });
             Ok(raised?.into_iter().map(u64::from).sum())
         };
@@ -111,7 +111,7 @@ impl Baseline<'_> {
             let case = &cases[index];
             let next = Vec::from_iter(case.with_next_seeds(runs + 1..runs + 1 + ROUND));
             // Often a patch does not change the path, and one run is enough.
-            if runs == 0 && self.is_shared(case, kind) {
+            if runs == 0 && self.is_shared(case, alarm) {
                 return Ok(None);
             }
             Ok(Some((hits(self.new, &next)?, hits(self.old, &next)?)))
@@ -125,8 +125,8 @@ impl Baseline<'_> {
 
     /// Whether the old server raises the alarm with the same seed.
     #[must_use]
-    pub fn is_shared(&self, case: &Case, kind: AlarmKind) -> bool {
-        !self.stop.load(Ordering::Relaxed) && self.old.alarm(case, kind).is_some()
+    pub fn is_shared(&self, case: &Case, alarm: &Alarm) -> bool {
+        !self.stop.load(Ordering::Relaxed) && self.old.raises(case, alarm)
     }
 }
 

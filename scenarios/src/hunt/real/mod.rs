@@ -116,6 +116,12 @@ impl Real {
         alarms.find(|alarm| alarm.kind == kind)
     }
 
+    /// Whether a drill breaks the same invariant. A crash is shown only by the same crash, and shows nothing else.
+    fn raises(&self, case: &Case, wanted: &Alarm) -> bool {
+        let alarm = self.alarm(case, wanted.kind);
+        alarm.is_some_and(|it| it.is_like(wanted) || !it.is_crash() && !wanted.is_crash())
+    }
+
     /// Makes a drill smaller while these servers raise the alarm, and `keeps` is true. Tries at most `most` drills.
     #[must_use]
     pub fn shrink(
@@ -163,12 +169,12 @@ impl Known {
 }
 
 impl Alarm {
-    /// Whether both kinds of node can have said it about the same problem. Only a built-in node knows where it crashed,
-    /// and one lost write is the same problem as two.
+    /// Whether both kinds of node can have said it about the same problem. Only a built-in node knows where it got a
+    /// signal, and one lost write is the same problem as two.
     fn is_like(&self, other: &Self) -> bool {
         let essence = |alarm: &Self| {
-            let crash = alarm.pattern.split_inclusive("crashed").next();
-            crash.unwrap_or_default().replace("# writes", "# write")
+            let start = alarm.pattern.split_inclusive("crashed: signal").next();
+            start.unwrap_or_default().replace("# writes", "# write")
         };
         self.kind == other.kind && essence(self) == essence(other)
     }
