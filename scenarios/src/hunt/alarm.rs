@@ -3,6 +3,7 @@
 use std::fmt;
 
 use redrill_sim::checkers::{Check, Findings, Invariant};
+use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 
@@ -69,6 +70,19 @@ impl Alarm {
     #[must_use]
     pub fn is_crash(&self) -> bool {
         self.kind == AlarmKind::Broken(Invariant::C) && self.pattern.starts_with("NODE crashed: ")
+    }
+
+    /// The crash with which the message of a failed world begins.
+    pub(super) fn crash_in(message: &str, scenario: &Scenario) -> Option<Self> {
+        let words = message.lines().next()?;
+        let names = Vec::from_iter(scenario.cluster.nodes.iter().map(|it| it.name.as_str()));
+        let alarm = Self {
+            kind: AlarmKind::Broken(Invariant::C),
+            pattern: without_names(words, &names),
+            words: words.to_owned(),
+            at_us: 0,
+        };
+        alarm.is_crash().then_some(alarm)
     }
 
     pub(super) fn panic(message: String) -> Self {

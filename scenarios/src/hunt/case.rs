@@ -30,6 +30,32 @@ pub struct CaseResult {
 }
 
 impl CaseResult {
+    /// A run that did not get to its end. Without an alarm, it is inconclusive for this reason.
+    fn unfinished(alarm: Option<Alarm>, why: String, trace: Option<Trace>) -> Self {
+        Self {
+            inconclusive: alarm.is_none().then_some(why),
+            alarms: Vec::from_iter(alarm),
+            trace,
+        }
+    }
+
+    fn of_error(error: RunError, scenario: &Scenario) -> Self {
+        let words = error.to_string();
+        if let RunError::World { why, .. } = &error {
+            return Self::unfinished(Alarm::crash_in(why, scenario), words, None);
+        }
+        let RunError::NotFormed { trace, .. } = error else {
+            return Self::unfinished(None, words, None);
+        };
+        let crash = Alarm::all(&trace, &check(&trace))
+            .into_iter()
+            .find(Alarm::is_crash);
+        // Faults may prevent that the cluster forms, but the settings of a random drill do not.
+        let is_calm = trace.records.iter().all(|it| it.event.fault().is_none());
+        let alarm = crash.or_else(|| is_calm.then(|| Alarm::not_formed(words.clone(), &trace)));
+        Self::unfinished(alarm, words, Some(*trace))
+    }
+
     /// Whether the drill ran and raised no alarm of this kind.
     pub(super) fn is_without(&self, kind: AlarmKind) -> bool {
         self.trace.is_some() && self.alarms.iter().all(|alarm| alarm.kind != kind)
@@ -113,35 +139,19 @@ impl Case {
     }
 
     fn judge(&self, servers: &RealServers, world: WorldKind) -> CaseResult {
-        let inconclusive = |why: String, trace| CaseResult {
-            alarms: Vec::new(),
-            inconclusive: Some(why),
-            trace,
-        };
         let parsed = match self.parse_for(servers) {
             Ok(parsed) => parsed,
-            Err(invalid) => return inconclusive(format!("the drill is invalid: {invalid}"), None),
+            Err(invalid) => {
+                return CaseResult::unfinished(
+                    None,
+                    format!("the drill is invalid: {invalid}"),
+                    None,
+                );
+            }
         };
         let run = match redrill_sim::run(&parsed.scenario, self.seed, world) {
             Ok(run) => run,
-            Err(RunError::NotFormed { pending, trace }) => {
-                let mut alarms = Alarm::all(&trace, &check(&trace));
-                alarms.retain(Alarm::is_crash);
-                let words = format!("the cluster did not form: {pending}");
-                // Faults may prevent it, but the settings of a random drill do not.
-                let is_disturbed = (trace.records.iter()).any(|it| it.event.fault().is_some());
-                if alarms.is_empty() && is_disturbed {
-                    return inconclusive(words, Some(*trace));
-                } else if alarms.is_empty() {
-                    alarms.push(Alarm::not_formed(words, &trace));
-                }
-                return CaseResult {
-                    alarms,
-                    inconclusive: None,
-                    trace: Some(*trace),
-                };
-            }
-            Err(error) => return inconclusive(error.to_string(), None),
+            Err(error) => return CaseResult::of_error(error, &parsed.scenario),
         };
         let findings = check(&run.trace);
         let alarms = Alarm::all(&run.trace, &findings);

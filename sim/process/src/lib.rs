@@ -46,6 +46,21 @@ pub enum Role {
     Program,
 }
 
+/// ASan must accept that the shim is loaded before it. Its search for leaks needs `ptrace`, and an external symbolizer is
+/// another program; a server may use neither. UBSan must stop at its first report, and name the kind of error.
+const SERVER_ENVIRONMENT: [(&str, &str); 4] = [
+    ("TZ", "UTC0"),
+    ("LC_ALL", "C"),
+    (
+        "ASAN_OPTIONS",
+        "verify_asan_link_order=0:detect_leaks=0:external_symbolizer_path=",
+    ),
+    (
+        "UBSAN_OPTIONS",
+        "halt_on_error=1:print_stacktrace=1:print_summary=1:report_error_type=1:external_symbolizer_path=",
+    ),
+];
+
 impl Launch {
     /// It inherits no environment, which could differ between machines.
     #[must_use]
@@ -53,7 +68,9 @@ impl Launch {
         Self {
             program: program.to_owned(),
             arguments: vec![program.into(), argument.into()],
-            environment: vec![("TZ".into(), "UTC0".into()), ("LC_ALL".into(), "C".into())],
+            environment: Vec::from(
+                SERVER_ENVIRONMENT.map(|(name, value)| (name.into(), value.into())),
+            ),
             folder: folder.to_owned(),
             role: Role::Server,
         }

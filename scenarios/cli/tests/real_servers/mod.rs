@@ -2,6 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod crashes;
 mod errors;
 mod findings;
 mod hunts;
@@ -55,13 +56,14 @@ impl Drill {
     }
 
     /// Compiles C code into the folder, and returns the path.
-    fn compile(&self, name: &str, flag: &str, code: &str) -> String {
+    fn compile(&self, name: &str, flags: &str, code: &str) -> String {
         let (source, output) = (self.0.path().join("code.c"), self.0.path().join(name));
         std::fs::write(&source, code).unwrap();
         let mut compiler = Command::new("cc");
         assert!(
             compiler
-                .args([flag, "-fPIC", "-o"])
+                .args(flags.split(' '))
+                .args(["-fPIC", "-o"])
                 .args([&output, &source])
                 .status()
                 .unwrap()

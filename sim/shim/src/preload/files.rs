@@ -19,9 +19,10 @@ static STATE_FILE: AtomicI32 = AtomicI32::new(-1);
 /// For each descriptor: whether it is `/dev/urandom`.
 static IS_RANDOM: [AtomicBool; OBJECTS] = [const { AtomicBool::new(false) }; OBJECTS];
 
-/// These describe the real machine. Without `/proc/cpuinfo`, servers do not read the processor's counter.
+/// These describe the real machine. Without `/proc/cpuinfo`, servers do not read the processor's counter. A sanitizer
+/// reads the program itself, for the names of functions.
 fn is_hidden(path: &[u8]) -> bool {
-    path.starts_with(b"/proc/") || path.starts_with(b"/sys/")
+    path.starts_with(b"/proc/") && path != b"/proc/self/exe" || path.starts_with(b"/sys/")
 }
 
 /// For a crash report, newer servers list their threads and ask each for its stack. They cannot do that here, so we print

@@ -44,7 +44,7 @@ use crate::director::plan::Plan;
 use crate::director::world::{Hosts, World};
 use crate::log::evidence::Evidence;
 use crate::log::recorder::Recorder;
-use crate::log::trace::{NodeNumber, Phase};
+use crate::log::trace::{Event, NodeNumber, Phase};
 use crate::machine::addresses::Addresses;
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
@@ -215,7 +215,9 @@ pub(crate) fn run(
             director.wake(world.run.now_us, &mut world);
             world.plan_wakes();
         }
-        world.failure.take().map_or(Ok(()), Err)?;
+        if let Some(why) = world.failure.take() {
+            return Err(world.crash_line().unwrap_or_default() + &why);
+        }
     }
     world.programs.finish(&world.run);
     let records = recorder.borrow_mut().take_records();
@@ -356,6 +358,23 @@ impl<'a> RealWorld<'a> {
         self.wakes_us[usize::from(node)] = host.next_us(self.run.now_us);
         self.pass_news();
         result.map_err(|why| self.failure = Some(why)).ok()
+    }
+
+    /// A run that fails has no event log. So its message begins with the first crash, in the words of the checker.
+    fn crash_line(&self) -> Option<String> {
+        let recorder = self.run.recorder.borrow();
+        let recorded = recorder
+            .records_from(0)
+            .iter()
+            .find_map(|it| match &it.event {
+                Event::Node { node, fact } => Some((usize::from(*node), fact.crash()?)),
+                _ => None,
+            });
+        let mut hosts = self.hosts.iter().enumerate();
+        let (node, why) = recorded
+            .or_else(|| hosts.find_map(|(node, host)| Some((node, host.unrecorded_crash()?))))?;
+        let name = &self.run.scenario.cluster.nodes[node].name;
+        Some(format!("{name} crashed: {why}\n"))
     }
 
     fn plan_wakes(&mut self) {

@@ -1,4 +1,4 @@
-//! The log of a server. It explains what the server did and why it ended, and no verdict rests on its wording.
+//! The log of a server. It explains what the server did, and has the reports of its crashes.
 
 use std::collections::VecDeque;
 
@@ -22,8 +22,10 @@ pub(super) struct ServerLog {
     last: VecDeque<String>,
     /// How many lines of a crash report it has. Only the first ones say what happened.
     of_report: usize,
-    /// The condition of a failed assertion, or the message of a panic.
-    assertion: Option<String>,
+    /// The first failed assertion, panic or report of a sanitizer that is not recorded yet.
+    crash: Option<Fact>,
+    /// Whether that can be about a child, which ends without the server.
+    may_be_of_child: bool,
     /// Whether it gave up a snapshot that it then found to be intact.
     refused_good_snapshot: bool,
     pub(super) reads_processor_counter: bool,
@@ -50,12 +52,13 @@ impl ServerLog {
 
     fn note(&mut self, line: &str) {
         let message = message(line);
-        let condition = message
-            .strip_prefix("==> ")
-            .and_then(|it| it.split_once(" '")?.1.strip_suffix("' is not true"));
-        let found = condition.or_else(|| message.strip_prefix("Guru Meditation: "));
+        if self.crash.is_none() {
+            let is_child = line.split(' ').next().is_some_and(|it| it.ends_with(":C"));
+            let signal = signal_in(message).filter(|_| is_child);
+            self.crash = (assertion_in(message).or(signal)).or_else(|| sanitizer_report_in(line));
+            self.may_be_of_child = is_child || message == line;
+        }
         self.refused_good_snapshot |= line.ends_with("RDB looks OK! \\o/");
-        self.assertion = self.assertion.take().or(found.map(str::to_owned));
         self.reads_processor_counter |= message.starts_with("monotonic clock: X86 TSC");
         self.lacks_space |= NO_SPACE.iter().any(|it| message.contains(it));
         if !line.trim().is_empty() && self.of_report < LAST_LINES - 1 {
@@ -66,15 +69,25 @@ impl ServerLog {
         }
     }
 
+    /// While the server runs: why one of its children has crashed, such as the one that writes a snapshot.
+    pub(super) fn take_crash_of_child(&mut self) -> Option<Fact> {
+        self.crash.take_if(|_| self.may_be_of_child)
+    }
+
+    /// The crash that the log reports, also if the process has not ended yet.
+    pub(super) const fn crash(&self) -> Option<&Fact> {
+        self.crash.as_ref()
+    }
+
     /// Why a process ended itself; `None` after an orderly shutdown.
     pub(super) fn fatal(&self, ended: Ended) -> Option<Fact> {
-        match (ended, &self.assertion) {
+        match (ended, &self.crash) {
             // The exit code is that of the check of the snapshot.
             (Ended::Exit(_), None) if self.refused_good_snapshot => {
                 Some(Fact::exited_in("rdbLoadRio"))
             }
-            (Ended::Exit(0), _) => None,
-            (_, Some(condition)) => Some(Fact::assertion_failed(condition)),
+            (_, Some(crash)) => Some(crash.clone()),
+            (Ended::Exit(0), None) => None,
             (Ended::Signal(signal), None) => {
                 Some(Fact::crashed_in(&format!("the server (signal {signal})")))
             }
@@ -90,6 +103,39 @@ impl ServerLog {
     pub(super) fn last_lines(&self) -> String {
         last_lines(&self.last)
     }
+}
+
+fn assertion_in(message: &str) -> Option<Fact> {
+    let condition = message
+        .strip_prefix("==> ")
+        .and_then(|it| it.split_once(" '")?.1.strip_suffix("' is not true"));
+    let found = condition.or_else(|| message.strip_prefix("Guru Meditation: "));
+    found.map(Fact::assertion_failed)
+}
+
+/// `Redis 7.0.15 crashed by signal: 11, si_code: 1`.
+fn signal_in(message: &str) -> Option<Fact> {
+    let signal = message
+        .split_once(" crashed by signal: ")?
+        .1
+        .split(',')
+        .next()?;
+    Some(Fact::crashed_in(&format!("a child (signal {signal})")))
+}
+
+/// `SUMMARY: AddressSanitizer: heap-use-after-free /src/dict.c:12 in dictFind`. We leave out folders and addresses, so that
+/// two builds with the same bug have the same report.
+fn sanitizer_report_in(line: &str) -> Option<Fact> {
+    let (tool, rest) = line.strip_prefix("SUMMARY: ")?.split_once("Sanitizer: ")?;
+    let (kind, place) = rest.split_once(' ').unwrap_or((rest, ""));
+    let (file, function) = place.rsplit_once(" in ").unwrap_or((place, ""));
+    let file = file.rsplit('/').next().filter(|_| !file.starts_with('('));
+    let place = match (function.trim(), file.unwrap_or_default().trim()) {
+        ("", "") => String::new(),
+        ("", file) => format!(" at {file}"),
+        (function, _) => format!(" in {function}"),
+    };
+    Some(Fact::exited_in(&format!("{tool}Sanitizer ({kind}{place})")))
 }
 
 /// A line without the process id, the time and the level: `7:M 14 Nov 2023 22:13:20.000 * message`.

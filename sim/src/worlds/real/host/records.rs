@@ -117,6 +117,10 @@ impl Host {
 
     /// Records the end of a process that has ended itself. If it never answered in its first life, the run cannot begin.
     pub(super) fn check_life(&mut self, run: &Shared<'_>) -> Result<(), String> {
+        let running = self.server.as_mut().filter(|it| it.kernel.ended.is_none());
+        if let Some(crash) = running.and_then(|it| it.log.take_crash_of_child()) {
+            run.recorder.borrow_mut().fact(run.now_us, self.node, crash);
+        }
         let Some(server) = &self.server else {
             return Ok(());
         };
@@ -163,6 +167,19 @@ impl Host {
         );
         self.server = None;
         Ok(())
+    }
+
+    /// The crash of a server with which the run cannot continue, so that the event log does not have it.
+    pub(in crate::worlds::real) fn unrecorded_crash(&self) -> Option<String> {
+        let server = self.server.as_ref()?;
+        match server
+            .kernel
+            .ended
+            .filter(|it| *it != Ended::Signal(SIGSYS))
+        {
+            Some(ended) => server.log.fatal(ended)?.crash(),
+            None => server.log.crash()?.crash(),
+        }
     }
 
     pub(super) fn stuck(&mut self, turn: Turn, run: &Shared<'_>) -> String {
