@@ -59,6 +59,7 @@ pub use regressions::{assert_regressions_pass, assert_regressions_pass_on};
 pub use shrink::{Shrunk, shrink, smallest};
 
 use crate::drill::{DrillFile, InvalidDrill};
+use crate::run::servers::RealServers;
 use generate::Shape;
 
 /// Where random drills come from.
@@ -299,8 +300,16 @@ impl Hunt {
     /// # Errors
     /// [`InvalidDrill`] if the drill cannot be read.
     pub fn in_drill(file: &Path) -> Result<Self, InvalidDrill> {
+        Self::in_drill_for(file, &RealServers::default())
+    }
+
+    /// The same for a drill that may have directives which only these servers know. [`Self::on`] must follow.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if the drill cannot be read.
+    pub fn in_drill_for(file: &Path, servers: &RealServers) -> Result<Self, InvalidDrill> {
         let found = DrillFile::find(file)?;
-        let scenario = found.parse(&[])?.scenario;
+        let scenario = servers.parse(&found, &[])?.scenario;
         // A valid drill is valid TOML.
         let mut drill: Table = toml::from_str(&found.text).unwrap_or_default();
         keep_files(&mut drill, file.parent().unwrap_or(Path::new("")));

@@ -160,7 +160,7 @@ fn choose(arguments: &HuntArguments, servers: &ServerArguments) -> Result<Hunt, 
     let hunt = match &arguments.drill {
         None if arguments.engine.is_empty() => Ok(Hunt::new(Engine::ALL)),
         None => Ok(Hunt::new(&arguments.engine)),
-        Some(drill) => Hunt::in_drill(drill),
+        Some(drill) => Hunt::in_drill_for(drill, &servers),
     };
     let hunt = match servers.is_empty() {
         true => hunt,

@@ -113,6 +113,21 @@ fn a_crash_that_came_once_is_reported_and_another_crash_of_the_baseline_does_not
 }
 
 #[test]
+fn the_drill_of_a_hunt_may_have_the_directives_of_its_server() {
+    let Some(server) = super::other_server("v=9.1") else {
+        return;
+    };
+    let drill = Drill::new(
+        "cluster-slot-stats-enabled = 'yes'\nrename-command = 'KEYS \"\"'\n[cluster]\nmasters = 1\nreplicas-per-master = 0\n",
+    );
+    let done = redrill(
+        drill.0.path(),
+        &["hunt", "d.toml", "--seeds", "1..2", "--server", &server],
+    );
+    assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+}
+
+#[test]
 fn an_alarm_is_known_only_if_the_built_in_nodes_raise_the_same_one() {
     let text = LibraryDrill::named("failover-before-sync").unwrap().text;
     let drill = text.replace("valkey-9.1", "redis-7.0").parse().unwrap();

@@ -133,14 +133,19 @@ impl Real {
         keeps: impl Fn(&Case) -> bool,
     ) -> Shrunk {
         let cost = |case: &Case| {
-            let timeout_ms = case.scenario().map(|it| it.config.cluster_node_timeout_ms);
-            (case.node_count(), timeout_ms)
+            let scenario = case.parse_for(&self.servers).ok()?.scenario;
+            Some((
+                scenario.cluster.nodes.len(),
+                scenario.config.cluster_node_timeout_ms,
+            ))
         };
         let before = cost(&case);
         let (case, tried) = smallest(case, most, |smaller| {
             // Without its tables, a drill has the default cluster and node-timeout, with which all further runs can take long.
-            let (nodes, timeout_ms) = cost(smaller);
-            if stop.load(Ordering::Relaxed) || nodes > before.0 || timeout_ms > before.1 {
+            let costs = cost(smaller).zip(before);
+            if stop.load(Ordering::Relaxed)
+                || costs.is_none_or(|(now, old)| now.0 > old.0 || now.1 > old.1)
+            {
                 return false;
             }
             // With another sentence, it could become a known problem.
