@@ -22,7 +22,8 @@ pub struct RealServers {
 }
 
 impl RealServers {
-    /// Adds a server: its path, or a name in `PATH`. With `ENGINE=PATH`, it runs where the drill names this engine.
+    /// Adds a server: its path, or a name in `PATH`. With `ENGINE=PATH`, it runs where the drill names this engine. A
+    /// build with the version 255.255.255 is then judged as this engine.
     ///
     /// # Errors
     /// [`InvalidDrill`] if the file is no server that can be simulated, or if it would replace an earlier one.
@@ -39,7 +40,11 @@ impl RealServers {
                     ))
                 };
                 let engine = Engine::from_name(name).ok_or_else(unknown)?;
-                self.named.push((engine, found(path.as_ref())?));
+                let mut server = found(path.as_ref())?;
+                if server.build.is_unreleased() {
+                    server.build.engine = engine;
+                }
+                self.named.push((engine, server));
                 self.named.iter().filter(|it| it.0 == engine).count() > 1
             }
         };
@@ -144,6 +149,15 @@ impl RealServers {
         }
     }
 
+    /// The engine that replaces that of the drill.
+    fn engine(&self) -> Option<Engine> {
+        match (&self.main, &self.named[..]) {
+            (Some(server), _) => Some(server.build.engine),
+            (None, [(engine, only)]) if only.build.is_unreleased() => Some(*engine),
+            (None, _) => None,
+        }
+    }
+
     /// Parses a drill for these servers.
     pub(crate) fn parse(
         &self,
@@ -159,10 +173,8 @@ impl RealServers {
             return parse(Nodes::BuiltIn, overrides);
         }
         let main = self.main.iter().map(|it| (it.build.engine, it.clone()));
-        let engine = main
-            .clone()
-            .map(|(engine, _)| format!("engine={}", engine.name()));
-        let overrides = Vec::from_iter(engine.chain(overrides.iter().cloned()));
+        let engine = self.engine().map(|it| format!("engine={}", it.name()));
+        let overrides = Vec::from_iter(engine.into_iter().chain(overrides.iter().cloned()));
         let mut parsed = parse(Nodes::Real, &overrides)?;
         let by_engine = main.chain(self.named.iter().cloned()).collect();
         let servers = Servers {

@@ -72,6 +72,15 @@ pub struct Build {
     pub digest: String,
 }
 
+impl Build {
+    /// Whether its version is that of the branch `unstable`, which does not say how old it is.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_unreleased(&self) -> bool {
+        self.name.ends_with("-255.255.255")
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Module {
     pub path: PathBuf,
@@ -177,7 +186,14 @@ impl fmt::Display for Builds {
         let servers: Vec<String> = self
             .servers
             .iter()
-            .map(|it| named(&it.name, &it.digest))
+            .map(|it| match it.is_unreleased() {
+                true => format!(
+                    "{} judged as {}",
+                    named(&it.name, &it.digest),
+                    it.engine.name()
+                ),
+                false => named(&it.name, &it.digest),
+            })
             .collect();
         let modules: Vec<String> = self.modules.iter().map(|it| named(&it.0, &it.1)).collect();
         formatter.write_str(&super::words::list(&servers))?;

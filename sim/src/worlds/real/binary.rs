@@ -9,6 +9,7 @@ use redrill_process::{Launch, Role};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::RunFolder;
+use super::development::nearest_engine;
 use super::folder_error;
 use crate::scenario::servers::{Build, Module, Server};
 
@@ -84,14 +85,16 @@ pub fn find_server(name: &Path) -> Result<Server, ServerError> {
     if version.is_before_all_engines() {
         return Err(ServerError::TooOld(name));
     }
-    Ok(Server {
-        path,
-        build: Build {
-            name,
-            engine,
-            digest,
-        },
-    })
+    let mut build = Build {
+        name,
+        engine,
+        digest,
+    };
+    if build.is_unreleased() {
+        let program = std::fs::read(&path).map_err(|error| unreadable(&path, &error))?;
+        build.engine = nearest_engine(&program, engine);
+    }
+    Ok(Server { path, build })
 }
 
 /// # Errors

@@ -14,6 +14,7 @@
 mod access;
 mod binary;
 mod config;
+mod development;
 mod folder;
 mod host;
 mod kernel;
