@@ -2,10 +2,13 @@
 
 use std::fmt;
 
+use redrill_node::Bug;
 use redrill_sim::checkers::{Check, Findings, Invariant};
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
+
+use super::real::signs;
 
 /// Something that must not happen in any run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -17,6 +20,9 @@ pub struct Alarm {
     pub pattern: String,
     /// Microseconds since the run began.
     pub at_us: u64,
+    /// The known bug that the run of a real server shows by itself.
+    #[serde(skip)]
+    pub(super) shown_bug: Option<Bug>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -81,6 +87,7 @@ impl Alarm {
             pattern: without_names(words, &names),
             words: words.to_owned(),
             at_us: 0,
+            shown_bug: None,
         };
         alarm.is_crash().then_some(alarm)
     }
@@ -91,6 +98,7 @@ impl Alarm {
             pattern: pattern(&message, None),
             words: message,
             at_us: 0,
+            shown_bug: None,
         }
     }
 
@@ -101,6 +109,7 @@ impl Alarm {
             pattern: pattern(&words, Some(trace)),
             words,
             at_us: trace.records.last().map_or(0, |record| record.at_us),
+            shown_bug: None,
         }
     }
 
@@ -119,6 +128,8 @@ impl Alarm {
                     pattern: pattern(&violation.words, Some(trace)),
                     words: violation.words.clone(),
                     at_us: violation.at_us,
+                    shown_bug: (trace.header.servers.as_ref())
+                        .and_then(|_| signs::bug_behind(violation.code, trace, findings)),
                 });
             }
         }
@@ -130,6 +141,7 @@ impl Alarm {
                 pattern: pattern(why, Some(trace)),
                 words: why.clone(),
                 at_us: record.at_us,
+                shown_bug: None,
             });
         }
         alarms

@@ -93,7 +93,7 @@ impl Known {
         bug.copied().map(Self::of)
     }
 
-    const fn of(bug: Bug) -> Self {
+    pub(super) const fn of(bug: Bug) -> Self {
         Self {
             name: bug.name(),
             words: bug.words(),

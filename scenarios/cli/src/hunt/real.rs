@@ -62,6 +62,8 @@ impl RealSearch<'_> {
             let cases = Vec::from_iter(group.seeds.iter().map(|seed| self.hunt.case(*seed)));
             match baseline.origin(&cases, &group.alarm)? {
                 Origin::Patch(index, counts) => {
+                    // The patch makes it more frequent, so it is news even if it looks like a known bug.
+                    group.cause = None;
                     news.push(self.of_patch(baseline, &group, &cases[index], counts)?);
                     groups.push(group);
                 }

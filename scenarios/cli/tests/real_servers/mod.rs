@@ -13,6 +13,7 @@ mod runs;
 mod safety;
 mod served;
 mod settings;
+mod signs;
 mod unreleased;
 mod verify;
 

@@ -49,6 +49,7 @@ impl ProgramHunt {
             pattern: without_names(&format!("{first} {}", last.unwrap_or_default()), &names),
             words,
             at_us: 0,
+            shown_bug: None,
         };
         let steps = scenario
             .steps

@@ -4,6 +4,7 @@
 //! does not give the same run in both, and each question about an alarm takes many seeds of its drill.
 
 mod baseline;
+pub(super) mod signs;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -102,8 +103,11 @@ impl Real {
     /// The result of one drill. A known bug is looked for in each drill, so that it excuses no other one.
     pub(super) fn hunted(&self, case: &Case) -> Hunted {
         let mut hunted = Hunted::of(case.seed, self.run(case));
-        for group in hunted.groups.iter_mut().filter(|_| self.names_causes) {
-            let known = Known::behind_real(case, &group.alarm);
+        for group in &mut hunted.groups {
+            let known = match self.names_causes {
+                true => Known::behind_real(case, &group.alarm),
+                false => group.alarm.shown_bug.map(Known::of),
+            };
             group.cause = known.map(|known| known.name.to_owned());
         }
         hunted
@@ -150,7 +154,8 @@ impl Real {
             }
             // With another sentence, it could become a known problem.
             let again = self.alarm(smaller, alarm.kind);
-            let again = again.filter(|it| it.is_like(&alarm) && keeps(smaller));
+            let is_same = |it: &Alarm| it.is_like(&alarm) && it.shown_bug == alarm.shown_bug;
+            let again = again.filter(|it| is_same(it) && keeps(smaller));
             again.map(|again| alarm = again).is_some()
         });
         Shrunk { case, alarm, tried }
@@ -158,11 +163,15 @@ impl Real {
 }
 
 impl Known {
-    /// The known bug behind an alarm of a real server: in the same drill, the built-in nodes raise the same alarm with
-    /// this bug, and not without it.
+    /// The known bug behind an alarm of a real server: its run shows the bug, or in the same drill the built-in nodes raise
+    /// the same alarm with this bug, and not without it.
     #[must_use]
     pub fn behind_real(case: &Case, alarm: &Alarm) -> Option<Self> {
-        if let Some(known) = Self::by_design(alarm) {
+        if let Some(known) = alarm
+            .shown_bug
+            .map(Self::of)
+            .or_else(|| Self::by_design(alarm))
+        {
             return Some(known);
         }
         let shown = case.with_next_seeds(0..BUILT_IN_SEEDS).filter_map(|case| {
