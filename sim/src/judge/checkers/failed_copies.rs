@@ -1,7 +1,8 @@
 //! C: a replica that begins copy after copy needs an operator only if the log shows something that one can change.
 //!
 //! Such causes are an output buffer that overflows, a snapshot of a newer version, a wrong password, and `repl-timeout`.
-//! Without one, the server may have a bug, so the run does not show that the cluster recovers.
+//! Without one, the server may have a bug, so the run does not show that the cluster recovers. If a real server fails
+//! again and again although nothing happens to it or its master any more, it has one.
 
 use std::collections::BTreeMap;
 
@@ -20,12 +21,21 @@ const CAUSES: [&str; 2] = [
     "Can't handle RDB format version",
 ];
 
+/// How they log that `repl-timeout` has passed. A step or a single node can have another one than the drill.
+const TIMEOUTS: [&str; 3] = [
+    "Timeout receiving bulk data",
+    "Timeout connecting to the",
+    "Disconnecting timedout replica",
+];
+
 #[derive(Default)]
 pub(super) struct FailedCopies {
     /// Since each replica was last in sync.
     attempts: BTreeMap<NodeNumber, Vec<Attempt>>,
     /// When each node last had a cause, as a master or as a replica.
     causes_us: BTreeMap<NodeNumber, u64>,
+    /// When each node last started, ended, was paused, changed its role or logged a timeout.
+    disturbed_us: BTreeMap<NodeNumber, u64>,
     healed_us: Option<u64>,
 }
 
@@ -54,11 +64,17 @@ impl Checker for FailedCopies {
                 self.attempts.remove(node);
             } else if let Fact::ReplicaTooFarBehind { .. } | Fact::SnapshotRefused { .. } = fact {
                 self.causes_us.insert(*node, at_us);
+            } else if let Fact::Role { .. } = fact {
+                self.disturbed_us.insert(*node, at_us);
             }
         } else if let Event::Logged { node, line } = event {
             if CAUSES.iter().any(|it| line.contains(it)) {
                 self.causes_us.insert(*node, at_us);
+            } else if TIMEOUTS.iter().any(|it| line.contains(it)) {
+                self.disturbed_us.insert(*node, at_us);
             }
+        } else if let Event::Process { node, .. } = event {
+            self.disturbed_us.insert(*node, at_us);
         } else if let Event::State(state) = event {
             let refused = refused_replicas(state).map(|(replica, _)| (replica, at_us));
             self.causes_us.extend(refused);
@@ -75,6 +91,23 @@ impl Checker for FailedCopies {
 }
 
 impl FailedCopies {
+    /// Whether [`MANY_COPIES`] between real servers have failed since anything happened to them. The last attempt may still
+    /// run, and we do not know what the programs of users do to a server.
+    fn fails_in_calm(
+        &self,
+        cluster: &ClusterModel<'_>,
+        nodes: [NodeNumber; 2],
+        attempts: &[Attempt],
+    ) -> bool {
+        let disturbed_us = nodes.iter().filter_map(|it| self.disturbed_us.get(it));
+        let calm_us = disturbed_us.chain(&self.healed_us).max().copied();
+        let in_calm = attempts.iter().filter(|it| Some(it.at_us) > calm_us);
+        let header = cluster.header();
+        header.servers.is_some()
+            && header.clients.iter().all(|it| !it.is_program)
+            && in_calm.count() > MANY_COPIES.into()
+    }
+
     fn check(
         &self,
         cluster: &ClusterModel<'_>,
@@ -94,7 +127,22 @@ impl FailedCopies {
             && self.healed_us.is_some_and(|it| it <= failed.at_us)
             && (last.at_us - failed.at_us) / 1_000_000 < timeout_s.unwrap_or(TIMEOUT_S)
             && ![replica, master].iter().any(has_cause);
-        if is_unexplained {
+        if is_unexplained && self.fails_in_calm(cluster, [replica, master], attempts) {
+            let [name, of] = [replica, master].map(|it| cluster.name(it));
+            let words = format!(
+                "{name} began {} times to copy the data of {of} and never finished, although all faults had ended and no \
+                 output buffer overflowed",
+                attempts.len(),
+            );
+            let evidence = [failed.index, last.index];
+            findings.violation(
+                Check::Recovery,
+                last.at_us,
+                &[replica, master],
+                &evidence,
+                words,
+            );
+        } else if is_unexplained {
             let words = format!(
                 "{} began {} times to copy the data of {} and never finished, also after the last fault. No output buffer \
                  overflowed, so this may be a bug of the server",
@@ -112,11 +160,24 @@ mod tests {
     use super::super::test_log::Log;
     use super::super::{Invariant, RuleResult};
     use super::*;
+    use crate::scenario::servers::Builds;
 
     /// `r1` begins a copy after each of these pauses, when all faults have ended. The log has no packets, so C is at best
     /// partly checked.
     fn recovery(pauses_ms: &[u64], of_master: Option<Fact>) -> RuleResult {
-        let mut log = Log::formed();
+        let event = of_master.map(|fact| Event::Node { node: 0, fact });
+        recovery_in(Log::formed(), pauses_ms, event)
+    }
+
+    /// The same on real servers, with a copy each second, and then a line in the log of `r1`.
+    fn real_recovery(copies: usize, line: &str) -> RuleResult {
+        let (mut log, servers, modules) = (Log::formed(), Vec::new(), Vec::new());
+        log.trace.header.servers = Some(Builds { servers, modules });
+        let (node, line) = (3, line.into());
+        recovery_in(log, &vec![1000; copies], Some(Event::Logged { node, line }))
+    }
+
+    fn recovery_in(mut log: Log, pauses_ms: &[u64], last: Option<Event>) -> RuleResult {
         log.event(Event::Phase {
             phase: Phase::Converge,
         });
@@ -124,8 +185,8 @@ mod tests {
             log.later(*pause_ms)
                 .fact("r1", Fact::SyncStarted { from: None });
         }
-        if let Some(fact) = of_master {
-            log.fact("m1", fact);
+        if let Some(event) = last {
+            log.event(event);
         }
         log.event(Event::Phase {
             phase: Phase::Audit,
@@ -137,6 +198,14 @@ mod tests {
     fn copies_that_fail_without_a_cause_do_not_show_that_the_cluster_recovers() {
         assert_eq!(recovery(&[1000; 3], None), RuleResult::Unknown);
         assert_eq!(recovery(&[1000; 2], None), RuleResult::PartlyChecked);
+    }
+
+    #[test]
+    fn a_real_server_whose_copies_fail_in_calm_conditions_does_not_recover() {
+        assert_eq!(real_recovery(4, ""), RuleResult::Broken);
+        assert_eq!(real_recovery(3, ""), RuleResult::Unknown);
+        assert_eq!(real_recovery(4, TIMEOUTS[0]), RuleResult::Unknown);
+        assert_eq!(real_recovery(4, CAUSES[0]), RuleResult::PartlyChecked);
     }
 
     #[test]
