@@ -16,6 +16,7 @@ mod settings;
 mod signs;
 mod unreleased;
 mod verify;
+mod views;
 
 use std::fs::File;
 use std::io::Write;

@@ -27,6 +27,7 @@ pub mod cluster_model;
 mod cluster_state;
 #[doc(hidden)]
 pub mod connectivity;
+mod contradictions;
 mod crashes;
 mod current_epochs;
 mod data;
@@ -83,6 +84,7 @@ use serde::{Deserialize, Serialize};
 pub use checks::{Check, NotChecked};
 #[doc(hidden)]
 pub use cluster_model::ClusterModel;
+pub(crate) use contradictions::CONTRADICTS_ITSELF;
 pub use dual_masters::DualMaster;
 pub use invariant::Invariant;
 pub use loss_ledger::{LossCause, LossGroup, LossLedger, LostWrite};

@@ -23,6 +23,7 @@ mod programs;
 mod questions;
 mod rewrite;
 mod server_log;
+mod views;
 mod world;
 
 use std::cell::RefCell;
@@ -395,6 +396,7 @@ impl<'a> RealWorld<'a> {
             }
             if needs_keys {
                 self.on_host(node, Host::add_digest);
+                self.on_host(node, |host, run| host.compare_views(true, run));
             }
             if let Some(server) = &mut self.hosts[usize::from(node)].server {
                 server.complete_status();

@@ -1,6 +1,7 @@
 //! The host of a node: its disk, clock and processor, and the servers that run on it one after the other.
 
 mod records;
+mod views;
 
 use redrill_node::{Config, KeyspaceChange, SavedState};
 use redrill_process::Launch;
@@ -43,6 +44,7 @@ pub(super) struct Running {
     busy_since_us: Option<u64>,
     /// Why it is paused, if we have recorded that.
     pub(super) pause: Option<PauseKind>,
+    compared: views::Compared,
 }
 
 impl Running {
@@ -108,6 +110,7 @@ impl Host {
             is_frozen: false,
             busy_since_us: None,
             pause: None,
+            compared: views::Compared::default(),
         });
         self.run(run)
     }
@@ -172,8 +175,12 @@ impl Host {
                 run,
             ));
         }
+        let has_answered = should_ask && no_status.is_none();
         self.record_pause(no_status, run);
         self.record(run);
+        if has_answered {
+            self.compare_views(false, run)?;
+        }
         self.record_limits(run);
         self.check_space(run)?;
         self.check_life(run)

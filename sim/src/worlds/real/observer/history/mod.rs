@@ -25,7 +25,7 @@ pub(in crate::worlds::real) struct History {
     writes: FxHashMap<(u64, u64), u64>,
     /// The same number for nodes that have ever replicated from each other.
     shards: Vec<NodeNumber>,
-    pub(super) numbers: BTreeMap<NodeId, NodeNumber>,
+    pub(in crate::worlds::real) numbers: BTreeMap<NodeId, NodeNumber>,
     lines: Lines,
     /// Whether a user's client has written something that is not in here.
     pub(in crate::worlds::real) misses_writes: bool,

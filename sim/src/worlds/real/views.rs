@@ -1,0 +1,187 @@
+//! Whether `CLUSTER SLOTS` and `CLUSTER SHARDS` of a server give the slots to the same masters as its `CLUSTER NODES`.
+//!
+//! Clients route by the first two, and all other checks read only the third. The three answers are of the same moment, so
+//! the comparison needs no model of the protocol.
+
+use std::collections::BTreeMap;
+
+use redrill_node::{NodeFlags, NodeId, Reply, SLOT_BYTES, SavedNode, SlotRange, SlotSet};
+
+use crate::judge::checkers::describe_slots;
+
+/// `CLUSTER NODES` comes last, because it frees the slot lists that `CLUSTER SHARDS` may have left behind.
+pub(super) const COMMANDS: [[&str; 2]; 3] = [
+    ["CLUSTER", "SHARDS"],
+    ["CLUSTER", "SLOTS"],
+    ["CLUSTER", "NODES"],
+];
+
+/// The first difference, as a sentence. A command that the server does not have is not compared.
+pub(super) fn difference(
+    nodes: &[SavedNode],
+    slots: &Reply,
+    shards: &Reply,
+    name: &dyn Fn(NodeId) -> String,
+) -> Option<String> {
+    let (by_slots, shards) = (owners_in(slots), shards_in(shards).unwrap_or_default());
+    let mut masters = nodes
+        .iter()
+        .filter(|it| it.flags.contains(NodeFlags::MASTER));
+    masters.find_map(|master| {
+        let of_slots = by_slots
+            .as_ref()
+            .map(|it| it.get(&master.id).cloned().unwrap_or_default());
+        let shard = shards.iter().find(|it| it.is_led_by(master, nodes));
+        let views = [
+            ("SLOTS gives it", of_slots),
+            ("SHARDS gives its shard", shard.map(|it| it.slots.clone())),
+        ];
+        let (command, other) = views.into_iter().find_map(|(command, slots)| {
+            Some((command, slots.filter(|it| *it != *master.slots)?))
+        })?;
+        let (name, own, other) = (name(master.id), in_words(&master.slots), in_words(&other));
+        Some(format!(
+            "CLUSTER NODES gives {name} {own}, but CLUSTER {command} {other}"
+        ))
+    })
+}
+
+fn in_words(slots: &SlotSet) -> String {
+    match slots.is_empty() {
+        true => "no slots".to_owned(),
+        false => describe_slots(&slots.ranges()),
+    }
+}
+
+struct Shard {
+    slots: SlotSet,
+    members: Vec<NodeId>,
+}
+
+impl Shard {
+    /// Whether each other member replicates this master, or has failed and has no slots. During a failover, a shard can
+    /// have two masters for a moment, and servers differ in whose slots they show.
+    fn is_led_by(&self, master: &SavedNode, nodes: &[SavedNode]) -> bool {
+        let follows = |node: &SavedNode| {
+            let is_gone = node.flags.contains(NodeFlags::FAIL) && node.slots.is_empty();
+            node.id == master.id || node.replica_of == Some(master.id) || is_gone
+        };
+        let mut members = nodes.iter().filter(|it| self.members.contains(&it.id));
+        self.members.contains(&master.id)
+            && !master.flags.contains(NodeFlags::FAIL)
+            && members.all(follows)
+    }
+}
+
+/// Each entry has the first slot, the last slot, and the master as address, port and id.
+fn owners_in(slots: &Reply) -> Option<BTreeMap<NodeId, SlotSet>> {
+    let mut owners: BTreeMap<NodeId, SlotSet> = BTreeMap::new();
+    for entry in items(slots)? {
+        let [first, last, master, ..] = items(entry)? else {
+            return None;
+        };
+        let owned = owners.entry(id(items(master)?.get(2)?)?).or_default();
+        owned.insert_range(range(first, last)?);
+    }
+    Some(owners)
+}
+
+fn shards_in(shards: &Reply) -> Option<Vec<Shard>> {
+    let each = items(shards)?.iter().map(|shard| {
+        let pairs = items(field(shard, "slots")?)?.as_chunks().0.iter();
+        let ranges: Option<Vec<_>> = pairs.map(|[first, last]| range(first, last)).collect();
+        let members = items(field(shard, "nodes")?)?.iter();
+        Some(Shard {
+            slots: ranges?.iter().collect(),
+            members: members
+                .map(|it| id(field(it, "id")?))
+                .collect::<Option<_>>()?,
+        })
+    });
+    each.collect()
+}
+
+fn items(reply: &Reply) -> Option<&[Reply]> {
+    match reply {
+        Reply::Array(items) => Some(items),
+        _ => None,
+    }
+}
+
+/// In RESP2, a map is an array of names and values.
+fn field<'r>(map: &'r Reply, name: &str) -> Option<&'r Reply> {
+    let mut pairs = items(map)?.as_chunks().0.iter();
+    pairs.find_map(|[key, value]| (text(key) == Some(name)).then_some(value))
+}
+
+fn text(reply: &Reply) -> Option<&str> {
+    match reply {
+        Reply::Bulk(bytes) => str::from_utf8(bytes).ok(),
+        _ => None,
+    }
+}
+
+fn id(reply: &Reply) -> Option<NodeId> {
+    text(reply)?.parse().ok()
+}
+
+fn range(first: &Reply, last: &Reply) -> Option<SlotRange> {
+    let slot = |reply: &Reply| match reply {
+        Reply::Integer(slot) => u16::try_from(*slot).ok(),
+        // Early releases of Redis 7.0 send text.
+        _ => text(reply)?.parse().ok(),
+    };
+    let (first, last) = (slot(first)?, slot(last)?);
+    (first <= last && usize::from(last) < 8 * SLOT_BYTES).then_some(SlotRange { first, last })
+}
+
+#[cfg(test)]
+mod tests {
+    use redrill_node::nodes_conf::parse_cluster_nodes;
+
+    use super::*;
+
+    fn word(text: &str) -> Reply {
+        Reply::Bulk(text.as_bytes().to_vec().into())
+    }
+
+    /// `a` has replaced `b`, which has these flags, and owns slots 0 to 9. The other commands give it slots up to these.
+    fn said(flags: &str, by_slots: i64, by_shards: Option<i64>) -> Option<String> {
+        let (list, [a, b]) = (Reply::Array, ["a", "b"].map(|it| it.repeat(40)));
+        let nodes = format!(
+            "{a} 127.0.0.1:1@2 myself,master - 0 0 2 connected 0-9\n{b} 127.0.0.1:3@4 {flags} - 0 0 1 connected\n"
+        );
+        let range = |last| [0, last].map(Reply::Integer).to_vec();
+        let owner = list(vec![word("127.0.0.1"), Reply::Integer(1), word(&a)]);
+        let slots = list(vec![list([range(by_slots), vec![owner]].concat())]);
+        let members = [&b, &a].map(|id| list(vec![word("id"), word(id)]));
+        let owned = list(by_shards.map(range).unwrap_or_default());
+        let shard = list(vec![
+            word("slots"),
+            owned,
+            word("nodes"),
+            list(members.into()),
+        ]);
+        let nodes = parse_cluster_nodes(nodes.as_bytes()).unwrap();
+        difference(&nodes, &slots, &list(vec![shard]), &|_| "r1".to_owned())
+    }
+
+    #[test]
+    fn each_command_that_gives_a_master_other_slots_is_named() {
+        assert_eq!(said("master,fail", 9, Some(9)), None);
+        assert_eq!(
+            said("master,fail", 9, None).unwrap(),
+            "CLUSTER NODES gives r1 slots 0-9, but CLUSTER SHARDS gives its shard no slots"
+        );
+        assert!(
+            said("master,fail", 8, Some(9))
+                .unwrap()
+                .ends_with("CLUSTER SLOTS gives it slots 0-8")
+        );
+    }
+
+    #[test]
+    fn a_shard_with_two_live_masters_is_not_judged() {
+        assert_eq!(said("master", 9, None), None);
+    }
+}
