@@ -120,6 +120,11 @@ impl Suspects<'_> {
         self.bugs().filter(can_cause).collect()
     }
 
+    /// Whether a known bug lets a server of the drill crash.
+    pub(crate) fn can_crash(&self) -> bool {
+        self.bugs().any(|bug| is_symptom(Check::NoCrash, bug))
+    }
+
     pub(crate) fn passes_without(&self, bug: Bug, code: Invariant) -> bool {
         self.run_without(bug)
             .is_some_and(|(findings, _)| !findings.broken().contains(&code))

@@ -22,6 +22,7 @@ use super::known::Known;
 use super::shrink::{Shrunk, smallest};
 use super::{Hunt, Hunted, Servers};
 use crate::drill::{DrillFile, InvalidDrill};
+use crate::run::culprit::Suspects;
 use crate::run::servers::RealServers;
 
 /// With how many seeds the built-in nodes may try to raise the alarm of a real server.
@@ -173,6 +174,10 @@ impl Known {
             .or_else(|| Self::by_design(alarm))
         {
             return Some(known);
+        }
+        let (scenario, seed) = (&case.scenario()?, case.seed);
+        if alarm.is_crash() && !(Suspects { scenario, seed }).can_crash() {
+            return None;
         }
         let shown = case.with_next_seeds(0..BUILT_IN_SEEDS).filter_map(|case| {
             let mut alarms = case.run(WorldKind::Event).alarms.into_iter();
