@@ -115,13 +115,21 @@ fn a_result_names_a_socket_option_that_had_no_effect() {
 }
 
 #[test]
-fn a_replica_with_a_wrong_password_or_none_is_named() {
+fn a_replica_with_a_wrong_password_is_named() {
+    assert_refused("requirepass = 'a'\nmasterauth = 'a'\n");
+}
+
+#[test]
+fn a_replica_without_a_password_is_named() {
+    assert_refused("");
+}
+
+#[track_caller]
+fn assert_refused(config: &str) {
     let change = super::command("m1", "CONFIG SET requirepass b");
     // A replica without a password reconnects without a pause, so the latency decides how long the test takes.
     let steps =
         format!("[network]\nwithin-zone = '50ms'\n{change}[[step]]\nat = '2s'\nrestart = 'r1'\n");
-    for config in ["requirepass = 'a'\nmasterauth = 'a'\n", ""] {
-        let printed = Drill::new(&format!("{config}{steps}")).ends_with(100, &[]);
-        assert!(printed.contains("refuses its password"), "{printed}");
-    }
+    let printed = Drill::new(&format!("{config}{steps}")).ends_with(100, &[]);
+    assert!(printed.contains("refuses its password"), "{printed}");
 }
