@@ -364,3 +364,37 @@ fn mistakes_about_pods_name_the_way_out() {
         assert!(error.contains(help), "{error}");
     }
 }
+
+/// What `redrill run` advises after this step.
+fn repair(step: &str) -> String {
+    let text = format!(
+        "duration = '12s'\nconverge-within = '9s'\n{PODS}{SET}start-order = 'parallel'\n[[step]]\nat = '1s'\n{step}"
+    );
+    let outcome = Drill::parse(&text).unwrap().seeds(0..1).run().unwrap();
+    let aftermath = outcome.summary.runs[0]
+        .measures
+        .as_ref()
+        .unwrap()
+        .aftermath
+        .as_ref();
+    let advice = aftermath.unwrap().repair.as_ref().expect(&text);
+    format!("{}\n{}", advice.title, advice.commands.join("\n"))
+}
+
+#[test]
+fn a_shard_on_a_lost_host_is_repaired_with_its_volumes_and_not_given_up() {
+    let advice = repair("crash = 'host:h1'\nhow = 'power-off'\nreturns = 'never'");
+    assert!(
+        advice.contains("delete pod redis-0 --force") && !advice.contains("ADDSLOTS"),
+        "{advice}"
+    );
+}
+
+#[test]
+fn when_all_pods_have_moved_the_repair_tells_masters_and_replicas_the_addresses() {
+    let advice = repair("delete-pod = 'all'");
+    assert!(
+        advice.contains("CLUSTER MEET") && advice.contains("CLUSTER REPLICATE"),
+        "{advice}"
+    );
+}

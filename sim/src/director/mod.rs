@@ -546,7 +546,7 @@ impl Director<'_> {
             self.stage(now_us, source, world).end();
         }
         self.stopped_by.clear();
-        self.supervision.open_all_hosts();
+        self.supervision.uncordon_all();
         for node in 0..self.hosts.nodes {
             let is_ours = !self.gone.contains(&node) && !self.supervision.decides_start_of(node);
             if is_ours && !world.runs(node) {

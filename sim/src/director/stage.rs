@@ -353,6 +353,17 @@ impl Stage<'_, '_> {
         self.record_as(fault.kind(), fault, targets, Vec::new())
     }
 
+    /// Records a fault that is over at once, although its step goes on.
+    pub(crate) fn record_instant(
+        &self,
+        fault: &dyn Fault,
+        target: &Selector,
+    ) -> Result<(), String> {
+        self.hit(fault, target)?;
+        self.director.record_end_of(self.now_us, self.source);
+        Ok(())
+    }
+
     /// `cut` lists the links on which no message of the cluster bus passes.
     pub(crate) fn record_as(
         &self,

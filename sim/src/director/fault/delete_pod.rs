@@ -44,6 +44,10 @@ impl Fault for DeletePod {
 
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
         let nodes = stage.select_pods(&self.target)?;
+        // Otherwise the event log has the step with the signals.
+        if nodes.iter().all(|it| !stage.runs(*it)) {
+            stage.record_instant(self, &self.target)?;
+        }
         for &node in &nodes {
             if let (Some(set), Some(revision)) = (stage.set_of(node), &self.revision) {
                 stage.revise(set, Some(revision));

@@ -92,9 +92,9 @@ impl<'a> Stage<'_, 'a> {
     }
 
     pub(crate) fn set_cordon(&mut self, host: usize, is_cordoned: bool) {
-        let closed = &mut self.director.supervision.closed;
-        closed.remove(&(host, self.source));
-        closed.extend(is_cordoned.then_some((host, self.source)));
+        let cordoned = &mut self.director.supervision.cordoned;
+        cordoned.remove(&(host, self.source));
+        cordoned.extend(is_cordoned.then_some((host, self.source)));
     }
 
     /// A crash without a length lasts only until the supervisor has seen it. Returns whether the node has one.
@@ -112,7 +112,7 @@ impl<'a> Stage<'_, 'a> {
             let there = self.roles().on_host(index);
             let is_named = matches!(target, Selector::Zones(zones) if zones.contains(&host.zone));
             if is_named || !there.is_empty() && there.iter().all(|it| nodes.contains(it)) {
-                self.set_cordon(index, true);
+                self.director.supervision.lost.insert((index, self.source));
             }
         }
         let pods = self.director.supervision.pods.iter_mut();
@@ -124,7 +124,7 @@ impl<'a> Stage<'_, 'a> {
 
     pub(crate) fn restore_power(&mut self) {
         let supervision = &mut self.director.supervision;
-        supervision.closed.retain(|it| it.1 != self.source);
+        supervision.lost.retain(|it| it.1 != self.source);
         for pod in supervision.pods.values_mut() {
             pod.unpowered_by.remove(&self.source);
         }

@@ -42,8 +42,9 @@ pub(super) struct Supervision<'a> {
     pods: BTreeMap<NodeNumber, Pod<'a>>,
     /// By supervisor, what its next pod is made from.
     revisions: Vec<Revision<'a>>,
-    /// The hosts that take no pod, each with the fault that has cordoned it or cut its power.
-    closed: BTreeSet<(usize, FaultSource)>,
+    /// The hosts that take no pod, each with the fault that has caused that.
+    cordoned: BTreeSet<(usize, FaultSource)>,
+    lost: BTreeSet<(usize, FaultSource)>,
     /// Number of the stops that no step has caused.
     own_stops: u32,
 }
@@ -101,7 +102,8 @@ impl<'a> Supervision<'a> {
         Self {
             pods: pods.collect(),
             revisions: supervisors.iter().map(first).collect(),
-            closed: BTreeSet::new(),
+            cordoned: BTreeSet::new(),
+            lost: BTreeSet::new(),
             own_stops: 0,
         }
     }
@@ -132,8 +134,8 @@ impl<'a> Supervision<'a> {
         Some(self.pods.get(&node)?.ready_since_us.is_some())
     }
 
-    pub(super) fn open_all_hosts(&mut self) {
-        self.closed.clear();
+    pub(super) fn uncordon_all(&mut self) {
+        self.cordoned.clear();
     }
 }
 

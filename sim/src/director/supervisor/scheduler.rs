@@ -66,7 +66,8 @@ impl<'a> Director<'a> {
                 .filter(|it| self.roles.host(**it as NodeNumber) == Some(host))
                 .count()
         };
-        let is_closed = |host: &usize| self.supervision.closed.iter().any(|it| it.0 == *host);
+        let closed = self.supervision.cordoned.union(&self.supervision.lost);
+        let is_closed = |host: &usize| closed.clone().any(|it| it.0 == *host);
         let is_near = |host: usize| hosts[host].zone == hosts[left].zone;
         let mut open = Vec::from_iter((0..hosts.len()).filter(|it| !is_closed(it)));
         let mut keep = |why, fits: &dyn Fn(usize) -> bool| {
