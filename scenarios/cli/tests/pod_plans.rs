@@ -5,8 +5,10 @@ use serde_json::Value;
 use crate::support::{redrill, sample};
 
 /// Three shards whose pods return before a replica can take over. Keys of the StatefulSet follow.
-const PODS: &str =
-    "config = { cluster-node-timeout = 3000, appendonly = 'yes', repl-diskless-sync-delay = 0 }
+const PODS: &str = "[config]
+cluster-node-timeout = 3000
+appendonly = 'yes'
+repl-diskless-sync-delay = 0
 [supervisor]
 kind = 'statefulset'
 start-order = 'parallel'
@@ -150,15 +152,25 @@ fn pods_on_one_of_three_hosts_are_spread() {
     );
 }
 
+fn pods_without_replicas_and_files_get_both_and_then_a_pre_stop() {
+    let rehearsal = rehearsed("[config.m1]\nappendonly = 'no'\n[cluster]\nreplicas-per-master = 0");
+    rehearsal.assert_plan(
+        &["ConfigMap", "statefulset/redis --replicas=6", "preStop"],
+        &[],
+    );
+    rehearsal.assert_plan_hides(UPDATE);
+}
+
 #[test]
 fn a_sample_of_deployments_gets_the_plan_that_helps() {
-    let all: [fn(); 4] = [
+    let all: [fn(); 5] = [
         a_probe_that_stops_a_node_which_loads_gets_a_patch,
         pods_with_volumes_get_a_pre_stop_without_a_rolling_update,
         pods_without_volumes_lose_all_in_an_update_and_move_to_a_new_set,
         pods_on_one_of_three_hosts_are_spread,
+        pods_without_replicas_and_files_get_both_and_then_a_pre_stop,
     ];
-    sample(all, 4).for_each(|test| test());
+    sample(all, 5).for_each(|test| test());
 }
 
 #[test]

@@ -70,6 +70,10 @@ impl<'a> Search<'a> {
         }));
         let has_pods =
             election.is_none() && layout.scenario.deployment.stateful_sets().next().is_some();
+        // Such a probe would also stop a replica that a new placement lets copy its data.
+        if has_pods && search.results()?.iter().any(Tested::has_stop_by_probe) {
+            search.patch_pods()?;
+        }
         search.follow(placed)?;
         if has_pods {
             search.move_to_volumes()?;
@@ -79,7 +83,12 @@ impl<'a> Search<'a> {
             search.patch_pods()?;
             search.spread_pods()?;
         }
+        let changes = search.accepted.len();
         search.follow(grown)?;
+        // A hook needs a replica.
+        if has_pods && search.accepted.len() > changes {
+            search.patch_pods()?;
+        }
         Ok(search)
     }
 
