@@ -34,6 +34,7 @@ pub(super) fn password(names: &Names) -> Option<String> {
     let value = match from {
         "REDISCLI_AUTH" | "VALKEYCLI_AUTH" => return None,
         _ if from.starts_with('/') => format!("$(cat {})", quoted(from)),
+        _ if is_variable && from.ends_with("_FILE") => format!("$(cat \"${from}\")"),
         _ if is_variable => format!("${from}"),
         _ => format!("$(printenv {})", quoted(from)),
     };

@@ -42,6 +42,11 @@ pub(super) fn port(pod: &Pod<'_>, directives: &Directives) -> u16 {
     };
     given
         .or_else(|| listed.iter().copied().find(has_bus_port))
+        .or(listed
+            .iter()
+            .min()
+            .copied()
+            .filter(|_| !listed.contains(&DEFAULT_PORT)))
         .unwrap_or(DEFAULT_PORT)
 }
 
@@ -91,10 +96,9 @@ fn password_from(pod: &Pod<'_>, directives: &Directives) -> Option<Found<String>
     }
     let variable = PASSWORDS.into_iter().find_map(find)?;
     let name = variable.text("name");
-    let from = match name.ends_with("_FILE") {
-        true => Some(variable.text("value")).filter(|it| is_mounted(pod, it))?,
-        false => name,
-    };
+    let path =
+        Some(variable.text("value")).filter(|it| name.ends_with("_FILE") && is_mounted(pod, it));
+    let from = path.unwrap_or(name);
     (!is_unused(pod, name)).then(|| Found::read(from.to_owned(), ""))
 }
 

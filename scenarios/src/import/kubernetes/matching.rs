@@ -1,6 +1,7 @@
 //! Finds the pod of each node.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use serde_json::Value;
@@ -50,6 +51,23 @@ pub(super) fn pods_of(members: &[Member<'_>], pods: &[Pod<'_>]) -> Vec<Option<us
         }
     }
     found
+}
+
+/// If one node and one pod of the same sets are left over, they belong together. Redis 7.0 keeps its old address in its
+/// own line of `CLUSTER NODES`, and a pod that is pending has none. Returns that pod.
+pub(super) fn pair_the_rest(found: &mut [Option<usize>], pods: &[Pod<'_>]) -> Option<usize> {
+    let set_of = |pod: usize| Some((pods[pod].namespace, pods[pod].owner?));
+    let sets = BTreeSet::from_iter(found.iter().flatten().filter_map(|it| set_of(*it)));
+    let is_left = |pod: &usize| {
+        set_of(*pod).is_some_and(|it| sets.contains(&it)) && !found.contains(&Some(*pod))
+    };
+    let left = Vec::from_iter((0..pods.len()).filter(is_left));
+    let mut lacking = Vec::from_iter(found.iter_mut().filter(|it| it.is_none()));
+    let ([node], [pod]) = (&mut lacking[..], &left[..]) else {
+        return None;
+    };
+    **node = Some(*pod);
+    Some(*pod)
 }
 
 /// With those of a Service for this pod alone, which a node can announce.

@@ -221,9 +221,20 @@ impl Kubernetes {
 
     /// `members` has the masters first, in the order of their slots.
     fn matched(&self, members: &[Member<'_>], pods: &[Pod<'_>]) -> Result<Deployed, InvalidDrill> {
-        let found = matching::pods_of(members, pods);
+        let mut found = matching::pods_of(members, pods);
         if found.iter().any(Option::is_some) {
-            return self.deployed(pods, &found, Vec::new());
+            let paired = matching::pair_the_rest(&mut found, pods).map(|it| &pods[it]);
+            let note = paired.map(|pod| {
+                let why = match pod.object.text("status.phase") {
+                    "Pending" => "is Pending",
+                    _ => "has the address of no node",
+                };
+                format!(
+                    "The pod {} {why}. It is assumed to be the only node that has no pod.",
+                    pod.name
+                )
+            });
+            return self.deployed(pods, &found, Vec::from_iter(note));
         }
         // Manifests have no addresses.
         let shards = created::shards(pods)

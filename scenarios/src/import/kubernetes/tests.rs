@@ -607,3 +607,40 @@ fn a_wrong_file_gets_its_cause_and_is_not_quoted() {
         assert!(message.contains(cause), "{message}");
     }
 }
+
+#[test]
+fn one_node_with_an_old_address_gets_the_pod_that_is_left_but_two_do_not() {
+    let stale = |old: &[&str]| {
+        let nodes = old.iter().fold(nodes("10.1.0"), |all, it| {
+            all.replace(&format!("10.1.0.{it}:"), &format!("10.9.9.{it}:"))
+        });
+        imported(&file().text(), Some(&nodes)).unwrap()
+    };
+    let one = stale(&["5"]);
+    assert_eq!(roles(&one), roles(&file().drill()));
+    assert!(
+        one.contains("The pod kv-5 has the address of no node"),
+        "{one}"
+    );
+    assert!(!stale(&["4", "5"]).contains("has the address of no node"));
+    assert!(!file().drill().contains("has the address of no node"));
+}
+
+#[test]
+fn commands_use_the_port_of_the_container_and_a_password_file_in_any_place() {
+    let file = file().server(
+        "env",
+        json!([{"name": "REDIS_PASSWORD_FILE", "value": SECRET}]),
+    );
+    let set = file
+        .server(
+            "ports",
+            json!([{"containerPort": 7001}, {"containerPort": 7000}]),
+        )
+        .supervisor();
+    let function = kubectl::exec_function("f", &set);
+    assert!(
+        function.contains(r#"$(cat "$REDIS_PASSWORD_FILE")" redis-cli -p 7000"#),
+        "{function}"
+    );
+}
