@@ -176,10 +176,11 @@ fn a_new_pod_has_its_files_only_with_a_volume() {
 }
 
 #[test]
-fn a_supervisor_restarts_what_its_policy_says_unless_the_crash_has_a_length() {
+fn a_supervisor_restarts_what_its_policy_says_and_only_a_kubelet_ignores_the_length_of_a_crash() {
     let starts = |keys, step| story("duration = '4s'", keys, step).starts();
     assert_eq!(starts("", "crash = 'r1'"), 1);
     assert_eq!(starts("", "crash = 'r1'\nfor = '9s'"), 0);
+    assert_eq!(starts(SET, "crash = 'r1'\nfor = '9s'"), 1);
     assert_eq!(starts("restart = 'on-failure'", "crash = 'r1'"), 1);
     assert_eq!(
         starts("restart = 'on-failure'", "crash = 'r1'\nhow = 'shutdown'"),
@@ -299,11 +300,12 @@ fn a_lost_host_keeps_its_pods_until_they_are_deleted_by_force() {
 
 #[test]
 fn an_ordered_set_creates_no_pod_while_an_earlier_one_is_not_ready() {
-    let steps = "crash = 'r1'\nfor = '20s'\n[[step]]\nat = '2s'\ndelete-pod = 'r2'";
+    let steps =
+        "stall = 'r1'\nhow = 'sigstop'\nfor = '20s'\n[[step]]\nat = '7s'\ndelete-pod = 'r2'";
     let starts = |order| {
         story(
-            "duration = '10s'",
-            &format!("{SET}start-order = '{order}'"),
+            "duration = '14s'",
+            &format!("{SET}{READY}start-order = '{order}'"),
             steps,
         )
         .starts()

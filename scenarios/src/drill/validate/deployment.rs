@@ -1,18 +1,19 @@
 //! What runs the nodes: hosts, `[[supervisor]]` and `[[budget]]`.
 
-use redrill_sim::scenario::Cluster;
 use redrill_sim::scenario::deployment::{
-    Budget, Deployment, Host, Kind, Names, Supervisor, Template,
+    Budget, Deployment, Host, Kind, Names, Restart, Supervisor, Template,
 };
+use redrill_sim::scenario::{Cluster, CrashKind, StepAction};
 
 use super::Checker;
 use super::network::zone_named;
+use super::steps::SpannedStep;
 use super::template::{changed, revisions};
 use crate::drill::diagnostic::Draft;
 use crate::drill::read::OneOrMany;
-use crate::drill::schema;
 use crate::drill::source::{Span, Spanned};
 use crate::drill::suggest::did_you_mean;
+use crate::drill::{schema, selector};
 
 pub(super) fn deployment(
     drill: &schema::Drill,
@@ -42,6 +43,41 @@ pub(super) fn deployment(
         deployment.budgets.push(budget(written, cluster, checker));
     }
     deployment
+}
+
+/// No command keeps the container of a pod down. So a drill that was written for other nodes must not pretend that.
+pub(super) fn leave_restarts_to_kubelets(
+    steps: &mut [SpannedStep],
+    names: &selector::Names<'_>,
+    checker: &mut Checker<'_, '_>,
+) {
+    let restarting = names
+        .deployment
+        .stateful_sets()
+        .filter(|it| it.template.restart == Restart::Always);
+    if restarting.map(|it| it.nodes.len()).sum::<usize>() < names.cluster.nodes.len().max(1) {
+        return;
+    }
+    for SpannedStep { step, lasts, .. } in steps.iter_mut().filter(|it| !it.step.while_forming) {
+        if let StepAction::Crash {
+            target,
+            how: CrashKind::Kill | CrashKind::Shutdown,
+            restart_after_us,
+            ..
+        } = &mut step.action
+            && !names.clients.iter().any(|it| target.names(&it.name))
+            && restart_after_us.take().or(step.lasts_us.take()).is_some()
+        {
+            let draft = Draft::warning(
+                "the kubelet decides when a pod's process starts again",
+                *lasts,
+                "not used",
+            );
+            checker.add(
+                draft.help("for a node that stays away, use how = \"power-off\" or `delete-pod`"),
+            );
+        }
+    }
 }
 
 fn add_hosts(

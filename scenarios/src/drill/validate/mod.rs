@@ -188,7 +188,8 @@ pub(super) fn scenario(
         &workload.clients,
         !checker.cluster_is_invalid,
     );
-    let steps = steps::steps(drill.steps.as_ref(), &names, &mut checker);
+    let mut steps = steps::steps(drill.steps.as_ref(), &names, &mut checker);
+    deployment::leave_restarts_to_kubelets(&mut steps, &names, &mut checker);
     let (troubles, causes) = conditions::read(drill.cluster.as_ref(), &cluster, &mut checker);
     let weather = weather::weather(drill.weather.as_ref(), traces, &names, &mut checker);
     let node_timeout_us = (directives.config.cluster_node_timeout_ms.max(0) as u64) * 1000;
