@@ -186,6 +186,30 @@ impl Effect {
         self.differences(before, Ordering::Greater)
     }
 
+    /// If the typical run is better, but the worst one is clearly worse.
+    pub(super) fn has_worse_run_than(self, before: Self) -> Option<String> {
+        let (
+            Stop::Ends {
+                worst_ms,
+                typical_ms,
+            },
+            Stop::Ends {
+                worst_ms: old_worst,
+                typical_ms: old_typical,
+            },
+        ) = (self.stop, before.stop)
+        else {
+            return None;
+        };
+        (is_beyond(old_typical, typical_ms) && is_beyond(worst_ms, old_worst)).then(|| {
+            format!(
+                "writes stop at worst for {} instead of {}",
+                self.stop.words(),
+                before.stop.words()
+            )
+        })
+    }
+
     #[must_use]
     pub fn better_than(self, before: Self) -> Vec<String> {
         self.differences(before, Ordering::Less)

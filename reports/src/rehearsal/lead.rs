@@ -67,6 +67,10 @@ impl Rehearsal {
     fn headline(&self) -> String {
         let broken = self.failures.iter().find(|it| it.result.broken.is_some());
         let of_failures = match (broken, self.failures.is_empty()) {
+            // "Recovers by itself" could contradict it.
+            (Some(it), _) if !self.effects().iter().any(|it| it.1.stop.stays_down()) => {
+                format!("An invariant broke if {}.", it.name)
+            }
             (Some(it), _) => format!(
                 "An invariant broke if {}. {}",
                 it.name,

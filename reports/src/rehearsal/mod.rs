@@ -193,6 +193,7 @@ impl Rehearsal {
                     .effect
                     .worse_than(it.result.effect)
                     .into_iter()
+                    .chain(after.effect.has_worse_run_than(it.result.effect))
                     .chain(broken)
                     .chain(
                         after

@@ -135,3 +135,32 @@ fn the_json_is_read_again_as_it_was() {
         Ok(made)
     );
 }
+
+#[test]
+fn a_plan_that_is_better_in_most_runs_still_names_a_worse_one() {
+    let price = |after| {
+        let mut rehearsal = rehearsal(&[(ends(21_000.0, 22_000.0), Loss::Nothing)]);
+        let row = &mut rehearsal.failures[0];
+        let mut runs = row.result.clone();
+        runs.effect.stop = after;
+        row.with_plan = Some(runs);
+        rehearsal.price().concat()
+    };
+    assert!(price(ends(50.0, 31_000.0)).contains("at worst for 31.0 s instead of 22.0 s"));
+    assert_eq!(price(ends(50.0, 23_000.0)), "");
+}
+
+#[test]
+fn the_first_sentences_name_what_does_not_end_and_promise_no_recovery_beside_a_broken_invariant() {
+    let mut rehearsal = rehearsal(&[FINE]);
+    assert!(!rehearsal.lead().headline.contains("does not end"));
+    rehearsal.failures[0].result.unfinished = Some("a drain waits".to_owned());
+    assert!(
+        rehearsal
+            .lead()
+            .headline
+            .ends_with("something does not end: a drain waits.")
+    );
+    rehearsal.failures[0].result.broken = Some("not recovered".to_owned());
+    assert!(!rehearsal.lead().headline.contains("recovers by itself"));
+}

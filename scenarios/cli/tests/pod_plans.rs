@@ -9,7 +9,7 @@ const PODS: &str = "[config]
 cluster-node-timeout = 3000
 appendonly = 'yes'
 repl-diskless-sync-delay = 0
-[supervisor]
+[[supervisor]]
 kind = 'statefulset'
 start-order = 'parallel'
 starts-in = '1s'
@@ -23,7 +23,14 @@ const HOSTS: &str =
 struct Rehearsal(Value);
 
 fn rehearsed(keys: &str) -> Rehearsal {
-    let (folder, drill) = (tempfile::tempdir().unwrap(), format!("{PODS}{keys}"));
+    rehearsed_on("redis-7.0", keys)
+}
+
+fn rehearsed_on(engine: &str, keys: &str) -> Rehearsal {
+    let (folder, drill) = (
+        tempfile::tempdir().unwrap(),
+        format!("engine = '{engine}'\n{PODS}{keys}"),
+    );
     std::fs::write(folder.path().join("mine.toml"), &drill).unwrap();
     let done = redrill(
         folder.path(),
@@ -101,6 +108,7 @@ fn pods_with_volumes_get_a_pre_stop_without_a_rolling_update() {
         ],
     );
     rehearsal.assert_plan_hides(UPDATE);
+    rehearsal.assert_plan(&["replaces a preStop"], &["away together"]);
     rehearsal.assert_plan_hides("all hosts are drained in turn");
 }
 
@@ -161,16 +169,33 @@ fn pods_without_replicas_and_files_get_both_and_then_a_pre_stop() {
     rehearsal.assert_plan_hides(UPDATE);
 }
 
+/// In Redis, a replica that moves together with its master may not find it again.
+fn two_sets_stop_no_writes_if_they_are_updated_in_turn() {
+    let same =
+        "pre-stop = 'failover'\nreadiness = { check = ['ping', 'in-sync'], period = '1s' }\n";
+    let followers = format!(
+        "[[supervisor]]\nkind = 'statefulset'\nname = 'followers'\nnodes = ['r1', 'r2', 'r3']\n{same}"
+    );
+    let rehearsal = rehearsed_on(
+        "valkey-8.1",
+        &format!("nodes = ['m1', 'm2', 'm3']\n{same}{followers}"),
+    );
+    let stop_ms = |name| rehearsal.failure(name)["stop"]["worst_ms"].as_f64();
+    assert!(stop_ms("the sets are updated in turn").is_some_and(|it| it < 1000.0));
+    assert!(stop_ms(UPDATE).is_none_or(|it| it > 1000.0));
+}
+
 #[test]
 fn a_sample_of_deployments_gets_the_plan_that_helps() {
-    let all: [fn(); 5] = [
+    let all: [fn(); 6] = [
         a_probe_that_stops_a_node_which_loads_gets_a_patch,
         pods_with_volumes_get_a_pre_stop_without_a_rolling_update,
         pods_without_volumes_lose_all_in_an_update_and_move_to_a_new_set,
         pods_on_one_of_three_hosts_are_spread,
+        two_sets_stop_no_writes_if_they_are_updated_in_turn,
         pods_without_replicas_and_files_get_both_and_then_a_pre_stop,
     ];
-    sample(all, 5).for_each(|test| test());
+    sample(all, 6).for_each(|test| test());
 }
 
 #[test]

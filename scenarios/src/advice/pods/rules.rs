@@ -109,6 +109,7 @@ fn first_of<'l>(layout: &'l Layout, set: &Supervisor) -> Option<&'l str> {
 pub(crate) fn patch(layout: &Layout, parts: &[Part], is_gentle: bool) -> Option<Change> {
     let (mut change, mut changed, mut names) =
         (Change::default(), indexmap::IndexSet::new(), Vec::new());
+    let mut has_hook = false;
     for set in layout
         .scenario
         .deployment
@@ -124,6 +125,7 @@ pub(crate) fn patch(layout: &Layout, parts: &[Part], is_gentle: bool) -> Option<
         }
         changed.extend(keys.keys().map(|it| in_words(it)));
         names.push(set.name.as_str());
+        has_hook |= keys.contains_key("pre-stop");
         let revision = format!(
             "patch-{}",
             Vec::from_iter(keys.keys().map(String::as_str)).join("-")
@@ -153,6 +155,10 @@ pub(crate) fn patch(layout: &Layout, parts: &[Part], is_gentle: bool) -> Option<
     change.cautions.push(
         "Put the same into your chart or manifest, or its next release undoes it.".to_owned(),
     );
+    let replaces = "The patch replaces a preStop that your pods may have. If that does other work, add it to the new script.";
+    change
+        .cautions
+        .extend(has_hook.then(|| replaces.to_owned()));
     (!names.is_empty()).then_some(change)
 }
 
@@ -225,7 +231,17 @@ pub(crate) fn budgets(layout: &Layout) -> Vec<Change> {
         .filter(|it| !has(it) && deployment.budgets.len() < 2);
     let change = |max_unavailable: usize| {
         let pods = redrill_reports::text::counted(max_unavailable as u64, "pod");
-        let mut change = Change::new(format!("Let a drain evict only {pods} at a time"));
+        let mut change = Change::new(match deployment.budgets.first() {
+            Some(old) => format!(
+                "Let a drain evict {pods} at a time, instead of {}",
+                old.max_unavailable
+            ),
+            None => format!("Let a drain evict only {pods} at a time"),
+        });
+        let together = "A master and its replica can then be away together.";
+        change
+            .cautions
+            .extend((max_unavailable > 1).then(|| together.to_owned()));
         change.on(first, [Act::Pod(PodAct::Budget { max_unavailable })]);
         change
     };

@@ -27,6 +27,7 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
         | Subject::Place(_)
         | Subject::RollingRestart
         | Subject::RollingUpdate
+        | Subject::UpdateInTurn
         | Subject::Drain => it.effect.stop.stays_down(),
     };
     let mut down = Vec::from_iter(results.iter().filter(has_way_out));

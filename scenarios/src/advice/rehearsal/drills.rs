@@ -43,12 +43,22 @@ pub(super) fn drill(layout: &Layout, (name, subject): &Named) -> NewDrill {
         Subject::RollingRestart => rolling_restart(layout),
         Subject::RollingUpdate => of_pods(
             layout,
-            NewStep::new("rolling-update", "all"),
+            vec![NewStep::new("rolling-update", "all")],
             layout.nodes().len(),
         ),
+        Subject::UpdateInTurn => {
+            let sets = layout
+                .scenario
+                .deployment
+                .stateful_sets()
+                .filter(|it| !it.is_on_delete);
+            let update = |node: &usize| NewStep::new("rolling-update", layout.name(*node));
+            let steps = sets.filter_map(|it| it.nodes.first().map(update));
+            of_pods(layout, steps.collect(), layout.nodes().len())
+        }
         Subject::Drain => {
             let drain = NewStep::new("drain", "all").set("for", seconds(MAINTENANCE_US));
-            of_pods(layout, drain, layout.nodes().len())
+            of_pods(layout, vec![drain], layout.nodes().len())
         }
     };
     drill
@@ -60,7 +70,7 @@ fn of_node(layout: &Layout, fault: Fault, node: &str) -> NewDrill {
     let crash = NewStep::new("crash", node);
     match fault {
         Fault::Kill | Fault::KillReplica => until_settled(layout, crash, &[]),
-        Fault::DeletePod => of_pods(layout, NewStep::new("delete-pod", node), 1),
+        Fault::DeletePod => of_pods(layout, vec![NewStep::new("delete-pod", node)], 1),
         Fault::Resync => until_settled(layout, NewStep::new("resync", node), &[]),
         Fault::Stall => {
             let longest =
@@ -108,20 +118,26 @@ fn until_settled(layout: &Layout, fault: NewStep, client: &[(&str, Value)]) -> N
         .step(NewStep::new("wait", "settled").at(&seconds(START_US + jitter_us)))
 }
 
-/// A step that replaces so many pods. If it does not finish, that is a result too.
-fn of_pods(layout: &Layout, step: NewStep, pods: usize) -> NewDrill {
+/// Steps that replace so many pods. If one does not finish, that is a result too.
+fn of_pods(layout: &Layout, steps: Vec<NewStep>, pods: usize) -> NewDrill {
     let hosts_us = MAINTENANCE_US * layout.scenario.deployment.hosts.len().min(pods) as u64;
     let work_us = pods as u64 * replacement_us(&layout.scenario) + hosts_us;
-    let step = step
-        .at(&seconds(START_US))
-        .set("jitter", seconds(timeout_us(layout) / 2));
-    loaded(
+    let timed = steps
+        .into_iter()
+        .enumerate()
+        .map(|(index, step)| match index {
+            0 => step
+                .at(&seconds(START_US))
+                .set("jitter", seconds(timeout_us(layout) / 2)),
+            _ => step.set("then", "0s"),
+        });
+    let drill = loaded(
         layout,
         work_us + Settling::longest_us(&layout.scenario),
         &[],
-    )
-    .step(step.set("optional", true))
-    .step(NewStep::new("wait", "settled").set("then", "0s"))
+    );
+    let drill = timed.fold(drill, |drill, step| drill.step(step.set("optional", true)));
+    drill.step(NewStep::new("wait", "settled").set("then", "0s"))
 }
 
 /// As a careful operator does it: the replicas first, and each master after a replica has taken over.

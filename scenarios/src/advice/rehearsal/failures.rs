@@ -34,6 +34,8 @@ pub(super) enum Subject {
     Place(Place),
     RollingRestart,
     RollingUpdate,
+    /// The same for one StatefulSet after another.
+    UpdateInTurn,
     /// All hosts, one after another.
     Drain,
 }
@@ -62,7 +64,7 @@ impl Subject {
     pub(super) const fn is_of_all(&self) -> bool {
         matches!(
             self,
-            Self::RollingRestart | Self::RollingUpdate | Self::Drain
+            Self::RollingRestart | Self::RollingUpdate | Self::UpdateInTurn | Self::Drain
         )
     }
 
@@ -71,6 +73,7 @@ impl Subject {
         matches!(
             self,
             Self::RollingUpdate
+                | Self::UpdateInTurn
                 | Self::Drain
                 | Self::Node {
                     fault: Fault::DeletePod,
@@ -240,16 +243,21 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
 fn of_all(layout: &Layout) -> Vec<Named> {
     let deployment = &layout.scenario.deployment;
     let has_pods = deployment.stateful_sets().next().is_some();
+    let rolling = deployment
+        .stateful_sets()
+        .filter(|it| !it.is_on_delete)
+        .count();
     let all = [
         (
             !has_pods,
             "all nodes restart in turn",
             Subject::RollingRestart,
         ),
+        (rolling > 0, "a rolling update runs", Subject::RollingUpdate),
         (
-            deployment.stateful_sets().any(|it| !it.is_on_delete),
-            "a rolling update runs",
-            Subject::RollingUpdate,
+            rolling > 1,
+            "the sets are updated in turn",
+            Subject::UpdateInTurn,
         ),
         (
             has_pods && !deployment.host_of.is_empty(),

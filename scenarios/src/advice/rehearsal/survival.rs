@@ -40,7 +40,10 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<String, String> {
     failures.retain(|it| match it.subject() {
         Subject::Node { fault, .. } => matches!(fault, Fault::Kill | Fault::KillReplica),
         Subject::Place(place) => place.nodes.len() > 1,
-        Subject::RollingRestart | Subject::RollingUpdate | Subject::Drain => false,
+        Subject::RollingRestart
+        | Subject::RollingUpdate
+        | Subject::UpdateInTurn
+        | Subject::Drain => false,
     });
     let scenarios = failures.iter().map(|it| {
         let mut scenario = layout.scenario_of("check", &drill(layout, &it.all[0]))?;
