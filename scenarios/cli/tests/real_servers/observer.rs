@@ -182,7 +182,7 @@ fn lost_writes_are_unknown_only_if_a_server_has_evicted_a_key() {
         ));
         drill.ends_with(0, &["--set", "workload.value-size=50000"])
     };
-    let (small, large) = (cache("3mb"), cache("1gb"));
+    let (small, large) = (cache("4mb"), cache("1gb"));
     assert!(
         small.contains("lost: unknown servers evicted keys"),
         "{small}"
