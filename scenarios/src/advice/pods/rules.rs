@@ -175,9 +175,11 @@ fn replace_gently(layout: &Layout, set: &Supervisor, revision: &str, change: &mu
             until,
         ]
     };
+    // Votes are lost until the masters have connected to the new address of a pod.
     let take_over = || {
         [
             Act::until_in_sync(),
+            Act::Sleep { seconds: 1 },
             Act::run("CLUSTER FAILOVER"),
             Act::until_master(),
         ]
