@@ -168,16 +168,18 @@ impl Simulation {
         }
     }
 
+    /// An address that nobody has does not answer. After a refusal, Valkey 9 might never suspect a node that has moved.
     fn connect_link(&mut self, node: NodeNumber, link: LinkId, to: SocketAddr) {
-        match self.resolve(to) {
-            Some((peer, port)) => {
-                let handle = self.connect(node, peer, port, Owner::BusLink(node, link), false);
-                self.hosts[usize::from(node)]
-                    .links
-                    .insert(link.0, (handle, Side::Opener));
-            }
-            None => self.add_file_event(node, FileEvent::NoRoute(Owner::BusLink(node, link))),
-        }
+        let route = self.addresses.connect(node, to).route;
+        let handle = self.connect(
+            node,
+            route.acceptor,
+            route.port,
+            Owner::BusLink(node, link),
+            false,
+        );
+        let links = &mut self.hosts[usize::from(node)].links;
+        links.insert(link.0, (handle, Side::Opener));
     }
 
     fn connect_target(&mut self, node: NodeNumber, target: TargetId, to: SocketAddr) {

@@ -116,7 +116,9 @@ pub(super) fn world(seed: u64, rate_per_s: f64) -> Simulation {
         mss_between_zones_bytes: 65483,
         bandwidth_bytes_per_s: None,
     };
-    let network = Network::new(&links, 1, vec![0; usize::from(NODES) + 3], &streams);
+    let mut network = Network::new(&links, 1, vec![0; usize::from(NODES) + 3], &streams);
+    // After the client and the operator comes the host that never answers.
+    network.set_powered_off(NODES + 2, true);
     let fsync = Latency::Constant { value_us: 500.0 };
     let disk = |node: u16| {
         Disk::new(
@@ -125,7 +127,9 @@ pub(super) fn world(seed: u64, rate_per_s: f64) -> Simulation {
         )
     };
     let first = (0..NODES).map(|node| SocketAddr::new(ip(node), 7000 + node));
-    let addresses = Addresses::plain(&Vec::from_iter(first));
+    let mut scenario = crate::scenario::samples::cluster(NODES.into(), 0);
+    scenario.workload.clients.truncate(1);
+    let addresses = Addresses::new(&scenario, &Vec::from_iter(first));
     let disks = (0..NODES).map(disk).collect();
     let mut simulation = Simulation::new(network, disks, addresses.clone(), 1_700_000_000_000);
     for node in 0..NODES {
