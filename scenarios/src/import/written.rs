@@ -273,15 +273,14 @@ impl<'a> Facts<'a> {
     }
 
     fn write_step(&self, text: &mut String, victim: &NamedNode) {
-        let _ = writeln!(
-            text,
-            "\n[[step]]\n\
-             at = \"10s\"\n\
-             jitter = \"1s\"\n\
-             crash = \"{}\"\n\
-             restart-after = \"60s\"",
-            victim.name,
-        );
+        text.push_str("\n[[step]]\nat = \"10s\"\njitter = \"1s\"\n");
+        let _ = writeln!(text, "crash = \"{}\"", victim.name);
+        if self.imported.known.in_pods.is_some() {
+            text.push_str(
+                "how = \"power-off\"   # after a kill, the kubelet would restart it at once\n",
+            );
+        }
+        text.push_str("restart-after = \"60s\"\n");
         if let Some(obstacle) = self.obstacle(victim) {
             let _ = writeln!(text, "expect = \"no-failover\"   # {obstacle}");
             return;

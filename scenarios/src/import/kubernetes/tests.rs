@@ -216,12 +216,14 @@ fn a_name_counts_more_than_an_address_and_a_file_of_another_cluster_is_refused()
             .contains("no pod has the address")
     );
     let moved = imported(
-        &text.replace("10.1.0.2", "10.1.0.9"),
+        &text
+            .replace("10.1.0.2", "10.1.0.9")
+            .replace("10.1.0.1", "10.1.0.8"),
         Some(&nodes("10.1.0")),
     )
     .unwrap();
     assert!(
-        moved.contains("the pods kv-2.") && moved.contains("name of 10.1.0.2:6379"),
+        moved.contains("the pods kv-1,") && moved.contains("name of 10.1.0.2:6379"),
         "{moved}"
     );
 }
