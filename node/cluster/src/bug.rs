@@ -153,8 +153,8 @@ bugs! {
     /// A replica stays with its master when that becomes a replica.
     StaysWithDemotedMaster = "redis-15472", breaks "C, L",
         without FollowsNewMasterOfMaster and OldMasterNamesNew and LeavesReplicatedReplica;
-    /// A master that comes back at its old address without its files is never replaced, and its slots have no owner
-    /// that anybody can reach.
+    /// A master at whose address another id answers, for example because it has lost its files, is never replaced. Its
+    /// slots have no owner that anybody can reach.
     KeepsMasterWithoutAddress = "valkey-1191", breaks "L", without LostAddressMeansFail;
     /// A replica that moves to another shard keeps its old offset until it has copied the data. So it can win the
     /// election although its siblings have the data.
