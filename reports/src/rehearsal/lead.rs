@@ -65,10 +65,15 @@ impl Rehearsal {
     }
 
     fn headline(&self) -> String {
+        let rows = self
+            .failures
+            .iter()
+            .map(|it| (it.name.as_str(), &it.result));
+        let stays_down = rows.clone().any(|it| it.1.effect.stop.stays_down());
         let broken = self.failures.iter().find(|it| it.result.broken.is_some());
         let of_failures = match (broken, self.failures.is_empty()) {
             // "Recovers by itself" could contradict it.
-            (Some(it), _) if !self.effects().iter().any(|it| it.1.stop.stays_down()) => {
+            (Some(it), _) if !stays_down => {
                 format!("An invariant broke if {}.", it.name)
             }
             (Some(it), _) => format!(
@@ -88,11 +93,7 @@ impl Rehearsal {
                 .cloned()
                 .into_iter()
                 .chain([of_failures])
-                .chain(endless(
-                    self.failures
-                        .iter()
-                        .map(|it| (it.name.as_str(), &it.result)),
-                )),
+                .chain(endless(rows).filter(|_| !stays_down)),
         )
         .join(" ")
     }

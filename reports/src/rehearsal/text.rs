@@ -97,11 +97,8 @@ impl Rehearsal {
                 table(failures)
             ),
             section(
-                "Also without an end",
-                first_of(
-                    sentences(unfinished.iter().skip(1)).collect(),
-                    MOST_ON_SCREEN,
-                ),
+                "What does not end",
+                first_of(sentences(&unfinished).collect(), MOST_ON_SCREEN),
             ),
             section("Broken invariants", sentences(&Vec::from_iter(broken))),
             section(
