@@ -16,19 +16,19 @@ spec:
           initContainers:
             - name: kubectl
               image: kubectl:latest # any image with kubectl and a shell
-              command: ["sh", "-c", "kubectl get pods,statefulsets,pdb,nodes -o json > /work/pods.json"]
-              volumeMounts: [{ name: work, mountPath: /work }]
+              command: ["sh", "-c", "kubectl get pods,statefulsets,pdb,nodes -o json > /rehearsal/pods.json"]
+              volumeMounts: [{ name: work, mountPath: /rehearsal }]
           containers:
             - name: redrill
               image: redrill:latest
-              workingDir: /work
+              workingDir: /rehearsal
               command: ["redrill", "rehearse", "redis:6379", "--kubernetes", "pods.json", "--require", "outage<30s,loss<=20s"]
               env:
                 - name: REDISCLI_AUTH
                   valueFrom: { secretKeyRef: { name: redis, key: password } }
               resources:
                 requests: { cpu: "1", memory: 1Gi }
-              volumeMounts: [{ name: work, mountPath: /work }]
+              volumeMounts: [{ name: work, mountPath: /rehearsal }]
           volumes: [{ name: work, emptyDir: {} }]
 ---
 apiVersion: v1
