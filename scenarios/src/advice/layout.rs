@@ -316,10 +316,7 @@ impl Layout {
 
     /// Whether a StatefulSet runs the node.
     pub(crate) fn is_pod(&self, node: usize) -> bool {
-        self.scenario
-            .deployment
-            .stateful_sets()
-            .any(|it| it.nodes.contains(&node))
+        self.scenario.deployment.stateful_set_of(node).is_some()
     }
 
     /// With a setting for one node, or else for all.
@@ -332,7 +329,6 @@ impl Layout {
         name: &str,
         value: &str,
     ) -> Result<Self, String> {
-        let mut keys = self.keys.clone();
         let remove = |table: &mut Table| {
             table.retain(|key, _| {
                 redrill_node::Config::directive(key).is_none_or(|it| it.name != name)
@@ -342,17 +338,18 @@ impl Layout {
             remove(table);
             table.insert(name.to_owned(), value.into());
         };
-        edit(&mut keys, "config", |config| match node {
-            Some(node) => edit(config, node, set),
-            None => {
-                config
-                    .iter_mut()
-                    .filter_map(|it| it.1.as_table_mut())
-                    .for_each(remove);
-                set(config);
-            }
-        });
-        Self::read(keys, self.servers.clone(), self.hosts.clone())
+        self.with_keys(|keys| {
+            edit(keys, "config", |config| match node {
+                Some(node) => edit(config, node, set),
+                None => {
+                    config
+                        .iter_mut()
+                        .filter_map(|it| it.1.as_table_mut())
+                        .for_each(remove);
+                    set(config);
+                }
+            })
+        })
     }
 }
 

@@ -166,11 +166,7 @@ impl<'a> Shell<'a> {
 
     /// The StatefulSet of a node, and the name of its pod.
     pub(crate) fn pod(&self, node: usize) -> Option<(&'a Supervisor, String)> {
-        let set = self
-            .scenario
-            .deployment
-            .stateful_sets()
-            .find(|it| it.nodes.contains(&node))?;
+        let set = self.scenario.deployment.stateful_set_of(node)?;
         Some((
             set,
             set.pod_name(node, &self.scenario.cluster.nodes[node].name),

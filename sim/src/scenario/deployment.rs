@@ -166,6 +166,17 @@ impl Deployment {
         all.filter(|it| it.kind == Kind::StatefulSet)
     }
 
+    #[must_use]
+    pub fn has_pods(&self) -> bool {
+        self.stateful_sets().next().is_some()
+    }
+
+    /// `None` if the node is no pod.
+    #[must_use]
+    pub fn stateful_set_of(&self, node: usize) -> Option<&Supervisor> {
+        self.stateful_sets().find(|it| it.nodes.contains(&node))
+    }
+
     /// The host of a node when the drill begins.
     #[must_use]
     pub fn host(&self, node: usize) -> Option<&Host> {

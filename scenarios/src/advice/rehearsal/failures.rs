@@ -242,7 +242,7 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
 /// Nobody restarts pods by hand.
 fn of_all(layout: &Layout) -> Vec<Named> {
     let deployment = &layout.scenario.deployment;
-    let has_pods = deployment.stateful_sets().next().is_some();
+    let has_pods = deployment.has_pods();
     let rolling = deployment
         .stateful_sets()
         .filter(|it| !it.is_on_delete)

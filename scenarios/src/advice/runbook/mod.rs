@@ -197,7 +197,7 @@ fn before(layout: &Layout, shell: &Shell<'_>) -> String {
     let scenario = &layout.scenario;
     let (nodes, zones) = (&scenario.cluster.nodes, &scenario.cluster.zones);
     let mut text = String::from("## Before\n\n");
-    let has_pods = scenario.deployment.stateful_sets().next().is_some();
+    let has_pods = scenario.deployment.has_pods();
     if !has_pods && nodes.iter().all(|it| it.ip.is_none()) {
         text += "The drill has no addresses, so these are those of a cluster on one machine. Add `--cluster` with a file from `redrill import`.\n\n";
     }

@@ -11,7 +11,7 @@ pub(crate) mod programs;
 mod recording;
 mod sizes;
 mod steps;
-pub(crate) mod template;
+mod template;
 mod values;
 mod weather;
 mod workload;

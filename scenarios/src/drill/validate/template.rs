@@ -12,13 +12,13 @@ use crate::drill::source::{Span, Spanned};
 use crate::drill::tree::{Node, Table, Value};
 use crate::drill::units::Duration;
 
-pub(crate) const RESTARTS: [(&str, Restart); 3] = [
+const RESTARTS: [(&str, Restart); 3] = [
     ("always", Restart::Always),
     ("on-failure", Restart::OnFailure),
     ("never", Restart::Never),
 ];
 
-pub(crate) const VOLUMES: [(&str, Volume); 5] = [
+const VOLUMES: [(&str, Volume); 5] = [
     ("zonal", Volume::Zonal),
     ("network", Volume::Network),
     ("local", Volume::Local),
@@ -26,7 +26,7 @@ pub(crate) const VOLUMES: [(&str, Volume); 5] = [
     ("none", Volume::None),
 ];
 
-pub(crate) const SPREADS: [(&str, Spread); 3] = [
+const SPREADS: [(&str, Spread); 3] = [
     ("none", Spread::None),
     ("even", Spread::Even),
     ("apart", Spread::Apart),

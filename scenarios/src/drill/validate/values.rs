@@ -160,7 +160,7 @@ impl KeyReader<'_> {
     /// Returns whether the drill has a StatefulSet.
     fn report_missing_pods(&self, needs_hosts: bool, checker: &mut Checker<'_, '_>) -> bool {
         let (deployment, name, span) = (self.names.deployment, self.fault.value, self.fault.span);
-        let has_set = deployment.stateful_sets().next().is_some();
+        let has_set = deployment.has_pods();
         if !has_set {
             let draft = Draft::error(
                 format!("`{name}` needs pods"),

@@ -33,7 +33,7 @@ pub(super) struct Stop {
     source: FaultSource,
     stage: Stage,
     next_us: u64,
-    pub(super) deadline_us: u64,
+    deadline_us: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -191,7 +191,7 @@ impl<'a> Director<'a> {
         self.end_process(now_us, node, how, world);
     }
 
-    pub(super) fn has_stopped(
+    fn has_stopped(
         &mut self,
         now_us: u64,
         node: NodeNumber,

@@ -68,8 +68,7 @@ impl<'a> Search<'a> {
         search.rejected.extend(election.as_ref().map(|it| {
             format!("Another placement: its commands depend on which replica takes over for {it}. Rehearse again after that.")
         }));
-        let has_pods =
-            election.is_none() && layout.scenario.deployment.stateful_sets().next().is_some();
+        let has_pods = election.is_none() && layout.scenario.deployment.has_pods();
         // Such a probe would also stop a replica that a new placement lets copy its data.
         if has_pods && search.results()?.iter().any(Tested::has_stop_by_probe) {
             search.patch_pods()?;
