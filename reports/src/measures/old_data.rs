@@ -62,8 +62,8 @@ fn masters_without(trace: &Trace, digest: fn(&OldKey) -> u64) -> Vec<usize> {
     lost.map(|it| it.master.into()).collect()
 }
 
-/// Nobody answers for slots without an owner. But their keys are gone if all nodes that have had them have lost their files,
-/// and if no node that could have got them since is down, or follows a master that is.
+/// The audit cannot read keys of slots without an owner. They are still lost for certain if every node of the shard has lost
+/// its files. A node that is down, or a replica whose master is down, could have a copy, so neither may exist.
 fn has_no_copy(trace: &Trace, master: NodeNumber) -> bool {
     let (nodes, events) = (&trace.header.nodes, || {
         trace.records.iter().rev().map(|it| &it.event)

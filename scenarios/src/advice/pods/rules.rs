@@ -12,7 +12,7 @@ use crate::advice::layout::Layout;
 use crate::advice::moves::{self, Mover, Seat};
 use crate::advice::trial::{copy_us, seconds};
 
-/// A change of the template that stands for itself.
+/// One part of a patch. The search tries each part, and keeps those that help.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Part {
     Startup,

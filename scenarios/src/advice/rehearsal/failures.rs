@@ -239,7 +239,7 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
     failures.into_values().collect()
 }
 
-/// Nobody restarts pods by hand.
+/// The failures that restart all nodes. For pods, updates and drains replace the rolling restart.
 fn of_all(layout: &Layout) -> Vec<Named> {
     let deployment = &layout.scenario.deployment;
     let has_pods = deployment.has_pods();

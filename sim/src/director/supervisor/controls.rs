@@ -76,7 +76,7 @@ impl<'a> Stage<'_, 'a> {
         });
     }
 
-    /// Nobody waits for the host of a deleted pod to confirm its end.
+    /// `kubectl delete --force`: the pod gets no hook and no grace period, and ends even if its host is lost.
     pub(crate) fn force_deletion(&mut self, node: NodeNumber) {
         if let Some(pod) = self.director.supervision.pods.get_mut(&node)
             && let Life::Stopping(stop) = &mut pod.life

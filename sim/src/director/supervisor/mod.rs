@@ -255,7 +255,7 @@ impl<'a> Director<'a> {
         };
     }
 
-    /// Called before each start of a process, whoever has asked for it.
+    /// The director calls it before it starts a process, for a step as well as for the supervisor.
     pub(super) fn prepare_start(&mut self, now_us: u64, node: NodeNumber) {
         self.with_pod(node, |director, pod| {
             if !std::mem::replace(&mut pod.has_run, true) {

@@ -27,11 +27,11 @@ pub struct Addresses(Rc<RefCell<Book>>);
 struct Book {
     rules: Addressing,
     nodes: Vec<Entry>,
-    /// The host at all addresses that nobody has.
+    /// The host that never answers. Connections to unused addresses go there.
     nowhere: HostNumber,
     own: BTreeMap<SocketAddr, (NodeNumber, Port)>,
     forwarded: BTreeMap<SocketAddr, (NodeNumber, Port)>,
-    /// The client addresses that nobody has any more, oldest first.
+    /// The client addresses that nodes have given up and that are still free, oldest first.
     free: Vec<SocketAddr>,
     known: Known,
     /// The nodes to which the Service leads.
@@ -57,7 +57,7 @@ struct Entry {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Target {
     pub(crate) route: Route,
-    /// `None` if nobody answers.
+    /// `None` if the address leads to no node.
     pub(crate) node: Option<NodeNumber>,
     /// The address after forwarding.
     pub(crate) address: SocketAddr,

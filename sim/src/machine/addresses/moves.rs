@@ -95,7 +95,7 @@ impl Book {
         for address in with_bus(entry.own) {
             self.own.remove(&address);
         }
-        // An imported node is known only by its forwarded address, which nobody else can get.
+        // We know only the forwarded address of an imported node. It follows the node, so it does not become free.
         let is_kept = entry.announcement.is_forwarded && entry.announcement.stays(entry.own);
         self.free.extend((!is_kept).then_some(entry.own));
         self.forwarded.retain(|_, it| it.0 != node);

@@ -168,7 +168,7 @@ impl Simulation {
         }
     }
 
-    /// An address that nobody has does not answer. After a refusal, Valkey 9 might never suspect a node that has moved.
+    /// A connection to an unused address hangs. If it failed at once, Valkey 9 might never suspect a node that has moved.
     fn connect_link(&mut self, node: NodeNumber, link: LinkId, to: SocketAddr) {
         let route = self.addresses.connect(node, to).route;
         let handle = self.connect(
