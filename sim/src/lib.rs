@@ -35,9 +35,13 @@ pub use machine::{clock, disk, network, rng, tcp};
 pub use scenario::limits;
 #[doc(hidden)]
 pub use scenario::words;
+#[doc(hidden)]
+pub use worlds::real::{Ask, interview};
 pub use worlds::real::{
     CERTIFICATE, ServerError, find_client, find_module, find_server, ignored_settings,
 };
+#[doc(hidden)]
+pub use worlds::run::SPINS;
 pub use worlds::run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
 #[doc(hidden)]
 pub use worlds::{live, panics, program, run};

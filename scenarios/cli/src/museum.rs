@@ -109,11 +109,11 @@ fn first_find(
     stop: &AtomicBool,
 ) -> (Option<(u64, f64)>, Option<Hit>) {
     let began = Instant::now();
-    for seed in (from..).take_while(|_| !stop.load(Ordering::Relaxed)) {
-        let case = exhibit.case(seed, style);
-        if let Some(alarm) = exhibit.alarm(&case) {
+    let drills = (1..).zip(exhibit.search(from, style));
+    for (count, (case, alarm)) in drills.take_while(|_| !stop.load(Ordering::Relaxed)) {
+        if let Some(alarm) = alarm {
             return (
-                Some((seed - from + 1, began.elapsed().as_secs_f64())),
+                Some((count, began.elapsed().as_secs_f64())),
                 Some((case, alarm)),
             );
         }

@@ -3,7 +3,9 @@
 use std::fmt;
 
 use redrill_node::Bug;
-use redrill_sim::checkers::{Check, Findings, Invariant};
+use redrill_sim::SPINS;
+use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
+use redrill_sim::log::defect::DefectKind;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
@@ -23,6 +25,9 @@ pub struct Alarm {
     /// The known bug that the run of a real server shows by itself.
     #[serde(skip)]
     pub(super) shown_bug: Option<Bug>,
+    /// Whether the answers of a real server show it. The built-in nodes are not asked, so they cannot explain it.
+    #[serde(skip)]
+    pub(super) is_defect: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -78,18 +83,22 @@ impl Alarm {
         self.kind == AlarmKind::Broken(Invariant::C) && self.pattern.starts_with("NODE crashed: ")
     }
 
-    /// The crash with which the message of a failed world begins.
-    pub(super) fn crash_in(message: &str, scenario: &Scenario) -> Option<Self> {
-        let words = message.lines().next()?;
+    /// The crash or the endless loop with which the message of a failed world begins.
+    pub(super) fn of_failed_world(message: &str, scenario: &Scenario) -> Option<Self> {
+        let line = message.lines().next()?;
+        let looping = line.split_once(" (at ").map(|it| it.0);
+        let looping = looping.filter(|it| it.ends_with(SPINS));
+        let words = looping.unwrap_or(line);
         let names = Vec::from_iter(scenario.cluster.nodes.iter().map(|it| it.name.as_str()));
         let alarm = Self {
-            kind: AlarmKind::Broken(Invariant::C),
+            kind: looping.map_or(AlarmKind::Broken(Invariant::C), |_| AlarmKind::Endless),
             pattern: without_names(words, &names),
             words: words.to_owned(),
             at_us: 0,
             shown_bug: None,
+            is_defect: looping.is_some(),
         };
-        alarm.is_crash().then_some(alarm)
+        (alarm.is_crash() || alarm.is_defect).then_some(alarm)
     }
 
     pub(super) fn panic(message: String) -> Self {
@@ -99,6 +108,7 @@ impl Alarm {
             words: message,
             at_us: 0,
             shown_bug: None,
+            is_defect: false,
         }
     }
 
@@ -110,26 +120,30 @@ impl Alarm {
             words,
             at_us: trace.records.last().map_or(0, |record| record.at_us),
             shown_bug: None,
+            is_defect: false,
         }
     }
 
-    /// All alarms of a finished run, each invariant once. No earlier violation hides a crash.
+    /// All alarms of a finished run. A second violation of an invariant mostly follows from the first, and is left out. But
+    /// no earlier violation hides a crash, and a defect in the answers of a server hides nothing.
     pub(super) fn all(trace: &Trace, findings: &Findings) -> Vec<Self> {
-        let mut alarms: Vec<Self> = Vec::new();
+        let (mut alarms, mut sorts) = (Vec::new(), Vec::new());
         let crash = (findings.violations.iter()).find(|it| it.check == Some(Check::NoCrash));
         for violation in &findings.violations {
             let violation = crash
                 .filter(|it| it.code == violation.code)
                 .unwrap_or(violation);
-            let kind = AlarmKind::Broken(violation.code);
-            if alarms.iter().all(|alarm| alarm.kind != kind) {
+            let defect = defect_of(violation, trace);
+            if !sorts.contains(&(violation.code, defect)) {
+                sorts.push((violation.code, defect));
                 alarms.push(Self {
-                    kind,
+                    kind: AlarmKind::Broken(violation.code),
                     pattern: pattern(&violation.words, Some(trace)),
                     words: violation.words.clone(),
                     at_us: violation.at_us,
                     shown_bug: (trace.header.servers.as_ref())
                         .and_then(|_| signs::bug_behind(violation.code, trace, findings)),
+                    is_defect: defect.is_some(),
                 });
             }
         }
@@ -142,10 +156,18 @@ impl Alarm {
                 words: why.clone(),
                 at_us: record.at_us,
                 shown_bug: None,
+                is_defect: false,
             });
         }
         alarms
     }
+}
+
+pub(super) fn defect_of(violation: &Violation, trace: &Trace) -> Option<DefectKind> {
+    let Event::Defect(defect) = &trace.records.get(*violation.evidence.first()?)?.event else {
+        return None;
+    };
+    Some(defect.kind)
 }
 
 /// What a sentence about a run has in common with sentences about other runs: the names of nodes and clients become

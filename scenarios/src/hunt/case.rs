@@ -1,5 +1,7 @@
 //! One random drill with its seed, and what happens when it runs.
 
+use std::collections::BTreeSet;
+
 use redrill_node::Bug;
 use redrill_sim::checkers::{Verdict, check};
 use redrill_sim::scenario::Scenario;
@@ -7,7 +9,9 @@ use redrill_sim::trace::Trace;
 use redrill_sim::{RunError, WorldKind, panics};
 use toml::{Table, Value};
 
+use super::abilities::verdicts;
 use super::alarm::{Alarm, AlarmKind};
+use super::generate::table;
 use crate::drill::{DrillFile, InvalidDrill, ParsedDrill};
 use crate::run::servers::RealServers;
 
@@ -27,6 +31,8 @@ pub struct CaseResult {
     pub inconclusive: Option<String>,
     /// The event log; `None` if the drill could not run.
     pub trace: Option<Trace>,
+    /// See [`redrill_sim::Run::reached`].
+    pub(super) reached: BTreeSet<u64>,
 }
 
 impl CaseResult {
@@ -36,13 +42,14 @@ impl CaseResult {
             inconclusive: alarm.is_none().then_some(why),
             alarms: Vec::from_iter(alarm),
             trace,
+            reached: BTreeSet::new(),
         }
     }
 
     fn of_error(error: RunError, scenario: &Scenario) -> Self {
         let words = error.to_string();
         if let RunError::World { why, .. } = &error {
-            return Self::unfinished(Alarm::crash_in(why, scenario), words, None);
+            return Self::unfinished(Alarm::of_failed_world(why, scenario), words, None);
         }
         let RunError::NotFormed { trace, .. } = error else {
             return Self::unfinished(None, words, None);
@@ -79,6 +86,22 @@ impl Case {
         let fixes: Vec<&str> = known.map(|bug| bug.name()).collect();
         self.drill.insert("fixes".into(), fixes.into());
         self
+    }
+
+    /// The same drill without the settings that only real servers have.
+    pub(super) fn for_built_in_nodes(&self) -> Self {
+        let mut case = self.clone();
+        let (Some(Value::Table(config)), Some(engine)) =
+            (case.drill.get_mut("config"), self.drill.get("engine"))
+        else {
+            return case;
+        };
+        config.retain(|name, value| {
+            let alone = table([(name, value.clone())]);
+            let drill = table([("engine", engine.clone()), ("config", alone.into())]);
+            value.is_table() || Self { drill, seed: 0 }.scenario().is_some()
+        });
+        case
     }
 
     /// The drill as a file.
@@ -153,7 +176,10 @@ impl Case {
             Ok(run) => run,
             Err(error) => return CaseResult::of_error(error, &parsed.scenario),
         };
-        let findings = check(&run.trace);
+        let mut findings = check(&run.trace);
+        if world == WorldKind::Real {
+            verdicts::keep_certain(&mut findings, &run.trace);
+        }
         let alarms = Alarm::all(&run.trace, &findings);
         let unknown = findings
             .unknowns
@@ -164,6 +190,7 @@ impl Case {
                 .filter(|_| findings.verdict() == Verdict::Unknown && alarms.is_empty()),
             alarms,
             trace: Some(run.trace),
+            reached: run.reached,
         }
     }
 }

@@ -91,6 +91,15 @@ impl Trait {
     }
 }
 
+const TAKES_ALL_SLOTS: &str = "CLUSTER ADDSLOTSRANGE 0 16383";
+
+/// The node of the second cluster, if the drill has one.
+pub(super) fn second_cluster(drill: &Table) -> Option<String> {
+    let founds = |it: &Table| it.get("run").and_then(Value::as_str) == Some(TAKES_ALL_SLOTS);
+    let step = super::steps::of(drill).into_iter().find(founds)?;
+    Some(step.get("on")?.as_str()?.to_owned())
+}
+
 /// No other step knows its node.
 fn add_second_cluster(drill: &mut Table, epoch: u8) {
     let Some(Value::Table(cluster)) = drill.get_mut("cluster") else {
@@ -113,7 +122,7 @@ fn add_second_cluster(drill: &mut Table, epoch: u8) {
     };
     let commands = [
         (200, format!("CLUSTER SET-CONFIG-EPOCH {epoch}")),
-        (300, "CLUSTER ADDSLOTSRANGE 0 16383".to_owned()),
+        (300, TAKES_ALL_SLOTS.to_owned()),
     ];
     let steps = commands.map(|(at_ms, command)| {
         Value::Table(table([

@@ -6,12 +6,12 @@
 
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
-use proptest::strategy::{Union, ValueTree};
-use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use proptest::strategy::Union;
 use redrill_node::{Engine, SlotRange};
 use redrill_sim::scenario::Scenario;
 use toml::{Table, Value};
 
+use super::dice::{Dice, Purpose};
 use super::faults::{self, FaultStrategy};
 use super::incidents::Incident;
 use super::limits::Guards;
@@ -178,17 +178,8 @@ pub(super) fn more_faults(seed: u64, drill: &Table, shape: &Shape, style: Style)
     drill
 }
 
-fn draw<T>(seed: u64, strategy: &impl Strategy<Value = T>) -> T
-where
-    T: Default + std::fmt::Debug,
-{
-    let mut bytes = [0; 32];
-    bytes[..8].copy_from_slice(&seed.to_le_bytes());
-    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &bytes);
-    let mut runner = TestRunner::new_with_rng(Config::default(), rng);
-    // Only a filter could fail, and there is none.
-    let tree = strategy.new_tree(&mut runner);
-    tree.map(|tree| tree.current()).unwrap_or_default()
+fn draw<T: Default + std::fmt::Debug>(seed: u64, strategy: &impl Strategy<Value = T>) -> T {
+    Dice::new(seed, Purpose::Faults).draw(strategy)
 }
 
 fn with_steps(mut drill: Table, (steps, end_ms): (Vec<Table>, u64)) -> Table {

@@ -123,7 +123,7 @@ pub(super) fn move_slots(slots: &str, from: &str, to: &str) -> Table {
 }
 
 /// A failure of one of these nodes, most often of the first.
-fn failure(nodes: &[String], shape: &Shape) -> BoxedStrategy<Table> {
+pub(super) fn failure(nodes: &[String], shape: &Shape) -> BoxedStrategy<Table> {
     let weights = [4, 2, 1].into_iter().cycle();
     let nodes = nodes.iter().map(|node| Just(Value::from(node.clone())));
     let node = Union::new_weighted(weights.zip(nodes).collect()).boxed();

@@ -6,13 +6,16 @@
 //! run them first (`regressions`). Real servers need more than that (`real`), and the programs of users have a hunt of
 //! their own (`programs`).
 
+mod abilities;
 mod alarm;
 mod case;
 mod coverage;
 mod deployment;
+mod dice;
 mod difference;
 mod faults;
 mod generate;
+mod guide;
 mod incidents;
 mod known;
 mod limits;
@@ -20,21 +23,25 @@ mod museum;
 mod programs;
 mod real;
 mod regressions;
+mod search;
 mod shrink;
+mod steps;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use redrill_node::{Engine, UnknownServer};
 use redrill_reports::parts::{self, Part};
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_sim::scenario::servers::Builds;
-use redrill_sim::{RunError, WorldKind, in_parallel};
 use serde::{Deserialize, Serialize};
 use toml::Table;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+#[doc(hidden)]
+pub use abilities::Learned;
 #[doc(hidden)]
 pub use alarm::{Alarm, AlarmKind};
 #[doc(hidden)]
@@ -61,6 +68,7 @@ pub use shrink::{Shrunk, shrink, smallest};
 use crate::drill::{DrillFile, InvalidDrill};
 use crate::run::servers::RealServers;
 use generate::Shape;
+use guide::Guide;
 
 /// Where random drills come from.
 #[doc(hidden)]
@@ -72,6 +80,9 @@ pub struct Hunt {
     base: Option<(Table, Shape)>,
     unknown_servers: Vec<UnknownServer>,
     real: Option<Real>,
+    guide: Option<Guide>,
+    /// The drills of a guided search that a report may name. A seed alone does not give them again.
+    named: BTreeMap<u64, Case>,
 }
 
 /// In which servers a hunt searches.
@@ -180,6 +191,12 @@ pub struct HuntReport {
     pub server_arguments: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baseline: Option<BaselineReport>,
+    /// How many settings and commands of the real server the drills could use.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub learned: Option<Learned>,
+    /// In a guided hunt, the drills that have shown something new, without those of earlier hunts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept: Option<u64>,
 }
 
 /// Version of the format of `hunt.json`.
@@ -234,6 +251,12 @@ impl HuntReport {
         if self.server_arguments.is_empty() && self.servers.is_none() {
             (self.servers, self.server_arguments) = (other.servers, other.server_arguments);
         }
+        self.learned = self.learned.or(other.learned);
+        self.kept = self
+            .kept
+            .into_iter()
+            .chain(other.kept)
+            .reduce(u64::saturating_add);
         let baselines = self.baseline.take().into_iter().chain(other.baseline);
         self.baseline = baselines.reduce(BaselineReport::merged);
     }
@@ -276,6 +299,8 @@ impl Default for HuntReport {
             servers: None,
             server_arguments: Vec::new(),
             baseline: None,
+            learned: None,
+            kept: None,
             unknown_servers: Vec::new(),
         }
     }
@@ -291,6 +316,8 @@ impl Hunt {
             servers: Servers::default(),
             base: None,
             real: None,
+            guide: None,
+            named: BTreeMap::new(),
             unknown_servers: Vec::new(),
         }
     }
@@ -320,6 +347,8 @@ impl Hunt {
             servers: Servers::default(),
             base: Some((drill, shape)),
             real: None,
+            guide: None,
+            named: BTreeMap::new(),
             unknown_servers: scenario.unknown_servers,
         })
     }
@@ -340,48 +369,6 @@ impl Hunt {
     pub fn in_servers(mut self, servers: Servers) -> Self {
         self.servers = servers;
         self
-    }
-
-    /// The drill of a seed.
-    #[must_use]
-    pub fn case(&self, seed: u64) -> Case {
-        let mut drill = match &self.base {
-            None => generate::drill(seed, &self.engines, self.style),
-            Some((drill, shape)) => generate::more_faults(seed, drill, shape, self.style),
-        };
-        // The exam takes as long as the drill, and it can repair what the faults have broken.
-        if seed.is_multiple_of(2) {
-            drill.insert("exam".into(), true.into());
-        }
-        if let Some(real) = &self.real {
-            real.fit(&mut drill);
-        }
-        let case = Case { drill, seed };
-        match self.servers {
-            Servers::Fixed => case.without_known_bugs(),
-            Servers::Released => case,
-        }
-    }
-
-    /// Runs the drills of all these seeds on `jobs` threads.
-    ///
-    /// # Errors
-    /// [`RunError::Threads`] if the threads cannot be started.
-    pub fn run(&self, seeds: &[u64], jobs: usize) -> Result<Hunted, RunError> {
-        let results = in_parallel(seeds.len(), jobs, |index| {
-            let case = self.case(seeds[index]);
-            let mut hunted = match &self.real {
-                Some(real) => real.hunted(&case),
-                None => Hunted::of(case.seed, case.run(WorldKind::Event)),
-            };
-            hunted.drills = xxh3_64_with_seed(case.text().as_bytes(), case.seed);
-            hunted
-        })?;
-        let mut hunted = Hunted::default();
-        for result in results {
-            hunted.merge(result);
-        }
-        Ok(hunted)
     }
 }
 

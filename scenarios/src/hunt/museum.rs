@@ -7,6 +7,7 @@ use redrill_sim::WorldKind;
 
 use super::alarm::Alarm;
 use super::case::Case;
+use super::guide::Guide;
 use super::shrink::{Shrunk, shrink_while};
 use super::{Hunt, Servers, Style};
 
@@ -107,14 +108,20 @@ impl Exhibit {
             .map(|bug| Self::new(*bug))
     }
 
-    /// The random drill of a seed, with the bug.
-    #[must_use]
-    pub fn case(self, seed: u64, style: Style) -> Case {
-        let case = Hunt::new(&[self.engine])
+    /// The random drills from a seed on, with the bug, each with the alarm that the bug causes in it. Uniform drills are
+    /// the baseline, so no guide changes them.
+    pub fn search(self, from: u64, style: Style) -> impl Iterator<Item = (Case, Option<Alarm>)> {
+        let mut hunt = Hunt::new(&[self.engine])
             .with_style(style)
-            .in_servers(Servers::Released)
-            .case(seed);
-        self.with_bug(case, true)
+            .in_servers(Servers::Released);
+        hunt.guide = (style == Style::Swarm).then(Guide::default);
+        (from..).map(move |seed| {
+            let case = self.with_bug(hunt.case(seed), true);
+            let result = case.run(WorldKind::Event);
+            hunt.observe(&case, hunt.sights_of(&result), []);
+            let alarm = self.caused(&case, result.alarms);
+            (case, alarm)
+        })
     }
 
     /// The same drill with the bug, or without it. The nodes have no other bug that is in current servers. Otherwise,
@@ -158,7 +165,10 @@ impl Exhibit {
     /// The alarm that the bug causes in a drill; `None` if there is none, or if it also comes without the bug.
     #[must_use]
     pub fn alarm(self, case: &Case) -> Option<Alarm> {
-        let alarms = case.run(WorldKind::Event).alarms;
+        self.caused(case, case.run(WorldKind::Event).alarms)
+    }
+
+    fn caused(self, case: &Case, alarms: Vec<Alarm>) -> Option<Alarm> {
         if alarms.is_empty() {
             return None;
         }

@@ -1,4 +1,5 @@
 use redrill_node::Bug;
+use redrill_sim::WorldKind;
 
 use super::*;
 use crate::drill;
@@ -38,7 +39,7 @@ fn tiny_clusters_pass_their_exam() {
     for cluster in TINY_CLUSTERS.map(cluster_of) {
         let text = format!("exam = true\nduration = '1s'\n{cluster}");
         let (drill, seed) = (text.parse().unwrap(), 0);
-        let result = Case { drill, seed }.run(redrill_sim::WorldKind::Event);
+        let result = Case { drill, seed }.run(WorldKind::Event);
         assert_eq!(
             (result.alarms, result.inconclusive),
             (Vec::new(), None),
@@ -56,6 +57,61 @@ fn a_seed_always_gives_the_same_results_on_any_number_of_threads() {
     let mut halves = hunt.run(&[3, 4, 5], 1).unwrap_or_default();
     halves.merge(hunt.run(&[0, 1, 2], 1).unwrap_or_default());
     assert_eq!((halves.digest, &halves.groups), (one.digest, &one.groups));
+}
+
+/// A guided hunt with short runs, in which a round soon shows nothing new.
+fn guided(corpus: Option<&Path>) -> Hunt {
+    let text = "config = { cluster-node-timeout = 200 }\nworkload = { clients = [] }\n".to_owned()
+        + &cluster_of([1, 1, 0]);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    Hunt::in_drill(file.path()).unwrap().guided(corpus).unwrap()
+}
+
+#[test]
+fn a_guided_hunt_changes_drills_and_depends_neither_on_threads_nor_on_how_seeds_are_divided() {
+    let seeds = Vec::from_iter(0..48);
+    let whole = guided(None).search(&seeds, 1).unwrap();
+    let (mut hunt, mut parts) = (guided(None), Hunted::default());
+    for part in seeds.chunks(20) {
+        parts.merge(hunt.search(part, 2).unwrap());
+    }
+    assert_eq!(whole, parts);
+    assert_ne!(whole.drills, hunt.unguided().run(&seeds, 2).unwrap().drills);
+}
+
+#[test]
+fn a_second_hunt_changes_the_drills_of_its_corpus_and_repeats_none() {
+    let (folder, seeds) = (tempfile::tempdir().unwrap(), Vec::from_iter(0..12));
+    let mut first = guided(Some(folder.path()));
+    let old = Vec::from_iter(seeds.iter().map(|it| first.case(*it).drill));
+    first.search(&seeds, 2).unwrap();
+    first.save_corpus().unwrap();
+    let mut second = guided(Some(folder.path()));
+    let new = Vec::from_iter(seeds.iter().map(|it| second.case(*it).drill));
+    assert!(new.iter().all(|it| !old.contains(it)));
+    let old_steps = Vec::from_iter(old.iter().flat_map(steps::of));
+    let is_changed = |it: &&Table| steps::of(it).iter().any(|it| old_steps.contains(it));
+    assert!(new.iter().filter(is_changed).count() > seeds.len() / 2);
+    let (drill, seed) = (old[0].clone(), 0);
+    let again = Case { drill, seed };
+    let sights = second.sights_of(&again.run(WorldKind::Event));
+    second.observe(&again, sights, []);
+    assert_eq!(second.kept(), Some(0), "what the first hunt saw is not new");
+}
+
+#[test]
+fn an_endless_loop_of_a_server_is_an_alarm_and_an_unknown_call_is_not() {
+    let scenario = drill::parse("d.toml", "d", "", &[]).unwrap().scenario;
+    let alarm = |what: &str| {
+        let message = format!("the server of m1 {what} (at 1.000 s). Its last line");
+        Alarm::of_failed_world(&message, &scenario).map(|it| it.kind)
+    };
+    assert_eq!(alarm(redrill_sim::SPINS), Some(AlarmKind::Endless));
+    assert_eq!(
+        alarm("uses io_uring_setup, which redrill does not simulate"),
+        None
+    );
 }
 
 #[test]
@@ -133,7 +189,7 @@ fn a_race_is_blamed_on_its_bug_and_not_on_one_whose_fix_shifts_the_timing() {
     let (drill, seed) = (text.parse().unwrap(), 0);
     let first = Case { drill, seed };
     let blamed = first.with_next_seeds(0..40).filter_map(|case| {
-        let mut alarms = case.run(redrill_sim::WorldKind::Event).alarms.into_iter();
+        let mut alarms = case.run(WorldKind::Event).alarms.into_iter();
         let alarm = alarms.find(|it| it.words.ends_with("a node that is no master"))?;
         Some(Known::behind(&case, &alarm).map(|it| it.name))
     });

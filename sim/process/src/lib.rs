@@ -47,10 +47,13 @@ pub enum Role {
 }
 
 /// ASan must accept that the shim is loaded before it. Its search for leaks needs `ptrace`, and an external symbolizer is
-/// another program; a server may use neither. UBSan must stop at its first report, and name the kind of error.
-const SERVER_ENVIRONMENT: [(&str, &str); 4] = [
+/// another program; a server may use neither. UBSan must stop at its first report, and name the kind of error. We read the counters
+/// of gcov from memory, so it gets no place for its files.
+const SERVER_ENVIRONMENT: [(&str, &str); 6] = [
     ("TZ", "UTC0"),
     ("LC_ALL", "C"),
+    ("GCOV_PREFIX", "/dev/null"),
+    ("GCOV_ERROR_FILE", "/dev/null"),
     (
         "ASAN_OPTIONS",
         "verify_asan_link_order=0:detect_leaks=0:external_symbolizer_path=",

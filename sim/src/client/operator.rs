@@ -77,7 +77,8 @@ pub(crate) const NO_ANSWER: &str = "no answer in time";
 pub(crate) const CONNECTION_LOST: &str = "the connection was lost";
 
 /// Whether a command may have taken effect: the node accepted it, or the reply is missing.
-pub(crate) fn may_have_worked(failed: bool, reply: &str) -> bool {
+#[must_use]
+pub fn may_have_worked(failed: bool, reply: &str) -> bool {
     !failed || [NO_ANSWER, CONNECTION_LOST].contains(&reply)
 }
 

@@ -12,21 +12,12 @@ use crate::judge::exam::{Examined, Limits, Task};
 use crate::log::state::ClusterState;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::machine::rng::Purpose;
+use crate::scenario::commands::is_harmless;
 use crate::scenario::words::list;
 use crate::scenario::{CrashKind, Step, StepAction};
 
 /// The source of the one crash in an exam.
 const SOURCE: FaultSource = FaultSource::Weather(u32::MAX);
-
-/// After these commands, a cluster must recover or be in a known dead end. With others, an operator can keep it from that.
-const HARMLESS: &[&str] = &[
-    "CLUSTER FAILOVER",
-    "CLUSTER BUMPEPOCH",
-    "CLUSTER REPLICATE",
-    "CLUSTER MEET",
-    "CLUSTER RESET",
-    "CLUSTER MIGRAT",
-];
 
 #[derive(Clone, Debug)]
 pub(super) struct Exam {
@@ -91,13 +82,7 @@ impl Director<'_> {
     /// addresses, one waits for a MEET or a FORGET, or we cannot know what users have done.
     pub(super) fn last_chance(&self, now_us: u64, world: &dyn World) -> Option<Exam> {
         let (state, nodes) = (self.state(world), node_infos(self.scenario, self.plan));
-        let is_foreign = |step: &Step| {
-            let StepAction::Run { command, .. } = &step.action else {
-                return false;
-            };
-            let command = command.to_ascii_uppercase();
-            !HARMLESS.iter().any(|it| command.starts_with(it))
-        };
+        let is_foreign = |step: &Step| matches!(&step.action, StepAction::Run { command, .. } if !is_harmless(command));
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)

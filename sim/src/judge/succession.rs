@@ -62,17 +62,14 @@ impl Settings {
     /// The settings after these directives. Values that a server would refuse change nothing.
     #[must_use]
     pub fn with<'a>(self, directives: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
-        let mut config = Config {
+        let config = Config {
             cluster_node_timeout_ms: (self.node_timeout_us / 1000).cast_signed(),
             cluster_replica_validity_factor: self.validity_factor.cast_signed(),
             repl_ping_replica_period_s: (self.ping_period_us / 1_000_000).cast_signed(),
             cluster_replica_no_failover: !self.may_stand,
             ..Config::default()
         };
-        for (name, value) in directives {
-            let _ = config.set(name, value);
-        }
-        Self::of(&config)
+        Self::of(&config_with(directives, config))
     }
 
     /// The greatest age of the data of a replica that may ask for votes, without the time in which the failure of the
@@ -112,6 +109,19 @@ impl Settings {
         }
         (age_us > limit_us).then_some(Refusal::DataTooOld { age_us, limit_us })
     }
+}
+
+/// Leaves out what the engine of `config` does not take. The error for an unknown name would search for a similar one.
+pub(super) fn config_with<'a>(
+    directives: impl IntoIterator<Item = (&'a str, &'a str)>,
+    mut config: Config,
+) -> Config {
+    for (name, value) in directives {
+        if config.find(name).is_some() {
+            let _ = config.set(name, value);
+        }
+    }
+    config
 }
 
 #[cfg(test)]

@@ -3,6 +3,8 @@
 #[doc(hidden)]
 pub mod attempt;
 pub mod contact;
+#[doc(hidden)]
+pub mod defect;
 pub mod evidence;
 pub(crate) mod exam;
 pub(crate) mod fault_kind;

@@ -26,7 +26,7 @@ use crate::scenario::weather::WeatherKind;
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
 pub const SCHEMA_VERSION: u32 = 4;
 
-/// Version 4 only adds events about programs. A log without programs has this version, so that release 0.4 reads it.
+/// Version 4 only adds events about programs, supervisors and defects. A log without them has this version, so that release 0.4 reads it.
 #[doc(hidden)]
 pub const VERSION_WITHOUT_PROGRAMS: u32 = 3;
 
@@ -338,6 +338,9 @@ pub enum Event {
         /// Number of keys of the replica and of its master.
         keys: [u64; 2],
     },
+    /// The answers of a real server show that something is wrong with it.
+    #[doc(hidden)]
+    Defect(Box<super::defect::Defect>),
     /// The real state of all nodes. Recorded when the faults of the drill are about to be undone, and when the cluster
     /// had time to recover after that.
     State(Box<ClusterState>),

@@ -7,6 +7,8 @@ mod action;
 #[doc(hidden)]
 pub mod addressing;
 #[doc(hidden)]
+pub mod commands;
+#[doc(hidden)]
 pub mod deployment;
 pub(crate) mod hosts;
 pub(crate) mod latency;

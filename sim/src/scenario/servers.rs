@@ -2,7 +2,9 @@
 //! from a drill file.
 
 use std::fmt;
+use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use redrill_node::Engine;
 pub use redrill_process::Launch;
@@ -59,6 +61,9 @@ impl ConfigLine {
 pub struct Server {
     pub path: PathBuf,
     pub build: Build,
+    /// Where a build with coverage has its counters.
+    #[doc(hidden)]
+    pub counters: Arc<[Range<u64>]>,
 }
 
 /// What results say about a server. It does not have the path, which differs between machines.

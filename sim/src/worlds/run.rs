@@ -1,12 +1,14 @@
 //! Runs a scenario, once or with many seeds.
 
+use std::collections::BTreeSet;
+
 use rayon::prelude::*;
 
 use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
 use crate::log::trace::{
-    ClientInfo, Evidence, Header, Record, SCHEMA_VERSION, SIMULATION, Trace,
+    ClientInfo, Event, Evidence, Header, Record, SCHEMA_VERSION, SIMULATION, Trace,
     VERSION_WITHOUT_PROGRAMS,
 };
 use crate::log::trace_io::TraceHash;
@@ -25,7 +27,14 @@ pub struct Run {
     /// How many events the simulation handled (segments that arrived, event loop turns, timers);
     /// `None` in a world that does not count them.
     pub scheduled_events: Option<u64>,
+    /// If the servers were built with coverage: a number for each part of their code that has run.
+    #[doc(hidden)]
+    pub reached: BTreeSet<u64>,
 }
+
+/// What [`RunError::World`] says about a real server in an endless loop.
+#[doc(hidden)]
+pub const SPINS: &str = "computes for seconds without a look at the clock";
 
 /// Why a run has no result.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
@@ -135,6 +144,7 @@ pub(crate) fn run_conducted(
         trace,
         trace_hash,
         scheduled_events: ended.scheduled_events,
+        reached: ended.reached,
     })
 }
 
@@ -212,6 +222,8 @@ pub(crate) struct Ended {
     pub(crate) not_formed: Option<String>,
     /// See [`Run::scheduled_events`].
     pub(crate) scheduled_events: Option<u64>,
+    /// See [`Run::reached`].
+    pub(crate) reached: BTreeSet<u64>,
 }
 
 fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: &Ended) -> Header {
@@ -223,10 +235,14 @@ fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: 
         must_work: client.must_work,
         keys_expire: scenario.workload.ttl_ms.is_some(),
     });
+    let is_defect = |it: &Record| matches!(it.event, Event::Defect(_));
+    let has_new_events = scenario.program_clients().next().is_some()
+        || !scenario.deployment.supervisors.is_empty()
+        || world == WorldKind::Real && ended.records.iter().any(is_defect);
     Header {
-        schema_version: match scenario.program_clients().next() {
-            None if scenario.deployment.supervisors.is_empty() => VERSION_WITHOUT_PROGRAMS,
-            _ => SCHEMA_VERSION,
+        schema_version: match has_new_events {
+            true => SCHEMA_VERSION,
+            false => VERSION_WITHOUT_PROGRAMS,
         },
         drill: scenario.name.clone(),
         question: scenario.question.clone(),

@@ -387,6 +387,12 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
             Importance::High,
             it.words.clone(),
         ),
+        Event::Defect(it) => of_node(
+            it.node,
+            EventKind::Remark,
+            Importance::High,
+            it.words.clone(),
+        ),
         Event::DiskErased { node } => of_node(
             *node,
             EventKind::StateFile,

@@ -66,6 +66,9 @@ pub(crate) struct HuntArguments {
     /// Report only what another build does not do with the same seeds: an earlier `redrill`, or its hunt.json.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["shard", "server"])]
     baseline: Option<PathBuf>,
+    /// Keep the drills that show something new in this folder, and continue with those that it has.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["baseline", "client"])]
+    corpus: Option<PathBuf>,
     /// The folder for the drills that show a problem.
     #[arg(long, default_value = "redrill-hunt", value_name = "DIR")]
     out: PathBuf,
@@ -129,20 +132,25 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     let old = old
         .map(|old| choose(arguments, &arguments.servers.with_server(old)))
         .transpose()?;
-    let (report, compared, news) = match hunt.real() {
-        None => in_built_in_nodes(search, &hunt, regressions)?,
+    // With --seeds, the parts of several machines must add up to the whole, and a baseline must run the same drills.
+    if arguments.corpus.is_some() || arguments.seeds.is_none() && arguments.baseline.is_none() {
+        hunt = hunt
+            .guided(arguments.corpus.as_deref())
+            .map_err(failed(Exit::Usage))?;
+    }
+    let (report, compared, news) = match hunt.real().cloned() {
+        None => in_built_in_nodes(search, &mut hunt, regressions)?,
         Some(new) => {
             let search = RealSearch {
                 search,
-                hunt: &hunt,
-                new,
+                new: &new,
                 old: old.as_ref().and_then(Hunt::real),
             };
-            let mut report = search
-                .report(regressions)
-                .map_err(failed(Exit::NothingRan))?;
+            let mut report = search.report(&mut hunt, regressions)?;
             save_early(&report, &arguments.out);
-            let news = search.news(&mut report).map_err(failed(Exit::NothingRan))?;
+            let news = search
+                .news(&hunt, &mut report)
+                .map_err(failed(Exit::NothingRan))?;
             (report, String::new(), news)
         }
     };
@@ -166,10 +174,11 @@ fn choose(arguments: &HuntArguments, servers: &ServerArguments) -> Result<Hunt, 
         true => hunt,
         false => hunt.and_then(|hunt| hunt.on(servers)),
     };
-    hunt.map_err(|bad| {
+    let hunt = hunt.map_err(|bad| {
         output::invalid_drill(&bad);
         Exit::InvalidDrill
-    })
+    });
+    hunt?.with_abilities().map_err(failed(Exit::NothingRan))
 }
 
 /// Prints an error, and turns it into an exit code.
@@ -183,12 +192,11 @@ fn failed<E: ToString>(exit: Exit) -> impl Fn(E) -> Exit {
 /// Returns the results, the lines about `--baseline`, and the new problems.
 fn in_built_in_nodes(
     search: &Search<'_>,
-    hunt: &Hunt,
+    hunt: &mut Hunt,
     regressions: &[Regression],
 ) -> Result<(HuntReport, String, Vec<Finding>), Exit> {
-    let released = hunt.clone().in_servers(Servers::Released);
-    let report = search.all(hunt, &released, regressions);
-    let mut report = report.map_err(failed(Exit::NothingRan))?;
+    let mut released = hunt.unguided().in_servers(Servers::Released);
+    let mut report = search.all(hunt, &mut released, regressions)?;
     save_early(&report, &search.arguments.out);
     let mut new = report.hunted.clone();
     let compared = search.compare_with_baseline(&mut new, report.interrupted);
@@ -300,6 +308,9 @@ fn summary(report: &HuntReport) -> String {
         percent(hunted.inconclusive as f64 / hunted.runs.max(1) as f64)
     );
     text.push_str(&real::summary(report));
+    if let Some(kept) = report.kept {
+        let _ = writeln!(text, "{} showed something new", counted(kept, "drill"));
+    }
     let _ = writeln!(text, "digest of all event logs: {:016x}", hunted.digest);
     for reason in main_reasons(hunted) {
         let (drills, first) = (counted(reason.runs, "drill"), reason.first_seed);

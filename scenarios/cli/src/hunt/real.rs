@@ -11,7 +11,7 @@ use redrill::sim::RunError;
 
 use super::finding::Finding;
 use super::search::Search;
-use crate::output;
+use crate::{Exit, output};
 
 /// Most drills that are tried to make one smaller. Each takes up to a second.
 const SHRINK_TRIES: usize = 40;
@@ -19,31 +19,39 @@ const SHRINK_TRIES: usize = 40;
 /// A search in real servers. `old` is the baseline.
 pub(super) struct RealSearch<'a> {
     pub(super) search: &'a Search<'a>,
-    pub(super) hunt: &'a Hunt,
     pub(super) new: &'a Real,
     pub(super) old: Option<&'a Real>,
 }
 
 impl RealSearch<'_> {
-    pub(super) fn report(&self, regressions: &[Regression]) -> Result<HuntReport, RunError> {
+    pub(super) fn report(
+        &self,
+        hunt: &mut Hunt,
+        regressions: &[Regression],
+    ) -> Result<HuntReport, Exit> {
         let is_shared = |it: &Regression| self.old.is_some_and(|old| it.problem_on(old).is_some());
         let problem = |it: &Regression| it.problem_on(self.new).filter(|_| !is_shared(it));
         let own = regressions.iter().filter(|it| it.server.is_some());
         Ok(HuntReport {
             servers: Some(self.new.builds.clone()),
             server_arguments: self.new.servers.arguments().to_vec(),
-            ..self.search.report(self.hunt, None, own.map(problem))?
+            learned: self.new.learned(),
+            ..self.search.report(hunt, None, own.map(problem))?
         })
     }
 
     /// With a baseline, only crashes and the alarms that come from the patch stay in the report.
-    pub(super) fn news(&self, report: &mut HuntReport) -> Result<Vec<Finding>, RunError> {
+    pub(super) fn news(
+        &self,
+        hunt: &Hunt,
+        report: &mut HuntReport,
+    ) -> Result<Vec<Finding>, RunError> {
         let groups = &mut report.hunted.groups;
         let Some(old) = self.old else {
             let unknown = groups.iter_mut().filter(|group| group.cause.is_none());
             let note = "no known bug of the built-in nodes explains it";
             return Ok(Vec::from_iter(
-                unknown.filter_map(|it| self.unless_known(it, note)),
+                unknown.filter_map(|it| self.unless_known(hunt, it, note)),
             ));
         };
         let baseline = Baseline {
@@ -59,7 +67,7 @@ impl RealSearch<'_> {
         };
         let mut news = Vec::new();
         for mut group in std::mem::take(groups) {
-            let cases = Vec::from_iter(group.seeds.iter().map(|seed| self.hunt.case(*seed)));
+            let cases = Vec::from_iter(group.seeds.iter().map(|seed| hunt.case(*seed)));
             match baseline.origin(&cases, &group.alarm)? {
                 Origin::Patch(index, counts) => {
                     // The patch makes it more frequent, so it is news even if it looks like a known bug.
@@ -71,7 +79,7 @@ impl RealSearch<'_> {
                     let known = Known::behind_real(&cases[0], &group.alarm);
                     group.cause = known.map(|known| known.name.to_owned());
                     if group.cause.is_none() {
-                        news.extend(self.unless_known(&mut group, unproved(origin)));
+                        news.extend(self.unless_known(hunt, &mut group, unproved(origin)));
                     }
                     groups.push(group);
                 }
@@ -88,8 +96,8 @@ impl RealSearch<'_> {
     }
 
     /// An alarm can be too rare in its random drill for the built-in nodes to show it, but not in the smallest one.
-    fn unless_known(&self, group: &mut Group, note: &str) -> Option<Finding> {
-        let case = self.hunt.case(*group.seeds.first()?);
+    fn unless_known(&self, hunt: &Hunt, group: &mut Group, note: &str) -> Option<Finding> {
+        let case = hunt.case(*group.seeds.first()?);
         let shrunk = (self.new).shrink(
             case,
             group.alarm.clone(),
@@ -160,6 +168,13 @@ fn unproved(origin: Origin) -> &'static str {
 /// The lines about the servers of a hunt.
 pub(super) fn summary(report: &HuntReport) -> String {
     let mut lines = Vec::from_iter(report.servers.iter().map(|it| format!("server: {it}")));
+    lines.extend(report.learned.map(|it| {
+        format!(
+            "drills draw from {} and {} of the server",
+            counted(it.settings, "setting"),
+            counted(it.commands, "command")
+        )
+    }));
     if let Some(baseline) = &report.baseline {
         let shared = counted(baseline.shared, "further alarm");
         lines.push(format!(

@@ -8,10 +8,9 @@ use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Shard;
 use redrill::hunt::{Hunt, HuntReport, Hunted, Regression};
 use redrill::reports::text::counted;
-use redrill::sim::RunError;
 
-use super::HuntArguments;
-use super::baseline;
+use super::{HuntArguments, baseline, failed};
+use crate::Exit;
 use crate::sweep::Seeds;
 
 /// The search for known bugs takes this part of the time of the search for new ones.
@@ -31,10 +30,10 @@ impl Search<'_> {
     /// The alarms have no causes yet.
     pub(super) fn all(
         &self,
-        fixed: &Hunt,
-        released: &Hunt,
+        fixed: &mut Hunt,
+        released: &mut Hunt,
         regressions: &[Regression],
-    ) -> Result<HuntReport, RunError> {
+    ) -> Result<HuntReport, Exit> {
         let own = regressions
             .iter()
             .filter(|it| it.server.is_none() && it.programs.is_empty());
@@ -44,10 +43,10 @@ impl Search<'_> {
     /// `regressions` runs those drills, and has the problem of each.
     pub(super) fn report(
         &self,
-        hunt: &Hunt,
-        released: Option<&Hunt>,
+        hunt: &mut Hunt,
+        released: Option<&mut Hunt>,
         regressions: impl Iterator<Item = Option<String>>,
-    ) -> Result<HuntReport, RunError> {
+    ) -> Result<HuntReport, Exit> {
         let regressions = regressions.take_while(|_| !self.is_stopped());
         let mut still_broken: Vec<String> = regressions.flatten().collect();
         still_broken.sort();
@@ -64,6 +63,7 @@ impl Search<'_> {
             parts: self.shard.part(self.seeds(1)).into_iter().collect(),
             interrupted: self.is_stopped(),
             unknown_servers: hunt.unknown_servers().to_vec(),
+            kept: hunt.kept().map(|it| it as u64),
             ..HuntReport::default()
         })
     }
@@ -96,7 +96,7 @@ impl Search<'_> {
     }
 
     /// Runs random drills for the time or the seeds of the command, divided by `share`.
-    fn run(&self, hunt: &Hunt, share: u32) -> Result<Hunted, RunError> {
+    fn run(&self, hunt: &mut Hunt, share: u32) -> Result<Hunted, Exit> {
         let jobs = crate::threads(self.arguments.jobs);
         let has_time = self.arguments.seeds.is_none();
         let end = has_time.then(|| Instant::now() + self.arguments.time.0 / share);
@@ -109,7 +109,8 @@ impl Search<'_> {
             if next.is_empty() {
                 break;
             }
-            hunted.merge(hunt.run(&next, jobs)?);
+            hunted.merge(hunt.search(&next, jobs).map_err(failed(Exit::NothingRan))?);
+            hunt.save_corpus().map_err(failed(Exit::Usage))?;
             progress.set_position(hunted.runs);
             let problems = counted(hunted.groups.len() as u64, "problem");
             progress.set_message(format!("{problems} found"));

@@ -2,13 +2,16 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod abilities;
 mod crashes;
 mod errors;
 mod findings;
 mod hunts;
+mod inspection;
 mod linux;
 mod observer;
 mod programs;
+mod questions;
 mod runs;
 mod safety;
 mod served;

@@ -50,6 +50,7 @@ impl ProgramHunt {
             words,
             at_us: 0,
             shown_bug: None,
+            is_defect: false,
         };
         let steps = scenario
             .steps

@@ -103,7 +103,7 @@ impl Baseline<'_> {
     pub fn origin(&self, cases: &[Case], alarm: &Alarm) -> Result<Origin, RunError> {
         let hits = |servers: &Real, cases: &[Case]| -> Result<u64, RunError> {
             let raised = in_parallel(cases.len(), self.jobs, |index| {
-                !self.stop.load(Ordering::Relaxed) && servers.raises(&cases[index], alarm)
+                self.raises(servers, &cases[index], alarm)
             });
             Ok(raised?.into_iter().map(u64::from).sum())
         };
@@ -126,7 +126,16 @@ impl Baseline<'_> {
     /// Whether the old server raises the alarm with the same seed.
     #[must_use]
     pub fn is_shared(&self, case: &Case, alarm: &Alarm) -> bool {
-        !self.stop.load(Ordering::Relaxed) && self.old.raises(case, alarm)
+        self.raises(self.old, case, alarm)
+    }
+
+    /// A patch may add a setting. The old server runs without it, or else every alarm with it would look new.
+    fn raises(&self, servers: &Real, case: &Case, alarm: &Alarm) -> bool {
+        let mut case = case.clone();
+        if let Some((own, new)) = servers.abilities.as_ref().zip(self.new.abilities.as_ref()) {
+            own.remove_unknown_settings(&mut case.drill, new);
+        }
+        !self.stop.load(Ordering::Relaxed) && servers.raises(&case, alarm)
     }
 }
 

@@ -15,6 +15,7 @@ use toml::{Table, Value};
 
 pub use baseline::{Baseline, BaselineReport, Counts, Origin};
 
+use super::abilities::{Abilities, Learned};
 use super::alarm::{Alarm, AlarmKind};
 use super::case::{Case, CaseResult};
 use super::generate::Shape;
@@ -39,6 +40,8 @@ pub struct Real {
     /// The engines that have a server.
     engines: Vec<Engine>,
     names_causes: bool,
+    /// `None` unless the hunt has asked for them.
+    pub(super) abilities: Option<Abilities>,
 }
 
 impl Hunt {
@@ -64,7 +67,19 @@ impl Hunt {
             builds,
             engines: found.map(|it| it.0).collect(),
             names_causes: true,
+            abilities: None,
         });
+        Ok(self)
+    }
+
+    /// The same hunt with the settings and commands that its real server has. The built-in nodes cannot run these drills.
+    ///
+    /// # Errors
+    /// Why the server cannot run.
+    pub fn with_abilities(mut self) -> Result<Self, String> {
+        if let Some(real) = &mut self.real {
+            real.abilities = Some(Abilities::of(&real.servers)?);
+        }
         Ok(self)
     }
 
@@ -101,17 +116,23 @@ impl Real {
         case.run_on(&self.servers, WorldKind::Real)
     }
 
-    /// The result of one drill. A known bug is looked for in each drill, so that it excuses no other one.
-    pub(super) fn hunted(&self, case: &Case) -> Hunted {
-        let mut hunted = Hunted::of(case.seed, self.run(case));
+    /// How many settings and commands of the server random drills use.
+    #[must_use]
+    pub fn learned(&self) -> Option<Learned> {
+        self.abilities.as_ref().map(Abilities::counts)
+    }
+
+    /// A known bug is looked for in each drill, so that it excuses no other one. That takes as long as several runs, and
+    /// we can spare it for a problem that is `unexplained` anyway.
+    pub(super) fn name_causes(&self, case: &Case, hunted: &mut Hunted, unexplained: &[Alarm]) {
         for group in &mut hunted.groups {
-            let known = match self.names_causes {
-                true => Known::behind_real(case, &group.alarm),
-                false => group.alarm.shown_bug.map(Known::of),
-            };
+            let known =
+                match self.names_causes && !unexplained.iter().any(|it| it.is_same(&group.alarm)) {
+                    true => Known::behind_real(case, &group.alarm),
+                    false => group.alarm.shown_bug.map(Known::of),
+                };
             group.cause = known.map(|known| known.name.to_owned());
         }
-        hunted
     }
 
     /// Runs a drill, and returns its alarm of this kind.
@@ -121,10 +142,11 @@ impl Real {
         alarms.find(|alarm| alarm.kind == kind)
     }
 
-    /// Whether a drill breaks the same invariant. A crash is shown only by the same crash, and shows nothing else.
+    /// Whether a drill breaks the same invariant. A crash or a defect is shown only by the same one, and shows nothing else.
     fn raises(&self, case: &Case, wanted: &Alarm) -> bool {
-        let alarm = self.alarm(case, wanted.kind);
-        alarm.is_some_and(|it| it.is_like(wanted) || !it.is_crash() && !wanted.is_crash())
+        let is_general = |it: &Alarm| it.kind == wanted.kind && !it.is_crash() && !it.is_defect;
+        let mut alarms = self.run(case).alarms.into_iter();
+        alarms.any(|it| it.is_like(wanted) || is_general(&it) && is_general(wanted))
     }
 
     /// Makes a drill smaller while these servers raise the alarm, and `keeps` is true. Tries at most `most` drills.
@@ -154,9 +176,13 @@ impl Real {
                 return false;
             }
             // With another sentence, it could become a known problem.
-            let again = self.alarm(smaller, alarm.kind);
             let is_same = |it: &Alarm| it.is_like(&alarm) && it.shown_bug == alarm.shown_bug;
-            let again = again.filter(|it| is_same(it) && keeps(smaller));
+            let again = self
+                .run(smaller)
+                .alarms
+                .into_iter()
+                .find(is_same)
+                .filter(|_| keeps(smaller));
             again.map(|again| alarm = again).is_some()
         });
         Shrunk { case, alarm, tried }
@@ -175,8 +201,9 @@ impl Known {
         {
             return Some(known);
         }
+        let case = &case.for_built_in_nodes();
         let (scenario, seed) = (&case.scenario()?, case.seed);
-        if alarm.is_crash() && !(Suspects { scenario, seed }).can_crash() {
+        if alarm.is_defect || alarm.is_crash() && !(Suspects { scenario, seed }).can_crash() {
             return None;
         }
         let shown = case.with_next_seeds(0..BUILT_IN_SEEDS).filter_map(|case| {

@@ -74,6 +74,7 @@ checks! {
     C Recovery "the cluster recovers after the last fault" reads NodeTables, FinalState;
     C NoCrash "no server crashes" reads Crashes;
     C Invitation "no node joins without a CLUSTER MEET" reads Drill, NodeTables;
+    C LegalCommand "a node accepts a command that is legal in its state" reads Drill, Roles, NodeTables;
     C Forget "gossip does not bring a forgotten node back for a minute" reads Drill, NodeTables, Packets;
     C MovesIfAllowed "a replica moves only to a master without replicas, in its turn" reads Drill, Roles, NodeTables, Suspicions, FailMarks;
     L Exam "the cluster passes its exam" reads FinalState;

@@ -65,7 +65,8 @@ checkers! {
     current_epochs::CurrentEpochs::default() sees decisions;
     fail_messages::FailMessages::default() sees decisions;
     claims::Claims::default() sees decisions;
-    contradictions::Contradictions::default() sees decisions;
+    defects::Defects::default() sees decisions;
+    legal_commands::LegalCommands::default() sees decisions;
     updates::Updates::default() sees decisions;
     successors::Successors::default() sees decisions;
     forgotten_nodes::ForgottenNodes::default() sees decisions;

@@ -27,10 +27,10 @@ pub mod cluster_model;
 mod cluster_state;
 #[doc(hidden)]
 pub mod connectivity;
-mod contradictions;
 mod crashes;
 mod current_epochs;
 mod data;
+mod defects;
 mod dual_masters;
 mod duties;
 mod election_delays;
@@ -47,6 +47,7 @@ mod idle_replicas;
 mod invariant;
 mod invitations;
 mod keyspaces;
+mod legal_commands;
 mod list;
 mod loss_ledger;
 mod lost_elections;
@@ -84,7 +85,6 @@ use serde::{Deserialize, Serialize};
 pub use checks::{Check, NotChecked};
 #[doc(hidden)]
 pub use cluster_model::ClusterModel;
-pub(crate) use contradictions::CONTRADICTS_ITSELF;
 pub use dual_masters::DualMaster;
 pub use invariant::Invariant;
 pub use loss_ledger::{LossCause, LossGroup, LossLedger, LostWrite};

@@ -3,6 +3,8 @@
 //! `CLUSTER SETSLOT`, `FORGET`, `RESET` and others may legally produce states that would otherwise
 //! break an invariant. Checkers ask here before they report one.
 
+use crate::scenario::commands::has_spare_keys;
+
 /// When operators last sent each kind of command, in microseconds since the run began. Commands
 /// that were refused do not count, except in `last_us`.
 #[derive(Clone, Debug, Default)]
@@ -65,7 +67,7 @@ impl OperatorCommands {
         let mut words = command.split_whitespace().map(str::to_ascii_uppercase);
         let name = words.next().unwrap_or_default();
         let subcommand = words.next().unwrap_or_default();
-        if failed {
+        if failed || has_spare_keys(command) {
             return;
         }
         let seen = match (name.as_str(), subcommand.as_str()) {
@@ -105,6 +107,7 @@ mod tests {
         assert_eq!(acts.slots_us, Some(6));
         acts.note("FLUSHALL", false, 7);
         assert_eq!(acts.data_us, Some(7));
+        acts.note("DEL spare:x", false, 8);
         acts.note("GET x", false, 8);
         assert_eq!((acts.data_us, acts.last_us), (Some(7), Some(8)));
     }

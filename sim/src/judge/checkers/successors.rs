@@ -20,6 +20,8 @@ pub(super) struct Successors {
     latest: BTreeMap<NodeNumber, [NodeNumber; 2]>,
     /// The master that each node has last replaced, and the config epoch that it got.
     promotions: BTreeMap<NodeNumber, (Option<NodeNumber>, u64)>,
+    /// After a reshard, a node cannot tell a failover from the move of a last slot.
+    has_moved_slots: bool,
 }
 
 impl Checker for Successors {
@@ -48,6 +50,12 @@ impl Checker for Successors {
         } else if let Fact::ElectionWon { master, epoch, .. } = fact {
             let promotion = (cluster.number(*master), *epoch);
             self.promotions.insert(*node, promotion);
+        } else if let Fact::SlotsOwned {
+            why: SlotChange::SetSlot,
+            ..
+        } = fact
+        {
+            self.has_moved_slots = true;
         } else if let Fact::SlotsOwned {
             owner: Some(owner),
             slots,
@@ -81,6 +89,7 @@ impl Successors {
         };
         let promotion = (Some(old), now.view.peer(new).config_epoch);
         let is_failover = self.promotions.get(&new) == Some(&promotion)
+            && !self.has_moved_slots
             && cluster.operator_commands.slots_us.is_none()
             && cluster.operator_commands.roles_us.is_none();
         if is_failover || config.cluster_allow_replica_migration {
@@ -122,6 +131,19 @@ mod tests {
                 .said(Check::Successor),
             ""
         );
+    }
+
+    #[test]
+    fn without_migration_it_follows_its_elected_replica_unless_slots_have_moved() {
+        let said = |why| {
+            let mut log = Log::with_packets(&[("cluster-allow-replica-migration", "no")]);
+            log.owned("m2", Some(id("m2")), 2, THIRDS[1], why);
+            log.wins("r1", "m1", 4, redrill_node::FailoverKind::Automatic, 0);
+            log.takes_over("r1", "m1", 4, &["m1"]);
+            log.said(Check::Successor)
+        };
+        assert_ne!(said(SlotChange::Claimed), "");
+        assert_eq!(said(SlotChange::SetSlot), "");
     }
 
     #[test]

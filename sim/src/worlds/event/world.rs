@@ -60,6 +60,7 @@ pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Ended {
         not_simulated: Vec::new(),
         evidence: Evidence::ALL.to_vec(),
         scheduled_events: Some(world.simulation.handled()),
+        reached: Default::default(),
     }
 }
 

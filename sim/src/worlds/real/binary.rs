@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::RunFolder;
 use super::development::nearest_engine;
-use super::folder_error;
+use super::{counters, folder_error};
 use crate::scenario::servers::{Build, Module, Server};
 
 /// The headers of a program are within this many bytes at its start.
@@ -90,11 +90,16 @@ pub fn find_server(name: &Path) -> Result<Server, ServerError> {
         engine,
         digest,
     };
+    let program = std::fs::read(&path).map_err(|error| unreadable(&path, &error))?;
+    let counters = counters::in_program(&program).unwrap_or_default().into();
     if build.is_unreleased() {
-        let program = std::fs::read(&path).map_err(|error| unreadable(&path, &error))?;
         build.engine = nearest_engine(&program, engine);
     }
-    Ok(Server { path, build })
+    Ok(Server {
+        path,
+        build,
+        counters,
+    })
 }
 
 /// # Errors
@@ -178,14 +183,11 @@ fn has_loader(head: &[u8]) -> Option<bool> {
 
 fn version_line(program: &Path, folder: &RunFolder) -> io::Result<String> {
     let output = redrill_process::output_of(&Launch::server(program, "--version", folder.path()))?;
-    let line = String::from_utf8_lossy(&output)
-        .lines()
-        .next()
-        .unwrap_or_default()
-        .chars()
-        .take(200)
-        .collect();
-    Ok(line)
+    // A build with coverage may complain first.
+    let output = String::from_utf8_lossy(&output);
+    let line = output.lines().find(|it| it.contains("erver v="));
+    let line = line.or_else(|| output.lines().next()).unwrap_or_default();
+    Ok(line.chars().take(200).collect())
 }
 
 /// `Redis server v=7.0.15 sha=...`. Valkey 7.2 says only `Server`.

@@ -14,9 +14,12 @@
 mod access;
 mod binary;
 mod config;
+mod counters;
 mod development;
 mod folder;
 mod host;
+mod inspection;
+mod interview;
 mod kernel;
 mod observer;
 mod programs;
@@ -27,6 +30,7 @@ mod views;
 mod world;
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::io;
 use std::rc::Rc;
 
@@ -46,7 +50,7 @@ use crate::director::plan::Plan;
 use crate::director::world::{Hosts, World};
 use crate::log::evidence::Evidence;
 use crate::log::recorder::Recorder;
-use crate::log::trace::{Event, NodeNumber, Phase};
+use crate::log::trace::{Event, NodeNumber, Phase, Record};
 use crate::machine::addresses::Addresses;
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
@@ -59,12 +63,16 @@ pub use binary::{ServerError, find_client, find_module, find_server};
 pub use config::{CERTIFICATE, ignored_settings};
 use folder::Folder;
 use host::Host;
+pub use interview::{Ask, interview};
 use kernel::{Kernel, ObjectId, Outside, Tap};
-use observer::History;
+use observer::{History, Need};
 use programs::Programs;
 
 /// How often a conductor and the async programs of users get a turn.
 const TICK_US: u64 = 1_000;
+
+/// Only for tests: with this variable we read each table after each turn. That must show no further facts.
+const ALWAYS_ASKS: &str = "REDRILL_TEST_ALWAYS_ASKS";
 
 /// Who has a socket.
 #[derive(Clone, Copy, Debug)]
@@ -103,6 +111,8 @@ struct Shared<'a> {
     /// The limits of the kernel that the log has named. All servers have the same code, so once is enough.
     not_simulated: Vec<(String, String)>,
     recorder: Rc<RefCell<Recorder>>,
+    /// What we ask for after each turn, also without a sign.
+    least_need: Need,
 }
 
 impl Net<Owner> {
@@ -132,6 +142,8 @@ struct RealWorld<'a> {
     programs: Programs<'a>,
     /// Why the run cannot continue.
     failure: Option<String>,
+    /// See [`crate::Run::reached`].
+    reached: BTreeSet<u64>,
 }
 
 /// What the log of this world can show.
@@ -222,12 +234,20 @@ pub(crate) fn run(
         }
     }
     world.programs.finish(&world.run);
-    let records = recorder.borrow_mut().take_records();
+    let mut records = recorder.borrow_mut().take_records();
     let not_formed = director.not_formed().map(str::to_owned);
+    let is_done = |last: &mut Record| last.event.begins(Phase::Done) && not_formed.is_none();
+    if let Some(done) = records.pop_if(is_done) {
+        let (at_us, is_healthy) = (done.at_us, director.find_problem(&world).is_none());
+        let found = world.inspect(is_healthy).into_iter();
+        records.extend(found.map(|event| Record { at_us, event }).chain([done]));
+        world.failure.take().map_or(Ok(()), Err)?;
+    }
     Ok(Ended {
         records,
         not_formed,
         scheduled_events: None,
+        reached: std::mem::take(&mut world.reached),
         evidence: evidence(scenario, &world.run.history),
         not_simulated: std::mem::take(&mut world.run.not_simulated),
     })
@@ -262,6 +282,7 @@ impl<'a> Shared<'a> {
             had_full_disk: false,
             not_simulated: Vec::new(),
             recorder,
+            least_need: std::env::var_os(ALWAYS_ASKS).map_or(Need::Nothing, |_| Need::Table),
         }
     }
 }
@@ -299,6 +320,7 @@ impl<'a> RealWorld<'a> {
             numbers,
             programs,
             failure: None,
+            reached: BTreeSet::new(),
         })
     }
 
@@ -387,12 +409,15 @@ impl<'a> RealWorld<'a> {
 
     /// The last answer of a server has its present table. Only the exam and the audit also need its pings, offsets and keys.
     fn prepare_statuses(&mut self, phase: Phase) {
-        let needs_more =
-            phase == Phase::Audit || phase == Phase::Converge && self.run.scenario.has_exam;
+        let need = match phase {
+            Phase::Audit => Need::Pings,
+            Phase::Converge if self.run.scenario.has_exam => Need::Pings,
+            _ => Need::Nothing,
+        };
         let needs_keys = phase == Phase::Audit && self.clients_are_idle();
         for node in 0..self.numbers.nodes {
-            if needs_more {
-                self.on_host(node, |host, run| host.observe(true, run));
+            if need > Need::Nothing {
+                self.on_host(node, |host, run| host.observe(need, run));
             }
             if needs_keys {
                 self.on_host(node, Host::add_digest);

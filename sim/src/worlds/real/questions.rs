@@ -10,6 +10,10 @@ use super::kernel::{Kernel, Outside, PrivateConnection};
 use crate::client::operator::show;
 use crate::director::status::ServerStatus;
 
+/// The shortest answer to `CLUSTER NODES`, for reading the other answers without it.
+const ONLY_MYSELF: &str =
+    "0000000000000000000000000000000000000000 :0@0 myself - 0 0 0 connected\n";
+
 /// Our connections to one process.
 #[derive(Default)]
 pub(super) struct Connections {
@@ -18,6 +22,8 @@ pub(super) struct Connections {
     for_writes: Connection,
     /// A key in the slots of the node.
     own_key: u32,
+    /// What `CLUSTER INFO` said when we last read the table. See [`summary_in`].
+    summary: String,
 }
 
 #[derive(Default)]
@@ -55,26 +61,65 @@ pub(super) enum NoStatus {
 }
 
 impl Connections {
-    /// Whether the write that waited for the end of a pause has been answered.
-    pub(super) fn has_news(&self, kernel: &mut Kernel) -> bool {
-        let waiting = self.for_writes.open.filter(|_| self.for_writes.late > 0);
-        waiting
-            .and_then(|it| kernel.received_privately(it))
-            .is_some_and(|it| !it.is_empty())
+    /// Whether the write that waited for the end of a pause has been answered since the last call. We drop the answer here,
+    /// because a master that has become a replica meanwhile gets no further write from us.
+    pub(super) fn take_news(&mut self, kernel: &mut Kernel) -> bool {
+        let waiting = self.for_writes.late;
+        self.for_writes.skip_late(kernel);
+        self.for_writes.late < waiting
+    }
+}
+
+impl Connection {
+    fn skip_late(&mut self, kernel: &mut Kernel) {
+        while self.late > 0 && self.next_reply(kernel).is_some() {
+            self.late -= 1;
+        }
+    }
+
+    fn next_reply(&self, kernel: &mut Kernel) -> Option<Reply> {
+        let received = kernel.received_privately(self.open?)?;
+        let (reply, length) = decode_reply(received).ok()??;
+        received.advance(length);
+        Some(reply)
     }
 }
 
 impl Questions<'_, '_> {
-    pub(super) fn status(&mut self) -> Result<ServerStatus, NoStatus> {
+    /// The status, and whether its nodes are new. With `last`, we keep its nodes if `CLUSTER INFO` shows no change in them.
+    pub(super) fn status(
+        &mut self,
+        last: Option<&ServerStatus>,
+    ) -> Result<(ServerStatus, bool), NoStatus> {
         // Redis 6.2 takes one section at a time.
-        let commands = [
-            ["CLUSTER", "NODES"],
+        const COMMANDS: [[&str; 2]; 4] = [
             ["CLUSTER", "INFO"],
             ["INFO", "replication"],
-            ["INFO", "memory"],
             ["INFO", "keyspace"],
+            ["CLUSTER", "NODES"],
         ];
-        let replies = self.ask(&commands).ok_or(NoStatus::Silent)?;
+        let texts = self.texts(&COMMANDS[..COMMANDS.len() - usize::from(last.is_some())])?;
+        let parse = |nodes| {
+            ServerStatus::parse(nodes, &texts[0], &texts[1..3].concat())
+                .map_err(|error| NoStatus::Unreadable(error.to_string()))
+        };
+        let summary = summary_in(&texts[0]);
+        match last {
+            None => {
+                summary.clone_into(&mut self.connections.summary);
+                Ok((parse(&texts[3])?, true))
+            }
+            Some(last) if summary == self.connections.summary => {
+                let mut status = last.clone();
+                status.info = parse(ONLY_MYSELF)?.info;
+                Ok((status, false))
+            }
+            Some(_) => self.status(None),
+        }
+    }
+
+    fn texts(&mut self, commands: &[[&str; 2]]) -> Result<Vec<String>, NoStatus> {
+        let replies = self.ask(commands).ok_or(NoStatus::Silent)?;
         let texts: Vec<String> = replies.iter().map(show).collect();
         let is_error = |start| {
             texts.iter().any(|it| {
@@ -89,8 +134,7 @@ impl Questions<'_, '_> {
         } else if let Some(error) = replies.iter().find(|it| matches!(it, Reply::Error(_))) {
             return Err(NoStatus::Unreadable(show(error)));
         }
-        let status = ServerStatus::parse(&texts[0], &texts[1], &texts[2..].concat());
-        status.map_err(|error| NoStatus::Unreadable(error.to_string()))
+        Ok(texts)
     }
 
     /// Why a master would refuse a write now; `None` if that cannot be seen, because its cluster is down. We send a write
@@ -213,7 +257,7 @@ impl Questions<'_, '_> {
             .filter(|it| self.kernel.keep_private(*it, self.outside));
         let open = match connection.open {
             Some(open) => {
-                self.skip_late(open, &mut connection.late);
+                connection.skip_late(self.kernel);
                 Some(open).filter(|_| connection.late == 0)?
             }
             None => {
@@ -232,24 +276,18 @@ impl Questions<'_, '_> {
         }
         self.kernel.send_privately(open, &bytes);
         self.failure = self.kernel.ask(self.outside).err();
-        self.skip_late(open, &mut connection.late);
-        let replies: Vec<Reply> = std::iter::from_fn(|| self.next_reply(open)).collect();
+        connection.skip_late(self.kernel);
+        let replies: Vec<Reply> =
+            std::iter::from_fn(|| connection.next_reply(self.kernel)).collect();
         connection.late += commands.len().saturating_sub(replies.len());
         Some(replies).filter(|replies| replies.len() == commands.len())
     }
+}
 
-    fn skip_late(&mut self, open: PrivateConnection, late: &mut usize) {
-        while *late > 0 && self.next_reply(open).is_some() {
-            *late -= 1;
-        }
-    }
-
-    fn next_reply(&mut self, open: PrivateConnection) -> Option<Reply> {
-        let received = self.kernel.received_privately(open)?;
-        let (reply, length) = decode_reply(received).ok()??;
-        received.advance(length);
-        Some(reply)
-    }
+/// The lines of `CLUSTER INFO` before its counters of packets: state, epochs, and numbers of nodes and of failing slots.
+fn summary_in(cluster_info: &str) -> &str {
+    let start = cluster_info.split_once("cluster_stats_");
+    start.map_or(cluster_info, |it| it.0)
 }
 
 fn digest_in(reply: &Reply) -> Option<u64> {

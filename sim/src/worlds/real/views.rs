@@ -16,6 +16,16 @@ pub(super) const COMMANDS: [[&str; 2]; 3] = [
     ["CLUSTER", "NODES"],
 ];
 
+/// Whether a server with this table survives `CLUSTER SHARDS`: our questions must do no harm. Redis 7.0 crashed during a
+/// handshake (redis#10942), and Redis 7.4 and later loop for ever if replicas follow each other in a circle.
+pub(super) fn are_safe(nodes: &[SavedNode]) -> bool {
+    let masters = BTreeMap::from_iter(nodes.iter().map(|it| (it.id, it.replica_of)));
+    nodes.iter().all(|node| {
+        let mut chain = std::iter::successors(node.replica_of, |it| *masters.get(it)?);
+        !node.flags.contains(NodeFlags::HANDSHAKE) && chain.nth(nodes.len()).is_none()
+    })
+}
+
 /// The first difference, as a sentence. A command that the server does not have is not compared.
 pub(super) fn difference(
     nodes: &[SavedNode],
@@ -44,6 +54,38 @@ pub(super) fn difference(
             "CLUSTER NODES gives {name} {own}, but CLUSTER {command} {other}"
         ))
     })
+}
+
+/// A node that `CLUSTER SHARDS` has in another shard than its role says. That is legal until gossip has spread a new role, so
+/// ask only in a healthy cluster.
+pub(super) fn misplaced_node(
+    nodes: &[SavedNode],
+    shards: &Reply,
+    name: &dyn Fn(NodeId) -> String,
+) -> Option<String> {
+    let shards = shards_in(shards)?;
+    let shard_of = |id| shards.iter().position(|it| it.members.contains(&id));
+    let alive = nodes
+        .iter()
+        .filter(|it| !it.flags.contains(NodeFlags::FAIL));
+    let mut masters = BTreeMap::new();
+    for node in alive {
+        let shard = shard_of(node.id)?;
+        if let Some(master) = node.replica_of.filter(|it| shard_of(*it) != Some(shard)) {
+            let (replica, master) = (name(node.id), name(master));
+            return Some(format!(
+                "CLUSTER NODES has {replica} as a replica of {master}, but CLUSTER SHARDS in another shard"
+            ));
+        } else if node.replica_of.is_none()
+            && let Some(other) = masters.insert(shard, node.id)
+        {
+            let (one, other) = (name(node.id), name(other));
+            return Some(format!(
+                "CLUSTER NODES has {one} and {other} as masters, but CLUSTER SHARDS in one shard"
+            ));
+        }
+    }
+    None
 }
 
 fn in_words(slots: &SlotSet) -> String {
@@ -178,6 +220,18 @@ mod tests {
                 .unwrap()
                 .ends_with("CLUSTER SLOTS gives it slots 0-8")
         );
+    }
+
+    #[test]
+    fn a_server_whose_replicas_follow_each_other_is_not_asked() {
+        let [a, b] = ["a", "b"].map(|it| it.repeat(40));
+        let is_safe = |role: &str| {
+            let nodes = format!(
+                "{a} 127.0.0.1:1@2 myself,slave {b} 0 0 2 connected\n{b} 127.0.0.1:3@4 {role} 0 0 1 connected\n"
+            );
+            are_safe(&parse_cluster_nodes(nodes.as_bytes()).unwrap())
+        };
+        assert!(is_safe("master -") && !is_safe(&format!("slave {a}")));
     }
 
     #[test]

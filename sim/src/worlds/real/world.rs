@@ -124,6 +124,7 @@ impl World for RealWorld<'_> {
     }
 
     fn crash(&mut self, node: NodeNumber, how: CrashKind) {
+        self.read_counters(node);
         match how {
             CrashKind::Shutdown => {
                 self.on_host(node, Host::record_last_data);
@@ -163,7 +164,7 @@ impl World for RealWorld<'_> {
         self.host(node).clock.jump(by_ms);
         self.on_server(node, |server| {
             server.kernel.jump_clock(by_ms);
-            server.observer.is_unpredictable = true;
+            server.observer.clock_has_jumped();
         });
     }
 

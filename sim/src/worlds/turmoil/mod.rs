@@ -124,6 +124,7 @@ pub(crate) fn run(
         not_simulated: Vec::new(),
         evidence: Evidence::ALL.to_vec(),
         scheduled_events: None,
+        reached: Default::default(),
     };
     drop((director, world, sim));
     program_host::clear();

@@ -3,6 +3,7 @@
 use redrill_node::{Config, NodeId, Quirk};
 
 use super::{ClusterModel, pairs};
+use crate::judge::succession::config_with;
 use crate::log::trace::{NodeNumber, Phase};
 
 impl ClusterModel<'_> {
@@ -23,11 +24,10 @@ impl ClusterModel<'_> {
     pub(in crate::judge::checkers) fn config_of(&self, node: NodeNumber) -> Option<Config> {
         let own = &self.header.nodes.get(usize::from(node))?.config;
         self.operator_commands.config_us.is_none().then(|| {
-            let mut config = Config::default();
-            for (name, value) in pairs(&self.header.config).chain(pairs(own)) {
-                let _ = config.set(name, value);
-            }
-            config
+            config_with(
+                pairs(&self.header.config).chain(pairs(own)),
+                Config::default(),
+            )
         })
     }
 

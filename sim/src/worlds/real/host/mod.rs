@@ -8,7 +8,7 @@ use redrill_process::Launch;
 
 use super::folder::{Folder, STATE_FILE};
 use super::kernel::{Activity, Boot, Kernel, Outside};
-use super::observer::{Observer, Traffic};
+use super::observer::{Need, Observer, Traffic};
 use super::questions::{Connections, NoStatus, Questions};
 use super::server_log::ServerLog;
 use super::{Shared, config};
@@ -133,16 +133,20 @@ impl Host {
         if let Some(Err(turn)) = self.with_kernel(run, Kernel::run) {
             return Err(self.stuck(turn, run));
         }
-        self.observe(false, run)
+        self.observe(Need::Nothing, run)
     }
 
-    /// Records what has changed. `must_ask`: the status must be that of this moment.
-    pub(super) fn observe(&mut self, must_ask: bool, run: &mut Shared<'_>) -> Result<(), String> {
+    /// Records what has changed. `wanted`: this much of the status must be that of this moment.
+    pub(super) fn observe(&mut self, wanted: Need, run: &mut Shared<'_>) -> Result<(), String> {
         let Some(server) = &mut self.server else {
             return Ok(());
         };
-        if must_ask || server.kernel.has_logged || server.connections.has_news(&mut server.kernel) {
-            server.observer.ask_soon();
+        server.observer.ask_soon(wanted.max(run.least_need));
+        if !self.folder.saves.is_empty() {
+            server.observer.ask_soon(Need::Table);
+        }
+        if server.connections.take_news(&mut server.kernel) {
+            server.observer.ask_soon(Need::Info);
         }
         server
             .observer
@@ -156,18 +160,23 @@ impl Host {
         }
         server.observer.rewrites.save(&mut self.config);
         run.history.misses_writes |= server.traffic.has_encrypted_program;
-        let should_ask =
-            server.kernel.can_be_asked() && server.observer.should_ask(server.kernel.take_timers());
         self.record_log(run);
+        let need = self.need();
+        let last = self.server.as_ref().filter(|_| need == Need::Info);
+        let last = last.and_then(|it| it.status.clone());
         let answer = self.ask(run, |questions, observer, history| {
-            let answer = should_ask.then(|| questions.status());
+            let answer = (need > Need::Nothing).then(|| questions.status(last.as_ref()));
             match &answer {
-                Some(Ok(status)) => observer.conclude_from(status, history, questions),
+                Some(Ok((status, has_table))) => {
+                    observer.conclude_from((status, *has_table), history, questions);
+                }
                 Some(Err(_)) | None => observer.conclude(history, questions),
             }
             answer
         })?;
-        let no_status = self.keep_status(answer.flatten());
+        let answer = answer.flatten();
+        let has_table = matches!(answer, Some(Ok((_, true))));
+        let no_status = self.keep_status(answer.map(|it| it.map(|(status, _)| status)));
         if let Some(NoStatus::Unreadable(why)) = &no_status {
             return Err(self.problem(
                 &format!("gives an answer that redrill cannot read: {why}"),
@@ -175,15 +184,22 @@ impl Host {
                 run,
             ));
         }
-        let has_answered = should_ask && no_status.is_none();
         self.record_pause(no_status, run);
         self.record(run);
-        if has_answered {
+        if has_table {
             self.compare_views(false, run)?;
         }
         self.record_limits(run);
         self.check_space(run)?;
         self.check_life(run)
+    }
+
+    /// What to ask the server for now.
+    fn need(&mut self) -> Need {
+        let server = self.server.as_mut().filter(|it| it.kernel.can_be_asked());
+        server.map_or(Need::Nothing, |it| {
+            it.observer.need(it.kernel.take_timers(), &it.traffic)
+        })
     }
 
     fn keep_status(&mut self, answer: Option<Result<ServerStatus, NoStatus>>) -> Option<NoStatus> {

@@ -200,7 +200,7 @@ impl Host {
         }
         let (what, way_out) = match turn {
             Turn::Spins => (
-                "computes for seconds without a look at the clock",
+                crate::worlds::run::SPINS,
                 "Computing takes no simulated time, so the run cannot continue. Remove the command or the module that does this.",
             ),
             _ => (

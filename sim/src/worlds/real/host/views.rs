@@ -5,7 +5,8 @@ use redrill_node::{NodeFlags, NodeId, SavedNode};
 
 use super::Host;
 use crate::client::operator::show;
-use crate::judge::checkers::CONTRADICTS_ITSELF;
+use crate::log::defect::{Defect, DefectKind};
+use crate::log::trace::Event;
 use crate::worlds::real::{Shared, views};
 
 /// The table of a process at the last comparison. Each costs as much as two of our usual questions, so a moving slot does
@@ -20,12 +21,7 @@ pub(super) struct Compared {
 
 impl Compared {
     fn is_due(&mut self, nodes: &[SavedNode], is_last: bool) -> bool {
-        // Redis 7.0 crashed in `CLUSTER SHARDS` during a handshake (redis#10942), and our questions must do no harm.
-        if self.has_differed
-            || nodes
-                .iter()
-                .any(|it| it.flags.contains(NodeFlags::HANDSHAKE))
-        {
+        if self.has_differed {
             return false;
         }
         let role = |it: &SavedNode| {
@@ -39,8 +35,11 @@ impl Compared {
         let mut roles = Vec::from_iter(nodes.iter().map(role));
         roles.sort_unstable();
         let is_due = roles != self.roles || is_last && !self.was_last;
+        if !is_due || !views::are_safe(nodes) {
+            return false;
+        }
         (self.roles, self.was_last) = (roles, self.was_last || is_last);
-        is_due
+        true
     }
 }
 
@@ -73,8 +72,10 @@ impl Host {
         let nodes = parse_cluster_nodes(show(nodes).as_bytes()).unwrap_or_default();
         if let Some(difference) = views::difference(&nodes, slots, shards, &name_of) {
             server.compared.has_differed = true;
-            let text = format!("{}{CONTRADICTS_ITSELF}{difference}", name(self.node));
-            run.recorder.borrow_mut().remark(run.now_us, text);
+            let (node, kind) = (self.node, DefectKind::Views);
+            let words = format!("contradicts itself: {difference}");
+            let defect = Event::Defect(Box::new(Defect { node, kind, words }));
+            run.recorder.borrow_mut().record(run.now_us, defect);
         }
         Ok(())
     }

@@ -224,6 +224,10 @@ impl Kernel {
         self.ended.is_none() && matches!(self.activity(), Activity::Waits | Activity::Polls)
     }
 
+    pub(super) fn pid(&self) -> u32 {
+        self.process.id()
+    }
+
     pub(super) fn jump_clock(&self, by_ms: i64) {
         let wall_ns = &self.process.shared().wall_ns;
         let jumped = wall_ns

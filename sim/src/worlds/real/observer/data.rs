@@ -96,13 +96,12 @@ impl Observer {
         (self.in_sync, self.keys) = (info.in_sync && before.is_some(), keys);
     }
 
-    /// A server can evict keys only if it has `maxmemory`, and then it is unpredictable.
     pub(in crate::worlds::real) fn look_for_evictions(
         &mut self,
         history: &mut History,
         questions: &mut Questions<'_, '_>,
     ) {
-        if self.is_unpredictable && !history.has_evicted {
+        if self.signs.may_evict && !history.has_evicted {
             self.has_evicted = questions.has_evicted();
             history.has_evicted = self.has_evicted;
         }

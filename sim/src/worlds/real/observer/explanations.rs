@@ -7,6 +7,7 @@ use crate::log::server_lines::words::Said;
 
 impl Observer {
     pub(in crate::worlds::real) fn explain(&mut self, message: &str) {
+        self.signs.line(message);
         let master = self.table.as_ref().and_then(|it| it.myself().replica_of);
         let said = self.known.read(message.as_bytes());
         // Without `masterauth`, a replica sends no `AUTH`.

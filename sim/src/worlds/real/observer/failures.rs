@@ -121,6 +121,10 @@ impl Failures {
             self.adopt(peer);
         }
         self.told.clear();
+        self.record_withdrawals(facts);
+    }
+
+    pub(super) fn record_withdrawals(&mut self, facts: &mut Vec<Fact>) {
         for (node, by) in self.withdrawn.drain(..) {
             if self.reports.remove(&(node, by)).is_some() {
                 facts.push(Fact::FailureReportWithdrawn { node, by });

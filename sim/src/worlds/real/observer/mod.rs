@@ -1,8 +1,7 @@
 //! Finds out from outside what a real server does, and says it in the facts of the event log.
 //!
-//! The evidence is what the server reads and writes, and its answers to our questions. An answer costs as much as several
-//! turns, so we ask only if something may have changed: after a log line, an operator's command, or a packet that the last
-//! table does not explain, and while a peer is silent for so long that it may be suspected.
+//! The evidence is what the server reads and writes, and its answers to our questions. [`signs`] decides when we
+//! ask them.
 //!
 //! Between two answers a server may do several things, in an order that we cannot see. We record them in the order in
 //! which they are legal. That avoids false alarms, but the checkers can miss a broken rule within one turn.
@@ -14,7 +13,9 @@ mod explanations;
 mod failures;
 mod history;
 mod packets;
+mod pings;
 mod programs;
+mod signs;
 mod table;
 mod traffic;
 
@@ -22,8 +23,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use redrill_node::{
-    Body, CommandLine, Config, Fact, Header, Message, NodeId, Reply, SavedNode, SavedState,
-    StateReason, WriteRefusals,
+    Body, CommandLine, Config, Fact, Header, Message, NodeId, Reply, SavedState, StateReason,
+    WriteRefusals,
 };
 
 use super::access::Access;
@@ -32,15 +33,14 @@ use crate::director::status::ServerStatus;
 use crate::log::server_lines::phrases::Known;
 use crate::log::trace::NodeNumber;
 use elections::{Elections, failover_of};
-use failures::{Failures, mark_of};
+use failures::Failures;
 pub(super) use history::History;
 use packets::Packets;
+pub(super) use signs::Need;
+use signs::{SEEN_WITHIN_US, Signs};
 use table::{Table, is_master};
 use traffic::Heard;
 pub(super) use traffic::{Traffic, is};
-
-/// We ask at least this often, in case something has changed without any sign.
-const SEEN_WITHIN_US: u64 = 5_000_000;
 
 /// The commands of clients, which change nothing that we ask for.
 const ORDINARY: [&[&str]; 10] = [
@@ -67,10 +67,8 @@ pub(super) struct Observer {
     epoch_ms: i64,
     /// `cluster-node-timeout`.
     timeout_us: u64,
-    /// Whether its timers can change something without a sign, because of its settings or a jump of its clock.
-    pub(super) is_unpredictable: bool,
-    must_ask: bool,
-    answered_us: Option<u64>,
+    signs: Signs,
+    has_answered: bool,
 
     /// From its last answer, and before that from its state file.
     table: Option<Table>,
@@ -128,7 +126,7 @@ impl Observer {
                 .cluster_node_timeout_ms
                 .unsigned_abs()
                 .saturating_mul(1_000),
-            is_unpredictable: config.maxmemory_bytes > 0 || config.min_replicas_to_write > 0,
+            signs: Signs::of(config),
             ..Self::default()
         };
         if let Some(state) = state {
@@ -171,33 +169,7 @@ impl Observer {
     }
 
     pub(super) const fn has_answered(&self) -> bool {
-        self.answered_us.is_some()
-    }
-
-    pub(super) const fn ask_soon(&mut self) {
-        self.must_ask = true;
-    }
-
-    /// Whether the server may have changed. `has_run_timers`: its cron may have run.
-    pub(super) fn should_ask(&self, has_run_timers: bool) -> bool {
-        let (Some(table), Some(answered_us)) = (&self.table, self.answered_us) else {
-            return true;
-        };
-        // That needs a node-timeout since its last packet, and since a ping that it has not answered.
-        let may_be_suspected = |peer: &SavedNode| {
-            let is_old = |since_us| self.now_us + 2_000 >= since_us + self.timeout_us;
-            let pinged_us = match peer.ping_sent_ms {
-                0 => answered_us,
-                ms => ms.saturating_sub(self.epoch_ms).max(0) as u64 * 1_000,
-            };
-            is_old(pinged_us) && is_old(self.last_packets.get(&peer.id).map_or(0, |it| it.1))
-        };
-        let mut trusted = table.peers().filter(|it| mark_of(it).is_none());
-        self.must_ask
-            || has_run_timers
-                && (self.is_unpredictable
-                    || self.now_us >= answered_us + SEEN_WITHIN_US
-                    || trusted.any(may_be_suspected))
+        self.has_answered
     }
 
     /// Takes what the server has read and written.
@@ -217,7 +189,7 @@ impl Observer {
                     self.read(message, at_us, &table);
                 }
                 Heard::Sent(message, to) if is_fail_of_new_master(&message, &table) => {
-                    self.must_ask = true;
+                    self.signs.add(Need::Table);
                     self.sent_as_master.push((message, to));
                 }
                 Heard::Sent(message, to) => self.sent(message, to, &table),
@@ -239,8 +211,9 @@ impl Observer {
     }
 
     fn read(&mut self, message: Message, at_us: u64, table: &Table) {
-        self.must_ask |= !table.agrees_with(&message);
-        self.must_ask |= self.packets.read(&message, table, &mut self.facts);
+        if self.packets.read(&message, table, &mut self.facts) || !table.agrees_with(&message) {
+            self.signs.add(Need::Table);
+        }
         self.failures
             .read(&message, (table.myself().id, at_us), &mut self.facts);
         self.elections.read(&message, &mut self.facts);
@@ -259,7 +232,7 @@ impl Observer {
     }
 
     fn sent(&mut self, message: Message, to: SocketAddr, table: &Table) {
-        self.must_ask = true;
+        self.signs.add(Need::Table);
         let to = self.senders.get(&to).copied();
         let sent = self.packets.sent(&message, to);
         if let Body::Fail(failed) = message.body {
@@ -282,11 +255,10 @@ impl Observer {
         if ORDINARY.iter().any(|it| is(&command, it)) {
             return;
         }
-        self.must_ask = true;
+        self.signs.command(&command);
         if let how @ Some(_) = failover_of(&command) {
             self.elections.ask_for(how);
         }
-        self.is_unpredictable |= is(&command, &["CONFIG", "SET"]);
         self.commands.push(command);
     }
 
@@ -294,7 +266,7 @@ impl Observer {
         self.rewrites.answered(&command, &reply);
         // Valkey executes it only when its replicas have it, which is some turns after it has read it.
         if is(&command, &["CLUSTER", "SETSLOT"]) {
-            self.must_ask = true;
+            self.signs.add(Need::Table);
             self.commands.push(command.clone());
         }
         match (failover_of(&command), &reply) {
@@ -304,11 +276,15 @@ impl Observer {
                 let is_refusal = ["OOM", "MISCONF", "NOREPLICAS"]
                     .iter()
                     .any(|it| error.starts_with(it));
-                self.must_ask |= is_refusal && !self.refusals.any();
+                if is_refusal && !self.refusals.any() {
+                    self.signs.add(Need::Info);
+                }
             }
             (None, _) => {
                 self.timeout_us = new_timeout_us(&command).unwrap_or(self.timeout_us);
-                self.must_ask |= self.refusals.any() && is(&command, &["SET"]);
+                if self.refusals.any() && is(&command, &["SET"]) {
+                    self.signs.add(Need::Info);
+                }
                 self.executed.push((command, reply));
             }
         }
@@ -320,6 +296,9 @@ impl Observer {
             self.record_writes(history, questions);
         }
         self.record_requests_for_votes();
+        if !self.signs.are_pending() {
+            self.failures.record_withdrawals(&mut self.facts);
+        }
         // Others may read them before the next answer.
         if let Some(table) = self.table.take() {
             self.record_sent_as_master(&table);
@@ -341,10 +320,10 @@ impl Observer {
         }
     }
 
-    /// Records everything up to a new answer.
+    /// Records everything up to a new answer. Without `has_table`, its nodes are those of the last answer.
     pub(super) fn conclude_from(
         &mut self,
-        status: &ServerStatus,
+        (status, has_table): (&ServerStatus, bool),
         history: &mut History,
         questions: &mut Questions<'_, '_>,
     ) {
@@ -355,21 +334,27 @@ impl Observer {
         if self.state_ok && !self.is_replica() {
             self.record_writes(history, questions);
         }
-        let (Some(old), Some(new)) = (self.table.take(), read()) else {
+        let Some(old) = self.table.take() else {
             return;
         };
+        let changed = has_table.then(read).flatten();
         self.packets.answered(&mut self.facts);
-        self.compare_tables(&old, &new, status.info.replication_offset);
-        self.record_sent_as_master(&new);
-        let answered = self.answered_us.map(|_| &old);
-        self.compare_data((answered, &new), &status.info, history, questions);
-        self.compare_service(&new, status.info.state_ok, questions);
-        self.table = Some(new);
+        match &changed {
+            Some(new) => self.compare_tables(&old, new, status.info.replication_offset),
+            None => self.failures.record_withdrawals(&mut self.facts),
+        }
+        let new = changed.as_ref().unwrap_or(&old);
+        self.record_sent_as_master(new);
+        let answered = self.has_answered.then_some(&old);
+        self.compare_data((answered, new), &status.info, history, questions);
+        self.compare_service(new, status.info.state_ok, questions);
+        self.table = Some(changed.unwrap_or(old));
         self.record_writes(history, questions);
         self.record_requests_for_votes();
         self.commands.clear();
         self.updates.clear();
-        (self.must_ask, self.answered_us) = (false, Some(self.now_us));
+        self.signs.answered(has_table, self.now_us);
+        self.has_answered = true;
     }
 
     fn compare_service(&mut self, table: &Table, ok: bool, questions: &mut Questions<'_, '_>) {

@@ -6,7 +6,7 @@ use redrill_node::{
 use rustc_hash::FxHashMap;
 
 use super::traffic::{Heard, is};
-use super::{History, Observer};
+use super::{History, Need, Observer};
 use crate::worlds::real::questions::Questions;
 
 /// The commands of a connection that wait for `EXEC`.
@@ -49,7 +49,9 @@ impl Observer {
             // A script without a declared key can still delete one.
             None if is_known && !is_script(&command) => self.answered(command, reply),
             Some((_, true)) | None => {
-                self.must_ask |= self.refusals.any();
+                if self.refusals.any() {
+                    self.signs.add(Need::Info);
+                }
                 self.served.push(command);
             }
         }

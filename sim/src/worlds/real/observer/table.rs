@@ -15,6 +15,7 @@ pub(super) struct Table {
     pub(super) nodes: BTreeMap<NodeId, SavedNode>,
     myself: SavedNode,
     pub(super) current_epoch: u64,
+    pub(super) has_handshake: bool,
 }
 
 impl Table {
@@ -29,6 +30,9 @@ impl Table {
                 .clone(),
             nodes: members.map(|node| (node.id, node.clone())).collect(),
             current_epoch,
+            has_handshake: nodes
+                .iter()
+                .any(|it| it.flags.contains(NodeFlags::HANDSHAKE)),
         })
     }
 

@@ -10,8 +10,11 @@ use std::net::{IpAddr, SocketAddr};
 use bytes::{Buf, BytesMut};
 use memchr::memmem::find;
 use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
-use redrill_node::{CommandLine, Message, MessageKind, Reply, bus, key_of_command, write_digest};
+use redrill_node::{
+    Body, CommandLine, Message, MessageKind, Reply, bus, key_of_command, write_digest,
+};
 
+use super::pings::Pings;
 use super::programs::Transaction;
 use crate::client::observed::{ClosedBy, TLS_HANDSHAKE};
 use crate::machine::network::{Port, Route};
@@ -22,6 +25,7 @@ use crate::worlds::real::kernel::{Layer, ObjectId, Tap};
 pub(in crate::worlds::real) struct Traffic {
     links: BTreeMap<ObjectId, Link>,
     pub(super) heard: Vec<Heard>,
+    pub(super) pings: Pings,
     pub(in crate::worlds::real) bus_bytes: u64,
     /// Whether to change the replication id in the next `PSYNC`, so that the master does not know it.
     pub(in crate::worlds::real) forgets_history: bool,
@@ -64,7 +68,9 @@ struct Link {
 }
 
 enum Kind {
-    Bus,
+    Bus {
+        is_own: bool,
+    },
     /// With the commands that have no reply yet.
     Client(RequestDecoder, ReplyDecoder, VecDeque<CommandLine>),
     /// The node has opened it to another server, and may ask for its data.
@@ -96,7 +102,7 @@ impl Traffic {
 impl Tap for Traffic {
     fn opened(&mut self, object: ObjectId, route: Route, peer: SocketAddr, is_own: bool) {
         let kind = match (route.port, is_own) {
-            (Port::Bus, _) => Kind::Bus,
+            (Port::Bus, _) => Kind::Bus { is_own },
             (Port::Client, true) => Kind::Outgoing { has_asked: false },
             (Port::Client, false) => Kind::Client(
                 RequestDecoder::new(),
@@ -121,6 +127,7 @@ impl Tap for Traffic {
 
     fn closed(&mut self, object: ObjectId, _: ClosedBy) {
         self.links.remove(&object);
+        self.pings.forget(object);
     }
 
     fn read(&mut self, object: ObjectId, layer: Layer, bytes: &[u8], now_us: u64) {
@@ -130,13 +137,21 @@ impl Tap for Traffic {
         };
         link.read.extend_from_slice(bytes);
         let is_over = match &mut link.kind {
-            Kind::Bus => {
-                let packets = std::iter::from_fn(|| next_packet(&mut link.read, |_| true));
-                self.heard.extend(packets.map(|it| {
-                    it.map_or_else(Heard::Undecodable, |it| {
-                        Heard::Read(it, link.peer.ip(), now_us)
-                    })
-                }));
+            Kind::Bus { is_own } => {
+                while let Some(packet) = next_packet(&mut link.read, |_| true) {
+                    if let Ok(Message {
+                        header,
+                        body: Body::Pong(_),
+                    }) = &packet
+                        && *is_own
+                    {
+                        self.pings.pong(object, header.sender, now_us);
+                    }
+                    self.heard
+                        .push(packet.map_or_else(Heard::Undecodable, |it| {
+                            Heard::Read(it, link.peer.ip(), now_us)
+                        }));
+                }
                 false
             }
             Kind::Client(decoder, _, open) => read_commands(
@@ -172,11 +187,17 @@ impl Tap for Traffic {
             return;
         };
         match &mut link.kind {
-            Kind::Bus => {
+            Kind::Bus { .. } => {
                 self.bus_bytes += bytes.len() as u64;
                 link.written.extend_from_slice(bytes);
-                let is_decision = |kind| !matches!(kind, MessageKind::Ping | MessageKind::Pong);
-                let packets = std::iter::from_fn(|| next_packet(&mut link.written, is_decision));
+                let mut is_decision = |kind| {
+                    if matches!(kind, MessageKind::Ping | MessageKind::Meet) {
+                        self.pings.forget(object);
+                    }
+                    !matches!(kind, MessageKind::Ping | MessageKind::Pong)
+                };
+                let packets =
+                    std::iter::from_fn(|| next_packet(&mut link.written, &mut is_decision));
                 self.heard.extend(
                     packets.map(|it| {
                         it.map_or_else(Heard::Undecodable, |it| Heard::Sent(it, link.peer))
@@ -286,7 +307,7 @@ pub(in crate::worlds::real) fn is(command: &CommandLine, start: &[&str]) -> bool
 /// clients and modules, so we find the packets ourselves.
 fn next_packet(
     bytes: &mut BytesMut,
-    is_wanted: impl Fn(MessageKind) -> bool,
+    mut is_wanted: impl FnMut(MessageKind) -> bool,
 ) -> Option<Result<Message, String>> {
     loop {
         let &[_, _, _, _, a, b, c, d, _, _, _, _, high, low] = bytes.first_chunk()?;
@@ -299,7 +320,9 @@ fn next_packet(
                 MessageKind::Publish | MessageKind::PublishShard | MessageKind::Module
             )
         });
-        let message = kind.is_some_and(&is_wanted).then(|| bus::decode(packet));
+        let message = kind
+            .is_some_and(&mut is_wanted)
+            .then(|| bus::decode(packet));
         bytes.advance(length);
         if let Some(message) = message {
             return Some(message.map_err(|error| error.to_string()));

@@ -1,0 +1,90 @@
+//! Random drills use the settings and commands that their server has.
+
+use redrill::RealServers;
+use redrill::hunt::Hunt;
+use redrill::sim::scenario::commands::has_spare_keys;
+
+use super::Drill;
+
+/// A feature of the next release: a switch, and a command that writes.
+const FEATURE: &str = "static int nothing(void) { return 0; }\n\
+    int RedisModule_OnLoad(void *context) {\n\
+      int (*get)(const char *, void *) = *(void **)context;\n\
+      void (*name)(void *, const char *, int, int), (*load)(void *);\n\
+      int (*command)(void *, const char *, void *, const char *, int, int, int);\n\
+      int (*setting)(void *, const char *, int, unsigned, void *, void *, void *, void *);\n\
+      get(\"RedisModule_SetModuleAttribs\", &name), get(\"RedisModule_CreateCommand\", &command);\n\
+      get(\"RedisModule_RegisterBoolConfig\", &setting), get(\"RedisModule_LoadConfigs\", &load);\n\
+      name(context, \"next\", 1, 1);\n\
+      command(context, \"next.add\", nothing, \"write deny-oom\", 1, 1, 1);\n\
+      setting(context, \"faster\", 0, 0, nothing, nothing, 0, 0);\n\
+      load(context);\n\
+      return 0;\n\
+    }";
+
+fn drills(servers: RealServers) -> Vec<toml::Table> {
+    let hunt = Hunt::new(&[])
+        .on(servers)
+        .unwrap()
+        .with_abilities()
+        .unwrap();
+    (0..60).map(|seed| hunt.case(seed).drill).collect()
+}
+
+fn debian() -> RealServers {
+    RealServers::default().server("redis-server").unwrap()
+}
+
+#[test]
+fn drills_draw_what_a_server_has_but_no_setting_that_gives_up_a_promise() {
+    let folder = Drill::new("");
+    let module = folder.compile("next.so", "-shared", FEATURE);
+    let drills = drills(debian().load_module(module).unwrap());
+    let all = String::from_iter(drills.iter().map(ToString::to_string));
+    let wanted = [
+        "\"next.faster\" = \"yes\"",
+        "NEXT.ADD spare:",
+        "repl-diskless-load = \"swapdb\"",
+        "XADD spare:",
+        "PEXPIRE",
+        "CLUSTER SETSLOT",
+    ];
+    for words in wanted {
+        assert!(all.contains(words), "{words}");
+    }
+    for words in [
+        "replica-read-only",
+        "aof-load-truncated",
+        "protected-mode",
+        "PSYNC",
+        "ACL ",
+    ] {
+        assert!(!all.contains(words), "{words}");
+    }
+}
+
+#[test]
+fn a_server_accepts_most_of_the_random_writes() {
+    let drills = drills(debian());
+    let steps = drills.iter().flat_map(|it| it["step"].as_array().unwrap());
+    let lines = steps.filter_map(|it| it.get("run")?.as_str());
+    let writes = Vec::from_iter(
+        lines
+            .filter(|it| has_spare_keys(it) && !it.starts_with(['B', 'M']))
+            .take(100),
+    );
+    let steps = writes.iter().map(|line| {
+        let line = toml::Value::from(*line);
+        format!("[[step]]\nat = '1s'\non = 'm1'\noptional = true\nrun = {line}\n")
+    });
+    let drill = Drill::new(&format!(
+        "[cluster]\nmasters = 1\nreplicas-per-master = 0\n{}",
+        String::from_iter(steps)
+    ));
+    drill.ends_with(0, &[]);
+    let accepted = drill
+        .read("o/events.ndjson")
+        .matches("\"failed\":false")
+        .count();
+    assert!(accepted >= 70, "{accepted} of {}", writes.len());
+}

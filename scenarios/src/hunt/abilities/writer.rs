@@ -1,0 +1,231 @@
+//! Adds the commands of a server to the steps of a random drill.
+
+use proptest::strategy::Strategy;
+use redrill_sim::scenario::commands::is_harmless;
+use toml::Table;
+
+use super::Abilities;
+use super::commands::Commands;
+use super::grammar::Cast;
+use crate::hunt::dice::{Dice, Purpose};
+use crate::hunt::generate::{BUSY_SLOTS, Shape, ms, table};
+use crate::hunt::{faults, steps};
+
+/// They disturb replication and its child processes, and the grammar would rarely lead to them.
+const NUISANCES: [&str; 4] = [
+    "CLIENT KILL TYPE replica",
+    "CLIENT KILL TYPE master",
+    "BGSAVE",
+    "BGREWRITEAOF",
+];
+
+impl Abilities {
+    /// Each kind of command is in some of the drills only, because one kind can hide what another would show.
+    pub(in crate::hunt) fn add_commands(&self, drill: &mut Table, shape: &Shape, seed: u64) {
+        let faults = steps::of(drill);
+        let mut writer = Writer {
+            dice: Dice::new(seed, Purpose::Abilities),
+            steps: faults.clone(),
+            faults,
+            shape,
+        };
+        if writer.dice.chance(0.4) {
+            writer.add_all_types(&self.commands);
+        }
+        if writer.dice.chance(0.4) {
+            writer.add_writes(&self.commands);
+        }
+        if writer.dice.chance(0.1) {
+            writer.add_hindered_join();
+        }
+        match writer.dice.draw(0..100) {
+            0..30 => writer.add_harmless(&self.commands),
+            30..45 => {
+                writer.add_any(self);
+                // The cluster need not recover, and we would wait for minutes.
+                drill.remove("exam");
+                drill.insert(
+                    "converge-within".into(),
+                    ms(3 * shape.node_timeout_ms + 2000),
+                );
+            }
+            _ => {}
+        }
+        steps::replace(drill, writer.steps);
+    }
+}
+
+struct Writer<'a> {
+    dice: Dice,
+    shape: &'a Shape,
+    faults: Vec<Table>,
+    steps: Vec<Table>,
+}
+
+impl Writer<'_> {
+    /// A key of each type, with an expiry where the type has one of its own. Half of these drills need a full copy of them.
+    fn add_all_types(&mut self, commands: &Commands) {
+        let (tag, nodes) = (self.dice.draw(0..BUSY_SLOTS.len()), &self.shape.nodes());
+        let master = format!("master-of:slot:{}", BUSY_SLOTS[tag]);
+        for ((data_type, writes), number) in commands.types.iter().zip(0..) {
+            let growing = Vec::from_iter(writes.iter().filter(|it| it.grows));
+            let mut expiring =
+                Vec::from_iter(writes.iter().filter(|it| it.takes_time() && it.grows));
+            if expiring.is_empty() && self.dice.chance(0.3) {
+                expiring.extend(commands.of_any_type.iter().filter(|it| it.takes_time()));
+            }
+            for (pool, expires) in [(growing, false), (expiring, true)] {
+                let cast = Cast {
+                    tag,
+                    key: data_type,
+                    nodes,
+                    expires,
+                };
+                if let Some(line) = self
+                    .dice
+                    .pick(&pool)
+                    .map(|it| it.line(&cast, &mut self.dice))
+                {
+                    self.add(
+                        line,
+                        master.clone(),
+                        &(Table::new(), 50 + 20 * number + 10 * i64::from(expires)),
+                    );
+                }
+            }
+        }
+        if self.dice.chance(0.5) && !self.shape.replicas().is_empty() {
+            let mut step = table([("resync", self.shape.replicas_of(BUSY_SLOTS[tag]).into())]);
+            let (fault, later_ms) = self.near_some_fault();
+            steps::put_after(&mut step, &fault, later_ms);
+            self.steps.push(step);
+        }
+    }
+
+    /// Short series of writes, in the slots that reshards move. Each has keys of its own, so that no later one covers up
+    /// what a replica got wrong. Half of them come first, so that faults meet the data.
+    fn add_writes(&mut self, commands: &Commands) {
+        for series in 0..self.dice.draw(2..=16_i64) {
+            // A type with many commands has many bugs.
+            let types = [(); 2].map(|()| self.dice.pick(&commands.types));
+            let Some((name, writes)) = types.into_iter().flatten().max_by_key(|it| it.1.len())
+            else {
+                return;
+            };
+            let cast = Cast {
+                tag: self.dice.draw(0..BUSY_SLOTS.len()),
+                key: &format!("{name}{series}-"),
+                nodes: &self.shape.nodes(),
+                expires: self.dice.chance(0.3),
+            };
+            let mut time = match self.dice.chance(0.5) {
+                true => (Table::new(), 50 + 10 * series),
+                false => self.near_some_fault(),
+            };
+            let growing = Vec::from_iter(writes.iter().filter(|it| it.grows));
+            let mut command = self.dice.pick(&growing).copied();
+            for _ in 0..self.dice.draw(2..=6) {
+                let Some(line) = command.map(|it| it.line(&cast, &mut self.dice)) else {
+                    break;
+                };
+                self.add(
+                    line,
+                    format!("master-of:slot:{}", BUSY_SLOTS[cast.tag]),
+                    &time,
+                );
+                // Short expiries end meanwhile.
+                time.1 += self.dice.pick(&[3, 3, 10, 400]).unwrap_or(&0);
+                command = match self.dice.chance(0.25) {
+                    true => self.dice.pick(&commands.of_any_type),
+                    false => self.dice.pick(writes),
+                };
+            }
+        }
+    }
+
+    /// A replica leaves and joins again, while it can only call other nodes, or only be called.
+    fn add_hindered_join(&mut self) {
+        let (replicas, masters) = (self.shape.replicas(), self.shape.masters());
+        let Some((new, old)) = self.dice.pick(&replicas).zip(self.dice.pick(&masters)) else {
+            return;
+        };
+        let (fault, later_ms) = self.near_some_fault();
+        let [ends, (from, to)] =
+            [(new.as_str(), old.as_str()), (new, "all")].map(|(one, other)| {
+                if self.dice.chance(0.5) {
+                    (one, other)
+                } else {
+                    (other, one)
+                }
+            });
+        let link = table([("from", from.into()), ("to", to.into())]);
+        let lasts = self.dice.draw(faults::lasts(self.shape).prop_map(Some));
+        let mut block = table([("block", link.into()), ("port", "bus".into())]);
+        block.extend(lasts.map(|it| ("for".to_owned(), it)));
+        steps::put_after(&mut block, &fault, later_ms);
+        self.steps.push(block);
+        let reset = format!("CLUSTER RESET {}", self.dice.word("SOFT HARD"));
+        self.add(reset, new.clone(), &(fault.clone(), later_ms));
+        let meets_ms = later_ms + 10 + steps::near_ms(self.shape, &mut self.dice).abs();
+        self.add(
+            format!("CLUSTER MEET {{address:{}}}", ends.1),
+            ends.0.to_owned(),
+            &(fault, meets_ms),
+        );
+    }
+
+    fn add_harmless(&mut self, commands: &Commands) {
+        for _ in 0..self.dice.draw(1..=4) {
+            self.add_command(|dice, cast| match dice.chance(0.25) {
+                true => dice.pick(&NUISANCES).map(|it| (*it).to_owned()),
+                false => {
+                    let mut lines =
+                        (0..20).filter_map(|_| Some(commands.pick_admin(dice)?.line(cast, dice)));
+                    lines.find(|it| is_harmless(it))
+                }
+            });
+        }
+    }
+
+    fn add_any(&mut self, abilities: &Abilities) {
+        for _ in 0..self.dice.draw(2..=12) {
+            self.add_command(|dice, cast| match dice.chance(0.15) {
+                true => abilities.settings.change(dice),
+                false => abilities
+                    .commands
+                    .pick_admin(dice)
+                    .map(|it| it.line(cast, dice)),
+            });
+        }
+    }
+
+    /// Near a fault, and mostly in its shard: that is where a command meets a state that its author did not think of.
+    fn add_command(&mut self, line: impl FnOnce(&mut Dice, &Cast<'_>) -> Option<String>) {
+        let time = self.near_some_fault();
+        let nodes = match self.dice.chance(0.6) {
+            true => steps::neighbors(&time.0, self.shape),
+            false => self.shape.nodes(),
+        };
+        let cast = Cast {
+            tag: 0,
+            key: "string",
+            nodes: &self.shape.nodes(),
+            expires: false,
+        };
+        if let Some((line, on)) = line(&mut self.dice, &cast).zip(self.dice.pick(&nodes)) {
+            self.add(line, on.clone(), &time);
+        }
+    }
+
+    /// A fault, and how much later, ms.
+    fn near_some_fault(&mut self) -> (Table, i64) {
+        let fault = self.dice.pick(&self.faults).cloned().unwrap_or_default();
+        (fault, steps::near_ms(self.shape, &mut self.dice))
+    }
+
+    fn add(&mut self, line: String, on: String, (fault, later_ms): &(Table, i64)) {
+        let mut step = table([("run", line.into()), ("on", on.into())]);
+        steps::put_after(&mut step, fault, *later_ms);
+        self.steps.push(step);
+    }
+}
