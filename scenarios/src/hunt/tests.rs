@@ -35,6 +35,29 @@ fn tiny_clusters_get_valid_random_faults() {
 }
 
 #[test]
+fn random_faults_leave_time_for_the_steps_of_the_user() {
+    let text = "step = [{ at = '2m', crash = 'm1' }]";
+    let parse = |text: &str| drill::parse("drill.toml", "drill", text, &[]).unwrap();
+    let shape = generate::Shape::of(&parse(text).scenario);
+    for seed in 0..30 {
+        parse(
+            &generate::more_faults(seed, &text.parse().unwrap(), &shape, Style::Swarm).to_string(),
+        );
+    }
+}
+
+#[test]
+fn an_empty_file_in_a_corpus_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("cut.toml"), "").unwrap();
+    let error = Guide::in_folder(folder.path().into()).unwrap_err();
+    assert!(
+        error.contains("cut.toml for the corpus: it has no step"),
+        "{error}"
+    );
+}
+
+#[test]
 fn tiny_clusters_pass_their_exam() {
     for cluster in TINY_CLUSTERS.map(cluster_of) {
         let text = format!("exam = true\nduration = '1s'\n{cluster}");

@@ -156,11 +156,13 @@ impl Entry<'_> {
                 .unwrap_or(0)
         };
         let words = self.name.split('|').count() as u64;
+        // The commands of modules mostly accept any number of words.
+        let length = number(1).unsigned_abs().max(number(3).unsigned_abs() + 1);
         let arguments = match self.doc("arguments") {
             Some(arguments) => Argument::all(arguments),
-            None => Vec::from_iter(
-                (words..number(1).unsigned_abs()).map(|it| Argument::plain(it as i64 == number(3))),
-            ),
+            None => {
+                Vec::from_iter((words..length).map(|it| Argument::plain(it as i64 == number(3))))
+            }
         };
         let name = self.name.replace('|', " ").to_uppercase();
         Command {

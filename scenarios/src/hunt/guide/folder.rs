@@ -41,8 +41,12 @@ pub(super) fn read(folder: &Path) -> Result<Vec<Kept>, String> {
             .text;
         let why =
             |why: toml::de::Error| error(file, &format!("{}. Repair or remove it", why.message()));
+        let drill: toml::Table = toml::from_str(&text).map_err(why)?;
+        if !drill.contains_key("step") {
+            return Err(error(file, &"it has no step. Repair or remove it"));
+        }
         Ok(Kept {
-            drill: toml::from_str(&text).map_err(why)?,
+            drill,
             sights: Sights(text.lines().filter_map(sight).collect()),
         })
     });

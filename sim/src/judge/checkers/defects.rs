@@ -80,12 +80,12 @@ mod tests {
 
     #[test]
     fn keys_in_a_foreign_slot_are_legal_only_if_a_reshard_may_have_been_interrupted() {
-        let mut log = Log::formed();
+        let mut log = Log::with_packets(&[]);
         let state = SlotMigration::Importing(id("m2"));
         log.fact("m1", Fact::SlotMigration { slot: 6000, state });
         assert_eq!(keeps_keys(&mut log), "m1 keeps keys");
 
-        let mut log = Log::formed();
+        let mut log = Log::with_packets(&[]);
         log.fact("m1", Fact::SlotMigration { slot: 6000, state });
         log.crash("m2", CrashKind::Kill).start("m2", whole());
         assert_eq!(keeps_keys(&mut log), "");
