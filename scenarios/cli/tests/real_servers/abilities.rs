@@ -28,7 +28,7 @@ fn drills(servers: RealServers) -> Vec<toml::Table> {
         .unwrap()
         .with_abilities()
         .unwrap();
-    (0..60).map(|seed| hunt.case(seed).drill).collect()
+    (0..300).map(|seed| hunt.case(seed).drill).collect()
 }
 
 fn debian() -> RealServers {
