@@ -23,8 +23,8 @@ use super::dice::Dice;
 /// Seeds in a round.
 const ROUND: usize = 32;
 
-/// The share of changed drills if the last round has shown nothing new. While most drills show something, we draw them
-/// anew: a changed one repeats much of its parent.
+/// The highest probability that the hunt changes a kept drill instead of generating a new one. The hunt reaches it after a
+/// round without new coverage. Otherwise it prefers new drills, because a changed drill mostly runs the same code as the original.
 const CHANGED_SHARE: f64 = 0.8;
 
 /// A drill that has shown something new.
