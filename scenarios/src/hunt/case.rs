@@ -88,9 +88,12 @@ impl Case {
         self
     }
 
-    /// The same drill without the settings that only real servers have.
+    /// The same drill without the sessions and settings that only real servers understand.
     pub(super) fn for_built_in_nodes(&self) -> Self {
         let mut case = self.clone();
+        if let Some(Value::Array(steps)) = case.drill.get_mut("step") {
+            steps.retain(|it| it.get("session").is_none());
+        }
         let (Some(Value::Table(config)), Some(engine)) =
             (case.drill.get_mut("config"), self.drill.get("engine"))
         else {

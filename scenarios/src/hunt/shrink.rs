@@ -1,8 +1,10 @@
 //! Makes a drill smaller while it still breaks the same invariant.
 //!
 //! First whole steps are removed, in halves, quarters and one by one (delta debugging), because a drill with
-//! fewer steps also runs faster. Then come nodes, settings and load, and at last the times are rounded. This is
+//! fewer steps also runs faster. Then come the commands of sessions, nodes, settings and load, and at last the times are rounded. This is
 //! repeated until nothing can be left out any more.
+
+use std::ops::Range;
 
 use redrill_sim::WorldKind;
 use toml::{Table, Value};
@@ -54,6 +56,7 @@ pub fn smallest(case: Case, most: usize, shows: impl FnMut(&Case) -> bool) -> (C
     while shrinker.tried < most {
         let before = shrinker.best.clone();
         shrinker.remove_steps();
+        shrinker.remove_commands();
         shrinker.remove_entries();
         shrinker.reduce_cluster();
         shrinker.round_times();
@@ -116,22 +119,49 @@ impl<S: FnMut(&Case) -> bool> Shrinker<S> {
         shows
     }
 
-    fn remove_steps(&mut self) {
-        let mut size = self.best.steps().len();
+    /// Removes parts of a list: all, then halves, quarters and so on.
+    fn remove_parts(
+        &mut self,
+        count: impl Fn(&mut Table) -> Option<usize>,
+        remove: impl Fn(&mut Table, Range<usize>) -> Option<()>,
+    ) {
+        let mut size = count(&mut self.best.drill).unwrap_or(0);
         while size > 0 {
             let mut from = 0;
-            while from < self.best.steps().len() {
-                let removed = self.attempt(|drill| {
-                    if let Some(Value::Array(steps)) = drill.get_mut("step") {
-                        let to = steps.len().min(from + size);
-                        steps.drain(from..to);
-                    }
-                });
-                if !removed {
+            while let Some(count) = count(&mut self.best.drill).filter(|it| from < *it) {
+                if !self.attempt(|drill| _ = remove(drill, from..count.min(from + size))) {
                     from += size;
                 }
             }
             size /= 2;
+        }
+    }
+
+    fn remove_steps(&mut self) {
+        self.remove_parts(
+            |drill| Some(drill.get("step")?.as_array()?.len()),
+            |drill, part| Some(_ = drill.get_mut("step")?.as_array_mut()?.drain(part)),
+        );
+    }
+
+    fn remove_commands(&mut self) {
+        for step in 0..self.best.steps().len() {
+            let lines = |drill: &mut Table| {
+                let text = step_mut(drill, step)?.get("session")?.as_str()?;
+                Some(Vec::from_iter(
+                    text.split_inclusive('\n').map(str::to_owned),
+                ))
+            };
+            self.remove_parts(
+                |drill| Some(lines(drill)?.len()),
+                |drill, part| {
+                    let mut lines = lines(drill)?;
+                    lines.drain(part);
+                    let step = step_mut(drill, step).filter(|_| !lines.is_empty())?;
+                    step.insert("session".into(), lines.concat().into())
+                        .map(drop)
+                },
+            );
         }
     }
 
@@ -159,18 +189,15 @@ impl<S: FnMut(&Case) -> bool> Shrinker<S> {
     }
 
     fn remove_keys(&mut self, path: &[&str]) {
-        let table = at(&mut self.best.drill, path);
-        let keys: Vec<String> = table
-            .into_iter()
-            .flat_map(|table| table.keys().cloned())
-            .collect();
-        for key in keys {
-            self.attempt(|drill| {
-                if let Some(table) = at(drill, path) {
-                    table.remove(&key);
-                }
-            });
-        }
+        self.remove_parts(
+            |drill| Some(at(drill, path)?.len()),
+            |drill, part| {
+                let mut indexes = 0..;
+                at(drill, path)?
+                    .retain(|_, _| indexes.next().is_some_and(|it| !part.contains(&it)));
+                Some(())
+            },
+        );
     }
 
     /// Fewer nodes. Steps about a node that is gone hit the last one that is left. Other nodes have other ids and other

@@ -76,10 +76,13 @@ pub(crate) const NO_ANSWER: &str = "no answer in time";
 /// The connection ended before a reply came.
 pub(crate) const CONNECTION_LOST: &str = "the connection was lost";
 
+/// A session has sent the command.
+pub(crate) const NOT_READ: &str = "not read";
+
 /// Whether a command may have taken effect: the node accepted it, or the reply is missing.
 #[must_use]
 pub fn may_have_worked(failed: bool, reply: &str) -> bool {
-    !failed || [NO_ANSWER, CONNECTION_LOST].contains(&reply)
+    !failed || [NO_ANSWER, CONNECTION_LOST, NOT_READ].contains(&reply)
 }
 
 /// Formats a reply similarly to `redis-cli`, with one line per element. The passwords of `CONFIG GET` are hidden.

@@ -14,7 +14,7 @@ use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::machine::rng::Purpose;
 use crate::scenario::commands::is_harmless;
 use crate::scenario::words::list;
-use crate::scenario::{CrashKind, Step, StepAction};
+use crate::scenario::{CrashKind, Step};
 
 /// The source of the one crash in an exam.
 const SOURCE: FaultSource = FaultSource::Weather(u32::MAX);
@@ -82,7 +82,7 @@ impl Director<'_> {
     /// addresses, one waits for a MEET or a FORGET, or we cannot know what users have done.
     pub(super) fn last_chance(&self, now_us: u64, world: &dyn World) -> Option<Exam> {
         let (state, nodes) = (self.state(world), node_infos(self.scenario, self.plan));
-        let is_foreign = |step: &Step| matches!(&step.action, StepAction::Run { command, .. } if !is_harmless(command));
+        let is_foreign = |step: &Step| !step.action.commands().all(is_harmless);
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)

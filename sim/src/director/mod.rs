@@ -794,6 +794,11 @@ impl Director<'_> {
         }
     }
 
+    const fn new_command_id(&mut self) -> CommandId {
+        self.next_command_id += 1;
+        CommandId(self.next_command_id - 1)
+    }
+
     /// Lets an operator send a command to a node.
     fn send_command(
         &mut self,
@@ -802,8 +807,7 @@ impl Director<'_> {
         sender: Sender,
         world: &mut dyn World,
     ) -> CommandId {
-        let command_id = CommandId(self.next_command_id);
-        self.next_command_id += 1;
+        let command_id = self.new_command_id();
         let formation::Command {
             words,
             text,

@@ -7,7 +7,7 @@ use super::health::NodeNames;
 use super::{Command, Director, Due, Sender};
 use crate::director::fault::{Fault, FaultKind};
 use crate::director::select::{self, Roles, Selection};
-use crate::director::world::World;
+use crate::director::world::{CommandId, World};
 use crate::log::recorder::Answer;
 use crate::log::trace::{Event, FaultSource, NodeNumber};
 use crate::machine::disk::HostDisk;
@@ -429,6 +429,17 @@ impl Stage<'_, '_> {
         (self.director).record(self.now_us, reply.event(self.is_optional()));
     }
 
+    /// Records a command that may have worked. The run stays conclusive without its reply.
+    pub(crate) fn record_unanswered(&self, node: NodeNumber, command: String, why: &str) {
+        let (text, failed) = (why.to_owned(), true);
+        let reply = Reply {
+            node,
+            command,
+            answer: Answer { text, failed },
+        };
+        self.director.record(self.now_us, reply.event(true));
+    }
+
     /// Records the reply to a command without which the fault has no effect.
     pub(crate) fn expect_success(&self, reply: &Reply) {
         self.record_reply(reply);
@@ -443,6 +454,11 @@ impl Stage<'_, '_> {
 impl Stage<'_, '_> {
     pub(crate) fn send(&mut self, node: NodeNumber, command: Command) {
         (self.director).send_command(node, command, Sender::Fault(self.source), self.world);
+    }
+
+    /// For [`World::tell`].
+    pub(crate) const fn new_connection(&mut self) -> CommandId {
+        self.director.new_command_id()
     }
 
     pub(crate) fn change_disks(

@@ -109,6 +109,10 @@ pub trait World {
         timeout_us: u64,
     );
 
+    /// Sends a command on a connection of the operator that stays open, and drops the replies. It connects first if necessary.
+    #[doc(hidden)]
+    fn tell(&mut self, _connection: CommandId, _node: NodeNumber, _command: CommandLine) {}
+
     /// Starts all clients of the workload.
     fn start_clients(&mut self);
 

@@ -53,7 +53,7 @@ impl Limits {
             };
             Some(jump_ms.unsigned_abs() * 1000)
         });
-        let forgets = |action: &StepAction| matches!(action, StepAction::Run { command, .. } if command.contains("FORGET"));
+        let forgets = |action: &StepAction| action.commands().any(|it| it.contains("FORGET"));
         let (speed, size) = (&scenario.config.data_speed, scenario.cold_bytes);
         let engines = scenario.engines();
         Self {

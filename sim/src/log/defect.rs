@@ -23,8 +23,12 @@ pub enum DefectKind {
     Shards,
     /// It has keys in a slot that it gives to another master.
     ForeignKeys,
+    /// It has subscribers to a shard channel in a slot of another shard.
+    ForeignChannels,
     /// It does not send a client to the master that it names as the owner.
     Redirect,
     /// It does not start from its own files, or starts as another node.
     Start,
+    /// It starts with other data than it has saved.
+    SavedData,
 }

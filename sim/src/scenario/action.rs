@@ -25,6 +25,7 @@ macro_rules! faults {
         hang_disk::HangDisk { target: Selector }
         resync::Resync { target: Selector }
         run::Run { command: String, on: Selector }
+        session::Session { commands: String, on: Selector }
         poll::Poll { command: String, on: Selector, until: String }
         wait::Wait {}
         edit_config::EditConfig { directive: String, value: String, on: Selector }
@@ -58,6 +59,18 @@ impl StepAction {
             return None;
         };
         Some(*change)
+    }
+
+    /// The lines of a `run` or a `session`.
+    pub(crate) fn commands(&self) -> impl Iterator<Item = &str> {
+        let (mut one, mut several) = (None, "");
+        if let Self::Run { command, .. } = self {
+            one = Some(command.as_str());
+        } else if let Self::Session { commands, .. } = self {
+            several = commands;
+        }
+        let lines = several.lines().map(str::trim);
+        one.into_iter().chain(lines.filter(|it| !it.is_empty()))
     }
 
     /// Whether it is work that comes to an end, and no fault that lasts. [`super::Trigger::Then`] counts from the end of a

@@ -3,15 +3,21 @@
 //! Invariants judge servers, and an operator can break nearly all of them. A server may have commands that we have never
 //! heard of, so we list the harmless ones, and distrust the rest.
 
-/// Keys that begin like this belong to no client.
+/// Keys and channels that begin like this belong to no client.
 pub const SPARE_KEYS: &str = "spare:";
 
-/// The starts of the commands after which a cluster must recover, or be in a known dead end.
+/// Commands without a key that only read, or change only their own connection.
+const OF_CLIENTS: &str = "MULTI, EXEC, DISCARD, UNWATCH, READONLY, READWRITE, ASKING, SELECT, HELLO, RESET, QUIT, PING, \
+    ECHO, WAIT, WAITAOF, KEYS, SCAN, CLUSTERSCAN, RANDOMKEY, DBSIZE, INFO, ROLE, LASTSAVE, MEMORY STATS, PUBSUB, \
+    UNSUBSCRIBE, PUNSUBSCRIBE, SUNSUBSCRIBE, CLIENT CACHING, CLIENT CAPA, CLIENT INFO, CLIENT LIST, CLIENT NO-EVICT, \
+    CLIENT NO-TOUCH, CLIENT REPLY, CLIENT SETNAME, CLIENT TRACKING, CLUSTER COUNT-FAILURE-REPORTS, CLUSTER COUNTKEYSINSLOT, \
+    CLUSTER GETKEYSINSLOT, CLUSTER GETSLOTMIGRATIONS, CLUSTER INFO, CLUSTER KEYSLOT, CLUSTER LINKS, CLUSTER MYID, \
+    CLUSTER MYSHARDID, CLUSTER NODES, CLUSTER REPLICAS, CLUSTER SHARDS, CLUSTER SLAVES, CLUSTER SLOT-STATS, CLUSTER SLOTS";
+
+/// The starts of the other commands after which a cluster must recover, or be in a known dead end.
 const HARMLESS: &str = "CLUSTER FAILOVER, CLUSTER BUMPEPOCH, CLUSTER REPLICATE, CLUSTER MEET, CLUSTER RESET, \
-    CLUSTER MIGRAT, CLUSTER CANCELSLOTMIGRATIONS, CLUSTER SAVECONFIG, CLUSTER COUNT, CLUSTER GET, CLUSTER INFO, \
-    CLUSTER KEYSLOT, CLUSTER LINKS, CLUSTER MY, CLUSTER NODES, CLUSTER REPLICAS, CLUSTER SHARDS, CLUSTER SLAVES, \
-    CLUSTER SLOT-STATS, CLUSTER SLOTS, SAVE, BGSAVE, BGREWRITEAOF, CLIENT KILL, CLIENT LIST, CONFIG RESETSTAT, FUNCTION, \
-    SCRIPT, PUBLISH, SPUBLISH, LATENCY, SLOWLOG, COMMANDLOG, LASTSAVE, ROLE";
+    CLUSTER MIGRAT, CLUSTER CANCELSLOTMIGRATIONS, CLUSTER SAVECONFIG, SAVE, BGSAVE, BGREWRITEAOF, CLIENT KILL, \
+    CONFIG RESETSTAT, FUNCTION, SCRIPT, PUBLISH, SPUBLISH, LATENCY, SLOWLOG, COMMANDLOG";
 
 /// Whether a command, as written in a drill, reads or writes only keys that belong to no client.
 #[must_use]
@@ -19,10 +25,24 @@ pub fn has_spare_keys(line: &str) -> bool {
     line.split(' ').any(|word| word.starts_with(SPARE_KEYS))
 }
 
+/// Whether a command changes neither the cluster, nor a setting, nor the keys of the workload.
+#[must_use]
+pub fn is_of_client(line: &str) -> bool {
+    let is_named = |name: &str| {
+        let mut words = line.split_whitespace();
+        (name.split(' ')).all(|it| {
+            words
+                .next()
+                .is_some_and(|word| word.eq_ignore_ascii_case(it))
+        })
+    };
+    has_spare_keys(line) || OF_CLIENTS.split(", ").any(is_named)
+}
+
 /// Whether a cluster must keep its promises after this command.
 #[must_use]
 pub fn is_harmless(line: &str) -> bool {
     let command = line.to_ascii_uppercase();
     let is_listed = HARMLESS.split(", ").any(|it| command.starts_with(it));
-    has_spare_keys(line) || is_listed && !command.ends_with(" NO ONE")
+    is_of_client(line) || is_listed && !command.ends_with(" NO ONE")
 }

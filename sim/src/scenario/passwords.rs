@@ -100,7 +100,7 @@ pub fn in_override(text: &str) -> Vec<Range<usize>> {
     // The value need not be TOML, so nothing ends it. Its own quotes stay.
     let is_quoted = text[start..].starts_with(QUOTES) && quote_end(text, start) + 1 == text.len();
     let value = start + usize::from(is_quoted)..text.len() - usize::from(is_quoted);
-    match is_directive(key) || key == "run" || key == "user" {
+    match can_have_one(key) {
         true => in_value(text, key, value),
         false => in_toml(text),
     }
@@ -117,7 +117,7 @@ pub fn in_toml(text: &str) -> Vec<Range<usize>> {
             .find(|c| !is_in_key(c))
             .map_or(text.len(), |len| start + len);
         let key = &text[start..at];
-        if key != "run" && key != "user" && !is_directive(key) {
+        if !can_have_one(key) {
             continue;
         }
         let after_key = text[at..]
@@ -139,10 +139,24 @@ pub fn in_toml(text: &str) -> Vec<Range<usize>> {
 const QUOTES: [char; 2] = ['"', '\''];
 const BLANKS: [char; 2] = [' ', '\t'];
 
-/// The passwords in the value of `run` or of a directive that sets one.
+fn can_have_one(key: &str) -> bool {
+    ["run", "session", "user"].contains(&key) || is_directive(key)
+}
+
+/// The passwords in the value of a step with commands, or of a directive that sets one.
 fn in_value(text: &str, key: &str, value: Range<usize>) -> Vec<Range<usize>> {
     if key == "user" {
         return in_rules(text, value);
+    } else if key == "session" {
+        // The end of a line can be written as `\n`.
+        let lines = text[value.clone()].replace("\\n", " \n");
+        let mut at = value.start;
+        let found = lines.split('\n').flat_map(|line| {
+            let start = at;
+            at += line.len() + 1;
+            in_value(text, "run", start..start + line.trim_end().len())
+        });
+        return found.collect();
     } else if key != "run" {
         return Vec::from_iter((!value.is_empty()).then_some(value));
     }

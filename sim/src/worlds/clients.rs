@@ -27,7 +27,7 @@ use crate::scenario::Scenario;
 pub(super) enum Caller {
     /// By its index among the clients that were started.
     Client(u16, ConnectionId),
-    /// Each command has a connection of its own, as with `redis-cli`.
+    /// Each command has a connection of its own, as with `redis-cli`, and so has each session.
     Operator(CommandId),
 }
 
@@ -99,7 +99,8 @@ struct Request<C> {
     connection: C,
     /// Those that authenticate, and then the command itself. Empty after they are sent.
     commands: Vec<CommandLine>,
-    missing_replies: usize,
+    /// `None` for a session, which drops them all.
+    missing_replies: Option<usize>,
 }
 
 /// What the director wants.
@@ -178,11 +179,37 @@ impl<C: Copy + PartialEq> Clients<C> {
     ) {
         let request = Request {
             connection: net.open(Caller::Operator(id), from, to),
-            missing_replies: commands.len(),
+            missing_replies: Some(commands.len()),
             commands,
         };
         self.requests.insert(id, request);
         net.set_timer(Timer::Operator(id), net.now_us().saturating_add(timeout_us));
+    }
+
+    /// Sends the next command of a session. If its connection has ended, it opens another one, as `redis-cli` does.
+    pub(super) fn tell(
+        &mut self,
+        id: CommandId,
+        (from, to): (HostNumber, HostNumber),
+        command: CommandLine,
+        logins: &Logins,
+        net: &mut impl Transport<Connection = C>,
+    ) {
+        match self.requests.get_mut(&id) {
+            Some(open) if open.commands.is_empty() => {
+                net.send(open.connection, command);
+                net.finish_sending(open.connection);
+            }
+            Some(opening) => opening.commands.push(command),
+            None => {
+                let request = Request {
+                    connection: net.open(Caller::Operator(id), from, to),
+                    commands: logins.before(command),
+                    missing_replies: None,
+                };
+                self.requests.insert(id, request);
+            }
+        }
     }
 }
 
@@ -343,6 +370,9 @@ impl<C: Copy + PartialEq> Clients<C> {
     ) {
         if let Some(request) = self.requests.remove(&id) {
             net.disconnect(request.connection);
+            if request.missing_replies.is_none() {
+                return;
+            }
             let failed = matches!(reply, Ok(Reply::Error(_)) | Err(_));
             let text = reply.map_or_else(str::to_owned, |reply| operator::show(&reply));
             (self.recorder.borrow_mut()).answered(id, Answer { text, failed });
@@ -373,9 +403,10 @@ impl<C: Copy> Request<C> {
     fn read(&mut self, net: &mut impl Transport<Connection = C>) -> Poll<Option<Reply>> {
         net.receive(self.connection);
         loop {
-            match net.next_reply(self.connection) {
-                Poll::Ready(Some(_)) if self.missing_replies > 1 => self.missing_replies -= 1,
-                last @ (Poll::Ready(_) | Poll::Pending) => return last,
+            match (net.next_reply(self.connection), &mut self.missing_replies) {
+                (Poll::Ready(Some(_)), None) => {}
+                (Poll::Ready(Some(_)), Some(missing @ 2..)) => *missing -= 1,
+                (last, _) => return last,
             }
         }
     }

@@ -14,7 +14,7 @@ use super::search::Search;
 use crate::{Exit, output};
 
 /// Most drills that are tried to make one smaller. Each takes up to a second.
-const SHRINK_TRIES: usize = 40;
+const SHRINK_TRIES: usize = 80;
 
 /// A search in real servers. `old` is the baseline.
 pub(super) struct RealSearch<'a> {

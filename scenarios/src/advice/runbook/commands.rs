@@ -96,6 +96,10 @@ pub(super) fn action(
             begin: nodes.run(command),
             end: None,
         },
+        StepAction::Session { commands, .. } => once(format!(
+            "Type these commands into one `redis-cli` for each of {names}, and leave it open:\n\n{}",
+            code(std::slice::from_ref(commands))
+        )),
         StepAction::Poll { command, until, .. } => Action {
             begin: code(&Vec::from_iter(nodes.all().flat_map(|it| {
                 shell.poll(&shell.cli(it), command, until, usize::MAX)

@@ -10,9 +10,11 @@ use super::grammar::{self, Argument, Cast};
 use crate::hunt::dice::Dice;
 
 /// Never drawn, with their subcommands. They would change who may do what, take over the connection, or compute for
-/// seconds. `SET` is the command of the workload: we would take its value for the version of a shard's data.
-const LEFT_OUT: &str =
-    "acl config debug module monitor pfdebug pfselftest psync replconf restore-asking set sync";
+/// long.
+const LEFT_OUT: &str = "acl auth command config debug lolwut module monitor pfdebug pfselftest psync replconf restore-asking sync";
+
+/// The groups of commands that take a key of any type.
+const OF_ANY_TYPE: [&str; 4] = ["generic", "keyspace", "scripting", "server"];
 
 #[derive(Clone, Debug)]
 pub(super) struct Command {
@@ -21,16 +23,19 @@ pub(super) struct Command {
     arguments: Vec<Argument>,
     /// Whether it can add data. The other writes do nothing without it.
     pub(super) grows: bool,
+    pub(super) writes: bool,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Commands {
-    /// The writes of each data type.
+    /// The commands of each data type.
     pub(super) types: Vec<(String, Vec<Command>)>,
+    /// The other groups of commands for clients, such as those of transactions.
+    pub(super) themes: Vec<Vec<Command>>,
     /// Such as `PEXPIRE` and `RENAME`.
     pub(super) of_any_type: Vec<Command>,
-    /// The subcommands of `CLUSTER` that change something, and those that only read.
-    of_cluster: [Vec<Command>; 2],
+    /// The administrative subcommands of `CLUSTER`.
+    of_cluster: Vec<Command>,
     other_admin: Vec<Command>,
 }
 
@@ -51,48 +56,40 @@ impl Commands {
         let mut entries = Vec::from_iter(items(&all).iter().flat_map(|entry| leaves(entry, &docs)));
         // A server lists them in the order of its hash table.
         entries.sort_by_cached_key(|it| it.name.clone());
-        let (mut commands, mut types) = (Self::default(), BTreeMap::<String, Vec<Command>>::new());
+        let (mut commands, mut groups) = (Self::default(), BTreeMap::<String, Vec<Command>>::new());
         for entry in entries.iter().filter(|it| !it.is_left_out()) {
             let (command, group) = (entry.command(), entry.group());
             let has_key = command.arguments.iter().any(Argument::has_key);
-            let is_write = entry.has("write") || entry.name == "eval";
-            if entry.name.starts_with("cluster|") {
-                commands.of_cluster[usize::from(!entry.has("admin") && !is_write)].push(command);
-            } else if is_write
-                && has_key
-                && ["generic", "keyspace", "scripting"].contains(&group.as_str())
-            {
-                commands.of_any_type.push(command);
-            } else if is_write && has_key {
-                types.entry(group).or_default().push(command);
-            } else if is_write || entry.has("admin") || entry.name.ends_with("publish") {
+            let is_admin = entry.has("admin") || command.writes && !has_key;
+            if is_admin && entry.name.starts_with("cluster|") {
+                commands.of_cluster.push(command);
+            } else if is_admin {
                 commands.other_admin.push(command);
+            } else if has_key && OF_ANY_TYPE.contains(&group.as_str()) {
+                commands.of_any_type.push(command);
+            } else {
+                groups.entry(group).or_default().push(command);
             }
         }
-        Self {
-            types: types.into_iter().collect(),
-            ..commands
+        for (name, group) in groups {
+            match group.iter().any(|it| it.grows && it.writes) {
+                true => commands.types.push((name, group)),
+                false => commands.themes.push(group),
+            }
         }
+        commands
     }
 
     pub(super) fn count(&self) -> usize {
-        let others = self
-            .of_cluster
-            .iter()
-            .chain([&self.of_any_type, &self.other_admin]);
-        self.types
-            .iter()
-            .map(|it| &it.1)
-            .chain(others)
-            .map(Vec::len)
-            .sum()
+        let others = [&self.of_any_type, &self.of_cluster, &self.other_admin];
+        let types = self.types.iter().map(|it| &it.1);
+        types.chain(&self.themes).chain(others).map(Vec::len).sum()
     }
 
     pub(super) fn pick_admin(&self, dice: &mut Dice) -> Option<&Command> {
-        let pool = match dice.draw(0..10) {
-            0..6 => &self.of_cluster[0],
-            6 => &self.of_cluster[1],
-            _ => &self.other_admin,
+        let pool = match dice.chance(0.6) {
+            true => &self.of_cluster,
+            false => &self.other_admin,
         };
         dice.pick(pool)
     }
@@ -141,7 +138,7 @@ impl Entry<'_> {
     fn group(&self) -> String {
         let categories = self.info.get(6).map_or(&[][..], items).iter().map(text);
         let mut of_type =
-            categories.filter(|it| !["@write", "@fast", "@slow"].contains(&it.as_str()));
+            categories.filter(|it| !["@write", "@read", "@fast", "@slow"].contains(&it.as_str()));
         let group = self.doc("group").map(text).or_else(|| of_type.next());
         group
             .unwrap_or_default()
@@ -169,6 +166,7 @@ impl Entry<'_> {
             name,
             arguments,
             grows: self.has("denyoom"),
+            writes: self.has("write"),
         }
     }
 }

@@ -19,7 +19,7 @@ const LONG: &str = "a-value-of-more-than-sixty-four-bytes-which-needs-the-other-
 const SCRIPT: &str =
     "\"redis.call('incr', KEYS[1] .. 'n') return redis.call('pexpire', KEYS[1], 2000)\"";
 
-const LIBRARY: &str = "\"#!lua name=a\\nredis.register_function('a', function() return 1 end)\"";
+const LIBRARY: &str = "\"#!lua name=a\\nredis.register_function('a', function(k) return redis.call('incr', k[1] .. 'n') end)\"";
 
 /// What a command is about.
 pub(super) struct Cast<'a> {
@@ -93,6 +93,12 @@ pub(super) fn line(name: &str, arguments: &[Argument], cast: &Cast<'_>, dice: &m
     line.words.join(" ")
 }
 
+/// Lets a script send a command.
+pub(super) fn in_script(line: &str, cast: &Cast<'_>) -> String {
+    let key = format!("{SPARE_KEYS}{{{}}}", TAGS[cast.tag]);
+    format!("EVAL \"return redis.call(unpack(ARGV))\" 1 {key} {line}")
+}
+
 struct Line<'a> {
     words: Vec<String>,
     /// The length of the next list, if an argument such as `numkeys` has given it.
@@ -155,6 +161,10 @@ impl Line<'_> {
                 return Some(format!("{{address:{}}}", self.dice.pick(self.cast.nodes)?));
             }
             (_, "node-id") => return Some(format!("{{id:{}}}", self.dice.pick(self.cast.nodes)?)),
+            (_, name) if name.contains("channel") => return Some(self.key()),
+            (_, name) if name.ends_with("pattern") => {
+                return Some(format!("{SPARE_KEYS}{{{}}}*", TAGS[self.cast.tag]));
+            }
             (_, "script") => return Some(SCRIPT.to_owned()),
             (_, "function-code") => return Some(LIBRARY.to_owned()),
             (_, name) if name.ends_with("port") => return None,
@@ -174,9 +184,11 @@ impl Line<'_> {
             ("integer", "seconds") => "1 3 1000",
             ("integer", "milliseconds") => "1 300 3000 1000000",
             ("integer", "timeout") => "1 300",
-            ("double", "timeout") => "0.3 3",
+            ("double", "timeout") => "0.01 0.3 0.3 3 0",
+            (_, "cursor") => "0",
+            (_, "protover") => "2 3 3",
             ("integer" | "double", _) => "0 1 1 2 -1 7",
-            (_, "id" | "start" | "end" | "threshold") => "0 1-1 $",
+            (_, "id" | "start" | "end" | "threshold") => "0 1-1 2-1 $ >",
             (_, "min" | "max") => "- +",
             (_, "value" | "element" | "member") if self.dice.chance(0.1) => LONG,
             (_, "value" | "element" | "member") => "a 1 2",

@@ -6,6 +6,7 @@
 
 mod commands;
 mod grammar;
+mod sessions;
 mod settings;
 pub(super) mod verdicts;
 mod writer;
@@ -70,9 +71,12 @@ impl Abilities {
     }
 
     pub(super) fn add_settings(&self, drill: &mut Table, seed: u64) {
+        let (has_exam, dice) = (
+            drill.contains_key("exam"),
+            &mut Dice::new(!seed, Purpose::Abilities),
+        );
         if let Some(Value::Table(config)) = drill.get_mut("config") {
-            self.settings
-                .add_to(config, &mut Dice::new(!seed, Purpose::Abilities));
+            self.settings.add_to(config, has_exam, dice);
         }
     }
 }

@@ -29,6 +29,18 @@ const LIMITS: [&str; 4] = [
     "-compress-depth",
 ];
 
+/// Values that we could not guess. `CONFIG GET *` hides some of these settings.
+const KNOWN: [(&str, &str); 7] = [
+    ("cluster-databases", "4"),
+    ("notify-keyspace-events", "KEA"),
+    ("auto-aof-rewrite-min-size", "16384"),
+    ("enable-debug-assert", "yes"),
+    // Computing takes no simulated time. Without these pauses for each key, no fault would meet a copy that is under way.
+    ("rdb-key-save-delay", "4000"),
+    ("key-load-delay", "2000"),
+    ("loading-process-events-interval-bytes", "1024"),
+];
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Settings {
     /// Each with its default.
@@ -40,12 +52,15 @@ pub(super) struct Settings {
 impl Settings {
     /// `is_passed_on` says whether a drill can give the server a setting with a value.
     pub(super) fn of(ask: &mut Ask<'_>, is_passed_on: &dyn Fn(&str, &str) -> bool) -> Self {
-        let reply = ask(&["CONFIG", "GET", "*"]).unwrap_or(Reply::Nil);
-        let pairs = items(&reply).as_chunks().0.iter();
-        let all = BTreeMap::from_iter(pairs.map(|[name, value]| (text(name), text(value))));
-        let wanted = all
-            .iter()
-            .filter(|(name, default)| !is_left_out(name) && is_passed_on(name, default));
+        let mut all = BTreeMap::new();
+        for pattern in KNOWN.iter().map(|it| it.0).chain(["*"]) {
+            let reply = ask(&["CONFIG", "GET", pattern]).unwrap_or(Reply::Nil);
+            let pairs = items(&reply).as_chunks().0.iter();
+            all.extend(pairs.map(|[name, value]| (text(name), text(value))));
+        }
+        let wanted = all.iter().filter(|(name, default)| {
+            !is_left_out(name) && (default.is_empty() || is_passed_on(name, default))
+        });
         let choices = wanted.filter_map(|(name, default)| {
             let mut values = candidates(name, default, ask);
             values.retain(|it| {
@@ -71,13 +86,19 @@ impl Settings {
         self.can_draw(name, value) || self.all.get(name).is_some_and(|it| it == value)
     }
 
-    /// A fifth of the drills keep the defaults. The others differ in so many that each pair of settings meets soon.
-    pub(super) fn add_to(&self, config: &mut Table, dice: &mut Dice) {
+    /// A fifth of the drills keep the defaults. The others differ in so many that each pair of settings meets soon. The limits of
+    /// an exam allow no slow copies.
+    pub(super) fn add_to(&self, config: &mut Table, has_exam: bool, dice: &mut Dice) {
         let share = dice
             .pick(&[0.0, 0.15, 0.3, 0.5, 0.5])
             .copied()
             .unwrap_or(0.0);
         for (name, values) in &self.choices {
+            let share = match name.ends_with("-delay") || name.starts_with("loading-") {
+                true if has_exam => 0.0,
+                true => 2.0 * share,
+                false => share,
+            };
             if let Some(value) = dice.pick(values).filter(|_| dice.chance(share)) {
                 config.entry(name).or_insert(value.clone().into());
             }
@@ -95,7 +116,7 @@ impl Settings {
         } else {
             self.all.get(name)
         };
-        Some(format!("CONFIG SET {name} {}", value?))
+        Some(format!("CONFIG SET {name} '{}'", value?))
     }
 }
 
@@ -113,8 +134,8 @@ fn is_left_out(name: &str) -> bool {
 fn candidates(name: &str, default: &str, ask: &mut Ask<'_>) -> Vec<String> {
     if LIMITS.iter().any(|it| name.contains(it)) {
         return vec!["1".to_owned()];
-    } else if name == "cluster-databases" {
-        return vec!["4".to_owned()];
+    } else if let Some((_, value)) = KNOWN.iter().find(|it| it.0 == name) {
+        return vec![(*value).to_owned()];
     } else if default.is_empty()
         || !default
             .chars()

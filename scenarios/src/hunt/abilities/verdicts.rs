@@ -13,7 +13,7 @@ pub(in crate::hunt) fn keep_certain(findings: &mut Findings, trace: &Trace) {
     let Some(reply) = trace.records.iter().position(|it| is_foreign(it, trace)) else {
         return;
     };
-    let since_us = sent_us(&trace.records[..reply]);
+    let since_us = sent_us(&trace.records[..reply]).unwrap_or(trace.records[reply].at_us);
     findings
         .violations
         .retain(|it| it.at_us < since_us || needs_no_model(it, trace));
@@ -44,7 +44,7 @@ fn is_foreign(record: &Record, trace: &Trace) -> bool {
 }
 
 /// The start of the oldest step that still waits for a reply.
-fn sent_us(records: &[Record]) -> u64 {
+fn sent_us(records: &[Record]) -> Option<u64> {
     let mut waiting = Vec::new();
     for record in records {
         if let Event::FaultBegan {
@@ -58,7 +58,7 @@ fn sent_us(records: &[Record]) -> u64 {
             waiting.retain(|it| it.0 != step);
         }
     }
-    waiting.first().map_or(0, |it| it.1)
+    waiting.first().map(|it| it.1)
 }
 
 fn needs_no_model(violation: &Violation, trace: &Trace) -> bool {

@@ -1,4 +1,4 @@
-//! Adds the commands of a server to the steps of a random drill.
+//! Adds the commands of a server to the steps of a random drill. Those of clients are in `sessions`.
 
 use proptest::strategy::Strategy;
 use redrill_sim::scenario::commands::is_harmless;
@@ -8,7 +8,7 @@ use super::Abilities;
 use super::commands::Commands;
 use super::grammar::Cast;
 use crate::hunt::dice::{Dice, Purpose};
-use crate::hunt::generate::{BUSY_SLOTS, Shape, ms, table};
+use crate::hunt::generate::{Shape, ms, table};
 use crate::hunt::{faults, steps};
 
 /// They disturb replication and its child processes, and the grammar would rarely lead to them.
@@ -29,16 +29,17 @@ impl Abilities {
             faults,
             shape,
         };
-        if writer.dice.chance(0.4) {
+        let kind_of_admin = writer.dice.draw(0..100);
+        if writer.dice.chance(0.5) {
             writer.add_all_types(&self.commands);
         }
-        if writer.dice.chance(0.4) {
-            writer.add_writes(&self.commands);
+        if writer.dice.chance(0.85) {
+            writer.add_sessions(&self.commands, (30..45).contains(&kind_of_admin));
         }
         if writer.dice.chance(0.1) {
             writer.add_hindered_join();
         }
-        match writer.dice.draw(0..100) {
+        match kind_of_admin {
             0..30 => writer.add_harmless(&self.commands),
             30..45 => {
                 writer.add_any(self);
@@ -51,98 +52,23 @@ impl Abilities {
             }
             _ => {}
         }
+        let end_ms = steps::milliseconds(drill, "duration").unwrap_or(0);
+        let is_in_time = |it: &Table| steps::milliseconds(it, "at").is_none_or(|ms| ms < end_ms);
+        let own = writer.faults.len();
+        let added = writer.steps.split_off(own);
+        writer.steps.extend(added.into_iter().filter(is_in_time));
         steps::replace(drill, writer.steps);
     }
 }
 
-struct Writer<'a> {
-    dice: Dice,
-    shape: &'a Shape,
+pub(super) struct Writer<'a> {
+    pub(super) dice: Dice,
+    pub(super) shape: &'a Shape,
     faults: Vec<Table>,
-    steps: Vec<Table>,
+    pub(super) steps: Vec<Table>,
 }
 
 impl Writer<'_> {
-    /// A key of each type, with an expiry where the type has one of its own. Half of these drills need a full copy of them.
-    fn add_all_types(&mut self, commands: &Commands) {
-        let (tag, nodes) = (self.dice.draw(0..BUSY_SLOTS.len()), &self.shape.nodes());
-        let master = format!("master-of:slot:{}", BUSY_SLOTS[tag]);
-        for ((data_type, writes), number) in commands.types.iter().zip(0..) {
-            let growing = Vec::from_iter(writes.iter().filter(|it| it.grows));
-            let mut expiring =
-                Vec::from_iter(writes.iter().filter(|it| it.takes_time() && it.grows));
-            if expiring.is_empty() && self.dice.chance(0.3) {
-                expiring.extend(commands.of_any_type.iter().filter(|it| it.takes_time()));
-            }
-            for (pool, expires) in [(growing, false), (expiring, true)] {
-                let cast = Cast {
-                    tag,
-                    key: data_type,
-                    nodes,
-                    expires,
-                };
-                if let Some(line) = self
-                    .dice
-                    .pick(&pool)
-                    .map(|it| it.line(&cast, &mut self.dice))
-                {
-                    self.add(
-                        line,
-                        master.clone(),
-                        &(Table::new(), 50 + 20 * number + 10 * i64::from(expires)),
-                    );
-                }
-            }
-        }
-        if self.dice.chance(0.5) && !self.shape.replicas().is_empty() {
-            let mut step = table([("resync", self.shape.replicas_of(BUSY_SLOTS[tag]).into())]);
-            let (fault, later_ms) = self.near_some_fault();
-            steps::put_after(&mut step, &fault, later_ms);
-            self.steps.push(step);
-        }
-    }
-
-    /// Short series of writes, in the slots that reshards move. Each has keys of its own, so that no later one covers up
-    /// what a replica got wrong. Half of them come first, so that faults meet the data.
-    fn add_writes(&mut self, commands: &Commands) {
-        for series in 0..self.dice.draw(2..=16_i64) {
-            // A type with many commands has many bugs.
-            let types = [(); 2].map(|()| self.dice.pick(&commands.types));
-            let Some((name, writes)) = types.into_iter().flatten().max_by_key(|it| it.1.len())
-            else {
-                return;
-            };
-            let cast = Cast {
-                tag: self.dice.draw(0..BUSY_SLOTS.len()),
-                key: &format!("{name}{series}-"),
-                nodes: &self.shape.nodes(),
-                expires: self.dice.chance(0.3),
-            };
-            let mut time = match self.dice.chance(0.5) {
-                true => (Table::new(), 50 + 10 * series),
-                false => self.near_some_fault(),
-            };
-            let growing = Vec::from_iter(writes.iter().filter(|it| it.grows));
-            let mut command = self.dice.pick(&growing).copied();
-            for _ in 0..self.dice.draw(2..=6) {
-                let Some(line) = command.map(|it| it.line(&cast, &mut self.dice)) else {
-                    break;
-                };
-                self.add(
-                    line,
-                    format!("master-of:slot:{}", BUSY_SLOTS[cast.tag]),
-                    &time,
-                );
-                // Short expiries end meanwhile.
-                time.1 += self.dice.pick(&[3, 3, 10, 400]).unwrap_or(&0);
-                command = match self.dice.chance(0.25) {
-                    true => self.dice.pick(&commands.of_any_type),
-                    false => self.dice.pick(writes),
-                };
-            }
-        }
-    }
-
     /// A replica leaves and joins again, while it can only call other nodes, or only be called.
     fn add_hindered_join(&mut self) {
         let (replicas, masters) = (self.shape.replicas(), self.shape.masters());
@@ -188,7 +114,7 @@ impl Writer<'_> {
     }
 
     fn add_any(&mut self, abilities: &Abilities) {
-        for _ in 0..self.dice.draw(2..=12) {
+        for _ in 0..self.dice.draw(2..=20) {
             self.add_command(|dice, cast| match dice.chance(0.15) {
                 true => abilities.settings.change(dice),
                 false => abilities
@@ -218,7 +144,7 @@ impl Writer<'_> {
     }
 
     /// A fault, and how much later, ms.
-    fn near_some_fault(&mut self) -> (Table, i64) {
+    pub(super) fn near_some_fault(&mut self) -> (Table, i64) {
         let fault = self.dice.pick(&self.faults).cloned().unwrap_or_default();
         (fault, steps::near_ms(self.shape, &mut self.dice))
     }

@@ -1,6 +1,6 @@
 //! Makes a new drill from one that has shown something new.
 
-use toml::{Table, Value};
+use toml::Table;
 
 use super::Kept;
 use super::sights::Cue;
@@ -8,7 +8,7 @@ use crate::hunt::dice::Dice;
 use crate::hunt::generate::{self, Shape, ms, table};
 use crate::hunt::{Style, deployment, incidents, steps};
 
-/// Without the writes of a server's own types. Longer drills take more time than they are worth.
+/// Without sessions. Longer drills take more time than they are worth.
 const MOST_FAULTS: usize = 12;
 
 /// The first `own` steps are those of the user, and stay. `None` if the result is no use.
@@ -129,13 +129,8 @@ impl Change<'_> {
     }
 
     fn faults(&self) -> Vec<usize> {
-        let is_write = |it: &Table| {
-            it.get("run")
-                .and_then(Value::as_str)
-                .is_some_and(redrill_sim::scenario::commands::has_spare_keys)
-        };
         (0..self.steps.len())
-            .filter(|it| !is_write(&self.steps[*it]))
+            .filter(|it| !self.steps[*it].contains_key("session"))
             .collect()
     }
 

@@ -27,6 +27,7 @@ mod resync;
 mod rolling_update;
 mod run;
 mod scale_down;
+mod session;
 mod slow_disk;
 mod stall;
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! S, P: the answers of a real server show no defect.
 //!
-//! The world of real servers inspects them, and records what it finds. Only keys in a foreign slot can be legal: an
+//! The world of real servers inspects them, and records what it finds. Keys in a foreign slot can be legal: an
 //! operator can give a slot away without its keys, and a reshard leaves some behind if a node fails meanwhile.
 
 use redrill_node::{Fact, SlotChange};
@@ -41,11 +41,14 @@ impl Checker for Defects {
         };
         let check = match defect.kind {
             DefectKind::ForeignKeys if self.may_have_left_keys(cluster) => return,
+            // `CONFIG SET appendonly` does not change the file with which a server starts.
+            DefectKind::SavedData if cluster.operator_commands.config_us.is_some() => return,
             DefectKind::Views
+            | DefectKind::ForeignChannels
             | DefectKind::Shards
             | DefectKind::ForeignKeys
             | DefectKind::Redirect => Check::Claim,
-            DefectKind::Start => Check::StateFile,
+            DefectKind::Start | DefectKind::SavedData => Check::StateFile,
         };
         let words = format!("{} {}", cluster.name(defect.node), defect.words);
         findings.violation(check, *at_us, &[defect.node], &[index], words);

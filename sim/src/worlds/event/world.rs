@@ -213,6 +213,11 @@ impl World for EventWorld<'_> {
         (self.simulation).with_clients(|it, net| it.operate(id, route, commands, timeout_us, net));
     }
 
+    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) {
+        let (route, logins) = ((self.hosts.operator(), node), &self.plan.logins);
+        (self.simulation).with_clients(|it, net| it.tell(id, route, command, logins, net));
+    }
+
     fn start_clients(&mut self) {
         let run = (self.scenario, self.plan, self.hosts);
         (self.simulation).with_clients(|it, net| it.start(run, &self.plan.logins, net));

@@ -82,7 +82,10 @@ fn why_owned(name: &str) -> Option<&'static str> {
     let owned = OWNED
         .iter()
         .find(|(names, _)| names.split(' ').any(matches));
-    owned.map(|(_, why)| *why)
+    // This one allows no command.
+    owned
+        .map(|it| it.1)
+        .filter(|_| name != "enable-debug-assert")
 }
 
 /// We cannot know whether an unknown directive names a file, so it gets no path that leaves the node's folder.

@@ -26,6 +26,7 @@ mod programs;
 mod questions;
 mod rewrite;
 mod server_log;
+mod starts;
 mod views;
 mod world;
 

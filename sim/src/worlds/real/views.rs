@@ -33,11 +33,12 @@ pub(super) fn difference(
     shards: &Reply,
     name: &dyn Fn(NodeId) -> String,
 ) -> Option<String> {
+    let stale = stale_node(nodes, slots, shards, name);
     let (by_slots, shards) = (owners_in(slots), shards_in(shards).unwrap_or_default());
     let mut masters = nodes
         .iter()
         .filter(|it| it.flags.contains(NodeFlags::MASTER));
-    masters.find_map(|master| {
+    let of_slots = masters.find_map(|master| {
         let of_slots = by_slots
             .as_ref()
             .map(|it| it.get(&master.id).cloned().unwrap_or_default());
@@ -53,6 +54,46 @@ pub(super) fn difference(
         Some(format!(
             "CLUSTER NODES gives {name} {own}, but CLUSTER {command} {other}"
         ))
+    });
+    of_slots.or(stale)
+}
+
+/// A node to which `CLUSTER SLOTS` gives another master or address than the other commands. Valkey caches that reply.
+fn stale_node(
+    nodes: &[SavedNode],
+    slots: &Reply,
+    shards: &Reply,
+    name: &dyn Fn(NodeId) -> String,
+) -> Option<String> {
+    let members = items(shards).unwrap_or_default().iter();
+    let members = members
+        .filter_map(|it| items(field(it, "nodes")?))
+        .flatten();
+    let members = BTreeMap::from_iter(members.filter_map(|it| Some((id(field(it, "id")?)?, it))));
+    let masters = BTreeMap::from_iter(nodes.iter().map(|it| (it.id, it.replica_of)));
+    let stale = |entry: &Reply, master: NodeId| {
+        let [endpoint, port, node, ..] = items(entry)? else {
+            return None;
+        };
+        let node = id(node)?;
+        if node != master && masters.get(&node) != Some(&Some(master)) {
+            let (node, master) = (name(node), name(master));
+            return Some(format!(
+                "CLUSTER SLOTS has {node} as a replica of {master}, but CLUSTER NODES does not"
+            ));
+        }
+        let has = |key, value| field(members[&node], key) == Some(value);
+        let is_same = !members.contains_key(&node)
+            || (has("port", port) || has("tls-port", port))
+                && (has("endpoint", endpoint) || text(endpoint).is_none());
+        let node = name(node);
+        (!is_same)
+            .then(|| format!("CLUSTER SLOTS gives {node} another address than CLUSTER SHARDS"))
+    };
+    items(slots)?.iter().find_map(|range| {
+        let listed = items(range)?.get(2..)?;
+        let master = id(items(listed.first()?)?.get(2)?)?;
+        listed.iter().find_map(|it| stale(it, master))
     })
 }
 
@@ -187,6 +228,11 @@ mod tests {
         Reply::Bulk(text.as_bytes().to_vec().into())
     }
 
+    fn member(id: &str, endpoint: &str) -> Reply {
+        let words = ["id", id, "endpoint", endpoint, "port"].map(word);
+        Reply::Array([&words[..], &[Reply::Integer(1)]].concat())
+    }
+
     /// `a` has replaced `b`, which has these flags, and owns slots 0 to 9. The other commands give it slots up to these.
     fn said(flags: &str, by_slots: i64, by_shards: Option<i64>) -> Option<String> {
         let (list, [a, b]) = (Reply::Array, ["a", "b"].map(|it| it.repeat(40)));
@@ -196,7 +242,7 @@ mod tests {
         let range = |last| [0, last].map(Reply::Integer).to_vec();
         let owner = list(vec![word("127.0.0.1"), Reply::Integer(1), word(&a)]);
         let slots = list(vec![list([range(by_slots), vec![owner]].concat())]);
-        let members = [&b, &a].map(|id| list(vec![word("id"), word(id)]));
+        let members = [&b, &a].map(|id| member(id, "127.0.0.1"));
         let owned = list(by_shards.map(range).unwrap_or_default());
         let shard = list(vec![
             word("slots"),
@@ -219,6 +265,36 @@ mod tests {
             said("master,fail", 8, Some(9))
                 .unwrap()
                 .ends_with("CLUSTER SLOTS gives it slots 0-8")
+        );
+    }
+
+    #[test]
+    fn a_replica_that_cluster_slots_has_with_an_old_master_or_address_is_named() {
+        let (list, [a, b]) = (Reply::Array, ["a", "b"].map(|it| it.repeat(40)));
+        let said = |role: &str, endpoint: &str| {
+            let nodes = format!(
+                "{a} 127.0.0.1:1@2 myself,master - 0 0 2 connected 0\n{b} 127.0.0.1:1@4 {role} 0 0 1 connected\n"
+            );
+            let listed =
+                [&a, &b].map(|id| list(vec![word("127.0.0.1"), Reply::Integer(1), word(id)]));
+            let slots = list(vec![list([[0, 0].map(Reply::Integer), listed].concat())]);
+            let shards = list(vec![list(vec![
+                word("nodes"),
+                list(vec![member(&b, endpoint)]),
+            ])]);
+            let nodes = parse_cluster_nodes(nodes.as_bytes()).unwrap();
+            stale_node(&nodes, &slots, &shards, &|it| {
+                it.to_string()[..1].to_owned()
+            })
+        };
+        assert_eq!(said(&format!("slave {a}"), "127.0.0.1"), None);
+        assert_eq!(
+            said(&format!("slave {a}"), "127.0.0.2").unwrap(),
+            "CLUSTER SLOTS gives b another address than CLUSTER SHARDS"
+        );
+        assert_eq!(
+            said("master -", "127.0.0.1").unwrap(),
+            "CLUSTER SLOTS has b as a replica of a, but CLUSTER NODES does not"
         );
     }
 

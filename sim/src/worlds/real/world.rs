@@ -183,6 +183,14 @@ impl World for RealWorld<'_> {
         (self.clients).operate(id, route, commands, timeout_us, &mut self.run.net);
     }
 
+    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) {
+        let (route, logins) = (
+            (self.numbers.operator(), node),
+            &self.run.access.of_operator,
+        );
+        (self.clients).tell(id, route, command, logins, &mut self.run.net);
+    }
+
     fn start_clients(&mut self) {
         let run = (self.run.scenario, self.run.plan, self.numbers);
         (self.clients).start(run, &self.run.access.of_clients, &mut self.run.net);

@@ -337,6 +337,17 @@ impl World for TurmoilWorld<'_> {
         self.clients.operate(id, route, commands, timeout_us, net);
     }
 
+    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) {
+        let (route, logins) = ((self.hosts.operator(), node), &self.plan.logins);
+        (self.clients).tell(
+            id,
+            route,
+            command,
+            logins,
+            &mut self.kernel.borrow_mut().net,
+        );
+    }
+
     fn start_clients(&mut self) {
         for client in self.scenario.program_clients() {
             self.change_program(client, ProcessChange::Started);

@@ -6,6 +6,7 @@ use super::table::{Table, is_master};
 use super::traffic::is;
 use super::{History, Observer};
 use crate::director::status::Info;
+use crate::scenario::commands::SPARE_KEYS;
 use crate::worlds::real::questions::Questions;
 
 impl Observer {
@@ -17,6 +18,8 @@ impl Observer {
     ) {
         for (command, reply) in std::mem::take(&mut self.executed) {
             let fact = match (&command[..], reply) {
+                ([_, key, ..], _) if key.starts_with(SPARE_KEYS.as_bytes()) => None,
+                (_, Reply::Simple(text)) if text == "QUEUED" => None,
                 ([_, key, value, options @ ..], Reply::Simple(_)) if is(&command, &["SET"]) => {
                     Some(history.set(self.node, key, value, !options.is_empty()))
                 }

@@ -32,6 +32,7 @@ use super::questions::Questions;
 use crate::director::status::ServerStatus;
 use crate::log::server_lines::phrases::Known;
 use crate::log::trace::NodeNumber;
+use crate::scenario::commands::is_of_client;
 use elections::{Elections, failover_of};
 use failures::Failures;
 pub(super) use history::History;
@@ -42,19 +43,8 @@ use table::{Table, is_master};
 use traffic::Heard;
 pub(super) use traffic::{Traffic, is};
 
-/// The commands of clients, which change nothing that we ask for.
-const ORDINARY: [&[&str]; 10] = [
-    &["PING"],
-    &["HELLO"],
-    &["CLIENT", "SETINFO"],
-    &["SET"],
-    &["GET"],
-    &["WAIT"],
-    &["ASKING"],
-    &["AUTH"],
-    &["READONLY"],
-    &["CLUSTER", "SLOTS"],
-];
+/// The commands of the workload.
+const ORDINARY: [&[&str]; 4] = [&["SET"], &["GET"], &["AUTH"], &["CLIENT", "SETINFO"]];
 
 /// What we know about one process.
 #[derive(Default)]
@@ -68,7 +58,6 @@ pub(super) struct Observer {
     /// `cluster-node-timeout`.
     timeout_us: u64,
     signs: Signs,
-    has_answered: bool,
 
     /// From its last answer, and before that from its state file.
     table: Option<Table>,
@@ -168,10 +157,6 @@ impl Observer {
         (self.commands.iter()).any(|it| is(it, &["CONFIG", "SET"]) && names_them(it))
     }
 
-    pub(super) const fn has_answered(&self) -> bool {
-        self.has_answered
-    }
-
     /// Takes what the server has read and written.
     pub(super) fn listen(&mut self, traffic: &mut Traffic, access: &Access, now_us: u64) {
         self.now_us = now_us;
@@ -252,7 +237,7 @@ impl Observer {
     }
 
     fn asked(&mut self, command: CommandLine) {
-        if ORDINARY.iter().any(|it| is(&command, it)) {
+        if is_ordinary(&command) {
             return;
         }
         self.signs.command(&command);
@@ -345,7 +330,7 @@ impl Observer {
         }
         let new = changed.as_ref().unwrap_or(&old);
         self.record_sent_as_master(new);
-        let answered = self.has_answered.then_some(&old);
+        let answered = self.has_answered().then_some(&old);
         self.compare_data((answered, new), &status.info, history, questions);
         self.compare_service(new, status.info.state_ok, questions);
         self.table = Some(changed.unwrap_or(old));
@@ -354,7 +339,6 @@ impl Observer {
         self.commands.clear();
         self.updates.clear();
         self.signs.answered(has_table, self.now_us);
-        self.has_answered = true;
     }
 
     fn compare_service(&mut self, table: &Table, ok: bool, questions: &mut Questions<'_, '_>) {
@@ -380,6 +364,15 @@ impl Observer {
             self.facts.push(Fact::ClusterState { ok, why });
         }
     }
+}
+
+/// Whether a command changes nothing that we ask for. A reshard moves spare keys together with others.
+fn is_ordinary(command: &CommandLine) -> bool {
+    let line = || {
+        let words = command.iter().take(8).map(|it| String::from_utf8_lossy(it));
+        Vec::from_iter(words).join(" ")
+    };
+    ORDINARY.iter().any(|it| is(command, it)) || !is(command, &["MIGRATE"]) && is_of_client(&line())
 }
 
 /// Whether a node that was a replica in this table sends a FAIL message as a master.

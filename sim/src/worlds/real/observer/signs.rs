@@ -100,6 +100,11 @@ impl Observer {
         self.signs.add(need);
     }
 
+    /// Its first answer always has the table.
+    pub(in crate::worlds::real) const fn has_answered(&self) -> bool {
+        self.signs.table_us.is_some()
+    }
+
     pub(in crate::worlds::real) const fn clock_has_jumped(&mut self) {
         self.signs.has_jumped = true;
     }

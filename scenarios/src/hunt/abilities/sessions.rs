@@ -1,0 +1,134 @@
+//! Adds the commands of clients to a random drill.
+//!
+//! A drill costs simulated time, and commands cost almost none. So most drills have hundreds, on connections that stay open
+//! while roles and slots change. Each session has one data type and few themes, because one theme can block the others: a
+//! subscriber can send little else.
+
+use redrill_sim::scenario::commands::is_of_client;
+use redrill_sim::scenario::passwords;
+use toml::Table;
+
+use super::commands::{Command, Commands};
+use super::grammar::{self, Cast};
+use super::writer::Writer;
+use crate::hunt::generate::{BUSY_SLOTS, ms, table};
+use crate::hunt::steps;
+
+/// After this many commands, a session takes new keys. Otherwise later writes would cover up what a replica got wrong.
+const SERIES: usize = 8;
+
+impl Writer<'_> {
+    /// A key of each type, with an expiry where the type has one of its own. Half of these drills need a full copy of them.
+    pub(super) fn add_all_types(&mut self, commands: &Commands) {
+        let (tag, nodes) = (self.dice.draw(0..BUSY_SLOTS.len()), &self.shape.nodes());
+        let mut lines = Vec::new();
+        for (key, of_type) in &commands.types {
+            let growing = Vec::from_iter(of_type.iter().filter(|it| it.grows));
+            let mut expiring = Vec::from_iter(growing.iter().copied().filter(|it| it.takes_time()));
+            if expiring.is_empty() && self.dice.chance(0.3) {
+                expiring.extend(commands.of_any_type.iter().filter(|it| it.takes_time()));
+            }
+            for (pool, expires) in [(growing, false), (expiring, true)] {
+                let cast = Cast {
+                    tag,
+                    key,
+                    nodes,
+                    expires,
+                };
+                let command = self.dice.pick(&pool);
+                lines.extend(command.map(|it| it.line(&cast, &mut self.dice)));
+            }
+        }
+        let master = format!("master-of:slot:{}", BUSY_SLOTS[tag]);
+        self.add_session(lines, master, (Table::new(), 50), 100);
+        if self.dice.chance(0.5) && !self.shape.replicas().is_empty() {
+            let mut step = table([("resync", self.shape.replicas_of(BUSY_SLOTS[tag]).into())]);
+            let (fault, later_ms) = self.near_some_fault();
+            steps::put_after(&mut step, &fault, later_ms);
+            self.steps.push(step);
+        }
+    }
+
+    /// Some come first, so that faults meet their data. The others go on during a fault.
+    pub(super) fn add_sessions(&mut self, commands: &Commands, may_harm: bool) {
+        // Sessions with the same type and slot have the same keys, so that one can wake another.
+        let types = Vec::from_iter((0..3).filter_map(|_| self.some_type(commands)));
+        for _ in 0..self.dice.draw(4..=12) {
+            let Some(&data_type) = self.dice.pick(&types) else {
+                return;
+            };
+            let tag = self.dice.draw(0..BUSY_SLOTS.len());
+            let mut lines = self.lines(commands, data_type, tag, may_harm);
+            let mut on = format!("master-of:slot:{}", BUSY_SLOTS[tag]);
+            if self.dice.chance(0.2) {
+                on = self.shape.replicas_of(BUSY_SLOTS[tag]);
+                lines.insert(0, "READONLY".to_owned());
+            }
+            let lasts_ms = steps::near_ms(self.shape, &mut self.dice).abs() + 20;
+            let start = match self.dice.chance(0.25) {
+                true => (Table::new(), 50),
+                false => {
+                    let (fault, later_ms) = self.near_some_fault();
+                    (fault, later_ms - self.dice.draw(0..lasts_ms))
+                }
+            };
+            self.add_session(lines, on, start, lasts_ms.unsigned_abs());
+        }
+    }
+
+    /// A type with many commands has many bugs.
+    fn some_type<'c>(&mut self, commands: &'c Commands) -> Option<&'c (String, Vec<Command>)> {
+        let types = [(); 2].map(|()| self.dice.pick(&commands.types));
+        types.into_iter().flatten().max_by_key(|it| it.1.len())
+    }
+
+    fn lines(
+        &mut self,
+        commands: &Commands,
+        (name, of_type): &(String, Vec<Command>),
+        tag: usize,
+        may_harm: bool,
+    ) -> Vec<String> {
+        let only = |wanted: fn(&&Command) -> bool| Vec::from_iter(of_type.iter().filter(wanted));
+        let (growing, writes) = (only(|it| it.grows), only(|it| it.writes));
+        let mut pools = vec![growing.clone(), writes.clone(), writes, only(|_| true)];
+        pools.push(commands.of_any_type.iter().collect());
+        for theme in commands.themes.iter().filter(|_| self.dice.chance(0.2)) {
+            pools.extend([theme.iter().collect(), theme.iter().collect()]);
+        }
+        let (nodes, expires) = (&self.shape.nodes(), self.dice.chance(0.3));
+        let lines = (0..self.dice.draw(SERIES..=8 * SERIES)).filter_map(|index| {
+            let cast = &Cast {
+                tag,
+                key: &format!("{name}{}-", index / SERIES),
+                nodes,
+                expires,
+            };
+            let dice = &mut self.dice;
+            if may_harm && dice.chance(0.03) {
+                return Some(commands.pick_admin(dice)?.line(cast, dice));
+            }
+            let pool = dice.pick(&pools).filter(|_| index % SERIES > 0);
+            let line = dice.pick(pool.unwrap_or(&growing))?.line(cast, dice);
+            match is_of_client(&line) {
+                true if dice.chance(0.05) => Some(grammar::in_script(&line, cast)),
+                is_harmless => (is_harmless || may_harm).then_some(line),
+            }
+        });
+        lines.collect()
+    }
+
+    fn add_session(
+        &mut self,
+        mut lines: Vec<String>,
+        on: String,
+        (fault, later_ms): (Table, i64),
+        lasts_ms: u64,
+    ) {
+        lines.retain(|it| passwords::in_command(it).is_empty());
+        let mut step = table([("on", on.into()), ("for", ms(lasts_ms))]);
+        steps::put_after(&mut step, &fault, later_ms);
+        step.insert("session".into(), (lines.join("\n") + "\n").into());
+        self.steps.extend((!lines.is_empty()).then_some(step));
+    }
+}
