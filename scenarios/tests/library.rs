@@ -189,7 +189,7 @@ fn faults_in(drill: &Drill, world: WorldKind) -> Vec<(FaultKind, Vec<u16>)> {
 
 #[test]
 fn the_weather_can_begin_every_fault_that_a_step_can() {
-    let only_steps = "poll wait preload delete-pod drain rolling-update scale-down";
+    let only_steps = "session poll wait preload delete-pod drain rolling-update scale-down";
     let is_fault = |it: &&Syntax| only_steps.split(' ').all(|name| name != it.name());
     for syntax in FAULTS.iter().map(|fault| &fault.syntax).filter(is_fault) {
         let lasts = if syntax.lasts == Lasts::Never {

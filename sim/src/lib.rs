@@ -41,7 +41,7 @@ pub use worlds::real::{
     CERTIFICATE, ServerError, find_client, find_module, find_server, ignored_settings,
 };
 #[doc(hidden)]
-pub use worlds::run::SPINS;
+pub use worlds::run::{HAS_CIRCLE, SPINS};
 pub use worlds::run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
 #[doc(hidden)]
 pub use worlds::{live, panics, program, run};

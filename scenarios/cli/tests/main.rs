@@ -25,6 +25,7 @@ mod released;
 mod restarts;
 mod runs;
 mod serve;
+mod sessions;
 mod shards;
 mod support;
 mod sweeps;

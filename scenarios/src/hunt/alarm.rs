@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use redrill_node::Bug;
+use redrill_node::NodeId;
 use redrill_sim::SPINS;
 use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
 use redrill_sim::log::defect::DefectKind;
@@ -10,6 +10,7 @@ use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 
+use super::known::Known;
 use super::real::signs;
 
 /// Something that must not happen in any run.
@@ -24,7 +25,7 @@ pub struct Alarm {
     pub at_us: u64,
     /// The known bug that the run of a real server shows by itself.
     #[serde(skip)]
-    pub(super) shown_bug: Option<Bug>,
+    pub(super) shown: Option<Known>,
     /// Whether the answers of a real server show it. The built-in nodes are not asked, so they cannot explain it.
     #[serde(skip)]
     pub(super) is_defect: bool,
@@ -95,7 +96,7 @@ impl Alarm {
             pattern: without_names(words, &names),
             words: words.to_owned(),
             at_us: 0,
-            shown_bug: None,
+            shown: signs::behind_loop(words, scenario.engine),
             is_defect: looping.is_some(),
         };
         (alarm.is_crash() || alarm.is_defect).then_some(alarm)
@@ -107,7 +108,7 @@ impl Alarm {
             pattern: pattern(&message, None),
             words: message,
             at_us: 0,
-            shown_bug: None,
+            shown: None,
             is_defect: false,
         }
     }
@@ -119,7 +120,7 @@ impl Alarm {
             pattern: pattern(&words, Some(trace)),
             words,
             at_us: trace.records.last().map_or(0, |record| record.at_us),
-            shown_bug: None,
+            shown: None,
             is_defect: false,
         }
     }
@@ -141,8 +142,8 @@ impl Alarm {
                     pattern: pattern(&violation.words, Some(trace)),
                     words: violation.words.clone(),
                     at_us: violation.at_us,
-                    shown_bug: (trace.header.servers.as_ref())
-                        .and_then(|_| signs::bug_behind(violation.code, trace, findings)),
+                    shown: (trace.header.servers.as_ref())
+                        .and_then(|_| signs::bug_behind(violation.code, defect, trace, findings)),
                     is_defect: defect.is_some(),
                 });
             }
@@ -155,7 +156,7 @@ impl Alarm {
                 pattern: pattern(why, Some(trace)),
                 words: why.clone(),
                 at_us: record.at_us,
-                shown_bug: None,
+                shown: None,
                 is_defect: false,
             });
         }
@@ -201,7 +202,9 @@ pub(super) fn without_names(words: &str, names: &[&str]) -> String {
             } else {
                 pattern.push_str("NODE");
             }
-        } else if word.starts_with(|char: char| char.is_ascii_digit()) {
+        } else if word.starts_with(|char: char| char.is_ascii_digit())
+            || word.parse::<NodeId>().is_ok()
+        {
             // `3.2` is one number, and so is a list of slots.
             let before = pattern.trim_end_matches(['.', ',', ' ', '-']).len();
             if pattern[..before].ends_with('#') {

@@ -59,6 +59,12 @@ impl Hunt {
         self.guide.as_ref().map(Guide::kept)
     }
 
+    /// The number of drills that it has read from its corpus.
+    #[must_use]
+    pub fn inherited(&self) -> usize {
+        self.guide.as_ref().map_or(0, |it| it.inherited)
+    }
+
     /// Adds the drills that were kept since the last call to the corpus.
     ///
     /// # Errors

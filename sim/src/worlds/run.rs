@@ -36,6 +36,10 @@ pub struct Run {
 #[doc(hidden)]
 pub const SPINS: &str = "computes for seconds without a look at the clock";
 
+/// What it says before that if this may be the reason.
+#[doc(hidden)]
+pub const HAS_CIRCLE: &str = "has replicas that follow each other in its table";
+
 /// Why a run has no result.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
 pub enum RunError {

@@ -138,6 +138,10 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
             .guided(arguments.corpus.as_deref())
             .map_err(failed(Exit::Usage))?;
     }
+    if arguments.corpus.is_some() {
+        let drills = counted(hunt.inherited() as u64, "drill");
+        output::message(&format!("the corpus has {drills} for this hunt"));
+    }
     let (report, compared, news) = match hunt.real().cloned() {
         None => in_built_in_nodes(search, &mut hunt, regressions)?,
         Some(new) => {
@@ -290,9 +294,13 @@ fn summary(report: &HuntReport) -> String {
     let runs = hunted.runs + report.released.runs;
     let per_s = runs as f64 / took_s.max(0.001);
     let mut text = format!(
-        "{} random drills in {took_s:.0} s ({per_s:.1} per second)\n",
-        grouped(runs)
+        "{} in {took_s:.0} s ({per_s:.1} per second)\n",
+        counted(runs, "random drill")
     );
+    if report.released.runs > 0 {
+        let runs = grouped(report.released.runs);
+        let _ = writeln!(text, "{runs} of them in the servers as they were released");
+    }
     if report.interrupted {
         text.push_str("interrupted: these are the results of the drills that had finished\n");
     }

@@ -48,6 +48,9 @@ fn drills_draw_what_a_server_has_but_no_setting_that_gives_up_a_promise() {
         "XADD spare:",
         "PEXPIRE",
         "CLUSTER SETSLOT",
+        "SSUBSCRIBE spare:",
+        "MULTI",
+        "key-load-delay",
     ];
     for words in wanted {
         assert!(all.contains(words), "{words}");
@@ -64,17 +67,20 @@ fn drills_draw_what_a_server_has_but_no_setting_that_gives_up_a_promise() {
 }
 
 #[test]
-fn a_server_accepts_most_of_the_random_writes() {
+fn a_server_accepts_most_of_the_random_commands_with_keys() {
     let drills = drills(debian());
     let steps = drills.iter().flat_map(|it| it["step"].as_array().unwrap());
-    let lines = steps.filter_map(|it| it.get("run")?.as_str());
-    let writes = Vec::from_iter(
-        lines
-            .filter(|it| has_spare_keys(it) && !it.starts_with(['B', 'M']))
-            .take(100),
-    );
-    let steps = writes.iter().map(|line| {
-        let line = toml::Value::from(*line);
+    let lines = steps.filter_map(|it| it.get("session")?.as_str());
+    // Without those that block or leave the node.
+    let is_wanted =
+        |it: &&str| has_spare_keys(it) && !it.starts_with(['B', 'M']) && !it.contains("BLOCK");
+    let lines = lines
+        .flat_map(str::lines)
+        .filter(is_wanted)
+        .step_by(7)
+        .take(100);
+    let steps = lines.map(|line| {
+        let line = toml::Value::from(line);
         format!("[[step]]\nat = '1s'\non = 'm1'\noptional = true\nrun = {line}\n")
     });
     let drill = Drill::new(&format!(
@@ -86,5 +92,18 @@ fn a_server_accepts_most_of_the_random_writes() {
         .read("o/events.ndjson")
         .matches("\"failed\":false")
         .count();
-    assert!(accepted >= 70, "{accepted} of {}", writes.len());
+    assert!(accepted >= 70, "{accepted} of 100");
+}
+
+#[test]
+fn only_drills_without_an_exam_slow_down_copies() {
+    let is_slow = |it: &&toml::Table| it["config"].get("rdb-key-save-delay").is_some();
+    let drills = drills(debian());
+    let exams = Vec::from_iter(
+        drills
+            .iter()
+            .filter(is_slow)
+            .map(|it| it.contains_key("exam")),
+    );
+    assert!(!exams.is_empty() && !exams.contains(&true));
 }

@@ -32,24 +32,71 @@ fn a_master_with_keys_in_the_slots_of_another_breaks_slot_coverage() {
     );
 }
 
-#[test]
-fn a_node_that_does_not_redirect_a_client_breaks_slot_coverage() {
-    let echoes = "static void filter(void *command) {\n\
+/// The event log if the servers take `GET key` for another command of one or two words.
+fn with_other_get(drill: &Drill, words: &[&str]) -> String {
+    let replace = words.iter().enumerate();
+    let replace = replace
+        .map(|(index, it)| format!("replace(command, {index}, new(0, \"{it}\", {}));", it.len()));
+    let filter = format!(
+        "static void filter(void *command) {{\n\
         void *(*word)(void *, int), *(*new)(void *, const char *, size_t);\n\
         const char *(*text)(void *, size_t *);\n\
         int (*replace)(void *, int, void *);\n\
         get(\"RedisModule_CommandFilterArgGet\", &word), get(\"RedisModule_CreateString\", &new);\n\
         get(\"RedisModule_StringPtrLen\", &text), get(\"RedisModule_CommandFilterArgReplace\", &replace);\n\
-        if (!strcmp(text(word(command, 0), 0), \"GET\")) replace(command, 0, new(0, \"ECHO\", 4));\n}";
+        if (!strcmp(text(word(command, 0), 0), \"GET\")) {{ {} }}\n}}",
+        String::from_iter(replace)
+    );
     let start = "void *(*add)(void *, void *, int); get(\"RedisModule_RegisterCommandFilter\", &add);\n\
         add(context, filter, 0); return 0;";
-    let drill = Drill::new(MASTERS);
-    let module = module(&drill, echoes, start);
-    let printed = drill.ends_with(102, &[&SHORT[..], &["--load-module", &module]].concat());
-    assert!(
-        printed.contains(", but answers a client with "),
-        "{printed}"
-    );
+    let module = module(drill, &filter, start);
+    drill.ends_with(102, &[&SHORT[..], &["--load-module", &module]].concat());
+    drill.read("o/events.ndjson")
+}
+
+#[test]
+fn a_node_that_does_not_redirect_a_client_breaks_slot_coverage() {
+    let log = with_other_get(&Drill::new(MASTERS), &["ECHO"]);
+    assert!(log.contains(", but answers a client with "));
+}
+
+#[test]
+fn a_node_that_does_not_send_a_client_after_a_moving_key_breaks_slot_coverage() {
+    let opens = command("m1", "CLUSTER SETSLOT 5 MIGRATING {id:m2}");
+    let drill = Drill::new(&format!("{MASTERS}{opens}"));
+    let wanted = "moves slot 5 to m2, but answers a read of a key that it lacks with (nil)";
+    assert!(with_other_get(&drill, &["CLIENT", "GETNAME"]).contains(wanted));
+    drill.run("redis-server", &SHORT);
+    assert!(!drill.read("o/events.ndjson").contains("\"defect\""));
+}
+
+#[test]
+fn a_replica_that_takes_its_subscribers_to_another_shard_breaks_slot_coverage() {
+    let subscribes = "[[step]]\nat = '0s'\non = 'r1'\nsession = 'SSUBSCRIBE key:0'\n";
+    let stays = Drill::new(subscribes);
+    stays.ends_with(0, &SHORT);
+    // Redis 7.0 has this bug.
+    let moves = Drill::new(&format!(
+        "{subscribes}{}",
+        command("r1", "CLUSTER REPLICATE {id:m2}")
+    ));
+    let printed = moves.ends_with(102, &SHORT);
+    let wanted = "r1 keeps subscribers of a shard channel in slot 2592, which it gives to m1";
+    assert!(printed.contains(wanted), "{printed}");
+}
+
+#[test]
+fn a_server_must_start_with_the_spare_keys_that_it_had() {
+    let drill = |line| {
+        let alone = "appendonly = 'yes'\n[cluster]\nmasters = 1\nreplicas-per-master = 0\n";
+        Drill::new(&format!("{alone}{}", command("m1", line)))
+    };
+    let options = [&SHORT[..], &["--set", "exam=true"]].concat();
+    drill("SET spare:0 1").ends_with(0, &options);
+    // These keys do not get into the append-only file.
+    let printed = drill("DEBUG POPULATE 1 spare").ends_with(102, &options);
+    let wanted = "m1 starts from its files with other data than it had: `spare:0` differs";
+    assert!(printed.contains(wanted), "{printed}");
 }
 
 #[test]

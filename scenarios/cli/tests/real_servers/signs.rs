@@ -4,22 +4,105 @@ use redrill::hunt::{AlarmKind, Case, Hunt, Known};
 use redrill::sim::checkers::Invariant;
 use redrill::{LibraryDrill, RealServers};
 
-/// The cause of the alarm that a drill of the library raises. The built-in nodes get no drill, so they cannot find it.
-fn cause(name: &str, server: &str, code: Invariant) -> Option<&'static str> {
-    let drill = LibraryDrill::named(name).unwrap().text.parse().unwrap();
+/// The cause of the alarm that a drill raises with one of its first seeds. The built-in nodes get no drill, so they cannot find it.
+fn cause(drill: &str, server: &str, code: Invariant) -> Option<&'static str> {
     let hunt = Hunt::new(&[]).on(RealServers::default().server(server).unwrap());
-    let (hunt, mut case) = (hunt.unwrap(), Case { drill, seed: 0 });
-    let alarm = hunt.real().unwrap().alarm(&case, AlarmKind::Broken(code));
-    case.drill.insert("engine".into(), "none".into());
-    Known::behind_real(&case, &alarm.unwrap()).map(|it| it.name)
+    let (hunt, drill) = (hunt.unwrap(), drill.parse::<toml::Table>().unwrap());
+    let mut cases = (0..8).map(|seed| Case {
+        drill: drill.clone(),
+        seed,
+    });
+    let alarm = cases.find_map(|it| hunt.real().unwrap().alarm(&it, AlarmKind::Broken(code)));
+    let (drill, seed) = ("engine = 'none'".parse().unwrap(), 0);
+    Known::behind_real(&Case { drill, seed }, &alarm.unwrap()).map(|it| it.name)
+}
+
+/// A short drill with these settings and steps.
+fn drill(config: &str, steps: &[&str]) -> String {
+    let steps = String::from_iter(steps.iter().map(|it| format!("{{ {it} }},\n")));
+    format!(
+        "duration = '8s'\nworkload.clients = []\nstep = [{steps}]\n\
+         [config]\ncluster-node-timeout = 1000\nrepl-diskless-sync-delay = 0\n{config}"
+    )
 }
 
 #[test]
 fn a_fail_mark_right_after_a_start_is_recognized() {
     if let Some(server) = super::other_server("v=9.1") {
+        let drill = LibraryDrill::named("quorum-of-one").unwrap().text;
+        assert_eq!(cause(drill, &server, Invariant::F), Some("quorum-of-one"));
+    }
+}
+
+#[test]
+fn a_second_master_of_a_shard_after_a_soft_reset_is_recognized() {
+    let steps = [
+        "at = '1s', on = 'r1', run = 'CLUSTER RESET'",
+        "at = '2s', on = 'r1', run = 'CLUSTER MEET {address:m1}'",
+    ];
+    if let Some(server) = super::other_server("v=8.8") {
+        let cause = cause(&drill("", &steps), &server, Invariant::S);
+        assert_eq!(cause, Some("reset-keeps-shard"));
+    }
+}
+
+#[test]
+fn a_former_master_that_has_lost_its_last_slot_to_another_shard_is_recognized() {
+    let steps = [
+        "at = '0s', crash = 'm1', restart-after = '6s'",
+        "at = '4s', move-slots = { slots = '5', from = 'r1', to = 'm2' }",
+        "at = '5s', partition = ['m1', ['m2', 'm3', 'r2', 'r3']], for = '1500ms'",
+    ];
+    if let Some(server) = super::other_server("v=9.1") {
+        let drill = drill("cluster-allow-replica-migration = 'no'", &steps);
         assert_eq!(
-            cause("quorum-of-one", &server, Invariant::F),
-            Some("quorum-of-one")
+            cause(&drill, &server, Invariant::S),
+            Some("empty-master-keeps-shard")
+        );
+    }
+}
+
+#[test]
+fn a_replica_that_crashes_is_recognized_only_if_it_has_refused_setslot() {
+    let crash = |steps: &[&str], server: &str| {
+        cause(
+            &drill("propagation-error-behavior = 'panic'", steps),
+            server,
+            Invariant::C,
+        )
+    };
+    let setslot = [
+        "at = '1s', cut = 'r1', port = 'bus', for = '900ms'",
+        "at = '1s', on = 'r2', run = 'CLUSTER FAILOVER'",
+        "at = '1500ms', on = 'm1', run = 'CLUSTER SETSLOT 5 MIGRATING {id:r2}', optional = true",
+    ];
+    let other = [
+        "at = '1s', on = 'r1', run = 'DEBUG POPULATE 1'",
+        "at = '2s', on = 'm1', run = 'LPUSH key:0 a'",
+    ];
+    if let Some(server) = super::other_server("v=9.1") {
+        assert_eq!(crash(&setslot, &server), Some("refused-setslot"));
+        assert_eq!(crash(&other, &server), None);
+    }
+}
+
+#[test]
+fn a_master_that_fails_during_a_manual_failover_is_replaced_as_if_nobody_had_asked() {
+    let steps = [
+        "at = '1s', partition = [['m1', 'c1'], 'rest'], for = '5s'",
+        "after = 'possibly failing', on = 'r1', run = 'CLUSTER FAILOVER', optional = true",
+    ];
+    let drill = drill("", &steps).replace("workload.clients = []\n", "");
+    if let Some(server) = super::other_server("v=9.1") {
+        let hunt = Hunt::new(&[]).on(RealServers::default().server(&server).unwrap());
+        let (drill, seed) = (drill.parse().unwrap(), 0);
+        let kind = AlarmKind::Broken(Invariant::D);
+        assert_eq!(
+            hunt.unwrap()
+                .real()
+                .unwrap()
+                .alarm(&Case { drill, seed }, kind),
+            None
         );
     }
 }

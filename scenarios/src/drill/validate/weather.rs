@@ -1,8 +1,8 @@
 //! `[weather]`: random disturbances with their frequency, duration and targets.
 
-use redrill_sim::fault::RESTART_TAKES_US;
 use redrill_sim::fault::links::{BETWEEN, FROM, TO, read_ends};
 use redrill_sim::fault::syntax::Lasts;
+use redrill_sim::fault::{RESTART_TAKES_US, StepAction};
 use redrill_sim::scenario::{Cluster, CrashKind, Latency, Selector};
 use redrill_sim::weather::{
     HostCrash, MAX_WEATHER_FAULTS, Pause, PauseCause, RepeatedFault, Spell, SpellLinks, Weather,
@@ -277,11 +277,9 @@ impl CheckedWeather {
         let Some(action) = action(&fault.action, reader.what, written.span, names, checker) else {
             return;
         };
-        if action
-            .value
-            .as_ref()
-            .is_some_and(|it| it.is_waiting() || it.is_about_pods())
-        {
+        if action.value.as_ref().is_some_and(|it| {
+            it.is_waiting() || it.is_about_pods() || matches!(it, StepAction::Session { .. })
+        }) {
             let message = format!("`{}` is no fault", action.syntax.name());
             checker.add(Draft::error(message, action.span, "only for a [[step]]"));
         }

@@ -184,7 +184,7 @@ impl Line<'_> {
             ("integer", "seconds") => "1 3 1000",
             ("integer", "milliseconds") => "1 300 3000 1000000",
             ("integer", "timeout") => "1 300",
-            ("double", "timeout") => "0.01 0.3 0.3 3 0",
+            ("double", "timeout") => "0.01 0.01 0.01 0.3 0.3 3 0",
             (_, "cursor") => "0",
             (_, "protover") => "2 3 3",
             ("integer" | "double", _) => "0 1 1 2 -1 7",
@@ -208,7 +208,7 @@ impl Line<'_> {
     fn slot(&mut self, name: &str) -> u64 {
         self.slot = match name.starts_with("end") {
             true => self.slot + self.dice.pick(&[0, 3, 100]).unwrap_or(&0),
-            false => *self.dice.pick(&BUSY_SLOTS).unwrap_or(&0),
+            false => BUSY_SLOTS[self.cast.tag],
         };
         self.slot
     }

@@ -58,9 +58,16 @@ impl Writer<'_> {
                 return;
             };
             let tag = self.dice.draw(0..BUSY_SLOTS.len());
-            let mut lines = self.lines(commands, data_type, tag, may_harm);
+            let on_replica = self.dice.chance(0.2);
+            let mut pools = self.pools(commands, &data_type.1);
+            if on_replica {
+                // A few writes test the redirects.
+                (pools.iter_mut().skip(1)).for_each(|pool| pool.retain(|it| !it.writes));
+            }
+            let admin = may_harm.then_some(commands);
+            let mut lines = self.lines(&pools, (&data_type.0, tag), admin);
             let mut on = format!("master-of:slot:{}", BUSY_SLOTS[tag]);
-            if self.dice.chance(0.2) {
+            if on_replica {
                 on = self.shape.replicas_of(BUSY_SLOTS[tag]);
                 lines.insert(0, "READONLY".to_owned());
             }
@@ -82,20 +89,29 @@ impl Writer<'_> {
         types.into_iter().flatten().max_by_key(|it| it.1.len())
     }
 
-    fn lines(
+    /// Each line comes from one of these lists. The first has the commands that can create a key.
+    fn pools<'c>(
         &mut self,
-        commands: &Commands,
-        (name, of_type): &(String, Vec<Command>),
-        tag: usize,
-        may_harm: bool,
-    ) -> Vec<String> {
+        commands: &'c Commands,
+        of_type: &'c [Command],
+    ) -> Vec<Vec<&'c Command>> {
         let only = |wanted: fn(&&Command) -> bool| Vec::from_iter(of_type.iter().filter(wanted));
         let (growing, writes) = (only(|it| it.grows), only(|it| it.writes));
-        let mut pools = vec![growing.clone(), writes.clone(), writes, only(|_| true)];
-        pools.push(commands.of_any_type.iter().collect());
+        let of_any_type = commands.of_any_type.iter().collect();
+        let mut pools = vec![growing, writes.clone(), writes, only(|_| true), of_any_type];
         for theme in commands.themes.iter().filter(|_| self.dice.chance(0.2)) {
             pools.extend([theme.iter().collect(), theme.iter().collect()]);
         }
+        pools
+    }
+
+    /// With `admin`, the session may break promises.
+    fn lines(
+        &mut self,
+        pools: &[Vec<&Command>],
+        (name, tag): (&str, usize),
+        admin: Option<&Commands>,
+    ) -> Vec<String> {
         let (nodes, expires) = (&self.shape.nodes(), self.dice.chance(0.3));
         let lines = (0..self.dice.draw(SERIES..=8 * SERIES)).filter_map(|index| {
             let cast = &Cast {
@@ -105,14 +121,14 @@ impl Writer<'_> {
                 expires,
             };
             let dice = &mut self.dice;
-            if may_harm && dice.chance(0.03) {
+            if let Some(commands) = admin.filter(|_| dice.chance(0.03)) {
                 return Some(commands.pick_admin(dice)?.line(cast, dice));
             }
-            let pool = dice.pick(&pools).filter(|_| index % SERIES > 0);
-            let line = dice.pick(pool.unwrap_or(&growing))?.line(cast, dice);
+            let pool = dice.pick(pools).filter(|_| index % SERIES > 0);
+            let line = dice.pick(pool.or(pools.first())?)?.line(cast, dice);
             match is_of_client(&line) {
                 true if dice.chance(0.05) => Some(grammar::in_script(&line, cast)),
-                is_harmless => (is_harmless || may_harm).then_some(line),
+                is_harmless => (is_harmless || admin.is_some()).then_some(line),
             }
         });
         lines.collect()

@@ -1,6 +1,9 @@
 //! Adds the commands of a server to the steps of a random drill. Those of clients are in `sessions`.
 
+use std::ops::RangeInclusive;
+
 use proptest::strategy::Strategy;
+use redrill_node::SlotRange;
 use redrill_sim::scenario::commands::is_harmless;
 use toml::Table;
 
@@ -8,7 +11,7 @@ use super::Abilities;
 use super::commands::Commands;
 use super::grammar::Cast;
 use crate::hunt::dice::{Dice, Purpose};
-use crate::hunt::generate::{Shape, ms, table};
+use crate::hunt::generate::{BUSY_SLOTS, Shape, ms, table};
 use crate::hunt::{faults, steps};
 
 /// They disturb replication and its child processes, and the grammar would rarely lead to them.
@@ -17,6 +20,14 @@ const NUISANCES: [&str; 4] = [
     "CLIENT KILL TYPE master",
     "BGSAVE",
     "BGREWRITEAOF",
+];
+
+/// They lead to states that other commands should meet, but they may break promises.
+const UPHEAVALS: [&str; 4] = [
+    "CLIENT PAUSE 2000 WRITE",
+    "CLIENT PAUSE 2000 WRITE",
+    "CLIENT PAUSE 500 ALL",
+    "FLUSHALL",
 ];
 
 impl Abilities {
@@ -34,14 +45,14 @@ impl Abilities {
             writer.add_all_types(&self.commands);
         }
         if writer.dice.chance(0.85) {
-            writer.add_sessions(&self.commands, (30..45).contains(&kind_of_admin));
+            writer.add_sessions(&self.commands, (30..50).contains(&kind_of_admin));
         }
         if writer.dice.chance(0.1) {
             writer.add_hindered_join();
         }
         match kind_of_admin {
             0..30 => writer.add_harmless(&self.commands),
-            30..45 => {
+            30..50 => {
                 writer.add_any(self);
                 // The cluster need not recover, and we would wait for minutes.
                 drill.remove("exam");
@@ -101,45 +112,57 @@ impl Writer<'_> {
     }
 
     fn add_harmless(&mut self, commands: &Commands) {
-        for _ in 0..self.dice.draw(1..=4) {
-            self.add_command(|dice, cast| match dice.chance(0.25) {
-                true => dice.pick(&NUISANCES).map(|it| (*it).to_owned()),
-                false => {
-                    let mut lines =
-                        (0..20).filter_map(|_| Some(commands.pick_admin(dice)?.line(cast, dice)));
-                    lines.find(|it| is_harmless(it))
-                }
-            });
-        }
+        self.add_admin(1..=4, |dice, cast| match dice.chance(0.25) {
+            true => dice.pick(&NUISANCES).map(|it| (*it).to_owned()),
+            false => {
+                let mut lines =
+                    (0..20).filter_map(|_| Some(commands.pick_admin(dice)?.line(cast, dice)));
+                lines.find(|it| is_harmless(it))
+            }
+        });
     }
 
     fn add_any(&mut self, abilities: &Abilities) {
-        for _ in 0..self.dice.draw(2..=20) {
-            self.add_command(|dice, cast| match dice.chance(0.15) {
-                true => abilities.settings.change(dice),
-                false => abilities
-                    .commands
-                    .pick_admin(dice)
-                    .map(|it| it.line(cast, dice)),
-            });
-        }
+        self.add_admin(2..=20, |dice, cast| match dice.draw(0..100) {
+            0..12 => abilities.settings.change(dice),
+            12..24 => dice.pick(&UPHEAVALS).map(|it| (*it).to_owned()),
+            _ => Some(abilities.commands.pick_admin(dice)?.line(cast, dice)),
+        });
     }
 
-    /// Near a fault, and mostly in its shard: that is where a command meets a state that its author did not think of.
-    fn add_command(&mut self, line: impl FnOnce(&mut Dice, &Cast<'_>) -> Option<String>) {
-        let time = self.near_some_fault();
-        let nodes = match self.dice.chance(0.6) {
-            true => steps::neighbors(&time.0, self.shape),
-            false => self.shape.nodes(),
+    /// Near a fault, and in its shard: that is where a command meets a state that its author did not think of. All are about one
+    /// slot and few nodes, so that one can continue what another has begun.
+    fn add_admin(
+        &mut self,
+        count: RangeInclusive<usize>,
+        line: impl Fn(&mut Dice, &Cast<'_>) -> Option<String>,
+    ) {
+        let (fault, _) = self.near_some_fault();
+        let mut nodes = steps::neighbors(&fault, self.shape);
+        nodes.truncate(3);
+        let tag = self.dice.draw(0..BUSY_SLOTS.len());
+        let has_slot = |it: &&(String, SlotRange)| {
+            (it.1.first..=it.1.last).contains(&(BUSY_SLOTS[tag] as u16))
         };
+        nodes.extend(
+            self.shape
+                .slots
+                .iter()
+                .find(has_slot)
+                .map(|it| it.0.clone()),
+        );
+        nodes.extend(self.dice.pick(&self.shape.nodes()).cloned());
         let cast = Cast {
-            tag: 0,
+            tag,
             key: "string",
-            nodes: &self.shape.nodes(),
+            nodes: &nodes,
             expires: false,
         };
-        if let Some((line, on)) = line(&mut self.dice, &cast).zip(self.dice.pick(&nodes)) {
-            self.add(line, on.clone(), &time);
+        for _ in 0..self.dice.draw(count) {
+            let time = (fault.clone(), steps::near_ms(self.shape, &mut self.dice));
+            if let Some((line, on)) = line(&mut self.dice, &cast).zip(self.dice.pick(&nodes)) {
+                self.add(line, on.clone(), &time);
+            }
         }
     }
 

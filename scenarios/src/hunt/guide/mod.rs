@@ -47,7 +47,7 @@ pub(super) struct Guide {
     /// How many drills of the last round showed nothing new.
     dull: usize,
     /// How many kept drills are from earlier hunts.
-    inherited: usize,
+    pub(super) inherited: usize,
     /// With the number of kept drills that it has.
     folder: Option<(PathBuf, usize)>,
 }

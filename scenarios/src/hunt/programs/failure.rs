@@ -49,7 +49,7 @@ impl ProgramHunt {
             pattern: without_names(&format!("{first} {}", last.unwrap_or_default()), &names),
             words,
             at_us: 0,
-            shown_bug: None,
+            shown: None,
             is_defect: false,
         };
         let steps = scenario

@@ -129,7 +129,7 @@ impl Real {
             let known =
                 match self.names_causes && !unexplained.iter().any(|it| it.is_same(&group.alarm)) {
                     true => Known::behind_real(case, &group.alarm),
-                    false => group.alarm.shown_bug.map(Known::of),
+                    false => group.alarm.shown.clone(),
                 };
             group.cause = known.map(|known| known.name.to_owned());
         }
@@ -176,7 +176,7 @@ impl Real {
                 return false;
             }
             // With another sentence, it could become a known problem.
-            let is_same = |it: &Alarm| it.is_like(&alarm) && it.shown_bug == alarm.shown_bug;
+            let is_same = |it: &Alarm| it.is_like(&alarm) && it.shown == alarm.shown;
             let again = self
                 .run(smaller)
                 .alarms
@@ -194,11 +194,7 @@ impl Known {
     /// the same alarm with this bug, and not without it.
     #[must_use]
     pub fn behind_real(case: &Case, alarm: &Alarm) -> Option<Self> {
-        if let Some(known) = alarm
-            .shown_bug
-            .map(Self::of)
-            .or_else(|| Self::by_design(alarm))
-        {
+        if let Some(known) = alarm.shown.clone().or_else(|| Self::by_design(alarm)) {
             return Some(known);
         }
         let case = &case.for_built_in_nodes();

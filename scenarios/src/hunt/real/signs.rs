@@ -1,14 +1,20 @@
 //! Recognizes known bugs in the event log of a real run.
 //!
-//! Some bugs need a timing that the built-in nodes rarely hit in the same drill. For these we look for the bug's own
+//! The built-in nodes lack some bugs, and others need a timing that they rarely hit in the same drill. For these we look for the bug's own
 //! conditions in the run that raised the alarm. The conditions are narrow, because a wrong match hides a new bug.
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Bug, Fact, NodeId, SlotChange, SlotSet};
+use redrill_node::{Bug, Engine, Fact, NodeId, SlotChange, SlotSet};
+use redrill_sim::HAS_CIRCLE;
 use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
+use redrill_sim::log::defect::DefectKind;
+use redrill_sim::operator::may_have_worked;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
+
+use crate::hunt::Known;
+use crate::hunt::alarm::defect_of;
 
 /// `CLUSTER_WRITABLE_DELAY`: after its start, a master does not count the masters for this long.
 const UNCOUNTED_US: u64 = 2_000_000;
@@ -16,28 +22,127 @@ const UNCOUNTED_US: u64 = 2_000_000;
 /// Then it counts them in one of its next runs of the cron.
 const CRON_US: u64 = 200_000;
 
-/// The known bug that explains every violation of an invariant.
+/// For this long, a master waits until its replicas have executed `CLUSTER SETSLOT`.
+const SETSLOT_US: u64 = 2_000_000;
+
+/// The findings that the built-in nodes do not have.
+pub(in crate::hunt) const ONLY_REAL: [Known; 4] = [
+    ENDLESS_SHARDS,
+    RESET_KEEPS_SHARD,
+    EMPTY_MASTER,
+    REFUSED_SETSLOT,
+];
+
+const ENDLESS_SHARDS: Known = Known {
+    name: "endless-shards",
+    words: "`CLUSTER SHARDS` never returns while two nodes are replicas of each other in the table of a server.",
+};
+
+const RESET_KEEPS_SHARD: Known = Known {
+    name: "reset-keeps-shard",
+    words: "After a soft reset, a replica is a second master of its old shard in `CLUSTER SHARDS`.",
+};
+
+const EMPTY_MASTER: Known = Known {
+    name: "empty-master-keeps-shard",
+    words: "A former master that loses its last slot to another shard stays a second master of its own in `CLUSTER SHARDS`.",
+};
+
+const REFUSED_SETSLOT: Known = Known {
+    name: "refused-setslot",
+    words: "A replica with an outdated table refuses the `CLUSTER SETSLOT` of its master. With `propagation-error-behavior`, it crashes.",
+};
+
+/// The known bug that explains every violation of an invariant, or those that are defects of this kind.
 pub(in crate::hunt) fn bug_behind(
     code: Invariant,
+    defect: Option<DefectKind>,
     trace: &Trace,
     findings: &Findings,
-) -> Option<Bug> {
-    let violations = findings.violations.iter().filter(|it| it.code == code);
+) -> Option<Known> {
+    let is_meant = |it: &&Violation| it.code == code && defect_of(it, trace) == defect;
+    let violations = findings.violations.iter().filter(is_meant);
     let mut bugs = violations.map(|it| bug_of(it, trace));
     let first = bugs.next()??;
-    (first.is_in(trace.header.engine) && bugs.all(|it| it == Some(first))).then_some(first)
+    bugs.all(|it| it.as_ref() == Some(&first)).then_some(first)
 }
 
-fn bug_of(violation: &Violation, trace: &Trace) -> Option<Bug> {
-    let before = trace.records.get(..=*violation.evidence.last()?)?;
+/// The known bug behind the endless loop of a server.
+pub(in crate::hunt) fn behind_loop(words: &str, engine: Engine) -> Option<Known> {
+    (words.contains(HAS_CIRCLE) && !engine.is_valkey()).then_some(ENDLESS_SHARDS)
+}
+
+fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
+    let (before, engine) = (
+        trace.records.get(..=*violation.evidence.last()?)?,
+        trace.header.engine,
+    );
     let is = |check, words| violation.check == Some(check) && violation.words.contains(words);
+    let known = |bug: Bug, is_shown: bool| (is_shown && bug.is_in(engine)).then(|| Known::of(bug));
     if is(Check::FailQuorum, "masters that it needs") {
-        has_not_counted_masters(before).then_some(Bug::QuorumOfOne)
+        known(Bug::QuorumOfOne, has_not_counted_masters(before))
     } else if is(Check::Recovery, "differ on the slots") {
-        disputes_forgotten_slots(before).then_some(Bug::ForgetsUnsyncedSlots)
+        known(Bug::ForgetsUnsyncedSlots, disputes_forgotten_slots(before))
+    } else if is(Check::SlotMove, "which is not higher") {
+        known(Bug::GivesBackMovedSlot, has_just_got_slot(violation, trace))
+    } else if is(
+        Check::NoCrash,
+        "after processing the command 'cluster|setslot'",
+    ) {
+        Some(REFUSED_SETSLOT)
+    } else if is(Check::Claim, "CLUSTER SHARDS in one shard") {
+        why_second_master(&violation.words, trace)
     } else {
         None
     }
+}
+
+/// Whether a replica has given back only slots that a `CLUSTER SETSLOT` of its master had just brought.
+fn has_just_got_slot(violation: &Violation, trace: &Trace) -> bool {
+    let (mut got, mut lost, mut is_replica) = (SlotSet::new(), SlotSet::new(), false);
+    let before = trace.records.iter().take(violation.evidence[0] + 1);
+    for Record { at_us, event } in before {
+        let Event::Node { node, fact } = event else {
+            continue;
+        };
+        if Some(node) != violation.nodes.first() {
+            continue;
+        } else if let Fact::Role { replica_of, .. } = fact {
+            is_replica = replica_of.is_some();
+        } else if let Fact::SlotsOwned { slots, why, .. } = fact {
+            lost = slots.iter().collect();
+            if *why == SlotChange::SetSlot && at_us + SETSLOT_US > violation.at_us {
+                got.insert_all(&lost);
+            }
+        }
+    }
+    is_replica && lost.iter().all(|slot| got.contains(slot))
+}
+
+/// What has happened to one of the two masters that a sentence names.
+fn why_second_master(words: &str, trace: &Trace) -> Option<Known> {
+    let named = Vec::from_iter(words.split_once(" has ")?.1.split([' ', ',']));
+    let is_named =
+        |node: &NodeNumber| named.contains(&&*trace.header.nodes[usize::from(*node)].name);
+    let is_valkey = trace.header.engine.is_valkey();
+    trace.records.iter().find_map(|Record { event, .. }| {
+        if let Event::Operator {
+            node,
+            command,
+            reply,
+            failed,
+            ..
+        } = event
+        {
+            let is_soft = ["CLUSTER RESET", "CLUSTER RESET SOFT"].contains(&command.as_str());
+            let was_reset = is_soft && may_have_worked(*failed, reply) && is_named(node);
+            (was_reset && !is_valkey).then_some(RESET_KEEPS_SHARD)
+        } else if let Event::Logged { node, line } = event {
+            (line.ends_with("I am now an empty primary.") && is_named(node)).then_some(EMPTY_MASTER)
+        } else {
+            None
+        }
+    })
 }
 
 /// Whether the last record is the FAIL mark of a master that has just started.
@@ -145,7 +250,7 @@ mod tests {
     use crate::hunt::Case;
 
     /// The bug that we see in the first run of a finding that breaks the invariant, after a change of its event log.
-    fn seen(name: &str, code: Invariant, change: impl Fn(&mut Record)) -> Option<Bug> {
+    fn seen(name: &str, code: Invariant, change: impl Fn(&mut Record)) -> Option<Known> {
         let drill = LibraryDrill::named(name).unwrap().text.parse().unwrap();
         let case = Case { drill, seed: 0 };
         let traces = case
@@ -154,7 +259,7 @@ mod tests {
         let mut runs = traces.map(|trace| (check(&trace), trace));
         let (findings, mut trace) = runs.find(|it| it.0.broken().contains(&code)).unwrap();
         trace.records.iter_mut().for_each(change);
-        bug_behind(code, &trace, &findings)
+        bug_behind(code, None, &trace, &findings)
     }
 
     #[test]
@@ -170,7 +275,7 @@ mod tests {
                 }
             })
         };
-        assert_eq!(later(0), Some(Bug::QuorumOfOne));
+        assert_eq!(later(0), Some(Known::of(Bug::QuorumOfOne)));
         assert_eq!(later(2_500_000), None);
     }
 
@@ -187,7 +292,10 @@ mod tests {
                 }
             })
         };
-        assert_eq!(after(CrashKind::PowerOff), Some(Bug::ForgetsUnsyncedSlots));
+        assert_eq!(
+            after(CrashKind::PowerOff),
+            Some(Known::of(Bug::ForgetsUnsyncedSlots))
+        );
         assert_eq!(after(CrashKind::Kill), None);
     }
 }

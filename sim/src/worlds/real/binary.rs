@@ -168,17 +168,20 @@ fn read(path: &Path) -> Result<(Vec<u8>, String), ServerError> {
 
 /// Whether an ELF file names a dynamic loader; `None` if it is no such file for x86-64.
 fn has_loader(head: &[u8]) -> Option<bool> {
-    const X86_64: usize = 62;
-    const INTERPRETER: usize = 3;
-    let number = |at: usize, length: usize| {
-        let bytes = head.get(at..)?.get(..length)?.iter().rev();
-        Some(bytes.fold(0, |number, byte| number << 8 | usize::from(*byte)))
-    };
+    const X86_64: u64 = 62;
+    const INTERPRETER: u64 = 3;
+    let number = |at: u64, length| number(head, at as usize, length);
     if !head.starts_with(b"\x7fELF\x02\x01") || number(18, 2)? != X86_64 {
         return None;
     }
     let (first, size, count) = (number(32, 4)?, number(54, 2)?, number(56, 2)?);
     Some((0..count).any(|index| number(first + index * size, 4) == Some(INTERPRETER)))
+}
+
+/// A field of an ELF file for x86-64.
+pub(super) fn number(bytes: &[u8], at: usize, length: usize) -> Option<u64> {
+    let bytes = bytes.get(at..)?.get(..length)?.iter().rev();
+    Some(bytes.fold(0, |number, byte| number << 8 | u64::from(*byte)))
 }
 
 fn version_line(program: &Path, folder: &RunFolder) -> io::Result<String> {

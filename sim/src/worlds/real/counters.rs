@@ -6,6 +6,8 @@
 use std::fs::File;
 use std::ops::Range;
 
+use super::binary::number;
+
 /// GCC has an array for each function (`--coverage`).
 const SYMBOL: &[u8] = b"__gcov0.";
 
@@ -13,10 +15,6 @@ const SYMBOL: &[u8] = b"__gcov0.";
 pub(super) fn in_program(file: &[u8]) -> Option<Vec<Range<u64>>> {
     const SYMBOL_TABLE: u64 = 2;
     const SYMBOL_BYTES: usize = 24;
-    let number = |bytes: &[u8], at: usize, length: usize| {
-        let bytes = bytes.get(at..)?.get(..length)?.iter().rev();
-        Some(bytes.fold(0, |number, byte| number << 8 | u64::from(*byte)))
-    };
     let (first, size) = (number(file, 40, 8)?, number(file, 58, 2)?);
     let header = |index: u64| file.get(usize::try_from(first.checked_add(index * size)?).ok()?..);
     let content = |header: &[u8]| {

@@ -19,10 +19,14 @@ pub(super) const COMMANDS: [[&str; 2]; 3] = [
 /// Whether a server with this table survives `CLUSTER SHARDS`: our questions must do no harm. Redis 7.0 crashed during a
 /// handshake (redis#10942), and Redis 7.4 and later loop for ever if replicas follow each other in a circle.
 pub(super) fn are_safe(nodes: &[SavedNode]) -> bool {
+    !has_circle(nodes) && (nodes.iter()).all(|it| !it.flags.contains(NodeFlags::HANDSHAKE))
+}
+
+pub(super) fn has_circle(nodes: &[SavedNode]) -> bool {
     let masters = BTreeMap::from_iter(nodes.iter().map(|it| (it.id, it.replica_of)));
-    nodes.iter().all(|node| {
+    nodes.iter().any(|node| {
         let mut chain = std::iter::successors(node.replica_of, |it| *masters.get(it)?);
-        !node.flags.contains(NodeFlags::HANDSHAKE) && chain.nth(nodes.len()).is_none()
+        chain.nth(nodes.len()).is_some()
     })
 }
 
@@ -83,7 +87,9 @@ fn stale_node(
             ));
         }
         let has = |key, value| field(members[&node], key) == Some(value);
+        // A node whose address is unknown has port 0 in one reply, and none in the other.
         let is_same = !members.contains_key(&node)
+            || *port == Reply::Integer(0)
             || (has("port", port) || has("tls-port", port))
                 && (has("endpoint", endpoint) || text(endpoint).is_none());
         let node = name(node);

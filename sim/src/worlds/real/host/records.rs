@@ -12,7 +12,8 @@ use crate::scenario::CrashKind;
 use crate::worlds::real::kernel::Activity;
 use crate::worlds::real::questions::NoStatus;
 use crate::worlds::real::server_log::message;
-use crate::worlds::real::{Shared, folder_error};
+use crate::worlds::real::{Shared, folder_error, views};
+use crate::worlds::run::{HAS_CIRCLE, SPINS};
 
 const SIGSYS: i32 = 31;
 
@@ -198,9 +199,14 @@ impl Host {
                 run,
             );
         }
+        let status = self.server.as_ref().and_then(|it| it.status.as_ref());
         let (what, way_out) = match turn {
+            Turn::Spins if status.is_some_and(|it| views::has_circle(it.nodes())) => (
+                &*format!("{HAS_CIRCLE}, and {SPINS}"),
+                "See docs/findings/endless-shards.md.",
+            ),
             Turn::Spins => (
-                crate::worlds::run::SPINS,
+                SPINS,
                 "Computing takes no simulated time, so the run cannot continue. Remove the command or the module that does this.",
             ),
             _ => (

@@ -15,6 +15,8 @@ pub(super) struct Elections {
     own: Option<Election>,
     /// What an operator has last asked for.
     asked: Option<FailoverKind>,
+    /// Whether it has said since then that it has all writes of its master.
+    pub(super) has_caught_up: bool,
     /// The masters that candidates want to replace.
     candidates: BTreeMap<NodeId, NodeId>,
 }
@@ -39,7 +41,7 @@ pub(super) fn failover_of(command: &CommandLine) -> Option<FailoverKind> {
 
 impl Elections {
     pub(super) const fn ask_for(&mut self, how: Option<FailoverKind>) {
-        self.asked = how;
+        (self.asked, self.has_caught_up) = (how, false);
     }
 
     pub(super) const fn is_asked_for(&self) -> bool {
@@ -100,6 +102,13 @@ impl Elections {
             FailoverKind::Force
         };
         let how = match header.message_flags.contains(MessageFlags::FORCEACK) {
+            // The master has failed while the replica waited for its writes.
+            true if self.asked == Some(FailoverKind::Manual)
+                && has_failed
+                && !self.has_caught_up =>
+            {
+                FailoverKind::Automatic
+            }
             true => self.asked.unwrap_or(by_itself),
             false => FailoverKind::Automatic,
         };

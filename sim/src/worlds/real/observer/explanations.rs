@@ -13,6 +13,7 @@ impl Observer {
         // Without `masterauth`, a replica sends no `AUTH`.
         self.is_refused |= matches!(said, Some(Said::CannotAuthenticate))
             || message.starts_with("Unexpected reply to PSYNC") && message.contains("-NOAUTH");
+        self.elections.has_caught_up |= message.ends_with("manual failover can start.");
         let fact = match said {
             Some(Said::WillAsk {
                 delay_ms,
