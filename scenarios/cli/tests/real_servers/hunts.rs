@@ -20,7 +20,7 @@ const PATCH: &str = "#define _GNU_SOURCE\n#include <errno.h>\n#include <stdlib.h
 /// A folder with a drill in which the only node shuts down, and with a server that crashes then.
 fn patched() -> Drill {
     let drill = Drill::new(
-        "[cluster]\nmasters = 1\nreplicas-per-master = 0\n[[step]]\nat = \"0s\"\nrestart = \"m1\"\n",
+        "[cluster]\nmasters = 1\nreplicas-per-master = 0\n[[step]]\nbefore = true\nrestart = \"m1\"\n",
     );
     drill.compile("patch.so", "-shared", PATCH);
     let server = redrill::sim::find_server("redis-server".as_ref()).unwrap();

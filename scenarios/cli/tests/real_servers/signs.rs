@@ -92,17 +92,38 @@ fn a_master_that_fails_during_a_manual_failover_is_replaced_as_if_nobody_had_ask
         "at = '1s', partition = [['m1', 'c1'], 'rest'], for = '5s'",
         "after = 'possibly failing', on = 'r1', run = 'CLUSTER FAILOVER', optional = true",
     ];
-    let drill = drill("", &steps).replace("workload.clients = []\n", "");
-    if let Some(server) = super::other_server("v=9.1") {
-        let hunt = Hunt::new(&[]).on(RealServers::default().server(&server).unwrap());
-        let (drill, seed) = (drill.parse().unwrap(), 0);
-        let kind = AlarmKind::Broken(Invariant::D);
-        assert_eq!(
-            hunt.unwrap()
-                .real()
-                .unwrap()
-                .alarm(&Case { drill, seed }, kind),
-            None
-        );
-    }
+    assert_eq!(alarm(&drill("", &steps), Invariant::D), None);
+}
+
+/// The alarm of this kind that a drill raises on Valkey 9.1 with seed 0.
+fn alarm(drill: &str, code: Invariant) -> Option<String> {
+    let server = super::other_server("v=9.1")?;
+    let hunt = Hunt::new(&[]).on(RealServers::default().server(&server).unwrap());
+    let drill = drill.replace(
+        "workload.clients = []",
+        "workload = { writes = 1.0, keys = 'unique' }",
+    );
+    let (drill, seed) = (drill.parse().unwrap(), 0);
+    let alarm = hunt
+        .unwrap()
+        .real()
+        .unwrap()
+        .alarm(&Case { drill, seed }, AlarmKind::Broken(code));
+    alarm.map(|it| it.words)
+}
+
+#[test]
+fn the_data_of_a_master_that_answers_while_it_loads_them_count_only_when_they_are_whole() {
+    let config = "save = '1 1'\nkey-load-delay = 500\nloading-process-events-interval-bytes = 1024";
+    let steps = ["at = '3s', crash = 'm1', restart-after = '100ms'"];
+    assert_eq!(alarm(&drill(config, &steps), Invariant::D), None);
+}
+
+#[test]
+fn a_replica_that_ends_because_its_disk_is_full_has_not_crashed() {
+    let steps = ["at = '1s', fill-disk = 'r1', for = '2s'"];
+    assert_eq!(
+        alarm(&drill("appendonly = 'yes'", &steps), Invariant::C),
+        None
+    );
 }

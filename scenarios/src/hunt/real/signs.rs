@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Bug, Engine, Fact, NodeId, SlotChange, SlotSet};
+use redrill_node::{Bug, Engine, Fact, NodeId, RoleChange, SlotChange, SlotSet};
 use redrill_sim::HAS_CIRCLE;
 use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
 use redrill_sim::log::defect::DefectKind;
@@ -83,6 +83,11 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         known(Bug::QuorumOfOne, has_not_counted_masters(before))
     } else if is(Check::Recovery, "differ on the slots") {
         known(Bug::ForgetsUnsyncedSlots, disputes_forgotten_slots(before))
+    } else if violation
+        .words
+        .ends_with("replicates a node that is no master")
+    {
+        known(Bug::StaysWithDemotedMaster, true)
     } else if is(Check::SlotMove, "which is not higher") {
         known(Bug::GivesBackMovedSlot, has_just_got_slot(violation, trace))
     } else if is(
@@ -92,6 +97,11 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         Some(REFUSED_SETSLOT)
     } else if is(Check::Claim, "CLUSTER SHARDS in one shard") {
         why_second_master(&violation.words, trace)
+    } else if violation.words.contains("answered WAIT with") {
+        known(
+            Bug::PromotesItself,
+            before.iter().any(|it| promotes_itself(&it.event).is_some()),
+        )
     } else {
         None
     }
@@ -140,9 +150,27 @@ fn why_second_master(words: &str, trace: &Trace) -> Option<Known> {
         } else if let Event::Logged { node, line } = event {
             (line.ends_with("I am now an empty primary.") && is_named(node)).then_some(EMPTY_MASTER)
         } else {
-            None
+            let bug = Bug::PromotesItself;
+            let is_shown = promotes_itself(event).is_some_and(is_named);
+            (is_shown && bug.is_in(trace.header.engine)).then(|| Known::of(bug))
         }
     })
+}
+
+/// The replica that becomes a master because another node says so.
+const fn promotes_itself(event: &Event) -> Option<&NodeNumber> {
+    let Event::Node {
+        node,
+        fact:
+            Fact::Role {
+                replica_of: None,
+                why: RoleChange::Reported,
+            },
+    } = event
+    else {
+        return None;
+    };
+    Some(node)
 }
 
 /// Whether the last record is the FAIL mark of a master that has just started.

@@ -184,6 +184,14 @@ impl Questions<'_, '_> {
         }
     }
 
+    /// Whether `INFO persistence` has this line.
+    pub(super) fn persistence_has(&mut self, line: &str) -> bool {
+        let replies = self.ask(&[["INFO", "persistence"]]).unwrap_or_default();
+        replies
+            .iter()
+            .any(|it| show(it).lines().any(|it| it == line))
+    }
+
     pub(super) fn has_evicted(&mut self) -> bool {
         let replies = self.ask(&[["INFO", "stats"]]).unwrap_or_default();
         let text = replies.first().map(show).unwrap_or_default();

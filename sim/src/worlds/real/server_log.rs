@@ -110,7 +110,13 @@ fn assertion_in(message: &str) -> Option<Fact> {
         .strip_prefix("==> ")
         .and_then(|it| it.split_once(" '")?.1.strip_suffix("' is not true"));
     let found = condition.or_else(|| message.strip_prefix("Guru Meditation: "));
-    found.map(Fact::assertion_failed)
+    // A replica that cannot write ends on purpose (`replica-ignore-disk-write-errors`).
+    found.map(
+        |it| match it.starts_with("Replica was unable to write command to disk") {
+            true => Fact::Fatal { error: it.into() },
+            false => Fact::assertion_failed(it),
+        },
+    )
 }
 
 /// `Redis 7.0.15 crashed by signal: 11, si_code: 1`.

@@ -1,6 +1,6 @@
 //! Whether each server starts from its own files as what it was, and with its data.
 
-use redrill_node::{Fact, Reply, SavedNode, Word};
+use redrill_node::{Fact, SavedNode, Word};
 
 use super::inspection::defect;
 use super::{Host, RealWorld};
@@ -29,10 +29,15 @@ impl RealWorld<'_> {
     /// Each server saves its data and is killed. Then one after another starts alone, so that it has only its files.
     pub(super) fn failed_starts(&mut self, is_healthy: bool) -> Vec<Event> {
         let nodes = Vec::from_iter((0..self.numbers.nodes).filter(|it| self.answers(*it)));
-        let keys = Vec::from_iter(nodes.iter().map(|it| self.save(*it).unwrap_or_default()));
+        for node in &nodes {
+            self.question(*node, &["SAVE"]);
+        }
         self.run_for(SAVES_US, |_| false);
-        let before = Vec::from_iter(nodes.into_iter().zip(keys).filter_map(|(node, keys)| {
-            let myself = self.myself(node)?;
+        let before = Vec::from_iter(nodes.into_iter().filter_map(|node| {
+            let (myself, keys) = (
+                self.myself(node)?,
+                self.saved_keys(node).unwrap_or_default(),
+            );
             Some((node, Before { myself, keys }))
         }));
         (0..self.numbers.nodes).for_each(|it| self.crash(it, CrashKind::Kill));
@@ -52,9 +57,14 @@ impl RealWorld<'_> {
         events
     }
 
-    /// Returns the keys that the server must have after a start. A cache may evict any.
-    fn save(&mut self, node: NodeNumber) -> Option<Vec<(Word, u64)>> {
-        let is_saved = matches!(self.question(node, &["SAVE"])?, Reply::Simple(_));
+    /// The keys that the server must have after a start. A cache may evict any.
+    fn saved_keys(&mut self, node: NodeNumber) -> Option<Vec<(Word, u64)>> {
+        let ask = |host: &mut Host, run: &mut _| {
+            host.ask(run, |it, _, _| {
+                it.persistence_has("rdb_changes_since_last_save:0")
+            })
+        };
+        let is_saved = self.on_host(node, ask).flatten()?;
         if !is_saved || self.hosts[usize::from(node)].config.maxmemory_bytes > 0 {
             return None;
         }

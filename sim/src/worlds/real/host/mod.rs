@@ -165,7 +165,13 @@ impl Host {
         let last = self.server.as_ref().filter(|_| need == Need::Info);
         let last = last.and_then(|it| it.status.clone());
         let answer = self.ask(run, |questions, observer, history| {
-            let answer = (need > Need::Nothing).then(|| questions.status(last.as_ref()));
+            // Newer servers show their table while they load their files, but their data are not whole yet.
+            let answer = (need > Need::Nothing).then(|| {
+                match !observer.has_answered() && questions.persistence_has("loading:1") {
+                    true => Err(NoStatus::Loading),
+                    false => questions.status(last.as_ref()),
+                }
+            });
             match &answer {
                 Some(Ok((status, has_table))) => {
                     observer.conclude_from((status, *has_table), history, questions);

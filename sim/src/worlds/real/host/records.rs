@@ -85,13 +85,15 @@ impl Host {
                 }
                 return server.busy_since_us = None;
             }
-            Activity::Sleeps(us) => (PauseKind::DebugSleep, us),
+            Activity::Sleeps(us) if server.status.is_some() => (PauseKind::DebugSleep, us),
             Activity::Syncs(us) => (PauseKind::Disk, us),
             Activity::Exchanges => (PauseKind::Migrate, 0),
             _ if matches!(no_status, Some(NoStatus::Loading)) || server.status.is_none() => {
                 (PauseKind::Loading, 0)
             }
-            Activity::Waits | Activity::Polls | Activity::Computes => (PauseKind::Script, 0),
+            Activity::Waits | Activity::Polls | Activity::Computes | Activity::Sleeps(_) => {
+                (PauseKind::Script, 0)
+            }
         };
         let since_us = *server.busy_since_us.get_or_insert(now_us);
         if server.pause.is_none() && now_us - since_us + will_take_us >= MIN_PAUSE_US {
