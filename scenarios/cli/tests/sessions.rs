@@ -32,24 +32,47 @@ fn a_transaction_takes_effect_only_if_its_session_has_sent_exec() {
 }
 
 #[test]
-fn a_session_connects_again_after_its_connection_has_ended() {
-    let (_, said) = run(
+fn a_session_ends_with_its_connection_and_the_run_is_inconclusive() {
+    let (code, said) = run(
         "session = \"MULTI\\nQUIT\\nSET a done\"\nfor = '500ms'",
         &[],
     );
     assert!(
-        said.contains(r#""command":"GET a","reply":"done""#),
+        said.contains(r#""command":"GET a","reply":"(nil)""#),
+        "{said}"
+    );
+    assert!(
+        code == 103 && said.contains("the connection to m1 ended before `SET a done`"),
         "{said}"
     );
 }
 
 #[test]
-fn the_event_log_has_only_the_commands_that_may_change_the_cluster_or_its_keys() {
+fn a_session_with_a_node_that_is_down_makes_the_run_inconclusive() {
+    let (code, said) = run(
+        "session = 'PING'\n[[step]]\nat = '500ms'\ncrash = 'm1'\nrestart-after = '1s'",
+        &[],
+    );
+    assert!(code == 103 && said.contains("m1 does not run"), "{said}");
+}
+
+#[test]
+fn a_line_with_an_open_quote_is_refused() {
+    let (_, said) = run("session = \"PING\\nECHO 'a\"", &[]);
+    assert!(
+        said.contains("quotes do not match in a line of a session"),
+        "{said}"
+    );
+}
+
+#[test]
+fn the_event_log_has_the_session_and_each_command_that_may_change_the_cluster_or_its_keys() {
     let (_, said) = run("session = \"PING\\nSET spare:a 1\\nFLUSHALL\"", &[]);
     assert!(
         said.contains(r#""command":"FLUSHALL","reply":"not read""#),
         "{said}"
     );
+    assert!(said.contains("in a session: PING; SET spare:a 1; FLUSHALL"));
     assert_eq!(said.matches("not read").count(), 1);
 }
 
@@ -72,4 +95,9 @@ fn a_session_with_a_password_is_refused_without_showing_it() {
         assert!(said.contains("a session cannot have a password"), "{said}");
         assert!(!said.contains("hunter2"), "{said}");
     }
+    assert!(
+        !run(r#"session = ["AUTH hunter2", "PING"]"#, &[])
+            .1
+            .contains("hunter2")
+    );
 }

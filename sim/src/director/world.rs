@@ -109,9 +109,12 @@ pub trait World {
         timeout_us: u64,
     );
 
-    /// Sends a command on a connection of the operator that stays open, and drops the replies. It connects first if necessary.
+    /// Sends a command on a connection of the operator that stays open, and drops the replies. The first one opens it.
+    /// Returns false if it has ended.
     #[doc(hidden)]
-    fn tell(&mut self, _connection: CommandId, _node: NodeNumber, _command: CommandLine) {}
+    fn tell(&mut self, _connection: CommandId, _node: NodeNumber, _command: CommandLine) -> bool {
+        false
+    }
 
     /// Starts all clients of the workload.
     fn start_clients(&mut self);

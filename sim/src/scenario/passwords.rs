@@ -148,8 +148,11 @@ fn in_value(text: &str, key: &str, value: Range<usize>) -> Vec<Range<usize>> {
     if key == "user" {
         return in_rules(text, value);
     } else if key == "session" {
-        // The end of a line can be written as `\n`.
-        let lines = text[value.clone()].replace("\\n", " \n");
+        // The end of a line can be written as `\n`, and a mistaken drill may have a list of lines.
+        let mut lines = text[value.clone()].replace("\\n", " \n");
+        if text[..value.start].ends_with('[') || lines.starts_with('[') {
+            lines = lines.replace(['"', '\'', '[', ']'], "\n");
+        }
         let mut at = value.start;
         let found = lines.split('\n').flat_map(|line| {
             let start = at;

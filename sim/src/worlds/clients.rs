@@ -5,7 +5,7 @@
 //! ([`Net`](super::net::Net)) in the others.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::task::Poll;
 
@@ -74,6 +74,7 @@ pub(super) struct Clients<C> {
     clients: Vec<ClientHost<C>>,
     /// The operator's commands without an answer.
     requests: BTreeMap<CommandId, Request<C>>,
+    ended_sessions: BTreeSet<CommandId>,
     addresses: Addresses,
     recorder: Rc<RefCell<Recorder>>,
     // These two are empty between calls. We keep them to save allocations.
@@ -109,6 +110,7 @@ impl<C: Copy + PartialEq> Clients<C> {
         Self {
             clients: Vec::new(),
             requests: BTreeMap::new(),
+            ended_sessions: BTreeSet::new(),
             addresses,
             recorder,
             actions: Vec::new(),
@@ -186,7 +188,8 @@ impl<C: Copy + PartialEq> Clients<C> {
         net.set_timer(Timer::Operator(id), net.now_us().saturating_add(timeout_us));
     }
 
-    /// Sends the next command of a session. If its connection has ended, it opens another one, as `redis-cli` does.
+    /// Sends the next command of a session. Returns false if its connection has ended: on another one, the command would
+    /// lack its transaction.
     pub(super) fn tell(
         &mut self,
         id: CommandId,
@@ -194,13 +197,14 @@ impl<C: Copy + PartialEq> Clients<C> {
         command: CommandLine,
         logins: &Logins,
         net: &mut impl Transport<Connection = C>,
-    ) {
+    ) -> bool {
         match self.requests.get_mut(&id) {
             Some(open) if open.commands.is_empty() => {
                 net.send(open.connection, command);
                 net.finish_sending(open.connection);
             }
             Some(opening) => opening.commands.push(command),
+            None if self.ended_sessions.contains(&id) => return false,
             None => {
                 let request = Request {
                     connection: net.open(Caller::Operator(id), from, to),
@@ -210,6 +214,7 @@ impl<C: Copy + PartialEq> Clients<C> {
                 self.requests.insert(id, request);
             }
         }
+        true
     }
 }
 
@@ -371,6 +376,7 @@ impl<C: Copy + PartialEq> Clients<C> {
         if let Some(request) = self.requests.remove(&id) {
             net.disconnect(request.connection);
             if request.missing_replies.is_none() {
+                self.ended_sessions.insert(id);
                 return;
             }
             let failed = matches!(reply, Ok(Reply::Error(_)) | Err(_));

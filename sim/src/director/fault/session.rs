@@ -5,6 +5,8 @@
 
 use std::collections::VecDeque;
 
+use redrill_node::formats::resp::split_args;
+
 use super::prelude::*;
 use super::run::command;
 use crate::client::operator::NOT_READ;
@@ -22,6 +24,14 @@ const HAS_PASSWORD: Mistake = Mistake {
         "it logs in by itself; send this command with `run`",
     )],
 };
+
+const HAS_OPEN_QUOTE: Mistake = Mistake {
+    message: "quotes do not match in a line of a session",
+    at: &[("session", "each line is a command of its own")],
+};
+
+/// A sentence about a session has so many of its commands.
+const SHOWN: usize = 6;
 
 pub(super) struct Session {
     /// One on each line.
@@ -55,6 +65,9 @@ impl Declared for Session {
         if (session.lines()).any(|it| !passwords::in_command(it).is_empty()) {
             values.reject(HAS_PASSWORD);
         }
+        if (session.lines()).any(|it| split_args(it.as_bytes()).is_none()) {
+            values.reject(HAS_OPEN_QUOTE);
+        }
         Some(session)
     }
 }
@@ -67,6 +80,10 @@ impl Fault for Session {
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
         let left: Result<VecDeque<_>, _> = self.lines().map(|it| command(it, stage)).collect();
         let (left, nodes) = (left?, stage.select_nodes(&self.on)?.nodes);
+        if let Some(node) = nodes.iter().find(|it| !stage.world.runs(**it)) {
+            return Err(format!("{} does not run", stage.name(*node)));
+        }
+        stage.record_instant(self, &self.on)?;
         let gaps = left.len().max(2) as u64 - 1;
         Ending::watch(Typing {
             connections: Vec::from_iter(nodes.into_iter().map(|it| (stage.new_connection(), it))),
@@ -76,8 +93,11 @@ impl Fault for Session {
     }
 
     fn words(&self, wording: &Wording<'_>) -> String {
-        let lines = Vec::from_iter(self.lines()).join("; ");
-        format!("{}, on one connection: {lines}", wording.subject(&self.on))
+        let mut lines = Vec::from_iter(self.lines().take(SHOWN)).join("; ");
+        if let more @ 1.. = self.lines().count().saturating_sub(SHOWN) {
+            lines = format!("{lines}; and {more} more");
+        }
+        format!("{}, in a session: {lines}", wording.subject(&self.on))
     }
 
     fn effect(&self) -> Effect {
@@ -97,12 +117,19 @@ impl Watcher for Typing {
         let Some(Command { words, text, .. }) = self.left.pop_front() else {
             return true;
         };
-        for &(connection, node) in &self.connections {
-            // The judges must know what may have changed the cluster, or the keys of its clients.
-            if !is_of_client(&text) {
+        self.connections.retain(|&(connection, node)| {
+            let is_open = stage.world.tell(connection, node, words.clone());
+            if !is_open {
+                let name = stage.name(node);
+                stage.missed(format!("the connection to {name} ended before `{text}`"));
+            } else if !is_of_client(&text) {
+                // The judges must know what may have changed the cluster, or the keys of its clients.
                 stage.record_unanswered(node, text.clone(), NOT_READ);
             }
-            stage.world.tell(connection, node, words.clone());
+            is_open
+        });
+        if self.connections.is_empty() {
+            self.left.clear();
         }
         if !self.left.is_empty() {
             stage.tick_after(self.apart_us);

@@ -14,12 +14,12 @@ use crate::machine::tcp::Side;
 use crate::worlds::clients::{Caller, Clients, Timer, Transport};
 
 impl Simulation {
-    pub(super) fn with_clients(
+    pub(super) fn with_clients<T>(
         &mut self,
-        work: impl FnOnce(&mut Clients<ConnectionHandle>, &mut Self),
-    ) {
+        work: impl FnOnce(&mut Clients<ConnectionHandle>, &mut Self) -> T,
+    ) -> T {
         let clients = Rc::clone(&self.clients);
-        work(&mut clients.borrow_mut(), self);
+        work(&mut clients.borrow_mut(), self)
     }
 }
 

@@ -213,9 +213,9 @@ impl World for EventWorld<'_> {
         (self.simulation).with_clients(|it, net| it.operate(id, route, commands, timeout_us, net));
     }
 
-    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) {
+    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) -> bool {
         let (route, logins) = ((self.hosts.operator(), node), &self.plan.logins);
-        (self.simulation).with_clients(|it, net| it.tell(id, route, command, logins, net));
+        (self.simulation).with_clients(|it, net| it.tell(id, route, command, logins, net))
     }
 
     fn start_clients(&mut self) {

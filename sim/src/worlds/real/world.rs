@@ -183,12 +183,12 @@ impl World for RealWorld<'_> {
         (self.clients).operate(id, route, commands, timeout_us, &mut self.run.net);
     }
 
-    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) {
+    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) -> bool {
         let (route, logins) = (
             (self.numbers.operator(), node),
             &self.run.access.of_operator,
         );
-        (self.clients).tell(id, route, command, logins, &mut self.run.net);
+        (self.clients).tell(id, route, command, logins, &mut self.run.net)
     }
 
     fn start_clients(&mut self) {

@@ -337,7 +337,7 @@ impl World for TurmoilWorld<'_> {
         self.clients.operate(id, route, commands, timeout_us, net);
     }
 
-    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) {
+    fn tell(&mut self, id: CommandId, node: NodeNumber, command: CommandLine) -> bool {
         let (route, logins) = ((self.hosts.operator(), node), &self.plan.logins);
         (self.clients).tell(
             id,
@@ -345,7 +345,7 @@ impl World for TurmoilWorld<'_> {
             command,
             logins,
             &mut self.kernel.borrow_mut().net,
-        );
+        )
     }
 
     fn start_clients(&mut self) {
