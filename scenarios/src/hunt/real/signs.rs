@@ -290,6 +290,110 @@ mod tests {
         bug_behind(code, None, &trace, &findings)
     }
 
+    /// The bug that we see if `r1` has these facts, each at a time in ms, and the last one breaks a check with these words.
+    fn named(
+        engine: &str,
+        check: Check,
+        words: &str,
+        facts: Vec<(u64, Fact)>,
+    ) -> Option<&'static str> {
+        let drill = format!("engine = '{engine}'\nduration = '1s'")
+            .parse()
+            .unwrap();
+        let mut trace = Case { drill, seed: 0 }.run(WorldKind::Event).trace.unwrap();
+        let record = |(ms, fact)| Record {
+            at_us: ms * 1_000,
+            event: Event::Node { node: 3, fact },
+        };
+        trace.records = facts.into_iter().map(record).collect();
+        let violation = Violation {
+            code: Invariant::S,
+            check: Some(check),
+            at_us: trace.records.last().unwrap().at_us,
+            nodes: vec![3],
+            words: words.to_owned(),
+            evidence: vec![trace.records.len() - 1],
+        };
+        bug_of(&violation, &trace).map(|it| it.name)
+    }
+
+    #[test]
+    fn a_slot_that_moves_back_is_known_only_if_a_replica_has_just_got_it() {
+        let back = |engine, slot, at_ms| {
+            let owned = |slot, why| Fact::SlotsOwned {
+                owner: None,
+                epoch: 0,
+                slots: vec![redrill_node::SlotRange {
+                    first: slot,
+                    last: slot,
+                }]
+                .into(),
+                why,
+            };
+            let (replica_of, why) = ("a".repeat(40).parse().ok(), RoleChange::Start);
+            let facts = vec![
+                (0, Fact::Role { replica_of, why }),
+                (0, owned(5, SlotChange::SetSlot)),
+                (at_ms, owned(slot, SlotChange::Claimed)),
+            ];
+            named(engine, Check::SlotMove, "which is not higher", facts)
+        };
+        assert_eq!(back("valkey-9.1", 5, 100), Some("stranded-slot"));
+        assert_eq!(back("valkey-9.1", 6, 100), None);
+        assert_eq!(back("valkey-9.1", 5, 3000), None);
+        assert_eq!(back("redis-8.8", 5, 100), None);
+    }
+
+    #[test]
+    fn a_second_master_of_a_shard_is_known_only_if_a_message_has_promoted_it() {
+        let second = |masters: &str, why| {
+            let words = format!(
+                "m3: CLUSTER NODES has {masters} as masters, but CLUSTER SHARDS in one shard"
+            );
+            named(
+                "redis-8.8",
+                Check::Claim,
+                &words,
+                vec![(
+                    0,
+                    Fact::Role {
+                        replica_of: None,
+                        why,
+                    },
+                )],
+            )
+        };
+        assert_eq!(
+            second("r1 and m1", RoleChange::Reported),
+            Some("late-promotion")
+        );
+        assert_eq!(second("r2 and m2", RoleChange::Reported), None);
+        assert_eq!(second("r1 and m1", RoleChange::Promoted), None);
+    }
+
+    #[test]
+    fn a_replica_of_a_replica_and_an_endless_loop_are_known_only_in_redis() {
+        let stays = |engine| {
+            let words = "m1 replicates a node that is no master";
+            named(
+                engine,
+                Check::Recovery,
+                words,
+                vec![(0, Fact::MasterLinkLost)],
+            )
+        };
+        assert_eq!(
+            (stays("redis-8.8"), stays("valkey-9.1")),
+            (Some("redis-15472"), None)
+        );
+        let [redis, valkey] = ["redis-8.8", "valkey-9.1"].map(|it| Engine::from_name(it).unwrap());
+        assert_eq!(behind_loop(HAS_CIRCLE, redis), Some(ENDLESS_SHARDS));
+        assert_eq!(
+            (behind_loop(HAS_CIRCLE, valkey), behind_loop("", redis)),
+            (None, None)
+        );
+    }
+
     #[test]
     fn a_fail_mark_without_a_quorum_is_known_only_right_after_a_start() {
         let later = |by_us: u64| {
