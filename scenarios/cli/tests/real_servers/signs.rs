@@ -127,3 +127,16 @@ fn a_replica_that_ends_because_its_disk_is_full_has_not_crashed() {
         None
     );
 }
+
+#[test]
+fn the_crash_of_a_paused_replica_that_is_reset_is_recognized() {
+    let steps = [
+        "at = '0s', on = 'm1', run = 'SET key:0 1'",
+        "at = '1s', on = 'r1', run = 'CLIENT PAUSE 2000 WRITE'",
+        "at = '2s', on = 'r1', run = 'CLUSTER RESET', optional = true",
+    ];
+    if let Some(server) = super::other_server("v=9.1") {
+        let cause = cause(&drill("", &steps), &server, Invariant::C);
+        assert_eq!(cause, Some("paused-reset"));
+    }
+}

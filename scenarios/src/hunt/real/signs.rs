@@ -26,7 +26,8 @@ const CRON_US: u64 = 200_000;
 const SETSLOT_US: u64 = 2_000_000;
 
 /// The findings that the built-in nodes do not have.
-pub(in crate::hunt) const ONLY_REAL: [Known; 4] = [
+pub(in crate::hunt) const ONLY_REAL: [Known; 5] = [
+    PAUSED_RESET,
     ENDLESS_SHARDS,
     RESET_KEEPS_SHARD,
     EMPTY_MASTER,
@@ -46,6 +47,11 @@ const RESET_KEEPS_SHARD: Known = Known {
 const EMPTY_MASTER: Known = Known {
     name: "empty-master-keeps-shard",
     words: "A former master that loses its last slot to another shard stays a second master of its own in `CLUSTER SHARDS`.",
+};
+
+const PAUSED_RESET: Known = Known {
+    name: "paused-reset",
+    words: "A replica without save points crashes if it gets `CLUSTER RESET` while writes are paused.",
 };
 
 const REFUSED_SETSLOT: Known = Known {
@@ -95,6 +101,8 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         "after processing the command 'cluster|setslot'",
     ) {
         Some(REFUSED_SETSLOT)
+    } else if is(Check::NoCrash, "isPausedActions") {
+        is_being_reset(violation, before).then_some(PAUSED_RESET)
     } else if is(Check::Claim, "CLUSTER SHARDS in one shard") {
         why_second_master(&violation.words, trace)
     } else if violation.words.contains("answered WAIT with") {
@@ -105,6 +113,17 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
     } else {
         None
     }
+}
+
+/// Whether the node has logged a `CLUSTER RESET` in the moment of its crash.
+fn is_being_reset(violation: &Violation, before: &[Record]) -> bool {
+    let mut last = before
+        .iter()
+        .rev()
+        .take_while(|it| it.at_us + CRON_US > violation.at_us);
+    last.any(|it| {
+        matches!(&it.event, Event::Logged { node, line } if violation.nodes.contains(node) && line.contains("Cluster reset (user request"))
+    })
 }
 
 /// Whether a replica has given back only slots that a `CLUSTER SETSLOT` of its master had just brought.
@@ -391,6 +410,15 @@ mod tests {
         assert_eq!(
             (behind_loop(HAS_CIRCLE, valkey), behind_loop("", redis)),
             (None, None)
+        );
+    }
+
+    #[test]
+    fn a_crash_during_a_pause_is_not_known_without_a_reset() {
+        let facts = vec![(0, Fact::MasterLinkLost)];
+        assert_eq!(
+            named("valkey-9.1", Check::NoCrash, "isPausedActions", facts),
+            None
         );
     }
 
