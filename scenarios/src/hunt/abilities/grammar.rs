@@ -32,6 +32,13 @@ pub(super) struct Cast<'a> {
     pub(super) expires: bool,
 }
 
+impl Cast<'_> {
+    /// The start of its keys and channels, with the hash tag of its slot.
+    fn prefix(&self) -> String {
+        format!("{SPARE_KEYS}{{{}}}", TAGS[self.tag])
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Argument {
     name: String,
@@ -95,7 +102,7 @@ pub(super) fn line(name: &str, arguments: &[Argument], cast: &Cast<'_>, dice: &m
 
 /// Lets a script send a command.
 pub(super) fn in_script(line: &str, cast: &Cast<'_>) -> String {
-    let key = format!("{SPARE_KEYS}{{{}}}", TAGS[cast.tag]);
+    let key = cast.prefix();
     format!("EVAL \"return redis.call(unpack(ARGV))\" 1 {key} {line}")
 }
 
@@ -163,7 +170,7 @@ impl Line<'_> {
             (_, "node-id") => return Some(format!("{{id:{}}}", self.dice.pick(self.cast.nodes)?)),
             (_, name) if name.contains("channel") => return Some(self.key()),
             (_, name) if name.ends_with("pattern") => {
-                return Some(format!("{SPARE_KEYS}{{{}}}*", TAGS[self.cast.tag]));
+                return Some(self.cast.prefix() + "*");
             }
             (_, "script") => return Some(SCRIPT.to_owned()),
             (_, "function-code") => return Some(LIBRARY.to_owned()),
@@ -201,8 +208,7 @@ impl Line<'_> {
     fn key(&mut self) -> String {
         self.keys += 1;
         let number = (self.keys + usize::from(self.dice.chance(0.2))) % 2;
-        let Cast { tag, key, .. } = self.cast;
-        format!("{SPARE_KEYS}{{{}}}{key}{number}", TAGS[*tag])
+        format!("{}{}{number}", self.cast.prefix(), self.cast.key)
     }
 
     fn slot(&mut self, name: &str) -> u64 {

@@ -35,7 +35,8 @@ const KNOWN: [(&str, &str); 7] = [
     ("notify-keyspace-events", "KEA"),
     ("auto-aof-rewrite-min-size", "16384"),
     ("enable-debug-assert", "yes"),
-    // Computing takes no simulated time. Without these pauses for each key, no fault would meet a copy that is under way.
+    // In the simulation, a server saves and loads an RDB file in no time. These settings make it sleep after each key, so
+    // that a fault can happen during a full resync.
     ("rdb-key-save-delay", "4000"),
     ("key-load-delay", "2000"),
     ("loading-process-events-interval-bytes", "1024"),
