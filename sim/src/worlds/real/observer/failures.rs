@@ -1,6 +1,7 @@
 //! PFAIL and FAIL marks, and the reports that they rest on.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 use redrill_node::{Body, Fact, FailCleared, FailureReport, Message, NodeFlags, NodeId, SavedNode};
 
@@ -16,6 +17,8 @@ pub(super) struct Failures {
     withdrawn: Vec<(NodeId, NodeId)>,
     /// FAIL messages that the node has read: the failed node and the sender.
     told: BTreeMap<NodeId, NodeId>,
+    /// How many FAIL messages the node has sent, by the failed node and the receiver.
+    announced: BTreeMap<NodeId, BTreeMap<SocketAddr, u32>>,
 }
 
 const FAILING: NodeFlags = NodeFlags::PFAIL.union(NodeFlags::FAIL);
@@ -46,6 +49,16 @@ impl Failures {
                 }
             }
         }
+    }
+
+    /// Whether a FAIL message is the first of its mark. On a link that is still connecting, another one can leave long after
+    /// the mark was cleared.
+    pub(super) fn is_first_message(&mut self, failed: NodeId, to: SocketAddr) -> bool {
+        let counts = self.announced.entry(failed).or_default();
+        let most = counts.values().copied().max().unwrap_or(0);
+        let count = counts.entry(to).or_default();
+        *count += 1;
+        *count > most
     }
 
     /// The node has marked a peer FAIL by itself.
@@ -147,5 +160,18 @@ fn why_cleared(peer: &SavedNode) -> FailCleared {
         (true, _) => FailCleared::ReplicaReachable,
         (false, true) => FailCleared::MasterWithoutSlots,
         (false, false) => FailCleared::NobodyServesItsSlots,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_fail_message_to_another_peer_is_no_new_mark() {
+        let (mut failures, failed) = (Failures::default(), "a".repeat(40).parse().unwrap());
+        let sent = [1, 2, 1, 3, 2, 3, 2].map(|port| ([127, 0, 0, 1], port).into());
+        let are_first = sent.map(|to| failures.is_first_message(failed, to));
+        assert_eq!(are_first, [true, false, true, false, false, false, true]);
     }
 }

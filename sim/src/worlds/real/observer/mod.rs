@@ -216,11 +216,13 @@ impl Observer {
             .insert(message.header.sender, (message.header, at_us));
     }
 
-    fn sent(&mut self, message: Message, to: SocketAddr, table: &Table) {
+    fn sent(&mut self, message: Message, address: SocketAddr, table: &Table) {
         self.signs.add(Need::Table);
-        let to = self.senders.get(&to).copied();
+        let to = self.senders.get(&address).copied();
         let sent = self.packets.sent(&message, to);
-        if let Body::Fail(failed) = message.body {
+        if let Body::Fail(failed) = message.body
+            && self.failures.is_first_message(failed, address)
+        {
             (self.failures).marks(
                 failed,
                 table,
