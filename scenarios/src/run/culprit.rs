@@ -175,7 +175,7 @@ fn is_symptom(check: Check, bug: Bug) -> bool {
         Check::Lineage | Check::SameKeys => {
             [Bug::HistoryOutlivesReset, Bug::KeepsLostKeys].contains(&bug)
         }
-        Check::NextElection => [
+        Check::NextElection | Check::Refusal => [
             Bug::LoserWaits,
             Bug::RefusesSilently,
             Bug::KeepsEpochInTakeover,

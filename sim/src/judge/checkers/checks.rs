@@ -74,12 +74,13 @@ checks! {
     C Recovery "the cluster recovers after the last fault" reads NodeTables, FinalState;
     C NoCrash "no server crashes" reads Crashes;
     C Invitation "no node joins without a CLUSTER MEET" reads Drill, NodeTables;
-    C LegalCommand "a node accepts a command that is legal in its state" reads Drill, Roles, NodeTables;
+    C LegalCommand "a node accepts a command that is legal in its state, and answers it once" reads Drill, Roles, NodeTables;
     C Forget "gossip does not bring a forgotten node back for a minute" reads Drill, NodeTables, Packets;
     C MovesIfAllowed "a replica moves only to a master without replicas, in its turn" reads Drill, Roles, NodeTables, Suspicions, FailMarks;
     L Exam "the cluster passes its exam" reads FinalState;
     L UpIfPossible "a node is in state ok if its table allows it" reads Operations, Roles, NodeTables, Suspicions, FailMarks;
     L NextElection "a replica learns why it lost an election" reads NodeTables, Votes, Reasons;
+    L Refusal "a replica that is refused for an old config epoch learns the new one" reads NodeTables, Votes;
     L AsksAgain "the replica of a failed master keeps asking for votes" reads Drill, Roles, NodeTables, FailMarks, Replication, Votes;
     L PauseEnds "writes continue after a manual failover" reads Drill, Service;
     L MovesIfNeeded "a spare replica moves to a master without replicas" reads Roles, NodeTables, TablesAtStart, Suspicions, FailMarks;

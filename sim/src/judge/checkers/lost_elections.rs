@@ -169,23 +169,27 @@ impl LostElections {
                     && at_us > told_us + UPDATE_US
                     && are_undisturbed(cluster, [node, candidate], told_us)
             });
-            let problem = match explained {
-                false => "but did not tell it about that epoch",
-                true if is_deaf => "again, although it had told it about that epoch",
-                true => return,
-            };
-            let words = format!(
-                "{} refused {} because of the config epoch of slot {slot}, {problem}",
-                cluster.name(node),
-                cluster.name(candidate),
-            );
-            findings.violation(
-                Check::NextElection,
-                at_us,
-                &[node, candidate],
-                &[index],
-                words,
-            );
+            // Only a built-in node says whether it has told the candidate. The log of a real server shows the repetition.
+            let problems = [
+                (
+                    !explained,
+                    Check::NextElection,
+                    "but did not tell it about that epoch",
+                ),
+                (
+                    is_deaf,
+                    Check::Refusal,
+                    "again, so that it has not learned that epoch",
+                ),
+            ];
+            for (_, check, problem) in problems.into_iter().filter(|it| it.0) {
+                let words = format!(
+                    "{} refused {} because of the config epoch of slot {slot}, {problem}",
+                    cluster.name(node),
+                    cluster.name(candidate),
+                );
+                findings.violation(check, at_us, &[node, candidate], &[index], words);
+            }
         }
     }
 
@@ -348,6 +352,6 @@ mod tests {
         log.later(4000);
         refuses(&mut log, true);
         let words = "m2 refused r1 because of the config epoch of slot 7, again";
-        assert_breaks(&findings(log), Invariant::L, words);
+        assert!(log.said(Check::Refusal).starts_with(words));
     }
 }
