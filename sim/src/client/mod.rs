@@ -21,6 +21,7 @@ pub(crate) mod observed;
 mod operations;
 pub mod operator;
 mod pipeline;
+pub(crate) mod session;
 pub(crate) mod slots;
 mod sources;
 #[cfg(test)]

@@ -11,6 +11,20 @@ pub struct Defect {
     pub kind: DefectKind,
     /// What follows the name of the node in a sentence.
     pub words: String,
+    /// It counts only if roles and slots in the node's table have not changed since this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_us: Option<u64>,
+}
+
+impl Defect {
+    pub(crate) const fn new(node: NodeNumber, kind: DefectKind, words: String) -> Self {
+        Self {
+            node,
+            kind,
+            words,
+            since_us: None,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -31,4 +45,8 @@ pub enum DefectKind {
     Start,
     /// It starts with other data than it has saved.
     SavedData,
+    /// It answers one command twice, so that its client takes each later reply for that of another command.
+    ExtraReply,
+    /// It redirects a transaction, but none of its commands.
+    Transaction,
 }

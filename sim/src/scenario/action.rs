@@ -69,8 +69,7 @@ impl StepAction {
         } else if let Self::Session { commands, .. } = self {
             several = commands;
         }
-        let lines = several.lines().map(str::trim);
-        one.into_iter().chain(lines.filter(|it| !it.is_empty()))
+        one.into_iter().chain(super::commands::lines(several))
     }
 
     /// Whether it is work that comes to an end, and no fault that lasts. [`super::Trigger::Then`] counts from the end of a

@@ -19,6 +19,28 @@ const HARMLESS: &str = "CLUSTER FAILOVER, CLUSTER BUMPEPOCH, CLUSTER REPLICATE, 
     CLUSTER MIGRAT, CLUSTER CANCELSLOTMIGRATIONS, CLUSTER SAVECONFIG, SAVE, BGSAVE, BGREWRITEAOF, CLIENT KILL, \
     CONFIG RESETSTAT, FUNCTION, SCRIPT, PUBLISH, SPUBLISH, LATENCY, SLOWLOG, COMMANDLOG";
 
+/// After a command whose name has one of these parts, replies no longer match commands.
+const OTHER_REPLIES: [&str; 5] = [
+    "SUBSCRIBE",
+    "CLIENT REPLY",
+    "MONITOR",
+    "SYNC",
+    "SCRIPT DEBUG",
+];
+
+/// The commands of a session.
+pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().map(str::trim).filter(|it| !it.is_empty())
+}
+
+/// Whether a server answers this command and the next ones on its connection with one reply each.
+#[must_use]
+pub fn has_one_reply(line: &str) -> bool {
+    let name = Vec::from_iter(line.split_whitespace().take(2)).join(" ");
+    let name = name.to_ascii_uppercase();
+    !OTHER_REPLIES.iter().any(|it| name.contains(it))
+}
+
 /// Whether a command, as written in a drill, reads or writes only keys that belong to no client.
 #[must_use]
 pub fn has_spare_keys(line: &str) -> bool {

@@ -12,11 +12,12 @@ use std::task::Poll;
 use redrill_node::{CommandLine, Reply};
 
 use crate::client::operator::{self, CANNOT_CONNECT, CONNECTION_LOST, NO_ANSWER};
+use crate::client::session::Replies;
 use crate::client::{Client, ClientAction, ClientInput, ConnectionId, Logins, Setup, WrittenKey};
 use crate::director::plan::Plan;
 use crate::director::world::Hosts;
 use crate::log::recorder::{Answer, CommandId, Recorder};
-use crate::log::trace::NodeNumber;
+use crate::log::trace::{Event, NodeNumber};
 use crate::machine::addresses::Addresses;
 use crate::machine::network::HostNumber;
 use crate::machine::tcp::NEVER;
@@ -100,8 +101,15 @@ struct Request<C> {
     connection: C,
     /// Those that authenticate, and then the command itself. Empty after they are sent.
     commands: Vec<CommandLine>,
-    /// `None` for a session, which drops them all.
-    missing_replies: Option<usize>,
+    awaited: Awaited,
+}
+
+#[derive(Debug)]
+enum Awaited {
+    /// The last of so many replies.
+    Last(usize),
+    /// A session has no answer, and lasts as long as its connection.
+    Session(Replies),
 }
 
 /// What the director wants.
@@ -181,7 +189,7 @@ impl<C: Copy + PartialEq> Clients<C> {
     ) {
         let request = Request {
             connection: net.open(Caller::Operator(id), from, to),
-            missing_replies: Some(commands.len()),
+            awaited: Awaited::Last(commands.len()),
             commands,
         };
         self.requests.insert(id, request);
@@ -199,17 +207,19 @@ impl<C: Copy + PartialEq> Clients<C> {
         net: &mut impl Transport<Connection = C>,
     ) -> bool {
         match self.requests.get_mut(&id) {
-            Some(open) if open.commands.is_empty() => {
-                net.send(open.connection, command);
-                net.finish_sending(open.connection);
+            Some(request) => {
+                let is_open = request.commands.is_empty();
+                request.commands.push(command);
+                if is_open {
+                    request.send(net);
+                }
             }
-            Some(opening) => opening.commands.push(command),
             None if self.ended_sessions.contains(&id) => return false,
             None => {
                 let request = Request {
                     connection: net.open(Caller::Operator(id), from, to),
                     commands: logins.before(command),
-                    missing_replies: None,
+                    awaited: Awaited::Session(Replies::from(to)),
                 };
                 self.requests.insert(id, request);
             }
@@ -242,10 +252,7 @@ impl<C: Copy + PartialEq> Clients<C> {
             Caller::Client(index, id) => self.run(index, ClientInput::Connected(id), net),
             Caller::Operator(id) => {
                 if let Some(request) = self.requests.get_mut(&id) {
-                    for command in request.commands.drain(..) {
-                        net.send(request.connection, command);
-                    }
-                    net.finish_sending(request.connection);
+                    request.send(net);
                 }
             }
         }
@@ -267,8 +274,8 @@ impl<C: Copy + PartialEq> Clients<C> {
         match caller {
             Caller::Client(index, id) => self.read_for_client(index, id, net),
             Caller::Operator(id) => {
-                if let Some(Poll::Ready(reply)) = self.requests.get_mut(&id).map(|it| it.read(net))
-                {
+                let request = self.requests.get_mut(&id);
+                if let Some(Poll::Ready(reply)) = request.map(|it| it.read(&self.recorder, net)) {
                     self.answer(id, reply.ok_or(CONNECTION_LOST), net);
                 }
             }
@@ -375,7 +382,7 @@ impl<C: Copy + PartialEq> Clients<C> {
     ) {
         if let Some(request) = self.requests.remove(&id) {
             net.disconnect(request.connection);
-            if request.missing_replies.is_none() {
+            if matches!(request.awaited, Awaited::Session(_)) {
                 self.ended_sessions.insert(id);
                 return;
             }
@@ -405,13 +412,32 @@ impl<C: Copy> ClientHost<C> {
 }
 
 impl<C: Copy> Request<C> {
+    fn send(&mut self, net: &mut impl Transport<Connection = C>) {
+        for command in self.commands.drain(..) {
+            if let Awaited::Session(replies) = &mut self.awaited {
+                replies.sent(&command, net.now_us());
+            }
+            net.send(self.connection, command);
+        }
+        net.finish_sending(self.connection);
+    }
+
     /// As [`Transport::next_reply`], but only for the last command.
-    fn read(&mut self, net: &mut impl Transport<Connection = C>) -> Poll<Option<Reply>> {
+    fn read(
+        &mut self,
+        recorder: &RefCell<Recorder>,
+        net: &mut impl Transport<Connection = C>,
+    ) -> Poll<Option<Reply>> {
         net.receive(self.connection);
         loop {
-            match (net.next_reply(self.connection), &mut self.missing_replies) {
-                (Poll::Ready(Some(_)), None) => {}
-                (Poll::Ready(Some(_)), Some(missing @ 2..)) => *missing -= 1,
+            match (net.next_reply(self.connection), &mut self.awaited) {
+                (Poll::Ready(Some(reply)), Awaited::Session(replies)) => {
+                    if let Some(defect) = replies.received(&reply) {
+                        let event = Event::Defect(Box::new(defect));
+                        recorder.borrow_mut().record(net.now_us(), event);
+                    }
+                }
+                (Poll::Ready(Some(_)), Awaited::Last(missing @ 2..)) => *missing -= 1,
                 (last, _) => return last,
             }
         }

@@ -86,6 +86,42 @@ fn a_replica_that_takes_its_subscribers_to_another_shard_breaks_slot_coverage() 
 }
 
 #[test]
+fn a_command_with_two_replies_is_found_in_a_session() {
+    let twice = "static int twice(void *context) {\n\
+        int (*reply)(void *, long long); get(\"RedisModule_ReplyWithLongLong\", &reply);\n\
+        return reply(context, 1) + reply(context, 2); }";
+    let start = "int (*add)(void *, const char *, void *, const char *, int, int, int);\n\
+        get(\"RedisModule_CreateCommand\", &add); return add(context, \"twice\", twice, \"\", 0, 0, 0);";
+    let drill = Drill::new("[[step]]\nat = '0s'\non = 'm1'\nsession = \"TWICE\\nPING\"\n");
+    let module = module(&drill, twice, start);
+    let printed = drill.ends_with(102, &[&SHORT[..], &["--load-module", &module]].concat());
+    let wanted = "m1 sends a session more replies than it has sent commands";
+    assert!(printed.contains(wanted), "{printed}");
+}
+
+#[test]
+fn a_transaction_may_be_redirected_only_if_its_slot_has_moved() {
+    let session = |on: &str, line: &str| {
+        format!(
+            "[[step]]\nat = '0s'\nfor = '1s'\non = '{on}'\nsession = \"MULTI\\n{line}\\nEXEC\"\n"
+        )
+    };
+    // Redis 7.0 has this bug.
+    let printed = Drill::new(&session("r1", "SPUBLISH key:0 a")).ends_with(102, &SHORT);
+    let wanted = "r1 queues the commands of a transaction, but answers EXEC with MOVED";
+    assert!(printed.contains(wanted), "{printed}");
+
+    let fails_over = "[[step]]\nat = '700ms'\non = 'r1'\nrun = 'CLUSTER FAILOVER TAKEOVER'\n";
+    let drill = Drill::new(&(session("m1", "GET key:0") + fails_over));
+    drill.ends_with(0, &SHORT);
+    assert!(
+        drill
+            .read("o/events.ndjson")
+            .contains("answers EXEC with MOVED")
+    );
+}
+
+#[test]
 fn a_server_must_start_with_the_spare_keys_that_it_had() {
     let drill = |line| {
         let alone = "appendonly = 'yes'\n[cluster]\nmasters = 1\nreplicas-per-master = 0\n";

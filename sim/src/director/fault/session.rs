@@ -1,7 +1,7 @@
 //! `session`: one connection sends a series of commands, as if they were typed into `redis-cli`.
 //!
 //! A connection has a state: a transaction, subscriptions, a blocked command. Servers must deal with it when roles and slots
-//! change. After `SUBSCRIBE` or `CLIENT REPLY`, replies no longer match commands. So we send by the clock, and drop all replies.
+//! change. After `SUBSCRIBE` or `CLIENT REPLY`, replies no longer match commands. So we send by the clock. `client::session` judges the replies.
 
 use std::collections::VecDeque;
 
@@ -14,7 +14,7 @@ use crate::director::Command;
 use crate::director::stage::Watcher;
 use crate::director::world::CommandId;
 use crate::log::trace::NodeNumber;
-use crate::scenario::commands::is_of_client;
+use crate::scenario::commands::{is_of_client, lines};
 use crate::scenario::passwords;
 
 const HAS_PASSWORD: Mistake = Mistake {
@@ -41,8 +41,7 @@ pub(super) struct Session {
 
 impl Session {
     fn lines(&self) -> impl Iterator<Item = &str> {
-        let lines = self.commands.lines().map(str::trim);
-        lines.filter(|it| !it.is_empty())
+        lines(&self.commands)
     }
 }
 

@@ -1,19 +1,23 @@
-//! S, P: the answers of a real server show no defect.
+//! S, C, P: the answers of a server show no defect.
 //!
-//! The world of real servers inspects them, and records what it finds. Keys in a foreign slot can be legal: an
+//! Sessions and the world of real servers inspect them, and record what they find. Keys in a foreign slot can be legal: an
 //! operator can give a slot away without its keys, and a reshard leaves some behind if a node fails meanwhile.
+
+use std::collections::BTreeMap;
 
 use redrill_node::{Fact, SlotChange};
 
 use super::{Check, Checker, ClusterModel, Findings};
-use crate::log::defect::DefectKind;
-use crate::log::trace::{Event, Phase, Record};
+use crate::log::defect::{Defect, DefectKind};
+use crate::log::trace::{Event, NodeNumber, Phase, Record};
 
 #[derive(Default)]
 pub(super) struct Defects {
     has_reshard: bool,
     /// Whether a node has started or changed its role since the cluster formed.
     has_other_masters: bool,
+    /// When roles or slots in each node's table last changed.
+    changed_us: BTreeMap<NodeNumber, u64>,
 }
 
 impl Checker for Defects {
@@ -24,7 +28,10 @@ impl Checker for Defects {
         Record { at_us, event }: &Record,
         findings: &mut Findings,
     ) {
-        if let Event::Node { fact, .. } = event {
+        if let Event::Node { node, fact } = event {
+            if changes_routes(fact) {
+                self.changed_us.insert(*node, *at_us);
+            }
             self.has_reshard |= matches!(
                 fact,
                 Fact::SlotMigration { .. }
@@ -40,22 +47,40 @@ impl Checker for Defects {
             return;
         };
         let check = match defect.kind {
+            _ if self.is_outdated(defect) => return,
             DefectKind::ForeignKeys if self.may_have_left_keys(cluster) => return,
-            // `CONFIG SET appendonly` does not change the file with which a server starts.
-            DefectKind::SavedData if cluster.operator_commands.config_us.is_some() => return,
+            DefectKind::SavedData if may_start_without_data(cluster) => return,
             DefectKind::Views
             | DefectKind::ForeignChannels
             | DefectKind::Shards
             | DefectKind::ForeignKeys
             | DefectKind::Redirect => Check::Claim,
             DefectKind::Start | DefectKind::SavedData => Check::StateFile,
+            DefectKind::ExtraReply | DefectKind::Transaction => Check::LegalCommand,
         };
         let words = format!("{} {}", cluster.name(defect.node), defect.words);
         findings.violation(check, *at_us, &[defect.node], &[index], words);
     }
 }
 
+/// `CONFIG SET appendonly` does not change the file with which a server starts, and `rdb-del-sync-files` can delete it.
+fn may_start_without_data(cluster: &ClusterModel<'_>) -> bool {
+    let deletes = cluster.header().config.get("rdb-del-sync-files");
+    cluster.operator_commands.config_us.is_some() || deletes.is_some_and(|it| it == "yes")
+}
+
+const fn changes_routes(fact: &Fact) -> bool {
+    matches!(
+        fact,
+        Fact::Role { .. } | Fact::SlotsOwned { .. } | Fact::SlotMigration { .. }
+    )
+}
+
 impl Defects {
+    fn is_outdated(&self, defect: &Defect) -> bool {
+        defect.since_us.is_some() && self.changed_us.get(&defect.node).copied() >= defect.since_us
+    }
+
     const fn may_have_left_keys(&self, cluster: &ClusterModel<'_>) -> bool {
         cluster.operator_commands.slots_us.is_some() || self.has_reshard && self.has_other_masters
     }
@@ -67,18 +92,27 @@ mod tests {
 
     use super::super::test_log::{Log, id, whole};
     use super::*;
-    use crate::log::defect::Defect;
     use crate::scenario::CrashKind;
 
     fn keeps_keys(log: &mut Log) -> String {
-        let (kind, words) = (DefectKind::ForeignKeys, "keeps keys".to_owned());
-        let defect = Defect {
-            node: 0,
-            kind,
-            words,
-        };
+        let defect = Defect::new(0, DefectKind::ForeignKeys, "keeps keys".to_owned());
         log.event(Event::Defect(Box::new(defect)))
             .said(Check::Claim)
+    }
+
+    #[test]
+    fn a_redirected_transaction_is_legal_only_if_the_table_has_changed_since_its_start() {
+        let said = |since_us| {
+            let mut log = Log::with_packets(&[]);
+            let state = SlotMigration::Importing(id("m2"));
+            log.fact("m1", Fact::SlotMigration { slot: 6000, state });
+            let mut defect = Defect::new(0, DefectKind::Transaction, "redirects".to_owned());
+            defect.since_us = Some(since_us);
+            log.event(Event::Defect(Box::new(defect)))
+                .said(Check::LegalCommand)
+        };
+        assert_eq!(said(0), "");
+        assert_eq!(said(u64::MAX), "m1 redirects");
     }
 
     #[test]

@@ -4,6 +4,7 @@
 
 use redrill_node::{NodeId, Reply, SavedNode, Slot, Word, key_slot};
 
+use super::questions::Questions;
 use super::{RealWorld, counters, views};
 use crate::client::operator::show;
 use crate::client::slots::ErrorReply;
@@ -71,11 +72,16 @@ impl RealWorld<'_> {
     }
 
     /// `None` if the server does not answer at once.
+    pub(super) fn ask<T>(
+        &mut self,
+        node: NodeNumber,
+        work: impl FnOnce(&mut Questions<'_, '_>) -> Option<T>,
+    ) -> Option<T> {
+        self.on_host(node, |host, run| host.ask(run, |it, _, _| work(it)))??
+    }
+
     pub(super) fn question(&mut self, node: NodeNumber, command: &[&str]) -> Option<Reply> {
-        let ask = |host: &mut super::Host, run: &mut _| {
-            host.ask(run, |it, _, _| it.ask(&[command])?.pop())
-        };
-        self.on_host(node, ask).flatten().flatten()
+        self.ask(node, |it| it.ask(&[command])?.pop())
     }
 
     pub(super) fn list(&mut self, node: NodeNumber, command: &[&str]) -> Option<Vec<Word>> {
@@ -146,8 +152,7 @@ impl RealWorld<'_> {
         let &(slot, target) = myself.migrating.iter().find(|it| own.contains(it.0))?;
         let key = unused_key(|it| it == slot)?;
         let commands = [&["READONLY"][..], &["GET", &key], &["READWRITE"]];
-        let ask = |host: &mut super::Host, run: &mut _| host.ask(run, |it, _, _| it.ask(&commands));
-        let replies = self.on_host(node, ask).flatten().flatten()?;
+        let replies = self.ask(node, |it| it.ask(&commands))?;
         let (_, target) = self.name(target)?;
         (replies[1] == Reply::Nil).then(|| {
             format!("moves slot {slot} to {target}, but answers a read of a key that it lacks with (nil) instead of ASK")
@@ -183,7 +188,7 @@ impl RealWorld<'_> {
 }
 
 pub(super) fn defect(node: NodeNumber, kind: DefectKind, words: String) -> Event {
-    Event::Defect(Box::new(Defect { node, kind, words }))
+    Event::Defect(Box::new(Defect::new(node, kind, words)))
 }
 
 fn unused_key(is_wanted: impl Fn(Slot) -> bool) -> Option<String> {

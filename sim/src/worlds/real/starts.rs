@@ -2,8 +2,8 @@
 
 use redrill_node::{Fact, SavedNode, Word};
 
+use super::RealWorld;
 use super::inspection::defect;
-use super::{Host, RealWorld};
 use crate::director::world::World;
 use crate::log::defect::DefectKind;
 use crate::log::trace::{Event, NodeNumber, Record};
@@ -59,20 +59,13 @@ impl RealWorld<'_> {
 
     /// The keys that the server must have after a start. A cache may evict any.
     fn saved_keys(&mut self, node: NodeNumber) -> Option<Vec<(Word, u64)>> {
-        let ask = |host: &mut Host, run: &mut _| {
-            host.ask(run, |it, _, _| {
-                it.persistence_has("rdb_changes_since_last_save:0")
-            })
-        };
-        let is_saved = self.on_host(node, ask).flatten()?;
+        let unchanged = "rdb_changes_since_last_save:0";
+        let is_saved = self.ask(node, |it| Some(it.persistence_has(unchanged)))?;
         if !is_saved || self.hosts[usize::from(node)].config.maxmemory_bytes > 0 {
             return None;
         }
         let keys = self.list(node, &["KEYS", &format!("{SPARE_KEYS}*")])?;
-        let ask = |host: &mut Host, run: &mut _| {
-            host.ask(run, |it, _, _| it.describe_keys(&Vec::from_iter(&keys)))
-        };
-        let described = self.on_host(node, ask).flatten().flatten()?;
+        let described = self.ask(node, |it| it.describe_keys(&Vec::from_iter(&keys)))?;
         let until_us = self.run.now_us + STAYS_US;
         let keys = keys.into_iter().zip(described);
         let staying = keys.filter(|(_, it)| it.expires_us > until_us);
@@ -99,12 +92,7 @@ impl RealWorld<'_> {
             let words = format!("starts from its files with {what}");
             return Some((DefectKind::Start, words));
         }
-        let ask = |host: &mut Host, run: &mut _| {
-            host.ask(run, |it, _, _| {
-                it.value_digests(keys.iter().map(|it| &it.0))
-            })
-        };
-        let digests = self.on_host(node, ask).flatten().flatten()?;
+        let digests = self.ask(node, |it| it.value_digests(keys.iter().map(|it| &it.0)))?;
         let differing = keys.iter().zip(digests).filter(|(old, new)| old.1 != *new);
         let key = differing.map(|(old, _)| &old.0).min()?;
         let key = String::from_utf8_lossy(key);

@@ -74,7 +74,7 @@ impl Host {
             server.compared.has_differed = true;
             let (node, kind) = (self.node, DefectKind::Views);
             let words = format!("contradicts itself: {difference}");
-            let defect = Event::Defect(Box::new(Defect { node, kind, words }));
+            let defect = Event::Defect(Box::new(Defect::new(node, kind, words)));
             run.recorder.borrow_mut().record(run.now_us, defect);
         }
         Ok(())
