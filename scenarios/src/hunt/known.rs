@@ -9,7 +9,7 @@ use toml::Value;
 
 use super::alarm::{Alarm, AlarmKind};
 use super::case::Case;
-use super::real::signs::ONLY_REAL;
+use super::real::findings;
 use crate::run::culprit::Suspects;
 
 /// A known cause.
@@ -46,10 +46,10 @@ impl Known {
     /// The cause with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        let mut others = (BY_DESIGN.iter().map(|(_, known)| known))
-            .chain(&ONLY_REAL)
-            .chain([&SEVERAL]);
-        let other = others.find(|known| known.name == name).cloned();
+        let mut others = (BY_DESIGN.iter().map(|(_, known)| known.clone()))
+            .chain(findings::all())
+            .chain([SEVERAL]);
+        let other = others.find(|known| known.name == name);
         other.or_else(|| Some(Self::of(Bug::from_name(name)?)))
     }
 

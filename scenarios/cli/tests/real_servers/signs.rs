@@ -26,6 +26,11 @@ fn drill(config: &str, steps: &[&str]) -> String {
     )
 }
 
+fn with_writes(drill: &str) -> String {
+    let load = "workload = { writes = 1.0, keys = 'unique' }";
+    drill.replace("workload.clients = []", load)
+}
+
 #[test]
 fn a_fail_mark_right_after_a_start_is_recognized() {
     if let Some(server) = super::other_server("v=9.1") {
@@ -99,11 +104,7 @@ fn a_master_that_fails_during_a_manual_failover_is_replaced_as_if_nobody_had_ask
 fn alarm(drill: &str, code: Invariant) -> Option<String> {
     let server = super::other_server("v=9.1")?;
     let hunt = Hunt::new(&[]).on(RealServers::default().server(&server).unwrap());
-    let drill = drill.replace(
-        "workload.clients = []",
-        "workload = { writes = 1.0, keys = 'unique' }",
-    );
-    let (drill, seed) = (drill.parse().unwrap(), 0);
+    let (drill, seed) = (with_writes(drill).parse().unwrap(), 0);
     let alarm = hunt
         .unwrap()
         .real()
@@ -138,5 +139,51 @@ fn the_crash_of_a_paused_replica_that_is_reset_is_recognized() {
     if let Some(server) = super::other_server("v=9.1") {
         let cause = cause(&drill("", &steps), &server, Invariant::C);
         assert_eq!(cause, Some("paused-reset"));
+    }
+}
+
+#[test]
+fn an_import_that_loses_keys_is_recognized_by_the_log_of_its_target() {
+    let import = "at = '2s', on = 'm2', run = 'CLUSTER MIGRATION IMPORT 0 5460'";
+    let hangs = [
+        "at = '0s', on = 'm2', run = 'CONFIG SET cluster-slot-migration-write-pause-timeout 200'",
+        "at = '0s', on = 'm1', run = 'CONFIG SET cluster-slot-migration-write-pause-timeout 200'",
+        "at = '1900ms', hang-disk = 'm2', for = '900ms'",
+        import,
+    ];
+    let refuses = ["at = '1s', crash = 'r2'", import];
+    if let Some(server) = super::other_server("v=8.8") {
+        let cause =
+            |config, steps| cause(&with_writes(&drill(config, steps)), &server, Invariant::D);
+        let refused = cause("min-replicas-to-write = 1", &refuses);
+        assert_eq!(refused, Some("import-drops-keys"));
+        assert_eq!(cause("", &hangs), Some("late-import"));
+    }
+}
+
+#[test]
+fn the_crash_of_a_shutdown_that_waits_is_recognized() {
+    let steps = [
+        "at = '1s', stall = 'r1', how = 'sigstop', for = '2s'",
+        "at = '1s', on = 'm1', optional = true, session = \"BLPOP key:0 0.1\\nSET key:0 1\\nSHUTDOWN\"",
+    ];
+    if let Some(server) = super::other_server("v=8.8") {
+        let cause = cause(&drill("", &steps), &server, Invariant::C);
+        assert_eq!(cause, Some("shutdown-after-timeout"));
+    }
+}
+
+#[test]
+fn the_old_id_of_a_node_and_a_reset_in_its_append_only_file_are_recognized() {
+    let steps = [
+        "at = '0s', on = 'm1', run = 'SET key:0 1'",
+        "at = '1s', on = 'r1', run = 'CLUSTER RESET HARD'",
+    ];
+    let config = "appendonly = 'yes'\npropagation-error-behavior = 'panic'";
+    let drill = format!("exam = true\n{}", drill(config, &steps));
+    if let Some((redis, valkey)) = super::other_server("v=8.8").zip(super::other_server("v=9.1")) {
+        assert_eq!(cause(&drill, &redis, Invariant::C), Some("valkey-1191"));
+        let cause = cause(&drill, &valkey, Invariant::P);
+        assert_eq!(cause, Some("reset-reaches-replicas"));
     }
 }

@@ -4,6 +4,7 @@
 //! does not give the same run in both, and each question about an alarm takes many seeds of its drill.
 
 mod baseline;
+pub(super) mod findings;
 pub(super) mod signs;
 
 use std::sync::atomic::{AtomicBool, Ordering};

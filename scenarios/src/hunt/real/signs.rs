@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Bug, Engine, Fact, NodeId, RoleChange, SlotChange, SlotSet};
+use redrill_node::{Bug, Engine, EpochChange, Fact, NodeId, RoleChange, SlotChange, SlotSet};
 use redrill_sim::HAS_CIRCLE;
 use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
 use redrill_sim::log::defect::DefectKind;
@@ -13,6 +13,7 @@ use redrill_sim::operator::may_have_worked;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
 
+use super::findings::{self, EMPTY_MASTER, ENDLESS_SHARDS, RESET_KEEPS_SHARD};
 use crate::hunt::Known;
 use crate::hunt::alarm::defect_of;
 
@@ -24,40 +25,6 @@ const CRON_US: u64 = 200_000;
 
 /// For this long, a master waits until its replicas have executed `CLUSTER SETSLOT`.
 const SETSLOT_US: u64 = 2_000_000;
-
-/// The findings that the built-in nodes do not have.
-pub(in crate::hunt) const ONLY_REAL: [Known; 5] = [
-    PAUSED_RESET,
-    ENDLESS_SHARDS,
-    RESET_KEEPS_SHARD,
-    EMPTY_MASTER,
-    REFUSED_SETSLOT,
-];
-
-const ENDLESS_SHARDS: Known = Known {
-    name: "endless-shards",
-    words: "`CLUSTER SHARDS` never returns while two nodes are replicas of each other in the table of a server.",
-};
-
-const RESET_KEEPS_SHARD: Known = Known {
-    name: "reset-keeps-shard",
-    words: "After a soft reset, a replica is a second master of its old shard in `CLUSTER SHARDS`.",
-};
-
-const EMPTY_MASTER: Known = Known {
-    name: "empty-master-keeps-shard",
-    words: "A former master that loses its last slot to another shard stays a second master of its own in `CLUSTER SHARDS`.",
-};
-
-const PAUSED_RESET: Known = Known {
-    name: "paused-reset",
-    words: "A replica without save points crashes if it gets `CLUSTER RESET` while writes are paused.",
-};
-
-const REFUSED_SETSLOT: Known = Known {
-    name: "refused-setslot",
-    words: "A replica with an outdated table refuses the `CLUSTER SETSLOT` of its master. With `propagation-error-behavior`, it crashes.",
-};
 
 /// The known bug that explains every violation of an invariant, or those that are defects of this kind.
 pub(in crate::hunt) fn bug_behind(
@@ -85,7 +52,9 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
     );
     let is = |check, words| violation.check == Some(check) && violation.words.contains(words);
     let known = |bug: Bug, is_shown: bool| (is_shown && bug.is_in(engine)).then(|| Known::of(bug));
-    if is(Check::FailQuorum, "masters that it needs") {
+    if let Some(known) = findings::shown_by(violation, before, engine) {
+        Some(known)
+    } else if is(Check::FailQuorum, "masters that it needs") {
         known(Bug::QuorumOfOne, has_not_counted_masters(before))
     } else if is(Check::Recovery, "differ on the slots") {
         known(Bug::ForgetsUnsyncedSlots, disputes_forgotten_slots(before))
@@ -96,13 +65,15 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         known(Bug::StaysWithDemotedMaster, true)
     } else if is(Check::SlotMove, "which is not higher") {
         known(Bug::GivesBackMovedSlot, has_just_got_slot(violation, trace))
-    } else if is(
-        Check::NoCrash,
-        "after processing the command 'cluster|setslot'",
-    ) {
-        Some(REFUSED_SETSLOT)
-    } else if is(Check::NoCrash, "isPausedActions") {
-        is_being_reset(violation, before).then_some(PAUSED_RESET)
+    } else if violation.words.ends_with("which has left the cluster") {
+        known(Bug::KeepsMasterWithoutAddress, has_new_id(violation, trace))
+    } else if is(Check::NoCrash, "'cluster|reset'") || is(Check::StateFile, "'cluster|reset'") {
+        known(Bug::ReplicatesReset, true)
+    } else if is(Check::EpochIsSaved, "other nodes have seen") {
+        known(
+            Bug::VotesBeforeSaving,
+            ended_while_asking(violation, before),
+        )
     } else if is(Check::Claim, "CLUSTER SHARDS in one shard") {
         why_second_master(&violation.words, trace)
     } else if violation.words.contains("answered WAIT with") {
@@ -115,14 +86,17 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
     }
 }
 
-/// Whether the node has logged a `CLUSTER RESET` in the moment of its crash.
-fn is_being_reset(violation: &Violation, before: &[Record]) -> bool {
-    let mut last = before
-        .iter()
-        .rev()
-        .take_while(|it| it.at_us + CRON_US > violation.at_us);
-    last.any(|it| {
-        matches!(&it.event, Event::Logged { node, line } if violation.nodes.contains(node) && line.contains("Cluster reset (user request"))
+/// Whether another id answers at the address of the node that has left.
+fn has_new_id(violation: &Violation, trace: &Trace) -> bool {
+    let is_named = |name: &str| violation.words.contains(&format!(" knows {name}, "));
+    trace.records.iter().any(|Record { event, .. }| {
+        let Event::Node { node, fact } = event else {
+            return false;
+        };
+        let first = &trace.header.nodes[usize::from(*node)];
+        let is_new = matches!(fact, Fact::Started { id, .. } if *id != first.id)
+            || matches!(fact, Fact::ConfigEpoch { why, .. } if *why == EpochChange::Reset);
+        is_new && is_named(&first.name)
     })
 }
 
@@ -154,26 +128,46 @@ fn why_second_master(words: &str, trace: &Trace) -> Option<Known> {
     let is_named =
         |node: &NodeNumber| named.contains(&&*trace.header.nodes[usize::from(*node)].name);
     let is_valkey = trace.header.engine.is_valkey();
-    trace.records.iter().find_map(|Record { event, .. }| {
-        if let Event::Operator {
+    let events = || trace.records.iter().map(|it| &it.event);
+    let was_reset = events().any(|event| {
+        let Event::Operator {
             node,
             command,
             reply,
             failed,
             ..
         } = event
-        {
-            let is_soft = ["CLUSTER RESET", "CLUSTER RESET SOFT"].contains(&command.as_str());
-            let was_reset = is_soft && may_have_worked(*failed, reply) && is_named(node);
-            (was_reset && !is_valkey).then_some(RESET_KEEPS_SHARD)
-        } else if let Event::Logged { node, line } = event {
-            (line.ends_with("I am now an empty primary.") && is_named(node)).then_some(EMPTY_MASTER)
-        } else {
-            let bug = Bug::PromotesItself;
-            let is_shown = promotes_itself(event).is_some_and(is_named);
-            (is_shown && bug.is_in(trace.header.engine)).then(|| Known::of(bug))
-        }
-    })
+        else {
+            return false;
+        };
+        let is_soft = ["CLUSTER RESET", "CLUSTER RESET SOFT"].contains(&command.as_str());
+        is_soft && may_have_worked(*failed, reply) && is_named(node)
+    });
+    let migrates = trace.header.config.get("cluster-allow-replica-migration");
+    if was_reset {
+        (!is_valkey).then_some(RESET_KEEPS_SHARD)
+    } else if events().filter_map(promotes_itself).any(is_named) {
+        let bug = Bug::PromotesItself;
+        bug.is_in(trace.header.engine).then(|| Known::of(bug))
+    } else {
+        migrates
+            .is_some_and(|it| it == "no")
+            .then_some(EMPTY_MASTER)
+    }
+}
+
+/// Whether the last thing that a node did before it started again was to ask for votes.
+fn ended_while_asking(violation: &Violation, before: &[Record]) -> bool {
+    let facts = before.iter().rev().filter_map(|it| {
+        let Event::Node { node, fact } = &it.event else {
+            return None;
+        };
+        violation.nodes.contains(node).then_some((it.at_us, fact))
+    });
+    let mut earlier = facts.skip_while(|it| it.0 == violation.at_us).peekable();
+    let last_us = earlier.peek().map(|it| it.0);
+    let mut last = earlier.take_while(|it| Some(it.0) == last_us);
+    last.any(|it| matches!(it.1, Fact::ElectionStarted { .. }))
 }
 
 /// The replica that becomes a master because another node says so.
@@ -411,6 +405,26 @@ mod tests {
             (behind_loop(HAS_CIRCLE, valkey), behind_loop("", redis)),
             (None, None)
         );
+    }
+
+    #[test]
+    fn a_forgotten_epoch_is_known_only_if_the_node_ended_as_it_asked_for_votes() {
+        let forgot = |last_ms| {
+            let asks = Fact::ElectionStarted {
+                epoch: 9,
+                master: "a".repeat(40).parse().unwrap(),
+                needed: 2,
+            };
+            let other = Fact::MasterLinkLost;
+            let facts = vec![(5, asks), (last_ms, other.clone()), (900, other)];
+            named(
+                "redis-8.8",
+                Check::EpochIsSaved,
+                "other nodes have seen",
+                facts,
+            )
+        };
+        assert_eq!((forgot(5), forgot(6)), (Some("vote-before-save"), None));
     }
 
     #[test]
