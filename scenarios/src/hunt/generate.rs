@@ -178,6 +178,28 @@ pub(super) fn more_faults(seed: u64, drill: &Table, shape: &Shape, style: Style)
     drill
 }
 
+/// The same drill with the faults of three more. Most of the time of a real run goes into its start and end, which they share.
+pub(super) fn crowded(seed: u64, drill: Table, shape: &Shape, style: Style) -> Table {
+    let mut end_ms = super::steps::milliseconds(&drill, "duration").unwrap_or(0);
+    let mut all = super::steps::of(&drill);
+    for more in 1..=3 {
+        let (added, until_ms) = draw(seed ^ more << 32, &steps(shape, style));
+        if until_ms <= 15 * shape.node_timeout_ms + 12_000 {
+            end_ms = end_ms.max(until_ms);
+            all.extend(added);
+        }
+    }
+    let reshard = all.iter().find_map(|it| it.get("move-slots")).cloned();
+    all.retain(|it| {
+        it.get("move-slots")
+            .is_none_or(|it| Some(it) == reshard.as_ref())
+    });
+    let mut drill = drill;
+    drill.insert("duration".into(), ms(end_ms));
+    super::steps::replace(&mut drill, all);
+    drill
+}
+
 fn draw<T: Default + std::fmt::Debug>(seed: u64, strategy: &impl Strategy<Value = T>) -> T {
     Dice::new(seed, Purpose::Faults).draw(strategy)
 }
@@ -579,20 +601,11 @@ fn in_time(mut drawn: Vec<(Table, Time)>, severity: Severity, shape: &Shape) -> 
         };
         end_ms = end_ms.max(begins_ms + 3 * timeout_ms + 4000);
         // A long fault tests whether the cluster repairs itself meanwhile.
-        end_ms = end_ms.max(begins_ms + length_ms(&step));
+        end_ms = end_ms.max(begins_ms + super::steps::length_ms(&step));
         step.insert("optional".into(), Value::Boolean(true));
         steps.push(step);
     }
     (steps, end_ms)
-}
-
-/// How long the fault of a step lasts, ms.
-fn length_ms(step: &Table) -> u64 {
-    let length = step.get("for").or_else(|| step.get("restart-after"));
-    let length = length.and_then(Value::as_str);
-    length
-        .and_then(|text| text.strip_suffix("ms")?.parse().ok())
-        .unwrap_or(0)
 }
 
 pub(super) fn table<'a>(entries: impl IntoIterator<Item = (&'a str, Value)>) -> Table {

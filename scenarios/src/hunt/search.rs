@@ -106,6 +106,9 @@ impl Hunt {
             if self.base.is_none() {
                 abilities.add_settings(&mut drill, seed);
             }
+            if seed % 4 >= 2 {
+                drill = generate::crowded(seed, drill, &shape, self.style);
+            }
             abilities.add_commands(&mut drill, &shape, seed);
         }
         drill

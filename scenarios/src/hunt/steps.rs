@@ -26,6 +26,12 @@ pub(super) fn milliseconds(table: &Table, key: &str) -> Option<u64> {
     u64::try_from(duration.as_millis()).ok()
 }
 
+/// How long the fault of a step lasts.
+pub(super) fn length_ms(step: &Table) -> u64 {
+    let length_ms = milliseconds(step, "for").or_else(|| milliseconds(step, "restart-after"));
+    length_ms.unwrap_or(0)
+}
+
 /// Lets an optional step happen some time after another one, or after the start if that has no time of its own.
 pub(super) fn put_after(step: &mut Table, other: &Table, later_ms: i64) {
     step.retain(|key, _| !TRIGGER.contains(&key));

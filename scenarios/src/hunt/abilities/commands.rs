@@ -10,8 +10,9 @@ use super::grammar::{self, Argument, Cast};
 use crate::hunt::dice::Dice;
 
 /// Never drawn, with their subcommands. They would change who may do what, take over the connection, or compute for
-/// long.
-const LEFT_OUT: &str = "acl auth command config debug lolwut module monitor pfdebug pfselftest psync replconf restore-asking sync";
+/// long. `PFCOUNT` updates a cache in the value, even on a replica, which then has another digest.
+const LEFT_OUT: &str = "acl auth command config debug lolwut module monitor pfcount pfdebug pfselftest psync replconf \
+    restore-asking script|debug sync";
 
 /// The groups of commands that take a key of any type.
 const OF_ANY_TYPE: [&str; 4] = ["generic", "keyspace", "scripting", "server"];
@@ -130,7 +131,7 @@ impl Entry<'_> {
     fn is_left_out(&self) -> bool {
         LEFT_OUT
             .split(' ')
-            .any(|it| self.name.split('|').next() == Some(it))
+            .any(|it| self.name == it || self.name.split('|').next() == Some(it))
             || self.name.ends_with("|help")
             || self.doc("doc_flags").is_some_and(|it| has(it, "syscmd"))
     }

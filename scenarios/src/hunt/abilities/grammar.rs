@@ -193,6 +193,7 @@ impl Line<'_> {
             ("integer", "timeout") => "1 300",
             ("double", "timeout") => "0.01 0.01 0.01 0.3 0.3 3 0",
             (_, "cursor") => "0",
+            (_, name) if name.ends_with("digest") => "0123456789abcdef",
             (_, "protover") => "2 3 3",
             ("integer" | "double", _) => "0 1 1 2 -1 7",
             (_, "id" | "start" | "end" | "threshold") => "0 1-1 2-1 $ >",

@@ -4,7 +4,7 @@
 //! while roles and slots change. Each session has one data type and few themes, because one theme can block the others: a
 //! subscriber can send little else.
 
-use redrill_sim::scenario::commands::is_of_client;
+use redrill_sim::scenario::commands::{has_one_reply, is_of_client};
 use redrill_sim::scenario::passwords;
 use toml::Table;
 
@@ -58,7 +58,7 @@ impl Writer<'_> {
                 return;
             };
             let tag = self.dice.draw(0..BUSY_SLOTS.len());
-            let on_replica = self.dice.chance(0.2);
+            let on_replica = self.dice.chance(0.25);
             let mut pools = self.pools(commands, &data_type.1);
             if on_replica {
                 // A few writes test the redirects.
@@ -69,7 +69,13 @@ impl Writer<'_> {
             let mut on = format!("master-of:slot:{}", BUSY_SLOTS[tag]);
             if on_replica {
                 on = self.shape.replicas_of(BUSY_SLOTS[tag]);
-                lines.insert(0, "READONLY".to_owned());
+                if self.dice.chance(0.8) {
+                    lines.insert(0, "READONLY".to_owned());
+                }
+            }
+            // Otherwise nobody can judge the replies.
+            if self.dice.chance(0.6) {
+                lines.retain(|it| it.lines().all(has_one_reply));
             }
             let lasts_ms = steps::near_ms(self.shape, &mut self.dice).abs() + 20;
             let start = match self.dice.chance(0.25) {
@@ -128,6 +134,7 @@ impl Writer<'_> {
             let line = dice.pick(pool.or(pools.first())?)?.line(cast, dice);
             match is_of_client(&line) {
                 true if dice.chance(0.05) => Some(grammar::in_script(&line, cast)),
+                true if dice.chance(0.1) => Some(format!("MULTI\n{line}\nEXEC")),
                 is_harmless => (is_harmless || admin.is_some()).then_some(line),
             }
         });
@@ -141,7 +148,7 @@ impl Writer<'_> {
         (fault, later_ms): (Table, i64),
         lasts_ms: u64,
     ) {
-        lines.retain(|it| passwords::in_command(it).is_empty());
+        lines.retain(|it| it.lines().all(|it| passwords::in_command(it).is_empty()));
         let mut step = table([("on", on.into()), ("for", ms(lasts_ms))]);
         steps::put_after(&mut step, &fault, later_ms);
         step.insert("session".into(), (lines.join("\n") + "\n").into());

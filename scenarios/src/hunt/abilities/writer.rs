@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use proptest::strategy::Strategy;
 use redrill_node::SlotRange;
-use redrill_sim::scenario::commands::is_harmless;
+use redrill_sim::scenario::commands::{is_harmless, is_of_client};
 use toml::Table;
 
 use super::Abilities;
@@ -45,14 +45,14 @@ impl Abilities {
             writer.add_all_types(&self.commands);
         }
         if writer.dice.chance(0.85) {
-            writer.add_sessions(&self.commands, (30..50).contains(&kind_of_admin));
+            writer.add_sessions(&self.commands, (35..60).contains(&kind_of_admin));
         }
         if writer.dice.chance(0.1) {
             writer.add_hindered_join();
         }
         match kind_of_admin {
-            0..30 => writer.add_harmless(&self.commands),
-            30..50 => {
+            0..35 => writer.add_harmless(&self.commands),
+            35..60 => {
                 writer.add_any(self);
                 // The cluster need not recover, and we would wait for minutes.
                 drill.remove("exam");
@@ -77,6 +77,17 @@ pub(super) struct Writer<'a> {
     pub(super) shape: &'a Shape,
     faults: Vec<Table>,
     pub(super) steps: Vec<Table>,
+}
+
+/// Where administrative commands go: near a fault, and to its shard. That is where a command meets a state that its author did not
+/// think of. All are about one slot and few nodes, so that one can continue what another has begun.
+struct Aim {
+    fault: Table,
+    /// Index into [`BUSY_SLOTS`].
+    tag: usize,
+    /// The first master of that slot.
+    owner: Option<String>,
+    nodes: Vec<String>,
 }
 
 impl Writer<'_> {
@@ -112,31 +123,59 @@ impl Writer<'_> {
     }
 
     fn add_harmless(&mut self, commands: &Commands) {
-        self.add_admin(1..=4, |dice, cast| match dice.chance(0.25) {
+        let aim = self.aim();
+        self.add_admin(&aim, 1..=6, |dice, cast| match dice.chance(0.25) {
             true => dice.pick(&NUISANCES).map(|it| (*it).to_owned()),
             false => {
                 let mut lines =
                     (0..20).filter_map(|_| Some(commands.pick_admin(dice)?.line(cast, dice)));
-                lines.find(|it| is_harmless(it))
+                lines.find(|it| is_harmless(it) && !is_of_client(it))
             }
         });
     }
 
     fn add_any(&mut self, abilities: &Abilities) {
-        self.add_admin(2..=20, |dice, cast| match dice.draw(0..100) {
+        let aim = self.aim();
+        if self.dice.chance(0.5) {
+            self.add_careless_reshard(&aim);
+        }
+        self.add_admin(&aim, 2..=20, |dice, cast| match dice.draw(0..100) {
             0..12 => abilities.settings.change(dice),
             12..24 => dice.pick(&UPHEAVALS).map(|it| (*it).to_owned()),
             _ => Some(abilities.commands.pick_admin(dice)?.line(cast, dice)),
         });
     }
 
-    /// Near a fault, and in its shard: that is where a command meets a state that its author did not think of. All are about one
-    /// slot and few nodes, so that one can continue what another has begun.
-    fn add_admin(
-        &mut self,
-        count: RangeInclusive<usize>,
-        line: impl Fn(&mut Dice, &Cast<'_>) -> Option<String>,
-    ) {
+    /// An operator moves a slot by hand, forgets its keys, and leaves out some of the other commands.
+    fn add_careless_reshard(&mut self, aim: &Aim) {
+        let mut others = self.shape.masters();
+        others.retain(|it| Some(it) != aim.owner.as_ref());
+        let Some((from, to)) = aim.owner.as_ref().zip(self.dice.pick(&others)) else {
+            return;
+        };
+        let set = |state: &str, id: &str| {
+            format!(
+                "CLUSTER SETSLOT {} {state} {{id:{id}}}",
+                BUSY_SLOTS[aim.tag]
+            )
+        };
+        let commands = [
+            (set("IMPORTING", from), to, 0.8),
+            (set("MIGRATING", to), from, 0.6),
+            (UPHEAVALS[0].to_owned(), from, 0.2),
+            (set("NODE", to), to, 0.6),
+            (set("NODE", to), from, 0.3),
+        ];
+        let mut later_ms = self.near(&aim.fault);
+        for (line, on, share) in commands {
+            if self.dice.chance(share) {
+                self.add(line, on.clone(), &(aim.fault.clone(), later_ms));
+                later_ms += steps::near_ms(self.shape, &mut self.dice).abs() / 2;
+            }
+        }
+    }
+
+    fn aim(&mut self) -> Aim {
         let (fault, _) = self.near_some_fault();
         let mut nodes = steps::neighbors(&fault, self.shape);
         nodes.truncate(3);
@@ -144,23 +183,33 @@ impl Writer<'_> {
         let has_slot = |it: &&(String, SlotRange)| {
             (it.1.first..=it.1.last).contains(&(BUSY_SLOTS[tag] as u16))
         };
-        nodes.extend(
-            self.shape
-                .slots
-                .iter()
-                .find(has_slot)
-                .map(|it| it.0.clone()),
-        );
+        let owner = self.shape.slots.iter().find(has_slot);
+        let owner = owner.map(|it| it.0.clone());
+        nodes.extend(owner.clone());
         nodes.extend(self.dice.pick(&self.shape.nodes()).cloned());
-        let cast = Cast {
+        Aim {
+            fault,
             tag,
+            owner,
+            nodes,
+        }
+    }
+
+    fn add_admin(
+        &mut self,
+        aim: &Aim,
+        count: RangeInclusive<usize>,
+        line: impl Fn(&mut Dice, &Cast<'_>) -> Option<String>,
+    ) {
+        let cast = Cast {
+            tag: aim.tag,
             key: "string",
-            nodes: &nodes,
+            nodes: &aim.nodes,
             expires: false,
         };
         for _ in 0..self.dice.draw(count) {
-            let time = (fault.clone(), steps::near_ms(self.shape, &mut self.dice));
-            if let Some((line, on)) = line(&mut self.dice, &cast).zip(self.dice.pick(&nodes)) {
+            let time = (aim.fault.clone(), self.near(&aim.fault));
+            if let Some((line, on)) = line(&mut self.dice, &cast).zip(self.dice.pick(&aim.nodes)) {
                 self.add(line, on.clone(), &time);
             }
         }
@@ -169,7 +218,14 @@ impl Writer<'_> {
     /// A fault, and how much later, ms.
     pub(super) fn near_some_fault(&mut self) -> (Table, i64) {
         let fault = self.dice.pick(&self.faults).cloned().unwrap_or_default();
-        (fault, steps::near_ms(self.shape, &mut self.dice))
+        let later_ms = self.near(&fault);
+        (fault, later_ms)
+    }
+
+    /// Near the start of a fault, or near its end, when a node has just returned. Milliseconds after the start.
+    fn near(&mut self, fault: &Table) -> i64 {
+        let end_ms = steps::length_ms(fault) as i64 * i64::from(self.dice.chance(0.35));
+        end_ms + steps::near_ms(self.shape, &mut self.dice)
     }
 
     fn add(&mut self, line: String, on: String, (fault, later_ms): &(Table, i64)) {
