@@ -2,6 +2,8 @@
 //!
 //! Otherwise voters refuse the first election, and the shard is down until the next one.
 
+use std::collections::BTreeMap;
+
 use redrill_node::Fact;
 
 use super::duties::{Duties, TURN_US};
@@ -13,6 +15,8 @@ pub(super) struct FailMessages {
     /// The failed node, and the `currentEpoch` in the message.
     to_believe: Duties<(NodeNumber, u64)>,
     to_send: Duties<NodeNumber, TURN_US>,
+    /// When each node last sent a message about each failed one. Seen from outside, it can come before its mark.
+    sent_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
 }
 
 impl Checker for FailMessages {
@@ -38,11 +42,13 @@ impl Checker for FailMessages {
         } else if let Fact::MarkedFailing { node: failed, .. } = fact
             && let Some(failed) = cluster.member(*node, *failed)
             && has_connections(cluster, *node, record.at_us)
+            && self.sent_us.get(&(*node, failed)) != Some(&record.at_us)
         {
             self.to_send.add(*node, now, failed);
         } else if let Fact::PacketSent { packet } = fact {
             let failed = packet.failed.and_then(|id| cluster.number(id));
             self.to_send.meet(*node, |it| Some(*it) == failed);
+            (self.sent_us).extend(failed.map(|it| ((*node, it), record.at_us)));
         }
     }
 }
@@ -92,9 +98,9 @@ impl FailMessages {
     }
 }
 
-/// Whether a node surely has a connection to another one, on which we would see its message.
-fn has_connections(cluster: &ClusterModel<'_>, node: NodeNumber, now_us: u64) -> bool {
-    let since_us = now_us.saturating_sub(2 * cluster.node_timeout_us());
+/// Whether a node has surely had a connection to another one from this time on, on which we would see its message.
+pub(super) fn has_connections(cluster: &ClusterModel<'_>, node: NodeNumber, from_us: u64) -> bool {
+    let since_us = from_us.saturating_sub(2 * cluster.node_timeout_us());
     let links = &cluster.connectivity;
     let is_calm = |it: NodeNumber| {
         cluster.keeps_time_since(it, since_us)
@@ -151,6 +157,16 @@ mod tests {
             "m3 marked m1 FAIL, but sent no FAIL message"
         );
         assert_eq!(log.sends("m3", message()).said(Check::FailSpreads), "");
+    }
+
+    #[test]
+    fn a_message_counts_before_its_mark_only_in_the_same_moment() {
+        for (later_ms, is_fine) in [(0, true), (1, false)] {
+            let mut log = Log::with_packets(&[]);
+            log.sends("m3", message()).later(later_ms);
+            let said = log.marks("m3", "m1", &[], true).said(Check::FailSpreads);
+            assert_eq!(said.is_empty(), is_fine);
+        }
     }
 
     #[test]

@@ -7,8 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::Fact;
 
 use super::election_delays::longest_delay_us;
+use super::fail_messages::has_connections;
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::judge::succession::Link;
+use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, NodeNumber, ProcessChange, Record};
 
 /// Some runs of the cron, and the rounding of the age of data, µs.
@@ -115,7 +117,10 @@ impl Waiting {
                 .refusal(Link::LostAt(heard_us), self.look_us)
                 .is_none()
             && cluster.operator_commands.roles_us.is_none()
-            && cluster.keeps_time_since(node, self.since_us);
+            && cluster.keeps_time_since(node, self.since_us)
+            // Seen from outside, a request exists only if it has left.
+            && (cluster.header().has(Evidence::Reasons)
+                || has_connections(cluster, node, self.since_us));
         if should_ask {
             let words = format!(
                 "{} did not ask for votes for {:.1} s, although its master {} was FAIL",
