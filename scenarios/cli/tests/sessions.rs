@@ -63,6 +63,8 @@ fn a_line_with_an_open_quote_is_refused() {
         said.contains("quotes do not match in a line of a session"),
         "{said}"
     );
+    let (_, said) = run("run = \"ECHO 'a\"", &[]);
+    assert!(said.contains("quotes do not match in a command"), "{said}");
 }
 
 #[test]

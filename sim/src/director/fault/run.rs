@@ -1,5 +1,7 @@
 //! `run`: an operator sends a command.
 
+use redrill_node::formats::resp::split_args;
+
 use super::prelude::*;
 use crate::client::operator::{self, Placeholder};
 use crate::director::stage::Reply;
@@ -20,6 +22,11 @@ const HARMLESS_COMMANDS: [&str; 10] = [
     "DBSIZE",
 ];
 
+const HAS_OPEN_QUOTE: Mistake = Mistake {
+    message: "quotes do not match in a command",
+    at: &[("run", "write it as in redis-cli")],
+};
+
 pub(super) struct Run {
     /// As typed into `redis-cli`, with placeholders such as `{id:m1}`.
     pub(super) command: String,
@@ -38,10 +45,14 @@ impl Declared for Run {
     };
 
     fn read(values: &mut Values) -> Option<Self> {
-        Some(Self {
+        let run = Self {
             command: values.text("run")?,
             on: values.selector("on")?,
-        })
+        };
+        if split_args(run.command.as_bytes()).is_none() {
+            values.reject(HAS_OPEN_QUOTE);
+        }
+        Some(run)
     }
 }
 
