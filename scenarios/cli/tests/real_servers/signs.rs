@@ -187,3 +187,11 @@ fn the_old_id_of_a_node_and_a_reset_in_its_append_only_file_are_recognized() {
         assert_eq!(cause, Some("reset-reaches-replicas"));
     }
 }
+
+#[test]
+fn a_replica_that_has_nobody_to_ask_for_votes_is_not_idle() {
+    let steps = ["at = '1s', crash = 'm1', restart-after = '500ms', disk = 'empty'"];
+    let alone = "cluster = { masters = 1, replicas-per-master = 1 }\n";
+    let drill = format!("{alone}{}", drill("", &steps)).replace("'8s'", "'12s'");
+    assert_eq!(alarm(&drill, Invariant::L), None);
+}

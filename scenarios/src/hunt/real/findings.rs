@@ -21,6 +21,11 @@ pub(super) const EMPTY_MASTER: Known = Known {
     words: "With `cluster-allow-replica-migration no`, a master that loses its slots can stay a second master of its shard in `CLUSTER SHARDS`.",
 };
 
+pub(super) const DEMOTED_KEEPS_SLOTS: Known = Known {
+    name: "demoted-keeps-slots",
+    words: "A node that has missed one failover of a shard, and hears of the next from its loser, has a replica with slots.",
+};
+
 /// A finding that words are enough for. `signs` has those that need more.
 struct Worded {
     known: Known,
@@ -49,6 +54,18 @@ const WORDED: &[Worded] = &[
         is_in_valkey: true,
         said: &["after processing the command 'cluster|setslot'"],
         logged: None,
+    },
+    Worded {
+        known: Known {
+            name: "stale-slots-address",
+            words: "If a node learns an address from gossip, its cached reply to `CLUSTER SLOTS` keeps the old one.",
+        },
+        is_in_valkey: true,
+        said: &[
+            "verifyCachedClusterSlotsResponse",
+            "another address than CLUSTER SHARDS",
+        ],
+        logged: Some(("Address updated for node", 10_000_000)),
     },
     Worded {
         known: Known {
@@ -81,7 +98,12 @@ const WORDED: &[Worded] = &[
 
 pub(in crate::hunt) fn all() -> impl Iterator<Item = Known> {
     let worded = WORDED.iter().map(|it| it.known.clone());
-    worded.chain([ENDLESS_SHARDS, RESET_KEEPS_SHARD, EMPTY_MASTER])
+    worded.chain([
+        ENDLESS_SHARDS,
+        RESET_KEEPS_SHARD,
+        EMPTY_MASTER,
+        DEMOTED_KEEPS_SLOTS,
+    ])
 }
 
 /// `before` has the records up to the violation.

@@ -13,7 +13,7 @@ use redrill_sim::operator::may_have_worked;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
 
-use super::findings::{self, EMPTY_MASTER, ENDLESS_SHARDS, RESET_KEEPS_SHARD};
+use super::findings::{self, DEMOTED_KEEPS_SLOTS, EMPTY_MASTER, ENDLESS_SHARDS, RESET_KEEPS_SHARD};
 use crate::hunt::Known;
 use crate::hunt::alarm::defect_of;
 
@@ -69,6 +69,13 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         known(Bug::KeepsMasterWithoutAddress, has_new_id(violation, trace))
     } else if is(Check::NoCrash, "'cluster|reset'") || is(Check::StateFile, "'cluster|reset'") {
         known(Bug::ReplicatesReset, true)
+    } else if is(Check::Invitation, "joined the cluster") {
+        known(Bug::MeetsUnheardNodes, was_called_unheard(violation, trace))
+    } else if is(
+        Check::Claim,
+        "no slots, but CLUSTER SHARDS gives its shard slots",
+    ) {
+        (engine.is_valkey() && follows_old_master(violation, before)).then_some(DEMOTED_KEEPS_SLOTS)
     } else if is(Check::EpochIsSaved, "other nodes have seen") {
         known(
             Bug::VotesBeforeSaving,
@@ -156,14 +163,46 @@ fn why_second_master(words: &str, trace: &Trace) -> Option<Known> {
     }
 }
 
-/// Whether the last thing that a node did before it started again was to ask for votes.
-fn ended_while_asking(violation: &Violation, before: &[Record]) -> bool {
-    let facts = before.iter().rev().filter_map(|it| {
+/// Whether a node has sent a MEET to the address of each newcomer, only because the old id had no connection to it.
+fn was_called_unheard(violation: &Violation, trace: &Trace) -> bool {
+    violation.nodes.iter().all(|node| {
+        let id = trace.header.nodes[usize::from(*node)].id;
+        let words = format!("Sending MEET packet to node {id}");
+        let mut events = trace.records.iter().map(|it| &it.event);
+        events.any(|it| matches!(it, Event::Logged { line, .. } if line.contains(&words)))
+    })
+}
+
+/// Whether the last role that a node has heard of is that of a new replica, and its master has no new role with it.
+fn follows_old_master(violation: &Violation, before: &[Record]) -> bool {
+    let mut roles = facts_from_last(violation, before).filter_map(|(at_us, fact)| {
+        let Fact::PeerRole { node, replica_of } = fact else {
+            return None;
+        };
+        Some((at_us, *node, *replica_of))
+    });
+    let Some((heard_us, _, Some(master))) = roles.next() else {
+        return false;
+    };
+    !(roles.take_while(|it| it.0 == heard_us)).any(|it| it.1 == master)
+}
+
+/// The facts of the nodes of a violation with their times, the last one first.
+fn facts_from_last<'a>(
+    violation: &Violation,
+    records: &'a [Record],
+) -> impl Iterator<Item = (u64, &'a Fact)> {
+    records.iter().rev().filter_map(|it| {
         let Event::Node { node, fact } = &it.event else {
             return None;
         };
         violation.nodes.contains(node).then_some((it.at_us, fact))
-    });
+    })
+}
+
+/// Whether the last thing that a node did before it started again was to ask for votes.
+fn ended_while_asking(violation: &Violation, before: &[Record]) -> bool {
+    let facts = facts_from_last(violation, before);
     let mut earlier = facts.skip_while(|it| it.0 == violation.at_us).peekable();
     let last_us = earlier.peek().map(|it| it.0);
     let mut last = earlier.take_while(|it| Some(it.0) == last_us);
@@ -425,6 +464,30 @@ mod tests {
             )
         };
         assert_eq!((forgot(5), forgot(6)), (Some("vote-before-save"), None));
+    }
+
+    #[test]
+    fn a_replica_with_slots_is_known_only_if_its_master_was_a_master_before() {
+        let [a, b] = ["a", "b"].map(|it| it.repeat(40).parse().unwrap());
+        let role = |node, replica_of| Fact::PeerRole { node, replica_of };
+        let promoted_at = |ms| {
+            let words = "no slots, but CLUSTER SHARDS gives its shard slots 0-9";
+            let facts = vec![(ms, role(a, None)), (9, role(b, Some(a)))];
+            named("valkey-9.1", Check::Claim, words, facts)
+        };
+        assert_eq!(promoted_at(1), Some("demoted-keeps-slots"));
+        assert_eq!(promoted_at(9), None);
+    }
+
+    #[test]
+    fn a_newcomer_and_a_stale_cache_are_not_known_without_their_lines() {
+        let alone =
+            |check, words| named("valkey-9.1", check, words, vec![(0, Fact::MasterLinkLost)]);
+        assert_eq!(alone(Check::Invitation, "r1 joined the cluster"), None);
+        assert_eq!(
+            alone(Check::NoCrash, "verifyCachedClusterSlotsResponse"),
+            None
+        );
     }
 
     #[test]
