@@ -168,11 +168,9 @@ impl Case {
         let parsed = match self.parse_for(servers) {
             Ok(parsed) => parsed,
             Err(invalid) => {
-                return CaseResult::unfinished(
-                    None,
-                    format!("the drill is invalid: {invalid}"),
-                    None,
-                );
+                let errors = Vec::from_iter(invalid.errors.iter().map(ToString::to_string));
+                let why = format!("the drill is invalid: {}", errors.join("; "));
+                return CaseResult::unfinished(None, why, None);
             }
         };
         let run = match redrill_sim::run(&parsed.scenario, self.seed, world) {

@@ -91,7 +91,7 @@ impl Trait {
     }
 }
 
-const TAKES_ALL_SLOTS: &str = "CLUSTER ADDSLOTSRANGE 0 16383";
+pub(super) const TAKES_ALL_SLOTS: &str = "CLUSTER ADDSLOTSRANGE 0 16383";
 
 /// The node of the second cluster, if the drill has one.
 pub(super) fn second_cluster(drill: &Table) -> Option<String> {

@@ -179,7 +179,7 @@ pub(super) fn more_faults(seed: u64, drill: &Table, shape: &Shape, style: Style)
 }
 
 /// The same drill with the faults of three more. Most of the time of a real run goes into its start and end, which they share.
-pub(super) fn crowded(seed: u64, drill: Table, shape: &Shape, style: Style) -> Table {
+pub(super) fn crowded(seed: u64, mut drill: Table, shape: &Shape, style: Style) -> Table {
     let mut end_ms = super::steps::milliseconds(&drill, "duration").unwrap_or(0);
     let mut all = super::steps::of(&drill);
     for more in 1..=3 {
@@ -189,15 +189,17 @@ pub(super) fn crowded(seed: u64, drill: Table, shape: &Shape, style: Style) -> T
             all.extend(added);
         }
     }
-    let reshard = all.iter().find_map(|it| it.get("move-slots")).cloned();
-    all.retain(|it| {
-        it.get("move-slots")
-            .is_none_or(|it| Some(it) == reshard.as_ref())
-    });
-    let mut drill = drill;
+    keep_one_reshard(&mut all, |it| it);
     drill.insert("duration".into(), ms(end_ms));
     super::steps::replace(&mut drill, all);
     drill
+}
+
+/// Two different reshards contradict each other, and the nodes do what they are told.
+fn keep_one_reshard<T>(steps: &mut Vec<T>, table: impl Fn(&T) -> &Table) {
+    let reshard = |step: &T| table(step).get("move-slots").cloned();
+    let first = steps.iter().find_map(reshard);
+    steps.retain(|it| reshard(it).is_none() || reshard(it) == first);
 }
 
 fn draw<T: Default + std::fmt::Debug>(seed: u64, strategy: &impl Strategy<Value = T>) -> T {
@@ -572,12 +574,7 @@ fn in_time(mut drawn: Vec<(Table, Time)>, severity: Severity, shape: &Shape) -> 
     // Detection takes up to 1.5 node-timeouts, an election up to 2 s, and a second one four timeouts more.
     let apart_ms = 8 * timeout_ms + 5000;
     let span_ms = 10 * timeout_ms + 6000;
-    // Two different reshards contradict each other, and the nodes do what they are told.
-    let reshard = drawn.iter().find_map(|(step, _)| step.get("move-slots"));
-    let reshard = reshard.cloned();
-    drawn.retain(|(step, _)| {
-        !step.contains_key("move-slots") || step.get("move-slots") == reshard.as_ref()
-    });
+    keep_one_reshard(&mut drawn, |it| &it.0);
     let mut end_ms = 1000;
     let mut previous = Trigger::At(500);
     let mut steps = Vec::new();

@@ -106,6 +106,7 @@ impl Hunt {
             if self.base.is_none() {
                 abilities.add_settings(&mut drill, seed);
             }
+            // Half of those with an exam, and half of the others.
             if seed % 4 >= 2 {
                 drill = generate::crowded(seed, drill, &shape, self.style);
             }

@@ -2,7 +2,9 @@
 
 use redrill::RealServers;
 use redrill::hunt::Hunt;
+
 use redrill::sim::scenario::commands::has_spare_keys;
+use redrill_node::Engine;
 
 use super::Drill;
 
@@ -60,6 +62,8 @@ fn drills_draw_what_a_server_has_but_no_setting_that_gives_up_a_promise() {
         "aof-load-truncated",
         "protected-mode",
         "PSYNC",
+        "PFCOUNT",
+        "SCRIPT DEBUG",
         "ACL ",
     ] {
         assert!(!all.contains(words), "{words}");
@@ -77,7 +81,7 @@ fn a_server_accepts_most_of_the_random_commands_with_keys() {
     let lines = lines
         .flat_map(str::lines)
         .filter(is_wanted)
-        .step_by(7)
+        .step_by(97)
         .take(100);
     let steps = lines.map(|line| {
         let line = toml::Value::from(line);
@@ -106,4 +110,19 @@ fn only_drills_without_an_exam_slow_down_copies() {
             .map(|it| it.contains_key("exam")),
     );
     assert!(!exams.is_empty() && !exams.contains(&true));
+}
+
+#[test]
+fn some_drills_have_more_faults_than_any_for_built_in_nodes() {
+    let faults = |drill: &toml::Table| {
+        let steps = drill["step"].as_array().unwrap().iter();
+        steps
+            .filter(|it| it.get("crash").or(it.get("cut")).is_some())
+            .count()
+    };
+    let built_in = Hunt::new(&[Engine::Redis70]);
+    let most = (0..300)
+        .map(|seed| faults(&built_in.case(seed).drill))
+        .max();
+    assert!(drills(debian()).iter().map(faults).max() > most);
 }

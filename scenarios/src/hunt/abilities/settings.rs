@@ -30,13 +30,16 @@ const LIMITS: [&str; 4] = [
 ];
 
 /// Values that we could not guess. `CONFIG GET *` hides some of these settings.
-const KNOWN: [(&str, &str); 7] = [
+const KNOWN: [(&str, &str); 4] = [
     ("cluster-databases", "4"),
     ("notify-keyspace-events", "KEA"),
     ("auto-aof-rewrite-min-size", "16384"),
     ("enable-debug-assert", "yes"),
-    // In the simulation, a server saves and loads an RDB file in no time. These settings make it sleep after each key, so
-    // that a fault can happen during a full resync.
+];
+
+/// In the simulation, a server saves and loads an RDB file in no time. These hidden settings make it sleep after each key, so
+/// that a fault can happen during a full resync.
+const SLOW: [(&str, &str); 3] = [
     ("rdb-key-save-delay", "4000"),
     ("key-load-delay", "2000"),
     ("loading-process-events-interval-bytes", "1024"),
@@ -54,7 +57,7 @@ impl Settings {
     /// `is_passed_on` says whether a drill can give the server a setting with a value.
     pub(super) fn of(ask: &mut Ask<'_>, is_passed_on: &dyn Fn(&str, &str) -> bool) -> Self {
         let mut all = BTreeMap::new();
-        for pattern in KNOWN.iter().map(|it| it.0).chain(["*"]) {
+        for pattern in KNOWN.iter().chain(&SLOW).map(|it| it.0).chain(["*"]) {
             let reply = ask(&["CONFIG", "GET", pattern]).unwrap_or(Reply::Nil);
             let pairs = items(&reply).as_chunks().0.iter();
             all.extend(pairs.map(|[name, value]| (text(name), text(value))));
@@ -95,7 +98,7 @@ impl Settings {
             .copied()
             .unwrap_or(0.0);
         for (name, values) in &self.choices {
-            let share = match name.ends_with("-delay") || name.starts_with("loading-") {
+            let share = match SLOW.iter().any(|it| it.0 == name) {
                 true if has_exam => 0.0,
                 true => 2.0 * share,
                 false => share,
@@ -135,7 +138,7 @@ fn is_left_out(name: &str) -> bool {
 fn candidates(name: &str, default: &str, ask: &mut Ask<'_>) -> Vec<String> {
     if LIMITS.iter().any(|it| name.contains(it)) {
         return vec!["1".to_owned()];
-    } else if let Some((_, value)) = KNOWN.iter().find(|it| it.0 == name) {
+    } else if let Some((_, value)) = KNOWN.iter().chain(&SLOW).find(|it| it.0 == name) {
         return vec![(*value).to_owned()];
     } else if default.is_empty()
         || !default

@@ -7,6 +7,7 @@ use redrill_sim::scenario::commands::is_harmless;
 use redrill_sim::trace::{Event, FaultKind, Record, Trace};
 
 use crate::hunt::alarm::defect_of;
+use crate::hunt::deployment::TAKES_ALL_SLOTS;
 
 /// Removes what such a command may explain. Only optional steps can be random ones.
 pub(in crate::hunt) fn keep_certain(findings: &mut Findings, trace: &Trace) {
@@ -37,8 +38,8 @@ fn is_foreign(record: &Record, trace: &Trace) -> bool {
         .nodes
         .get(usize::from(*node))
         .is_some_and(|it| it.is_spare);
-    let founds_cluster = command.starts_with("CLUSTER SET-CONFIG-EPOCH")
-        || command == "CLUSTER ADDSLOTSRANGE 0 16383";
+    let founds_cluster =
+        command.starts_with("CLUSTER SET-CONFIG-EPOCH") || command == TAKES_ALL_SLOTS;
     let is_known = command.starts_with("CLUSTER FORGET") || is_spare && founds_cluster;
     may_have_worked(*failed, reply) && !is_harmless(command) && !is_known
 }
