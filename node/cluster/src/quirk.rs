@@ -144,6 +144,8 @@ quirks! {
     DeletesForeignKeys = "deletes-foreign-keys", since Redis84 and Valkey80, "valkey#445 and redis#14414, verifyClusterConfigWithData";
     /// A replica redirects its readers with ASK and TRYAGAIN, as its master does.
     ReplicasAsk = "replicas-ask", since Valkey80, "valkey#495, getNodeByQuery";
+    /// A transaction with a shard channel is routed like a command with one, so a replica serves it.
+    QueuesShardChannels = "queues-shard-channels", since Redis72(7) and Valkey80, "redis#13276 and valkey#13, getNodeByQuery";
     /// A replica whose master became a replica follows the new master as soon as any replica announces
     /// it, even if that master claims no slots.
     FollowsNewMasterOfMaster = "follows-new-master-of-master", since Valkey80, "valkey#944, clusterProcessPacket";

@@ -112,7 +112,10 @@ pub(super) fn route(node: &Node, client: ClientFlags, spec: &Spec, words: &[Word
 pub(super) fn route_all(node: &Node, client: ClientFlags, transaction: &Transaction) -> Route {
     let any = transaction.any.unwrap_or(Flags::empty());
     let subject = Subject {
-        own: Flags::empty(),
+        own: match node.data.config.engine.has(Quirk::QueuesShardChannels) {
+            true => any & Flags::PUBSUB,
+            false => Flags::empty(),
+        },
         is_migrate: false,
         writes: any.contains(Flags::WRITE),
     };
@@ -127,7 +130,7 @@ pub(super) fn route_all(node: &Node, client: ClientFlags, transaction: &Transact
 /// The command or transaction to route.
 #[derive(Clone, Copy)]
 struct Subject {
-    /// The flags of the command; empty for a transaction.
+    /// The flags of the command. A transaction has at most `PUBSUB`.
     own: Flags,
     /// Whether the command, or any command of the transaction, writes.
     writes: bool,
