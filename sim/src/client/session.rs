@@ -1,7 +1,7 @@
 //! What the replies on the connection of a session show by themselves.
 //!
-//! We do not know what a command should return. But it has one reply, and a server that has accepted each command of a
-//! transaction must not send the whole to another node.
+//! We do not know what a command should return. But it has no second reply, and a server that has queued it must not send its
+//! transaction to another node. We judge only transactions of one command: several are routed by what they do together.
 
 use std::collections::VecDeque;
 
@@ -11,66 +11,76 @@ use crate::log::defect::{Defect, DefectKind};
 use crate::log::trace::NodeNumber;
 use crate::scenario::commands::has_one_reply;
 
+/// A node that imports their slot accepts them, but no transaction with them.
+const OF_MIGRATIONS: [&str; 2] = ["MIGRATE ", "RESTORE-ASKING "];
+
 #[derive(Debug)]
 pub(crate) struct Replies {
     node: NodeNumber,
-    /// The commands without a reply. `None` once replies no longer match commands.
-    waiting: Option<VecDeque<Sent>>,
-    /// When the `MULTI` of the open transaction was sent.
-    multi_us: Option<u64>,
+    /// The commands without a reply. Nothing follows [`Sent::Last`], and it stays.
+    waiting: VecDeque<Sent>,
+    /// The last two commands that were answered.
+    answered: [Sent; 2],
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Sent {
-    Multi { at_us: u64 },
+    Multi {
+        at_us: u64,
+    },
     Exec,
+    OfMigration,
     Other,
+    /// From here on, replies no longer match commands.
+    Last,
 }
 
 impl Replies {
     pub(crate) const fn from(node: NodeNumber) -> Self {
         Self {
             node,
-            waiting: Some(VecDeque::new()),
-            multi_us: None,
+            waiting: VecDeque::new(),
+            answered: [Sent::Other; 2],
         }
     }
 
     pub(crate) fn sent(&mut self, command: &[Word], at_us: u64) {
+        if self.waiting.back() == Some(&Sent::Last) {
+            return;
+        }
         let start = command.iter().take(2).map(|it| String::from_utf8_lossy(it));
         let start = Vec::from_iter(start).join(" ").to_ascii_uppercase();
-        self.waiting = self.waiting.take().filter(|_| has_one_reply(&start));
-        if let Some(waiting) = &mut self.waiting {
-            waiting.push_back(match start.as_str() {
-                "MULTI" => Sent::Multi { at_us },
-                "EXEC" => Sent::Exec,
-                _ => Sent::Other,
-            });
-        }
+        self.waiting.push_back(match start.as_str() {
+            "MULTI" => Sent::Multi { at_us },
+            "EXEC" => Sent::Exec,
+            start if !has_one_reply(start) => Sent::Last,
+            start if OF_MIGRATIONS.iter().any(|it| start.starts_with(it)) => Sent::OfMigration,
+            _ => Sent::Other,
+        });
     }
 
     pub(crate) fn received(&mut self, reply: &Reply) -> Option<Defect> {
-        let is_push = matches!(reply, Reply::Push(_));
-        let sent = self.waiting.as_mut().filter(|_| !is_push)?.pop_front();
-        let (kind, words, since_us) = match (sent, reply) {
-            (None, _) => {
-                self.waiting = None;
-                let words = "sends a session more replies than it has sent commands";
-                (DefectKind::ExtraReply, words, None)
-            }
-            (Some(Sent::Multi { at_us }), Reply::Simple(_)) => {
-                self.multi_us = Some(at_us);
-                return None;
-            }
-            (Some(Sent::Exec), Reply::Error(error)) if error.starts_with("MOVED ") => {
-                let words = "queues the commands of a transaction, but answers EXEC with MOVED";
-                (DefectKind::Transaction, words, self.multi_us)
-            }
-            _ => return None,
+        if matches!(reply, Reply::Push(_)) || self.waiting.front() == Some(&Sent::Last) {
+            return None;
+        }
+        let Some(sent) = self.waiting.pop_front() else {
+            self.waiting.push_back(Sent::Last);
+            let words = "sends a session more replies than it has sent commands".to_owned();
+            return Some(Defect::new(self.node, DefectKind::ExtraReply, words));
         };
-        Some(Defect {
-            since_us,
-            ..Defect::new(self.node, kind, words.to_owned())
+        let before = self.answered;
+        // A `MULTI` within a transaction is refused.
+        let is_refused = matches!((sent, reply), (Sent::Multi { .. }, Reply::Error(_)));
+        self.answered = [before[1], if is_refused { Sent::Other } else { sent }];
+        let ([Sent::Multi { at_us }, Sent::Other], Sent::Exec, Reply::Error(error)) =
+            (before, sent, reply)
+        else {
+            return None;
+        };
+        let words = "queues the command of a transaction, but answers EXEC with MOVED".to_owned();
+        error.starts_with("MOVED ").then(|| Defect {
+            since_us: Some(at_us),
+            ..Defect::new(self.node, DefectKind::Transaction, words)
         })
     }
 }
@@ -109,15 +119,16 @@ mod tests {
     #[test]
     fn a_redirect_of_exec_counts_from_the_start_of_its_transaction() {
         let moved = [(DefectKind::Transaction, Some(1))];
-        let talk = ">PING, >MULTI, >GET a, >MULTI, >EXEC, +, +, +, -ERR nested, -MOVED 1";
+        let talk = ">ECHO subscribe, >MULTI, >GET a, >EXEC, >SUBSCRIBE a, +, +, +, -MOVED 1";
         assert_eq!(defects(talk), moved);
-        assert_eq!(
-            defects(">MULTI, >GET a, >EXEC, +, -MOVED 1, -EXECABORT"),
-            []
-        );
-        assert_eq!(
-            defects(">CLIENT REPLY SKIP, >EXEC, >GET a, +, -MOVED 1"),
-            []
-        );
+        for legal in [
+            ">MULTI, >GET a, >EXEC, +, -MOVED 1, -EXECABORT",
+            ">MULTI, >GET a, >MULTI, >GET a, >EXEC, +, +, -ERR nested, +, -MOVED 1",
+            ">MULTI, >GET a, >FUNCTION FLUSH, >EXEC, +, +, +, -MOVED 1",
+            ">MULTI, >restore-asking a 0 x, >EXEC, +, +, -MOVED 1",
+            ">CLIENT REPLY SKIP, >MULTI, >GET a, >EXEC, >GET a, +, +, -MOVED 1",
+        ] {
+            assert_eq!(defects(legal), [], "{legal}");
+        }
     }
 }

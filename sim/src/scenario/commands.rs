@@ -19,14 +19,21 @@ const HARMLESS: &str = "CLUSTER FAILOVER, CLUSTER BUMPEPOCH, CLUSTER REPLICATE, 
     CLUSTER MIGRAT, CLUSTER CANCELSLOTMIGRATIONS, CLUSTER SAVECONFIG, SAVE, BGSAVE, BGREWRITEAOF, CLIENT KILL, \
     CONFIG RESETSTAT, FUNCTION, SCRIPT, PUBLISH, SPUBLISH, LATENCY, SLOWLOG, COMMANDLOG";
 
-/// After a command whose name has one of these parts, replies no longer match commands.
-const OTHER_REPLIES: [&str; 5] = [
-    "SUBSCRIBE",
-    "CLIENT REPLY",
-    "MONITOR",
-    "SYNC",
-    "SCRIPT DEBUG",
-];
+/// After these commands, replies no longer match commands.
+const OTHER_REPLIES: &str = "SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE, SUNSUBSCRIBE, CLIENT REPLY, \
+    MONITOR, SYNC, PSYNC, SCRIPT DEBUG";
+
+/// Whether a line begins with one of these names.
+fn is_one_of(names: &str, line: &str) -> bool {
+    names.split(", ").any(|name| {
+        let mut words = line.split_whitespace();
+        (name.split(' ')).all(|it| {
+            words
+                .next()
+                .is_some_and(|word| word.eq_ignore_ascii_case(it))
+        })
+    })
+}
 
 /// The commands of a session.
 pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
@@ -36,9 +43,7 @@ pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
 /// Whether a server answers this command and the next ones on its connection with one reply each.
 #[must_use]
 pub fn has_one_reply(line: &str) -> bool {
-    let name = Vec::from_iter(line.split_whitespace().take(2)).join(" ");
-    let name = name.to_ascii_uppercase();
-    !OTHER_REPLIES.iter().any(|it| name.contains(it))
+    !is_one_of(OTHER_REPLIES, line)
 }
 
 /// Whether a command, as written in a drill, reads or writes only keys that belong to no client.
@@ -50,15 +55,7 @@ pub fn has_spare_keys(line: &str) -> bool {
 /// Whether a command changes neither the cluster, nor a setting, nor the keys of the workload.
 #[must_use]
 pub fn is_of_client(line: &str) -> bool {
-    let is_named = |name: &str| {
-        let mut words = line.split_whitespace();
-        (name.split(' ')).all(|it| {
-            words
-                .next()
-                .is_some_and(|word| word.eq_ignore_ascii_case(it))
-        })
-    };
-    has_spare_keys(line) || OF_CLIENTS.split(", ").any(is_named)
+    has_spare_keys(line) || is_one_of(OF_CLIENTS, line)
 }
 
 /// Whether a cluster must keep its promises after this command.

@@ -108,7 +108,7 @@ fn a_transaction_may_be_redirected_only_if_its_slot_has_moved() {
     };
     // Redis 7.0 has this bug.
     let printed = Drill::new(&session("r1", "SPUBLISH key:0 a")).ends_with(102, &SHORT);
-    let wanted = "r1 queues the commands of a transaction, but answers EXEC with MOVED";
+    let wanted = "r1 queues the command of a transaction, but answers EXEC with MOVED";
     assert!(printed.contains(wanted), "{printed}");
 
     let fails_over = "[[step]]\nat = '700ms'\non = 'r1'\nrun = 'CLUSTER FAILOVER TAKEOVER'\n";
