@@ -195,3 +195,12 @@ fn a_replica_that_has_nobody_to_ask_for_votes_is_not_idle() {
     let drill = format!("{alone}{}", drill("", &steps)).replace("'8s'", "'12s'");
     assert_eq!(alarm(&drill, Invariant::L), None);
 }
+
+#[test]
+fn the_crash_of_setslot_in_a_transaction_is_recognized() {
+    let steps = ["at = '1s', on = 'm1', session = \"MULTI\\nCLUSTER SETSLOT 5 STABLE\\nEXEC\""];
+    if let Some(server) = super::other_server("v=9.1") {
+        let cause = cause(&drill("", &steps), &server, Invariant::C);
+        assert_eq!(cause, Some("setslot-in-transaction"));
+    }
+}

@@ -128,13 +128,18 @@ impl Writer<'_> {
             };
             let dice = &mut self.dice;
             if let Some(commands) = admin.filter(|_| dice.chance(0.03)) {
-                return Some(commands.pick_admin(dice)?.line(cast, dice));
+                let line = commands.pick_admin(dice)?.line(cast, dice);
+                return Some(if dice.chance(0.3) {
+                    in_transaction(&line)
+                } else {
+                    line
+                });
             }
             let pool = dice.pick(pools).filter(|_| index % SERIES > 0);
             let line = dice.pick(pool.or(pools.first())?)?.line(cast, dice);
             match is_of_client(&line) {
                 true if dice.chance(0.05) => Some(grammar::in_script(&line, cast)),
-                true if dice.chance(0.1) => Some(format!("MULTI\n{line}\nEXEC")),
+                true if dice.chance(0.1) => Some(in_transaction(&line)),
                 is_harmless => (is_harmless || admin.is_some()).then_some(line),
             }
         });
@@ -154,4 +159,8 @@ impl Writer<'_> {
         step.insert("session".into(), (lines.join("\n") + "\n").into());
         self.steps.extend((!lines.is_empty()).then_some(step));
     }
+}
+
+fn in_transaction(line: &str) -> String {
+    format!("MULTI\n{line}\nEXEC")
 }

@@ -32,7 +32,7 @@ struct Worded {
     is_in_valkey: bool,
     /// The violation has one of these.
     said: &'static [&'static str],
-    /// A server has logged this before it, at most so many µs earlier.
+    /// A server has logged this or got it from an operator before, at most so many µs earlier.
     logged: Option<(&'static str, u64)>,
 }
 
@@ -54,6 +54,15 @@ const WORDED: &[Worded] = &[
         is_in_valkey: true,
         said: &["after processing the command 'cluster|setslot'"],
         logged: None,
+    },
+    Worded {
+        known: Known {
+            name: "setslot-in-transaction",
+            words: "A master with a replica crashes if it gets `CLUSTER SETSLOT` in a transaction.",
+        },
+        is_in_valkey: true,
+        said: &["'c->flag.blocked == 0'"],
+        logged: Some(("CLUSTER SETSLOT", u64::MAX)),
     },
     Worded {
         known: Known {
@@ -111,7 +120,10 @@ pub(super) fn shown_by(violation: &Violation, before: &[Record], engine: Engine)
     let was_logged = |(words, within_us): (&str, u64)| {
         let since_us = violation.at_us.saturating_sub(within_us);
         let mut last = before.iter().rev().take_while(|it| it.at_us >= since_us);
-        last.any(|it| matches!(&it.event, Event::Logged { line, .. } if line.contains(words)))
+        last.any(|Record { event, .. }| {
+            matches!(event, Event::Logged { line, .. } if line.contains(words))
+                || matches!(event, Event::Operator { command, .. } if command.starts_with(words))
+        })
     };
     let shown = WORDED.iter().find(|it| {
         it.is_in_valkey == engine.is_valkey()
