@@ -247,9 +247,10 @@ fn save(
 ) -> Vec<String> {
     let _lock = files::lock_folder(&arguments.out);
     let mut errors = Vec::from_iter(save_report(report, &arguments.out).err());
-    for reason in main_reasons(&report.hunted) {
-        let seed = reason.first_seed;
-        let file = arguments.out.join(format!("inconclusive-{seed}.toml"));
+    let inconclusive = main_reasons(&report.hunted).map(|it| ("inconclusive", it.first_seed));
+    let undecided = report.baseline.iter().flat_map(|it| &it.undecided);
+    for (name, seed) in inconclusive.chain(undecided.map(|seed| ("undecided", *seed))) {
+        let file = arguments.out.join(format!("{name}-{seed}.toml"));
         let command = repeat(&file, seed, &report.server_arguments);
         let text = format!("# {command}\n\n{}", hunt.case(seed).text());
         errors.extend(files::write_text(&file, &text).err());

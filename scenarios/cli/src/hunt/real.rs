@@ -50,9 +50,9 @@ impl RealSearch<'_> {
         let Some(old) = self.old else {
             let unknown = groups.iter_mut().filter(|group| group.cause.is_none());
             let note = "no known bug of the built-in nodes explains it";
-            return Ok(Vec::from_iter(
-                unknown.filter_map(|it| self.unless_known(hunt, it, note)),
-            ));
+            let news = Vec::from_iter(unknown.filter_map(|it| self.unless_known(hunt, it, note)));
+            report.interrupted |= self.search.stop.load(Ordering::Relaxed);
+            return Ok(news);
         };
         let baseline = Baseline {
             new: self.new,
@@ -68,6 +68,7 @@ impl RealSearch<'_> {
         let mut news = Vec::new();
         for mut group in std::mem::take(groups) {
             let cases = Vec::from_iter(group.seeds.iter().map(|seed| hunt.case(*seed)));
+            self.announce("comparing with the baseline", &group);
             match baseline.origin(&cases, &group.alarm)? {
                 Origin::Patch(index, counts) => {
                     // The patch makes it more frequent, so it is news even if it looks like a known bug.
@@ -144,12 +145,20 @@ impl RealSearch<'_> {
     }
 
     fn tries(&self, group: &Group) -> usize {
-        if self.search.stop.load(Ordering::Relaxed) {
-            return 0;
+        let task = format!("making a drill smaller, in at most {SHRINK_TRIES} runs");
+        self.announce(&task, group);
+        match self.search.stop.load(Ordering::Relaxed) {
+            true => 0,
+            false => SHRINK_TRIES,
         }
-        let kind = group.alarm.kind;
-        output::message(&format!("making a drill with the alarm {kind} smaller"));
-        SHRINK_TRIES
+    }
+
+    /// Such a task can take minutes, and the alarm may be all that the user wants to know.
+    fn announce(&self, task: &str, group: &Group) {
+        if !self.search.stop.load(Ordering::Relaxed) {
+            let words = format!("{task}: {}", group.alarm.words);
+            output::message(&wrapped(&words, TERMINAL_WIDTH));
+        }
     }
 }
 
@@ -183,8 +192,12 @@ pub(super) fn summary(report: &HuntReport) -> String {
         ));
         if let Some(first) = baseline.undecided.first() {
             let alarms = counted(baseline.undecided.len() as u64, "alarm");
+            let why = match report.interrupted {
+                true => "not compared before the interruption, or too rare",
+                false => "too rare to compare",
+            };
             lines.push(format!(
-                "too rare to compare: {alarms}, the first with seed {first}. A hunt without the baseline shows them"
+                "{why}: {alarms}, the first with seed {first}. Each has its drill in undecided-SEED.toml"
             ));
         }
     }

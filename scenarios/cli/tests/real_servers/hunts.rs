@@ -33,7 +33,7 @@ fn hunt(drill: &Drill, code: i32, options: &str) -> String {
     let command = format!("hunt d.toml --load-module ./patch.so --seeds 1..2 {options}");
     let done = redrill(drill.0.path(), &Vec::from_iter(command.split(' ')));
     assert_eq!(done.code, code, "{}{}", done.out, done.err);
-    done.out.split_whitespace().collect::<Vec<_>>().join(" ")
+    Vec::from_iter((done.err + &done.out).split_whitespace()).join(" ")
 }
 
 #[test]
@@ -45,7 +45,8 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
         "--server ./patched --baseline-server redis-server",
     );
     for wanted in [
-        "m1 crashed",
+        "comparing with the baseline: m1 crashed",
+        "in at most 80 runs: m1 crashed",
         "in 8 of 8 runs, and in 0 of the baseline",
         "redrill run redrill-hunt/c-1.toml --seed 1 --server ./patched",
     ] {
