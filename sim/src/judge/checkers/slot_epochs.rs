@@ -99,6 +99,15 @@ mod tests {
     }
 
     #[test]
+    fn the_config_epoch_in_a_request_counts_if_the_table_of_its_candidate_is_behind() {
+        let mut log = stale_candidate(&["m2", "r1"], SlotChange::Claimed);
+        let mut request = packet(MessageKind::FailoverAuthRequest, "r3");
+        (request.current_epoch, request.config_epoch) = (8, 7);
+        log.sends("r3", request).later(1).votes("m2", "r3", "m1", 8);
+        assert!(!ends(&mut log).broken().contains(&Invariant::V3));
+    }
+
+    #[test]
     fn a_voter_that_does_not_know_the_newer_owner_may_vote() {
         let mut log = stale_candidate(&["m3", "r1"], SlotChange::Claimed);
         log.later(1).votes("m2", "r3", "m1", 8);

@@ -71,6 +71,13 @@ impl ClusterModel<'_> {
             let slots = view.slots.ranges_of(master).collect();
             let claim = (slots, view.peer(master).config_epoch);
             self.vote_requests.claims.insert((node, *epoch), claim);
+        } else if let Fact::PacketSent { packet } = fact
+            && packet.kind == MessageKind::FailoverAuthRequest
+        {
+            // A real candidate can ask before we see what it has just learned.
+            let claims = &mut self.vote_requests.claims;
+            let (_, config_epoch) = claims.get_mut(&(node, packet.current_epoch))?;
+            *config_epoch = packet.config_epoch.max(*config_epoch);
         } else if let Fact::SlotsOwned { owner, why, .. } = fact
             && *why == SlotChange::SetSlot
         {
