@@ -204,3 +204,17 @@ fn the_crash_of_setslot_in_a_transaction_is_recognized() {
         assert_eq!(cause, Some("setslot-in-transaction"));
     }
 }
+
+#[test]
+fn the_crash_of_a_paused_master_that_loses_a_slot_is_recognized() {
+    let steps = [
+        "at = '0s', on = 'm1', run = 'SET key:0 1'",
+        "at = '1s', on = 'm1', run = 'CLIENT PAUSE 2000 WRITE'",
+        "at = '1s', on = 'm2', run = 'CLUSTER SETSLOT 2592 IMPORTING {id:m1}'",
+        "at = '1100ms', on = 'm2', run = 'CLUSTER SETSLOT 2592 NODE {id:m2}'",
+    ];
+    if let Some(server) = super::other_server("v=8.8") {
+        let cause = cause(&drill("", &steps), &server, Invariant::C);
+        assert_eq!(cause, Some("paused-slot-loss"));
+    }
+}

@@ -18,7 +18,7 @@ pub(super) const RESET_KEEPS_SHARD: Known = Known {
 
 pub(super) const EMPTY_MASTER: Known = Known {
     name: "empty-master-keeps-shard",
-    words: "With `cluster-allow-replica-migration no`, a master that loses its slots can stay a second master of its shard in `CLUSTER SHARDS`.",
+    words: "A master without slots can stay a second master of its shard in `CLUSTER SHARDS`.",
 };
 
 pub(super) const DEMOTED_KEEPS_SLOTS: Known = Known {
@@ -32,8 +32,9 @@ struct Worded {
     is_in_valkey: bool,
     /// The violation has one of these.
     said: &'static [&'static str],
-    /// A server has logged this or got it from an operator before, at most so many µs earlier.
-    logged: Option<(&'static str, u64)>,
+    /// Shortly before, a server has logged one of these, or got it from an operator. Empty if the violation is enough.
+    logged: &'static [&'static str],
+    within_us: u64,
 }
 
 const WORDED: &[Worded] = &[
@@ -44,7 +45,11 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: true,
         said: &["isPausedActions"],
-        logged: Some(("Cluster reset (user request", 200_000)),
+        logged: &[
+            "Cluster reset (user request",
+            "turning myself into empty primary",
+        ],
+        within_us: 200_000,
     },
     Worded {
         known: Known {
@@ -53,7 +58,8 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: true,
         said: &["after processing the command 'cluster|setslot'"],
-        logged: None,
+        logged: &[],
+        within_us: 0,
     },
     Worded {
         known: Known {
@@ -62,7 +68,8 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: true,
         said: &["'c->flag.blocked == 0'"],
-        logged: Some(("CLUSTER SETSLOT", u64::MAX)),
+        logged: &["CLUSTER SETSLOT"],
+        within_us: u64::MAX,
     },
     Worded {
         known: Known {
@@ -74,7 +81,18 @@ const WORDED: &[Worded] = &[
             "verifyCachedClusterSlotsResponse",
             "another address than CLUSTER SHARDS",
         ],
-        logged: Some(("Address updated for node", 10_000_000)),
+        logged: &["Address updated for node"],
+        within_us: 10_000_000,
+    },
+    Worded {
+        known: Known {
+            name: "paused-slot-loss",
+            words: "A master crashes if it loses a slot with keys while writes are paused.",
+        },
+        is_in_valkey: false,
+        said: &["isPausedActions"],
+        logged: &["CLUSTER SETSLOT"],
+        within_us: u64::MAX,
     },
     Worded {
         known: Known {
@@ -83,7 +101,8 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: false,
         said: &["without this key", "but has other data"],
-        logged: Some(("destination is sending an error to its source", u64::MAX)),
+        logged: &["destination is sending an error to its source"],
+        within_us: u64::MAX,
     },
     Worded {
         known: Known {
@@ -92,7 +111,8 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: false,
         said: &["without this key", "CLUSTER SHARDS in one shard"],
-        logged: Some(("not in the correct state for config update", u64::MAX)),
+        logged: &["not in the correct state for config update"],
+        within_us: u64::MAX,
     },
     Worded {
         known: Known {
@@ -101,7 +121,8 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: false,
         said: &["Unknown btype in replyToBlockedClientTimedOut"],
-        logged: Some(("Waiting for replicas before shutting down", u64::MAX)),
+        logged: &["Waiting for replicas before shutting down"],
+        within_us: u64::MAX,
     },
 ];
 
@@ -117,7 +138,7 @@ pub(in crate::hunt) fn all() -> impl Iterator<Item = Known> {
 
 /// `before` has the records up to the violation.
 pub(super) fn shown_by(violation: &Violation, before: &[Record], engine: Engine) -> Option<Known> {
-    let was_logged = |(words, within_us): (&str, u64)| {
+    let was_logged = |words: &str, within_us: u64| {
         let since_us = violation.at_us.saturating_sub(within_us);
         let mut last = before.iter().rev().take_while(|it| it.at_us >= since_us);
         last.any(|Record { event, .. }| {
@@ -128,7 +149,11 @@ pub(super) fn shown_by(violation: &Violation, before: &[Record], engine: Engine)
     let shown = WORDED.iter().find(|it| {
         it.is_in_valkey == engine.is_valkey()
             && it.said.iter().any(|words| violation.words.contains(words))
-            && it.logged.is_none_or(was_logged)
+            && (it.logged.is_empty()
+                || it
+                    .logged
+                    .iter()
+                    .any(|words| was_logged(words, it.within_us)))
     });
     shown.map(|it| it.known.clone())
 }

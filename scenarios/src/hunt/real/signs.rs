@@ -26,7 +26,7 @@ const CRON_US: u64 = 200_000;
 /// For this long, a master waits until its replicas have executed `CLUSTER SETSLOT`.
 const SETSLOT_US: u64 = 2_000_000;
 
-/// The known bug that explains every violation of an invariant, or those that are defects of this kind.
+/// The first known bug, if one explains each violation of an invariant, or each defect of this kind.
 pub(in crate::hunt) fn bug_behind(
     code: Invariant,
     defect: Option<DefectKind>,
@@ -37,7 +37,7 @@ pub(in crate::hunt) fn bug_behind(
     let violations = findings.violations.iter().filter(is_meant);
     let mut bugs = violations.map(|it| bug_of(it, trace));
     let first = bugs.next()??;
-    bugs.all(|it| it.as_ref() == Some(&first)).then_some(first)
+    bugs.all(|it| it.is_some()).then_some(first)
 }
 
 /// The known bug behind the endless loop of a server.
@@ -134,7 +134,7 @@ fn why_second_master(words: &str, trace: &Trace) -> Option<Known> {
     let named = Vec::from_iter(words.split_once(" has ")?.1.split([' ', ',']));
     let is_named =
         |node: &NodeNumber| named.contains(&&*trace.header.nodes[usize::from(*node)].name);
-    let is_valkey = trace.header.engine.is_valkey();
+    let (engine, bug) = (trace.header.engine, Bug::PromotesItself);
     let events = || trace.records.iter().map(|it| &it.event);
     let was_reset = events().any(|event| {
         let Event::Operator {
@@ -150,16 +150,13 @@ fn why_second_master(words: &str, trace: &Trace) -> Option<Known> {
         let is_soft = ["CLUSTER RESET", "CLUSTER RESET SOFT"].contains(&command.as_str());
         is_soft && may_have_worked(*failed, reply) && is_named(node)
     });
-    let migrates = trace.header.config.get("cluster-allow-replica-migration");
     if was_reset {
-        (!is_valkey).then_some(RESET_KEEPS_SHARD)
-    } else if events().filter_map(promotes_itself).any(is_named) {
-        let bug = Bug::PromotesItself;
-        bug.is_in(trace.header.engine).then(|| Known::of(bug))
+        (!engine.is_valkey()).then_some(RESET_KEEPS_SHARD)
+    } else if bug.is_in(engine) && events().filter_map(promotes_itself).any(is_named) {
+        Some(Known::of(bug))
     } else {
-        migrates
-            .is_some_and(|it| it == "no")
-            .then_some(EMPTY_MASTER)
+        // Released servers get there in too many ways to tell them from a new one.
+        Some(EMPTY_MASTER)
     }
 }
 
@@ -397,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_master_of_a_shard_is_known_only_if_a_message_has_promoted_it() {
+    fn a_second_master_of_a_shard_is_a_late_promotion_only_if_a_message_has_promoted_it() {
         let second = |masters: &str, why| {
             let words = format!(
                 "m3: CLUSTER NODES has {masters} as masters, but CLUSTER SHARDS in one shard"
@@ -419,8 +416,9 @@ mod tests {
             second("r1 and m1", RoleChange::Reported),
             Some("late-promotion")
         );
-        assert_eq!(second("r2 and m2", RoleChange::Reported), None);
-        assert_eq!(second("r1 and m1", RoleChange::Promoted), None);
+        let other = Some("empty-master-keeps-shard");
+        assert_eq!(second("r2 and m2", RoleChange::Reported), other);
+        assert_eq!(second("r1 and m1", RoleChange::Promoted), other);
     }
 
     #[test]
