@@ -409,10 +409,12 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
             *replica,
             EventKind::Replication,
             Importance::High,
-            format!(
-                "other data than its master: {} keys instead of {}",
-                keys[0], keys[1]
-            ),
+            match keys {
+                [own, of] if own == of => {
+                    format!("other data than its master: each has {own} keys")
+                }
+                [own, of] => format!("other data than its master: {own} keys instead of {of}"),
+            },
         ),
         Event::Printed { client, line } => worst_of_run(
             EventKind::Clients,

@@ -126,13 +126,12 @@ impl Data {
         } = &record.event
             && !evicts_by_itself(cluster, *replica)
         {
-            let words = format!(
-                "{} is in sync with {}, but has other data: {} keys instead of {}",
-                cluster.name(*replica),
-                cluster.name(*master),
-                keys[0],
-                keys[1],
-            );
+            let what = match keys {
+                [own, of_master] if own == of_master => format!("each has {own} keys"),
+                [own, of_master] => format!("{own} keys instead of {of_master}"),
+            };
+            let [name, of] = [*replica, *master].map(|it| cluster.name(it));
+            let words = format!("{name} is in sync with {of}, but has other data: {what}");
             let nodes = [*replica, *master];
             findings.violation(Check::SameKeys, record.at_us, &nodes, &[index], words);
         }
