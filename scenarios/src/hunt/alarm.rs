@@ -131,10 +131,10 @@ impl Alarm {
         let (mut alarms, mut sorts) = (Vec::new(), Vec::new());
         let crash = (findings.violations.iter()).find(|it| it.check == Some(Check::NoCrash));
         for violation in &findings.violations {
-            let violation = crash
-                .filter(|it| it.code == violation.code)
-                .unwrap_or(violation);
             let defect = defect_of(violation, trace);
+            let violation = crash
+                .filter(|it| it.code == violation.code && defect.is_none())
+                .unwrap_or(violation);
             if !sorts.contains(&(violation.code, defect)) {
                 sorts.push((violation.code, defect));
                 alarms.push(Self {

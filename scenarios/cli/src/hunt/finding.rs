@@ -1,5 +1,6 @@
 //! A new problem of a hunt: its smallest drill, its text and its files.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,6 +24,18 @@ pub(super) struct Finding {
     /// What other runs show, a line each.
     notes: Vec<String>,
     real: Option<Real>,
+    /// How many earlier findings have the same invariant and seed.
+    twins: usize,
+}
+
+/// One run can show two problems of an invariant, and each has its own smallest drill.
+pub(super) fn give_own_files(news: &mut [Finding]) {
+    let mut counts = BTreeMap::new();
+    for finding in news {
+        let Shrunk { case, alarm, .. } = &finding.shrunk;
+        let count = counts.entry((alarm.kind, case.seed)).or_insert(0);
+        finding.twins = std::mem::replace(count, *count + 1);
+    }
 }
 
 impl Finding {
@@ -57,6 +70,7 @@ impl Finding {
             shrunk,
             notes,
             real: None,
+            twins: 0,
         }
     }
 
@@ -66,6 +80,7 @@ impl Finding {
             shrunk,
             notes: vec![note],
             real: Some(real.clone()),
+            twins: 0,
         }
     }
 
@@ -75,7 +90,11 @@ impl Finding {
 
     fn file(&self, folder: &Path) -> PathBuf {
         let Shrunk { case, alarm, .. } = &self.shrunk;
-        folder.join(file_name(alarm.kind, case.seed))
+        let name = file_name(alarm.kind, case.seed);
+        folder.join(match self.twins {
+            0 => name,
+            twins => format!("{}-{name}", twins + 1),
+        })
     }
 
     pub(super) fn text(&self, folder: &Path) -> String {

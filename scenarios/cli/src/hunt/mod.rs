@@ -142,7 +142,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         let drills = counted(hunt.inherited() as u64, "drill");
         output::message(&format!("the corpus has {drills} for this hunt"));
     }
-    let (report, compared, news) = match hunt.real().cloned() {
+    let (report, compared, mut news) = match hunt.real().cloned() {
         None => in_built_in_nodes(search, &mut hunt, regressions)?,
         Some(new) => {
             let search = RealSearch {
@@ -158,6 +158,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
             (report, String::new(), news)
         }
     };
+    finding::give_own_files(&mut news);
     let mut page = summary(&report) + &compared + &known_findings(&report);
     page.extend(news.iter().map(|finding| finding.text(&arguments.out)));
     output::result(&(page + &unseen(&report)));

@@ -145,3 +145,19 @@ fn an_alarm_is_known_only_if_the_built_in_nodes_raise_the_same_one() {
     alarm.pattern = "NODE lost its keys in another way".to_owned();
     assert_eq!(Known::behind_real(&case, &alarm), None);
 }
+
+#[test]
+fn two_problems_of_one_invariant_in_one_run_have_two_drills() {
+    // Redis 7.0 redirects this transaction, and the patch crashes at the restart.
+    let drill = patched();
+    let steps = "[cluster]\nmasters = 1\n[[step]]\nat = '0s'\non = 'r1'\nsession = \"MULTI\\nSPUBLISH a b\\nEXEC\"\n\
+        [[step]]\nat = '100ms'\nrestart = 'r1'\n";
+    let own = Drill::new(steps).read("d.toml");
+    std::fs::write(drill.0.path().join("d.toml"), own).unwrap();
+    let printed = hunt(&drill, 102, "--server ./patched");
+    let drills = ["c-1.toml", "2-c-1.toml"].map(|it| drill.read(&format!("redrill-hunt/{it}")));
+    assert!(
+        drills[0].contains("SPUBLISH") != drills[1].contains("SPUBLISH"),
+        "{printed}"
+    );
+}
