@@ -9,7 +9,6 @@ use redrill_node::{Bug, Engine, EpochChange, Fact, NodeId, RoleChange, SlotChang
 use redrill_sim::HAS_CIRCLE;
 use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
 use redrill_sim::log::defect::DefectKind;
-use redrill_sim::operator::may_have_worked;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
 
@@ -93,6 +92,10 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
     }
 }
 
+fn is_hard_reset(fact: &Fact) -> bool {
+    matches!(fact, Fact::ConfigEpoch { why, .. } if *why == EpochChange::Reset)
+}
+
 /// Whether another id answers at the address of the node that has left.
 fn has_new_id(violation: &Violation, trace: &Trace) -> bool {
     let is_named = |name: &str| violation.words.contains(&format!(" knows {name}, "));
@@ -101,8 +104,8 @@ fn has_new_id(violation: &Violation, trace: &Trace) -> bool {
             return false;
         };
         let first = &trace.header.nodes[usize::from(*node)];
-        let is_new = matches!(fact, Fact::Started { id, .. } if *id != first.id)
-            || matches!(fact, Fact::ConfigEpoch { why, .. } if *why == EpochChange::Reset);
+        let is_new =
+            matches!(fact, Fact::Started { id, .. } if *id != first.id) || is_hard_reset(fact);
         is_new && is_named(&first.name)
     })
 }
@@ -136,20 +139,13 @@ fn why_second_master(words: &str, trace: &Trace) -> Option<Known> {
         |node: &NodeNumber| named.contains(&&*trace.header.nodes[usize::from(*node)].name);
     let (engine, bug) = (trace.header.engine, Bug::PromotesItself);
     let events = || trace.records.iter().map(|it| &it.event);
-    let was_reset = events().any(|event| {
-        let Event::Operator {
-            node,
-            command,
-            reply,
-            failed,
-            ..
-        } = event
-        else {
-            return false;
-        };
-        let is_soft = ["CLUSTER RESET", "CLUSTER RESET SOFT"].contains(&command.as_str());
-        is_soft && may_have_worked(*failed, reply) && is_named(node)
-    });
+    let has = |is_wanted: fn(&Fact) -> bool| {
+        events()
+            .any(|it| matches!(it, Event::Node { node, fact } if is_wanted(fact) && is_named(node)))
+    };
+    // Only a replica changes its role in a reset. A hard one also clears the config epoch, and gives it a new id.
+    let was_reset = has(|it| matches!(it, Fact::Role { why, .. } if *why == RoleChange::Reset))
+        && !has(is_hard_reset);
     if was_reset {
         (!engine.is_valkey()).then_some(RESET_KEEPS_SHARD)
     } else if bug.is_in(engine) && events().filter_map(promotes_itself).any(is_named) {
@@ -419,6 +415,8 @@ mod tests {
         let other = Some("empty-master-keeps-shard");
         assert_eq!(second("r2 and m2", RoleChange::Reported), other);
         assert_eq!(second("r1 and m1", RoleChange::Promoted), other);
+        let reset = second("r1 and m1", RoleChange::Reset);
+        assert_eq!(reset, Some("reset-keeps-shard"));
     }
 
     #[test]
