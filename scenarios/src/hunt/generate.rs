@@ -181,25 +181,29 @@ pub(super) fn more_faults(seed: u64, drill: &Table, shape: &Shape, style: Style)
 /// The same drill with the faults of three more. Most of the time of a real run goes into its start and end, which they share.
 pub(super) fn crowded(seed: u64, mut drill: Table, shape: &Shape, style: Style) -> Table {
     let mut end_ms = super::steps::milliseconds(&drill, "duration").unwrap_or(0);
-    let mut all = super::steps::of(&drill);
+    let (mut all, mut added) = (super::steps::of(&drill), Vec::new());
     for more in 1..=3 {
-        let (added, until_ms) = draw(seed ^ more << 32, &steps(shape, style));
+        let (steps, until_ms) = draw(seed ^ more << 32, &steps(shape, style));
         if until_ms <= 15 * shape.node_timeout_ms + 12_000 {
             end_ms = end_ms.max(until_ms);
-            all.extend(added);
+            added.extend(steps);
         }
     }
-    keep_one_reshard(&mut all, |it| it);
+    let first = all.iter().chain(&added).find_map(reshard_of).cloned();
+    added.retain(|it| goes_with(it, first.as_ref()));
+    all.append(&mut added);
     drill.insert("duration".into(), ms(end_ms));
     super::steps::replace(&mut drill, all);
     drill
 }
 
+fn reshard_of(step: &Table) -> Option<&Value> {
+    step.get("move-slots")
+}
+
 /// Two different reshards contradict each other, and the nodes do what they are told.
-fn keep_one_reshard<T>(steps: &mut Vec<T>, table: impl Fn(&T) -> &Table) {
-    let reshard = |step: &T| table(step).get("move-slots").cloned();
-    let first = steps.iter().find_map(reshard);
-    steps.retain(|it| reshard(it).is_none() || reshard(it) == first);
+fn goes_with(step: &Table, reshard: Option<&Value>) -> bool {
+    reshard_of(step).is_none_or(|it| Some(it) == reshard)
 }
 
 fn draw<T: Default + std::fmt::Debug>(seed: u64, strategy: &impl Strategy<Value = T>) -> T {
@@ -574,7 +578,8 @@ fn in_time(mut drawn: Vec<(Table, Time)>, severity: Severity, shape: &Shape) -> 
     // Detection takes up to 1.5 node-timeouts, an election up to 2 s, and a second one four timeouts more.
     let apart_ms = 8 * timeout_ms + 5000;
     let span_ms = 10 * timeout_ms + 6000;
-    keep_one_reshard(&mut drawn, |it| &it.0);
+    let first = drawn.iter().find_map(|it| reshard_of(&it.0)).cloned();
+    drawn.retain(|it| goes_with(&it.0, first.as_ref()));
     let mut end_ms = 1000;
     let mut previous = Trigger::At(500);
     let mut steps = Vec::new();

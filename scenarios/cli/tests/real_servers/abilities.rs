@@ -126,3 +126,18 @@ fn some_drills_have_more_faults_than_any_for_built_in_nodes() {
         .max();
     assert!(drills(debian()).iter().map(faults).max() > most);
 }
+
+#[test]
+fn each_drill_of_a_hunt_keeps_both_reshards_of_its_user() {
+    let reshard = |slot| {
+        format!(
+            "[[step]]\nat = '1s'\nmove-slots = {{ slots = '{slot}', from = 'm1', to = 'm2' }}\n"
+        )
+    };
+    let own = Drill::new(&(reshard(11) + &reshard(22)));
+    let hunt = Hunt::in_drill(&own.0.path().join("d.toml")).unwrap();
+    let hunt = hunt.on(debian()).unwrap().with_abilities().unwrap();
+    for seed in 0..4 {
+        assert!(hunt.case(seed).text().contains("slots = \"22\""), "{seed}");
+    }
+}
