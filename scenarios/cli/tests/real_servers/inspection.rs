@@ -68,6 +68,8 @@ fn a_node_that_does_not_send_a_client_after_a_moving_key_breaks_slot_coverage() 
     assert!(with_other_get(&drill, &["CLIENT", "GETNAME"]).contains(wanted));
     drill.run("redis-server", &SHORT);
     assert!(!drill.read("o/events.ndjson").contains("\"defect\""));
+    let stays = command("m1", "CLUSTER SETSLOT 5 MIGRATING {id:m1}");
+    Drill::new(&format!("{MASTERS}{stays}")).ends_with(0, &SHORT);
 }
 
 #[test]

@@ -149,7 +149,9 @@ impl RealWorld<'_> {
         let myself = self.myself(node)?;
         let master = myself.replica_of.unwrap_or(myself.id);
         let own = &self.table(node)?.iter().find(|it| it.id == master)?.slots;
-        let &(slot, target) = myself.migrating.iter().find(|it| own.contains(it.0))?;
+        // An operator can name the node itself as the target.
+        let mut leaving = myself.migrating.iter().filter(|it| it.1 != myself.id);
+        let &(slot, target) = leaving.find(|it| own.contains(it.0))?;
         let key = unused_key(|it| it == slot)?;
         let commands = [&["READONLY"][..], &["GET", &key], &["READWRITE"]];
         let replies = self.ask(node, |it| it.ask(&commands))?;
