@@ -108,7 +108,14 @@ fn a_session_with_a_password_is_refused_without_showing_it() {
 fn a_built_in_replica_serves_a_shard_channel_in_a_transaction_from_redis_7_2_7_on() {
     let session = "session = 'PING'\n[[step]]\nat = '1s'\non = 'r1'\nsession = \"MULTI\\nSPUBLISH a b\\nEXEC\"";
     for (engine, code) in [("engine=redis-7.2.6", 102), ("engine=redis-7.2.7", 0)] {
-        let options = ["--set", "cluster.replicas-per-master=1", "--set", engine];
+        let options = [
+            "--set",
+            "cluster.replicas-per-master=1",
+            "--set",
+            "masterauth=secret",
+            "--set",
+            engine,
+        ];
         assert_eq!(run(session, &options).0, code, "{engine}");
     }
 }
