@@ -112,7 +112,7 @@ fn a_built_in_replica_serves_a_shard_channel_in_a_transaction_from_redis_7_2_7_o
             "--set",
             "cluster.replicas-per-master=1",
             "--set",
-            "masterauth=secret",
+            "config.masterauth=secret",
             "--set",
             engine,
         ];
