@@ -30,16 +30,22 @@ fn patched() -> Drill {
 
 #[track_caller]
 fn hunt(drill: &Drill, code: i32, options: &str) -> String {
+    let [result, _] = result_and_progress(drill, code, options);
+    result
+}
+
+#[track_caller]
+fn result_and_progress(drill: &Drill, code: i32, options: &str) -> [String; 2] {
     let command = format!("hunt d.toml --load-module ./patch.so --seeds 1..2 {options}");
     let done = redrill(drill.0.path(), &Vec::from_iter(command.split(' ')));
     assert_eq!(done.code, code, "{}{}", done.out, done.err);
-    Vec::from_iter((done.err + &done.out).split_whitespace()).join(" ")
+    [done.out, done.err].map(|it| Vec::from_iter(it.split_whitespace()).join(" "))
 }
 
 #[test]
 fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed() {
     let drill = patched();
-    let printed = hunt(
+    let [printed, progress] = result_and_progress(
         &drill,
         102,
         "--server ./patched --baseline-server redis-server",
@@ -47,6 +53,11 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
     for wanted in [
         "comparing with the baseline: m1 crashed",
         "in at most 80 runs: m1 crashed",
+    ] {
+        assert!(progress.contains(wanted), "{wanted}: {progress}");
+    }
+    for wanted in [
+        "m1 crashed",
         "in 8 of 8 runs, and in 0 of the baseline",
         "redrill run redrill-hunt/c-1.toml --seed 1 --server ./patched",
     ] {
