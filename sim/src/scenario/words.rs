@@ -13,6 +13,15 @@ pub fn list<T: AsRef<str>>(names: &[T]) -> String {
     }
 }
 
+/// The numbers of keys of a replica and of its master, which have different data.
+#[must_use]
+pub fn key_counts([own, of_master]: [u64; 2]) -> String {
+    match own == of_master {
+        true => format!("each has {own} keys"),
+        false => format!("{own} keys instead of {of_master}"),
+    }
+}
+
 /// Formats a duration: `30 s`, `2.5 s`, `400 ms`.
 #[must_use]
 pub fn duration_text(us: f64) -> String {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use facts::fact_line;
 use redrill_node::LogLevel;
 use redrill_sim::scenario::CrashKind;
+use redrill_sim::scenario::words::key_counts;
 use redrill_sim::trace::{
     Event, NodeNumber, PauseKind, Phase, ProcessChange, Record, StateLoad, Trace,
 };
@@ -409,12 +410,7 @@ fn line(trace: &Trace, names: &NodeLookup<'_>, record: &Record) -> Option<EventL
             *replica,
             EventKind::Replication,
             Importance::High,
-            match keys {
-                [own, of] if own == of => {
-                    format!("other data than its master: each has {own} keys")
-                }
-                [own, of] => format!("other data than its master: {own} keys instead of {of}"),
-            },
+            format!("other data than its master: {}", key_counts(*keys)),
         ),
         Event::Printed { client, line } => worst_of_run(
             EventKind::Clients,

@@ -13,6 +13,7 @@ use super::keyspaces::{Execution, Keyspaces};
 use super::loss_ledger::{LedgerBuilder, OldVersions, TurningPoints};
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{DataEvent, Event, NodeNumber, Record, Trace};
+use crate::scenario::words::key_counts;
 
 pub(super) struct Data {
     keyspaces: Keyspaces,
@@ -126,10 +127,7 @@ impl Data {
         } = &record.event
             && !evicts_by_itself(cluster, *replica)
         {
-            let what = match keys {
-                [own, of_master] if own == of_master => format!("each has {own} keys"),
-                [own, of_master] => format!("{own} keys instead of {of_master}"),
-            };
+            let what = key_counts(*keys);
             let [name, of] = [*replica, *master].map(|it| cluster.name(it));
             let words = format!("{name} is in sync with {of}, but has other data: {what}");
             let nodes = [*replica, *master];
