@@ -15,6 +15,7 @@ use super::dice::{Dice, Purpose};
 use super::faults::{self, FaultStrategy};
 use super::incidents::Incident;
 use super::limits::Guards;
+use super::steps::{goes_with, reshard_of};
 use super::{Style, deployment};
 use crate::drill::even_slots;
 
@@ -195,15 +196,6 @@ pub(super) fn crowded(seed: u64, mut drill: Table, shape: &Shape, style: Style) 
     drill.insert("duration".into(), ms(end_ms));
     super::steps::replace(&mut drill, all);
     drill
-}
-
-fn reshard_of(step: &Table) -> Option<&Value> {
-    step.get("move-slots")
-}
-
-/// Two different reshards contradict each other, and the nodes do what they are told.
-fn goes_with(step: &Table, reshard: Option<&Value>) -> bool {
-    reshard_of(step).is_none_or(|it| Some(it) == reshard)
 }
 
 fn draw<T: Default + std::fmt::Debug>(seed: u64, strategy: &impl Strategy<Value = T>) -> T {

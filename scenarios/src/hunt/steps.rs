@@ -32,6 +32,15 @@ pub(super) fn length_ms(step: &Table) -> u64 {
     length_ms.unwrap_or(0)
 }
 
+pub(super) fn reshard_of(step: &Table) -> Option<&Value> {
+    step.get("move-slots")
+}
+
+/// Two different reshards contradict each other, and the nodes do what they are told.
+pub(super) fn goes_with(step: &Table, reshard: Option<&Value>) -> bool {
+    reshard_of(step).is_none_or(|it| Some(it) == reshard)
+}
+
 /// Lets an optional step happen some time after another one, or after the start if that has no time of its own.
 pub(super) fn put_after(step: &mut Table, other: &Table, later_ms: i64) {
     step.retain(|key, _| !TRIGGER.contains(&key));

@@ -148,10 +148,9 @@ impl Change<'_> {
         last_ms.unwrap_or(0) + 3 * self.shape.node_timeout_ms + 4000
     }
 
-    /// Two different reshards contradict each other.
     fn is_useful(&self) -> bool {
-        let mut reshards = Vec::from_iter(self.steps.iter().filter_map(|it| it.get("move-slots")));
-        reshards.dedup();
-        (1..=MOST_FAULTS).contains(&self.faults().len()) && reshards.len() <= 1
+        let first = self.steps.iter().find_map(steps::reshard_of);
+        (1..=MOST_FAULTS).contains(&self.faults().len())
+            && self.steps.iter().all(|it| steps::goes_with(it, first))
     }
 }
