@@ -73,7 +73,7 @@ impl Writer<'_> {
                     lines.insert(0, "READONLY".to_owned());
                 }
             }
-            // Otherwise nobody can judge the replies.
+            // The reply check stops at the first `SUBSCRIBE` or `CLIENT REPLY`, so most sessions leave such commands out.
             if self.dice.chance(0.6) {
                 lines.retain(|it| it.lines().all(has_one_reply));
             }

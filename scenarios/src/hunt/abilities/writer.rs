@@ -41,18 +41,19 @@ impl Abilities {
             shape,
         };
         let kind_of_admin = writer.dice.draw(0..100);
+        let may_harm = (35..60).contains(&kind_of_admin);
         if writer.dice.chance(0.5) {
             writer.add_all_types(&self.commands);
         }
         if writer.dice.chance(0.85) {
-            writer.add_sessions(&self.commands, (35..60).contains(&kind_of_admin));
+            writer.add_sessions(&self.commands, may_harm);
         }
         if writer.dice.chance(0.1) {
             writer.add_hindered_join();
         }
         match kind_of_admin {
             0..35 => writer.add_harmless(&self.commands),
-            35..60 => {
+            _ if may_harm => {
                 writer.add_any(self);
                 // The cluster need not recover, and we would wait for minutes.
                 drill.remove("exam");
