@@ -51,7 +51,7 @@ impl Checker for Successors {
             let promotion = (cluster.number(*master), *epoch);
             self.promotions.insert(*node, promotion);
         } else if let Fact::SlotsOwned {
-            why: SlotChange::SetSlot,
+            why: SlotChange::SetSlot | SlotChange::Migrated,
             ..
         } = fact
         {
@@ -144,6 +144,7 @@ mod tests {
         };
         assert_ne!(said(SlotChange::Claimed), "");
         assert_eq!(said(SlotChange::SetSlot), "");
+        assert_eq!(said(SlotChange::Migrated), "");
     }
 
     #[test]
