@@ -9,10 +9,7 @@ use redrill_node::{Reply, Word};
 
 use crate::log::defect::{Defect, DefectKind};
 use crate::log::trace::NodeNumber;
-use crate::scenario::commands::has_one_reply;
-
-/// A node that imports their slot accepts them, but no transaction with them.
-const OF_MIGRATIONS: [&str; 2] = ["MIGRATE ", "RESTORE-ASKING "];
+use crate::scenario::commands::{has_one_reply, is_of_migration};
 
 #[derive(Debug)]
 pub(crate) struct Replies {
@@ -54,7 +51,7 @@ impl Replies {
             "MULTI" => Sent::Multi { at_us },
             "EXEC" => Sent::Exec,
             start if !has_one_reply(start) => Sent::Last,
-            start if OF_MIGRATIONS.iter().any(|it| start.starts_with(it)) => Sent::OfMigration,
+            start if is_of_migration(start) => Sent::OfMigration,
             _ => Sent::Other,
         });
     }

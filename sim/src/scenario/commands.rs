@@ -46,6 +46,11 @@ pub fn has_one_reply(line: &str) -> bool {
     !is_one_of(OTHER_REPLIES, line)
 }
 
+/// Whether a node that imports its slot accepts this command, but no transaction with it.
+pub(crate) fn is_of_migration(line: &str) -> bool {
+    is_one_of("MIGRATE, RESTORE-ASKING", line)
+}
+
 /// Whether a command, as written in a drill, reads or writes only keys that belong to no client.
 #[must_use]
 pub fn has_spare_keys(line: &str) -> bool {
