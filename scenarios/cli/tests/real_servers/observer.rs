@@ -192,3 +192,22 @@ fn lost_writes_are_unknown_only_if_a_server_has_evicted_a_key() {
         "{large}"
     );
 }
+
+#[test]
+fn a_slot_that_its_owner_once_left_out_may_go_to_a_lower_epoch() {
+    let step = |at: &str, on: &str, verb: &str| {
+        format!("[[step]]\nat = '{at}'\non = '{on}'\nrun = 'CLUSTER {verb} 16000'\n")
+    };
+    let steps = [
+        step("0s", "m3", "DELSLOTS"),
+        step("1s", "m3", "ADDSLOTS"),
+        "[[step]]\nat = '2s'\nstall = 'm3'\nfor = '800ms'\n".to_owned(),
+        step("2100ms", "m1", "DELSLOTS"),
+        step("2110ms", "m1", "ADDSLOTS"),
+    ];
+    let drill = Drill::new(&steps.concat());
+    let done = drill.run("redis-server", &["--set", "duration=4s"]);
+    assert!(!done.out.contains("BROKEN"), "{}", done.out);
+    let moved = r#""epoch":1,"slots":[{"first":16000,"last":16000}],"why":"claimed-free""#;
+    assert!(drill.read("o/events.ndjson").contains(moved));
+}

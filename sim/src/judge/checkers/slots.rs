@@ -1,7 +1,7 @@
 //! S: a slot moves only to a node with a higher config epoch.
 //!
 //! Upstream: `clusterUpdateSlotsConfigWith` gives a slot to a claimant if the slot has no owner, if
-//! its owner no longer claims it ([`SlotChange::ClaimedFree`]), or if its owner has a lower config epoch. A promoted
+//! its owner has left it out of a claim ([`SlotChange::ClaimedFree`]), or if its owner has a lower config epoch. A promoted
 //! replica takes the slots of its master under a new, higher epoch.
 //!
 //! Reads `SlotsOwned` of all nodes. Whether all slots have one owner in the end is a question of health (`exam.rs`).

@@ -73,6 +73,7 @@ impl Observer {
                 *epoch = *claimed;
             }
         }
+        self.unclaimed.forget_moved(&facts);
         new.migration_changes(old, &mut facts);
         self.facts = facts;
         self.compare_peers(old, new);
@@ -164,7 +165,7 @@ impl Observer {
             SlotChange::Operator
         } else if to.id == myself.id {
             from.map_or(SlotChange::FoundKeys, |_| SlotChange::Migrated)
-        } else if from.is_none_or(was_given_up) {
+        } else if from.is_none_or(was_given_up) || self.unclaimed.has_any(slots) {
             SlotChange::ClaimedFree
         } else if !self.is_claimed_by(to, slots) {
             // A replica gets `SETSLOT` from its master.

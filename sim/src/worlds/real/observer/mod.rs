@@ -18,6 +18,7 @@ mod programs;
 mod signs;
 mod table;
 mod traffic;
+mod unclaimed;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -84,6 +85,7 @@ pub(super) struct Observer {
     senders: BTreeMap<SocketAddr, NodeId>,
     /// The highest config epoch that each peer has sent as a master. Its last packet can be an older one.
     claimed_epochs: BTreeMap<NodeId, u64>,
+    unclaimed: unclaimed::Unclaimed,
 
     // Since its last answer:
     commands: Vec<CommandLine>,
@@ -202,6 +204,7 @@ impl Observer {
         self.failures
             .read(&message, (table.myself().id, at_us), &mut self.facts);
         self.elections.read(&message, &mut self.facts);
+        self.unclaimed.read(&message, table);
         if let Body::Update { node, .. } = message.body {
             self.updates.push(node);
         }
