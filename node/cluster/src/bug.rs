@@ -237,7 +237,8 @@ bugs! {
     /// both got a new address, it may never find its master again.
     KeepsOldMasterAddress = "valkey-965", breaks "L", without FollowsGossipedAddress;
     /// If the host of a master loses power and returns within a node-timeout, other nodes may keep their connection to it,
-    /// which is dead. As long as they do, a failed master stays failed for them, although it runs again.
+    /// which is dead. As long as they do, a failed master stays failed for them, although it runs again. And a node that
+    /// cannot connect to the sender of a MEET in time never learns it, because the sender does not repeat the MEET.
     KeepsDeadLink = "valkey-1307", breaks "L", without MeetsStrangers;
     /// A node believes an old message in which a new master still says that it is a replica, and takes its slots away. If
     /// the node is promoted then, it gets no slots.

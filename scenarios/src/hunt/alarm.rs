@@ -96,7 +96,7 @@ impl Alarm {
             pattern: without_names(words, &names),
             words: words.to_owned(),
             at_us: 0,
-            shown: signs::behind_loop(words, scenario.engine),
+            shown: looping.and_then(|_| signs::behind_loop(message, scenario.engine)),
             is_defect: looping.is_some(),
         };
         (alarm.is_crash() || alarm.is_defect).then_some(alarm)

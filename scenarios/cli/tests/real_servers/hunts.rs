@@ -172,3 +172,29 @@ fn two_problems_of_one_invariant_in_one_run_have_two_drills() {
         "{printed}"
     );
 }
+
+#[test]
+fn crashes_that_the_built_in_nodes_lack_are_known_by_the_log_of_the_server() {
+    let Some(server) = super::other_server("v=8.8") else {
+        return;
+    };
+    let servers = RealServers::default().server(&server).unwrap();
+    let hunt = Hunt::new(&[]).on(servers).unwrap();
+    let behind = |text: &str| {
+        let (drill, seed) = (format!("engine = 'redis-8.8'\n{text}").parse().unwrap(), 0);
+        let (case, crash) = (Case { drill, seed }, AlarmKind::Broken(Invariant::C));
+        let alarm = hunt.real().unwrap().alarm(&case, crash).unwrap();
+        Known::behind_real(&case, &alarm).map(|it| it.name)
+    };
+    let failover_during_load = "duration = '6s'\ncluster = { masters = 3, replicas-per-master = 2 }\n\
+        config = { cluster-node-timeout = 2000, key-load-delay = '10000', loading-process-events-interval-bytes = '1024', \
+                   repl-diskless-sync-delay = '0', repl-diskless-sync = 'no' }\n\
+        workload = { keys = 'unique', writes = 1.0, value-size = 1200, clients = { count = 1, rate = '200/s' } }\n\
+        step = [{ at = '4s', resync = 'r1b' }, { at = '5s', run = 'CLUSTER FAILOVER', on = 'r1a' }]";
+    assert_eq!(behind(failover_during_load), Some("duplicated-key"));
+    let slot_loss_during_pause = "duration = '2s'\nconfig = { cluster-node-timeout = 1000 }\nstep = [\
+        { at = '0s', on = 'm1', run = 'SET spare:{key:0} 1' }, { at = '500ms', on = 'm1', run = 'CLIENT PAUSE 10000 WRITE' }, \
+        { at = '1s', on = 'm2', run = 'CLUSTER SETSLOT 2592 IMPORTING {id:m1}' }, \
+        { at = '1100ms', on = 'm2', run = 'CLUSTER SETSLOT 2592 NODE {id:m2}' }]";
+    assert_eq!(behind(slot_loss_during_pause), Some("paused-slot-loss"));
+}

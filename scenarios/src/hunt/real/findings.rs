@@ -1,7 +1,7 @@
 //! The findings that the built-in nodes do not have, and the words by which a real run shows them.
 
 use redrill_node::Engine;
-use redrill_sim::checkers::Violation;
+use redrill_sim::checkers::{Check, Violation};
 use redrill_sim::trace::{Event, Record};
 
 use crate::hunt::Known;
@@ -9,6 +9,11 @@ use crate::hunt::Known;
 pub(super) const ENDLESS_SHARDS: Known = Known {
     name: "endless-shards",
     words: "`CLUSTER SHARDS` never returns while two nodes are replicas of each other in the table of a server.",
+};
+
+pub(super) const ENDLESS_SUB_REPLICA: Known = Known {
+    name: "endless-sub-replica",
+    words: "A node hangs if two nodes in its table are replicas of each other, and a third one replicates one of them.",
 };
 
 pub(super) const RESET_KEEPS_SHARD: Known = Known {
@@ -30,9 +35,10 @@ pub(super) const DEMOTED_KEEPS_SLOTS: Known = Known {
 struct Worded {
     known: Known,
     is_in_valkey: bool,
-    /// The violation has one of these.
-    said: &'static [&'static str],
-    /// Shortly before, a server has logged one of these, or got it from an operator. Empty if the violation is enough.
+    /// The violation is of one of these checks, and has these words.
+    said: &'static [(Check, &'static str)],
+    /// Shortly before, a server has logged one of these, or got it from an operator. For a crash, it is the server that has
+    /// crashed. Empty if the violation is enough.
     logged: &'static [&'static str],
     within_us: u64,
 }
@@ -44,7 +50,7 @@ const WORDED: &[Worded] = &[
             words: "A replica without save points crashes if it gets `CLUSTER RESET` while writes are paused.",
         },
         is_in_valkey: true,
-        said: &["isPausedActions"],
+        said: &[(Check::NoCrash, "isPausedActions")],
         logged: &[
             "Cluster reset (user request",
             "turning myself into empty primary",
@@ -57,7 +63,10 @@ const WORDED: &[Worded] = &[
             words: "A replica with an outdated table refuses the `CLUSTER SETSLOT` of its master. With `propagation-error-behavior`, it crashes.",
         },
         is_in_valkey: true,
-        said: &["after processing the command 'cluster|setslot'"],
+        said: &[(
+            Check::NoCrash,
+            "after processing the command 'cluster|setslot'",
+        )],
         logged: &[],
         within_us: 0,
     },
@@ -67,7 +76,7 @@ const WORDED: &[Worded] = &[
             words: "A master with a replica crashes if it gets `CLUSTER SETSLOT` in a transaction.",
         },
         is_in_valkey: true,
-        said: &["'c->flag.blocked == 0'"],
+        said: &[(Check::NoCrash, "'c->flag.blocked == 0'")],
         logged: &["CLUSTER SETSLOT"],
         within_us: u64::MAX,
     },
@@ -78,8 +87,8 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: true,
         said: &[
-            "verifyCachedClusterSlotsResponse",
-            "another address than CLUSTER SHARDS",
+            (Check::NoCrash, "verifyCachedClusterSlotsResponse"),
+            (Check::Claim, "another address than CLUSTER SHARDS"),
         ],
         logged: &["Address updated for node"],
         within_us: 10_000_000,
@@ -90,9 +99,22 @@ const WORDED: &[Worded] = &[
             words: "A master crashes if it loses a slot with keys while writes are paused.",
         },
         is_in_valkey: false,
-        said: &["isPausedActions"],
-        logged: &["CLUSTER SETSLOT"],
-        within_us: u64::MAX,
+        said: &[(Check::NoCrash, "isPausedActions")],
+        logged: &["(clusterDelKeysInSlot+"],
+        within_us: 200_000,
+    },
+    Worded {
+        known: Known {
+            name: "duplicated-key",
+            words: "A replica that gets a new master while it loads a copy starts a second copy inside the first, and crashes.",
+        },
+        is_in_valkey: false,
+        said: &[
+            (Check::NoCrash, "Duplicated key found in RDB file"),
+            (Check::NoCrash, "'buf->blocks == NULL'"),
+        ],
+        logged: &["Reconfiguring myself as a replica"],
+        within_us: 60_000_000,
     },
     Worded {
         known: Known {
@@ -100,7 +122,10 @@ const WORDED: &[Worded] = &[
             words: "A master that refuses writes imports slots without their keys, and the source deletes them.",
         },
         is_in_valkey: false,
-        said: &["without this key", "but has other data"],
+        said: &[
+            (Check::LossCause, "without this key"),
+            (Check::SameKeys, "but has other data"),
+        ],
         logged: &["destination is sending an error to its source"],
         within_us: u64::MAX,
     },
@@ -110,7 +135,10 @@ const WORDED: &[Worded] = &[
             words: "A master that hangs at the end of an import takes the slots although the source has given up.",
         },
         is_in_valkey: false,
-        said: &["without this key", "CLUSTER SHARDS in one shard"],
+        said: &[
+            (Check::LossCause, "without this key"),
+            (Check::Claim, "CLUSTER SHARDS in one shard"),
+        ],
         logged: &["not in the correct state for config update"],
         within_us: u64::MAX,
     },
@@ -120,7 +148,10 @@ const WORDED: &[Worded] = &[
             words: "A master crashes if `SHUTDOWN` waits for replicas on a connection that has blocked with a timeout before.",
         },
         is_in_valkey: false,
-        said: &["Unknown btype in replyToBlockedClientTimedOut"],
+        said: &[(
+            Check::NoCrash,
+            "Unknown btype in replyToBlockedClientTimedOut",
+        )],
         logged: &["Waiting for replicas before shutting down"],
         within_us: u64::MAX,
     },
@@ -130,6 +161,7 @@ pub(in crate::hunt) fn all() -> impl Iterator<Item = Known> {
     let worded = WORDED.iter().map(|it| it.known.clone());
     worded.chain([
         ENDLESS_SHARDS,
+        ENDLESS_SUB_REPLICA,
         RESET_KEEPS_SHARD,
         EMPTY_MASTER,
         DEMOTED_KEEPS_SLOTS,
@@ -138,22 +170,31 @@ pub(in crate::hunt) fn all() -> impl Iterator<Item = Known> {
 
 /// `before` has the records up to the violation.
 pub(super) fn shown_by(violation: &Violation, before: &[Record], engine: Engine) -> Option<Known> {
-    let was_logged = |words: &str, within_us: u64| {
-        let since_us = violation.at_us.saturating_sub(within_us);
-        let mut last = before.iter().rev().take_while(|it| it.at_us >= since_us);
-        last.any(|Record { event, .. }| {
-            matches!(event, Event::Logged { line, .. } if line.contains(words))
-                || matches!(event, Event::Operator { command, .. } if command.starts_with(words))
-        })
-    };
-    let shown = WORDED.iter().find(|it| {
-        it.is_in_valkey == engine.is_valkey()
-            && it.said.iter().any(|words| violation.words.contains(words))
-            && (it.logged.is_empty()
-                || it
-                    .logged
-                    .iter()
-                    .any(|words| was_logged(words, it.within_us)))
-    });
+    let mut of_engine = WORDED
+        .iter()
+        .filter(|it| it.is_in_valkey == engine.is_valkey());
+    let shown = of_engine.find(|it| it.is_said_by(violation) && it.was_logged(violation, before));
     shown.map(|it| it.known.clone())
+}
+
+impl Worded {
+    fn is_said_by(&self, violation: &Violation) -> bool {
+        let mut said = self.said.iter();
+        said.any(|(check, words)| {
+            violation.check == Some(*check) && violation.words.contains(words)
+        })
+    }
+
+    fn was_logged(&self, violation: &Violation, before: &[Record]) -> bool {
+        let since_us = violation.at_us.saturating_sub(self.within_us);
+        let mut last = before.iter().rev().take_while(|it| it.at_us >= since_us);
+        let counts =
+            |node| violation.check != Some(Check::NoCrash) || violation.nodes.contains(node);
+        let has_words = |text: &str| self.logged.iter().any(|it| text.contains(it));
+        self.logged.is_empty()
+            || last.any(|Record { event, .. }| {
+                matches!(event, Event::Logged { node, line } if counts(node) && has_words(line))
+                    || matches!(event, Event::Operator { node, command, .. } if counts(node) && has_words(command))
+            })
+    }
 }

@@ -3,7 +3,7 @@
 //! The built-in nodes lack some bugs, and others need a timing that they rarely hit in the same drill. For these we look for the bug's own
 //! conditions in the run that raised the alarm. The conditions are narrow, because a wrong match hides a new bug.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Bug, Engine, EpochChange, Fact, NodeId, RoleChange, SlotChange, SlotSet};
 use redrill_sim::HAS_CIRCLE;
@@ -12,7 +12,9 @@ use redrill_sim::log::defect::DefectKind;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
 
-use super::findings::{self, DEMOTED_KEEPS_SLOTS, EMPTY_MASTER, ENDLESS_SHARDS, RESET_KEEPS_SHARD};
+use super::findings::{
+    self, DEMOTED_KEEPS_SLOTS, EMPTY_MASTER, ENDLESS_SHARDS, ENDLESS_SUB_REPLICA, RESET_KEEPS_SHARD,
+};
 use crate::hunt::Known;
 use crate::hunt::alarm::defect_of;
 
@@ -39,9 +41,17 @@ pub(in crate::hunt) fn bug_behind(
     bugs.all(|it| it.is_some()).then_some(first)
 }
 
-/// The known bug behind the endless loop of a server.
-pub(in crate::hunt) fn behind_loop(words: &str, engine: Engine) -> Option<Known> {
-    (words.contains(HAS_CIRCLE) && !engine.is_valkey()).then_some(ENDLESS_SHARDS)
+/// The known bug behind the endless loop of a server. `message` ends with its last lines, and a way out.
+pub(in crate::hunt) fn behind_loop(message: &str, engine: Engine) -> Option<Known> {
+    // The packet that closes the circle can start the loop, before we see the table.
+    let last_line = message.lines().nth_back(1).unwrap_or_default();
+    let has_circle = message.contains(HAS_CIRCLE);
+    match engine.is_valkey() {
+        true => {
+            (has_circle || last_line.contains("I'm a sub-replica!")).then_some(ENDLESS_SUB_REPLICA)
+        }
+        false => has_circle.then_some(ENDLESS_SHARDS),
+    }
 }
 
 fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
@@ -57,6 +67,8 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         known(Bug::QuorumOfOne, has_not_counted_masters(before))
     } else if is(Check::Recovery, "differ on the slots") {
         known(Bug::ForgetsUnsyncedSlots, disputes_forgotten_slots(before))
+    } else if is(Check::Recovery, " nodes of ") {
+        known(Bug::KeepsDeadLink, has_one_sided_meet(before))
     } else if violation
         .words
         .ends_with("replicates a node that is no master")
@@ -70,10 +82,7 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         known(Bug::ReplicatesReset, true)
     } else if is(Check::Invitation, "joined the cluster") {
         known(Bug::MeetsUnheardNodes, was_called_unheard(violation, trace))
-    } else if is(
-        Check::Claim,
-        "no slots, but CLUSTER SHARDS gives its shard slots",
-    ) {
+    } else if is(Check::Claim, "CLUSTER SHARDS gives its shard slot") {
         (engine.is_valkey() && follows_old_master(violation, before)).then_some(DEMOTED_KEEPS_SLOTS)
     } else if is(Check::EpochIsSaved, "other nodes have seen") {
         known(
@@ -94,6 +103,30 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
 
 fn is_hard_reset(fact: &Fact) -> bool {
     matches!(fact, Fact::ConfigEpoch { why, .. } if *why == EpochChange::Reset)
+}
+
+/// Whether a node has learned others after its last `CLUSTER MEET`, but no other node has learned anybody.
+fn has_one_sided_meet(records: &[Record]) -> bool {
+    let mut learners = BTreeSet::new();
+    for Record { event, .. } in records.iter().rev() {
+        if let Event::Node {
+            node,
+            fact: Fact::NodeAdded { .. },
+        } = event
+        {
+            learners.insert(node);
+        } else if let Event::Operator {
+            node,
+            command,
+            failed: false,
+            ..
+        } = event
+            && command.starts_with("CLUSTER MEET")
+        {
+            return learners == BTreeSet::from([node]);
+        }
+    }
+    false
 }
 
 /// Whether another id answers at the address of the node that has left.
@@ -342,15 +375,25 @@ mod tests {
         words: &str,
         facts: Vec<(u64, Fact)>,
     ) -> Option<&'static str> {
+        let events = (facts.into_iter()).map(|(ms, fact)| (ms, Event::Node { node: 3, fact }));
+        named_after(engine, check, words, events)
+    }
+
+    fn named_after(
+        engine: &str,
+        check: Check,
+        words: &str,
+        events: impl IntoIterator<Item = (u64, Event)>,
+    ) -> Option<&'static str> {
         let drill = format!("engine = '{engine}'\nduration = '1s'")
             .parse()
             .unwrap();
         let mut trace = Case { drill, seed: 0 }.run(WorldKind::Event).trace.unwrap();
-        let record = |(ms, fact)| Record {
+        let record = |(ms, event)| Record {
             at_us: ms * 1_000,
-            event: Event::Node { node: 3, fact },
+            event,
         };
-        trace.records = facts.into_iter().map(record).collect();
+        trace.records = events.into_iter().map(record).collect();
         let violation = Violation {
             code: Invariant::S,
             check: Some(check),
@@ -420,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_of_a_replica_and_an_endless_loop_are_known_only_in_redis() {
+    fn a_replica_of_a_replica_is_known_only_in_redis() {
         let stays = |engine| {
             let words = "m1 replicates a node that is no master";
             named(
@@ -434,12 +477,49 @@ mod tests {
             (stays("redis-8.8"), stays("valkey-9.1")),
             (Some("redis-15472"), None)
         );
-        let [redis, valkey] = ["redis-8.8", "valkey-9.1"].map(|it| Engine::from_name(it).unwrap());
-        assert_eq!(behind_loop(HAS_CIRCLE, redis), Some(ENDLESS_SHARDS));
-        assert_eq!(
-            (behind_loop(HAS_CIRCLE, valkey), behind_loop("", redis)),
-            (None, None)
-        );
+    }
+
+    #[test]
+    fn an_endless_loop_is_known_only_with_a_circle_or_right_after_a_sub_replica_has_moved() {
+        let behind = |engine, message: &str| {
+            behind_loop(message, Engine::from_name(engine).unwrap()).map(|it| it.name)
+        };
+        let moved = "spins\nI'm a sub-replica!\nway out";
+        assert_eq!(behind("redis-8.8", HAS_CIRCLE), Some("endless-shards"));
+        assert_eq!(behind("redis-8.8", moved), None);
+        for message in [HAS_CIRCLE, moved] {
+            assert_eq!(behind("valkey-9.1", message), Some("endless-sub-replica"));
+        }
+        assert_eq!(behind("valkey-9.1", &format!("{moved}\nlater")), None);
+    }
+
+    #[test]
+    fn an_unknown_node_is_known_only_if_nobody_but_the_sender_has_learned_from_a_meet() {
+        let after_meet = |engine, learners: &[NodeNumber]| {
+            let meet = Event::Operator {
+                node: 3,
+                command: "CLUSTER MEET 127.0.0.1 7000".into(),
+                reply: "OK".into(),
+                failed: false,
+                optional: false,
+            };
+            let (node, suspected, failed) = ("a".repeat(40).parse().unwrap(), false, false);
+            let fact = Fact::NodeAdded {
+                node,
+                suspected,
+                failed,
+            };
+            let learned = learners.iter().map(|&node| Event::Node {
+                node,
+                fact: fact.clone(),
+            });
+            let events = [meet].into_iter().chain(learned).map(|it| (0, it));
+            named_after(engine, Check::Recovery, "m1 knows 1 nodes of 2", events)
+        };
+        assert_eq!(after_meet("redis-8.8", &[3]), Some("valkey-1307"));
+        assert_eq!(after_meet("valkey-9.1", &[3]), None);
+        assert_eq!(after_meet("redis-8.8", &[3, 0]), None);
+        assert_eq!(after_meet("redis-8.8", &[]), None);
     }
 
     #[test]
@@ -487,12 +567,15 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_during_a_pause_is_not_known_without_a_reset() {
-        let facts = vec![(0, Fact::MasterLinkLost)];
-        assert_eq!(
-            named("valkey-9.1", Check::NoCrash, "isPausedActions", facts),
-            None
-        );
+    fn a_crash_during_a_pause_is_known_only_after_a_reset_of_the_same_node() {
+        let after_reset_of = |node, check| {
+            let line = "Cluster reset (user request from a client)".into();
+            let events = [(0, Event::Logged { node, line })];
+            named_after("valkey-9.1", check, "isPausedActions", events)
+        };
+        assert_eq!(after_reset_of(3, Check::NoCrash), Some("paused-reset"));
+        assert_eq!(after_reset_of(2, Check::NoCrash), None);
+        assert_eq!(after_reset_of(3, Check::StateFile), None);
     }
 
     #[test]

@@ -205,7 +205,10 @@ impl Host {
         let (what, way_out) = match turn {
             Turn::Spins if status.is_some_and(|it| views::has_circle(it.nodes())) => (
                 &*format!("{HAS_CIRCLE}, and {SPINS}"),
-                "See docs/findings/endless-shards.md.",
+                match self.config.engine.is_valkey() {
+                    true => "See docs/findings/endless-sub-replica.md.",
+                    false => "See docs/findings/endless-shards.md.",
+                },
             ),
             Turn::Spins => (
                 SPINS,
