@@ -199,18 +199,18 @@ fn was_called_unheard(violation: &Violation, trace: &Trace) -> bool {
     })
 }
 
-/// Whether the last role that a node has heard of is that of a new replica, and its master has no new role with it.
+/// Whether the last roles that a node has heard of include a new replica whose master has no new role with it.
 fn follows_old_master(violation: &Violation, before: &[Record]) -> bool {
-    let mut roles = facts_from_last(violation, before).filter_map(|(at_us, fact)| {
+    let roles = facts_from_last(violation, before).filter_map(|(at_us, fact)| {
         let Fact::PeerRole { node, replica_of } = fact else {
             return None;
         };
         Some((at_us, *node, *replica_of))
     });
-    let Some((heard_us, _, Some(master))) = roles.next() else {
-        return false;
-    };
-    !(roles.take_while(|it| it.0 == heard_us)).any(|it| it.1 == master)
+    let roles = Vec::from_iter(roles);
+    let last = roles.chunk_by(|a, b| a.0 == b.0).next().unwrap_or_default();
+    let mut masters = last.iter().filter_map(|it| it.2);
+    masters.any(|master| last.iter().all(|it| it.1 != master))
 }
 
 /// The facts of the nodes of a violation with their times, the last one first.
@@ -544,11 +544,15 @@ mod tests {
 
     #[test]
     fn a_replica_with_slots_is_known_only_if_its_master_was_a_master_before() {
-        let [a, b] = ["a", "b"].map(|it| it.repeat(40).parse().unwrap());
+        let [a, b, c] = ["a", "b", "c"].map(|it| it.repeat(40).parse().unwrap());
         let role = |node, replica_of| Fact::PeerRole { node, replica_of };
         let promoted_at = |ms| {
             let words = "no slots, but CLUSTER SHARDS gives its shard slots 0-9";
-            let facts = vec![(ms, role(a, None)), (9, role(b, Some(a)))];
+            let facts = vec![
+                (ms, role(a, None)),
+                (9, role(b, Some(a))),
+                (9, role(c, None)),
+            ];
             named("valkey-9.1", Check::Claim, words, facts)
         };
         assert_eq!(promoted_at(1), Some("demoted-keeps-slots"));
