@@ -1,10 +1,10 @@
 //! `redrill explain`: describes a measure, a rule, a cause of lost writes, an engine, or a bug with a run that shows it.
 
-use redrill::hunt::Exhibit;
+use redrill::hunt::{Exhibit, Known};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::WorldKind;
-use redrill::sim::checkers::{Invariant, LossCause};
+use redrill::sim::checkers::{Check, Invariant, LossCause};
 use redrill::sim::scenario::{Measure, Per, Unit};
 use redrill::upgrade::Differences;
 use redrill_node::{Bug, Engine};
@@ -14,8 +14,8 @@ use super::{Exit, files, markdown, output};
 /// Describe a measure, an invariant, a cause of lost writes, an engine, or a bug of servers.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ExplainArguments {
-    /// A measure (write-gap), an invariant (one-vote), a cause of lost writes (split-brain), an engine or a bug. Without it,
-    /// all names are listed.
+    /// A measure (write-gap), an invariant (one-vote), a cause of lost writes (split-brain), a check (no-crash), an engine, a
+    /// bug or a finding. Without it, the main names are listed.
     name: Option<String>,
 }
 
@@ -31,13 +31,16 @@ pub(crate) fn explain(arguments: &ExplainArguments) -> Exit {
         output::result(&format!("{}\n", markdown::for_terminal(section)));
         return Exit::Pass;
     }
-    if let Some(text) = measure(name).or_else(|| engine(name)) {
+    if let Some(text) = [measure, engine, check, finding]
+        .iter()
+        .find_map(|of| of(name))
+    {
         output::result(&format!("{name}\n\n{}\n", wrapped(&text, TERMINAL_WIDTH)));
         return Exit::Pass;
     }
     let Some(bug) = Bug::from_name(name) else {
         output::error(&format!(
-            "unknown name {name}; `redrill explain` lists all names"
+            "unknown name {name}; `redrill explain` lists names"
         ));
         return Exit::Usage;
     };
@@ -107,6 +110,22 @@ fn engine(name: &str) -> Option<String> {
     let rules: String = new.into_iter().chain(old).collect();
     Some(format!(
         "An engine: the built-in nodes follow the failover rules of this release line.{rules} docs/engines.md describes the rules."
+    ))
+}
+
+fn check(name: &str) -> Option<String> {
+    let check: Check = serde_json::from_value(name.into()).ok()?;
+    let (invariant, words) = (check.invariant().label(), check.words());
+    Some(format!(
+        "A check of the invariant {invariant}: {words}. docs/promises.md says which promise it judges."
+    ))
+}
+
+/// What a hunt calls known, and is no bug that the built-in nodes can have or lack.
+fn finding(name: &str) -> Option<String> {
+    let Known { words, .. } = Known::named(name).filter(|_| Bug::from_name(name).is_none())?;
+    Some(format!(
+        "{words} docs/findings/README.md leads to the affected servers, and a recipe."
     ))
 }
 

@@ -273,6 +273,23 @@ fn completions_exist_for_every_shell() {
 }
 
 #[test]
+fn explain_knows_the_names_that_a_hunt_prints() {
+    for (name, wanted) in [
+        (
+            "no-crash",
+            "A check of the invariant recovery: no server crashes.",
+        ),
+        ("paused-slot-loss", "A master crashes if it loses a slot"),
+        ("two-majorities", "both halves can have a majority"),
+        ("quorum-of-one", "The smallest drill that shows it"),
+    ] {
+        let done = redrill(folder().path(), &["explain", name]);
+        let printed = done.out.replace('\n', " ") + &done.err;
+        assert!(done.code == 0 && printed.contains(wanted), "{printed}");
+    }
+}
+
+#[test]
 fn explain_knows_the_rules_of_an_engine_and_every_measure() {
     let folder = folder();
     write(
