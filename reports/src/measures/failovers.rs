@@ -430,11 +430,20 @@ impl FailoverRecorder {
         outage: &OpenOutage,
         until_us: u64,
     ) -> Option<(NodeNumber, u64)> {
-        let window = outage.from_us..=until_us;
-        let promotion = self.promotions.iter().find(|promotion| {
-            promotion.master == Some(outage.master) && window.contains(&promotion.at_us)
-        });
+        let promotion = self.during(outage, until_us);
         promotion.map(|promotion| (promotion.node, promotion.at_us))
+    }
+
+    /// The clients that could not reach that replica.
+    pub(super) fn out_of_reach(&self, outage: &OpenOutage, until_us: u64) -> &[ClientNumber] {
+        (self.during(outage, until_us)).map_or(&[], |promotion| &promotion.out_of_reach)
+    }
+
+    fn during(&self, outage: &OpenOutage, until_us: u64) -> Option<&Promotion> {
+        let window = outage.from_us..=until_us;
+        self.promotions.iter().find(|promotion| {
+            promotion.master == Some(outage.master) && window.contains(&promotion.at_us)
+        })
     }
 
     /// When the first node marked the old master FAIL, without a time without FAIL until the

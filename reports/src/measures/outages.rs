@@ -391,11 +391,12 @@ impl Evidence<'_> {
     /// The write gap and the read gap of clients.
     fn gaps(&self, outage: &OpenOutage) -> (Option<Gap>, Option<Gap>) {
         let load_end_us = self.times.load_end_us();
+        let ended_us = outage.to_us.min(self.times.healed_us());
         let window = Window {
             slots: &outage.slots,
-            out_of_reach: &[],
+            out_of_reach: self.failovers.out_of_reach(outage, ended_us),
             from_us: outage.from_us,
-            until_us: outage.to_us.min(self.times.healed_us()).min(load_end_us),
+            until_us: ended_us.min(load_end_us),
             load_end_us,
             served_us: outage.to_us,
             next_outage_us: u64::MAX,
