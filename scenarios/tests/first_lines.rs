@@ -76,6 +76,33 @@ fn an_outage_until_the_end_says_what_would_end_it() {
 }
 
 #[test]
+fn a_short_pause_does_not_explain_a_long_outage() {
+    let steps = [
+        r#"at = "5s"; stall = "m2"; for = "1s""#,
+        r#"at = "5500ms"; crash = ["m1", "m3"]; expect = "no-failover""#,
+    ];
+    let (text, _) = first_lines(&drill(&steps));
+    assert!(!text.contains("none was left"), "{text}");
+    let steps = [&steps[0].replace("1s", "3s"), steps[1]];
+    let (text, _) = first_lines(&drill(&steps));
+    let wanted = "m2 was back after 3.00 s, but could not serve without the others: 2 of the 3 masters with slots must agree, and only 1 was left";
+    assert!(text.contains(wanted), "{text}");
+    assert_eq!(text.matches("was back after").count(), 1, "{text}");
+}
+
+#[test]
+fn writes_to_a_master_that_is_cut_off_with_its_client_do_not_shorten_the_gap() {
+    let steps = [r#"at = "5s"; partition = [["m1", "c1"], "rest"]; for = "15s""#];
+    let text = drill(&steps).replace("per-master = 1, rate = \"5/s\"", "count = 2");
+    let outcome = Drill::parse(&text).unwrap().seed(0).run().unwrap();
+    let measures = outcome.summary.runs[0].measures.as_ref().unwrap();
+    let gap_ms = measures.failovers[0].write_gap_ms;
+    assert!(gap_ms > Some(2500.0), "{gap_ms:?}");
+    assert_eq!(measures.outages[0].write_gap_ms, gap_ms);
+    assert!(!first_lines(&text).0.contains("without writes for at most"));
+}
+
+#[test]
 fn slots_without_an_owner_stop_the_whole_cluster() {
     let steps = [r#"at = "5s"; run = "CLUSTER DELSLOTSRANGE 0 100"; on = "all""#];
     let parts = [

@@ -123,7 +123,8 @@ impl Explanation<'_> {
         }
         // Once the master is back, a failover is no longer due.
         let back_us = self.lost.and_then(|lost| lost.to_us).unwrap_or(u64::MAX);
-        let reason = self.obstacle(back_us.clamp(self.outage.from_us, self.ended_us));
+        let back_us = back_us.clamp(self.outage.from_us, self.ended_us);
+        let reason = (self.back_in_minority(back_us)).or_else(|| self.obstacle(back_us));
         (
             ending,
             Some(reason.unwrap_or_else(|| "Nobody took over".into())),
@@ -167,6 +168,20 @@ impl Explanation<'_> {
         (!shard.is_open).then(|| Ending::Back {
             after_ms: away_us as f64 / 1000.0,
             waited_ms: (self.ended_us - back_us) as f64 / 1000.0,
+        })
+    }
+
+    /// For most of the outage the master was back, but too many others were not.
+    fn back_in_minority(&self, back_us: u64) -> Option<String> {
+        let (away_us, rest_us) = (back_us - self.outage.from_us, self.ended_us - back_us);
+        let quorum_us = self.evidence.log.longest_quorum_us(back_us, self.ended_us);
+        (rest_us > away_us && 2 * quorum_us < rest_us).then(|| {
+            format!(
+                "{} was back after {}, but could not serve without the others: {}",
+                self.evidence.model.name(self.outage.master),
+                time(away_us as f64 / 1000.0),
+                self.no_majority()
+            )
         })
     }
 
@@ -526,7 +541,7 @@ impl Explanation<'_> {
     /// Why there was no majority of masters.
     fn no_majority(&self) -> String {
         let log = self.evidence.log;
-        let quorum = log.worst_quorum(self.outage.from_us, self.ended_us);
+        let quorum = log.main_quorum(self.outage.from_us, self.ended_us);
         quorum.map_or_else(|| "there was no majority of masters".into(), majority_words)
     }
 }

@@ -186,17 +186,16 @@ impl TakeoverLog {
         Some(self.quorums.get(index.checked_sub(1)?)?.1)
     }
 
-    /// The quorum when the fewest masters could vote.
-    pub(super) fn worst_quorum(&self, from_us: u64, to_us: u64) -> Option<Quorum> {
-        let within = self
-            .quorums
-            .iter()
-            .filter(|(at_us, _)| *at_us > from_us && *at_us < to_us);
-        let all = self
-            .quorum_at(from_us)
-            .into_iter()
-            .chain(within.map(|it| it.1));
-        all.min_by_key(|quorum| quorum.reachable)
+    /// The quorum that lasted longest, among those without a majority if there are any.
+    pub(super) fn main_quorum(&self, from_us: u64, to_us: u64) -> Option<Quorum> {
+        let within = (self.quorums.iter()).filter(|(at_us, _)| *at_us > from_us && *at_us < to_us);
+        let first = self.quorum_at(from_us).map(|it| (from_us, it));
+        let all = first.into_iter().chain(within.copied());
+        let ends = all.clone().skip(1).map(|it| it.0).chain([to_us]);
+        let main = all.zip(ends).max_by_key(|((began_us, quorum), ended_us)| {
+            (!quorum.is_there(), ended_us.saturating_sub(*began_us))
+        });
+        main.map(|((_, quorum), _)| quorum)
     }
 
     /// The longest time between two times in which enough masters could vote, µs.
