@@ -138,6 +138,18 @@ fn an_expectation_that_cannot_be_met_causes_a_warning() {
 }
 
 #[test]
+fn a_failover_that_only_valkey_9_can_do_in_time_causes_no_warning_there() {
+    let warnings = |engine: &str| {
+        let text = format!(
+            "engine = '{engine}'\nconfig.cluster-node-timeout = 500\nexpect.failover-time = 'min < 950ms'"
+        );
+        let loaded = redrill::parse("drill.toml", "drill", &text, &[]).unwrap();
+        loaded.warnings.len()
+    };
+    assert_eq!((warnings("valkey-8.1"), warnings("valkey-9.1")), (1, 0));
+}
+
+#[test]
 fn redirections_that_clients_cannot_follow_cause_a_warning() {
     let check = |config: &str| diagnostics(&format!("[config]\n{config}\n"));
     let named = "cluster-announce-hostname = \"{node}.example\"";

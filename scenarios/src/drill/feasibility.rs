@@ -1,6 +1,7 @@
 //! Warns about failovers that cannot happen, and about expectations that no cluster can meet
 //! because the failover protocol takes longer.
 
+use redrill_node::{Engine, Quirk};
 use redrill_sim::scenario::{
     Comparison, CrashKind, Expectation, Measure, Scenario, Statistic, StepAction,
 };
@@ -23,12 +24,20 @@ pub(crate) struct ExpectedRange {
 /// The time that the protocol needs, or `None` if it sets no lower limit. A node is marked PFAIL at
 /// the earliest one node-timeout after its last pong. It can take half a node-timeout longer,
 /// because a healthy peer is pinged only that often. The replica then waits 500 ms plus a random
-/// delay of up to 500 ms before it requests votes.
+/// delay of up to 500 ms before it requests votes. From Valkey 9 on, both shrink with the node-timeout, and it may skip them.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "the protocol bounds few measures"
 )]
-pub(crate) fn expected_range(measure: Measure, node_timeout_ms: f64) -> Option<ExpectedRange> {
+pub(crate) fn expected_range(
+    measure: Measure,
+    engine: Engine,
+    node_timeout_ms: f64,
+) -> Option<ExpectedRange> {
+    let (least_wait_ms, most_wait_ms) = match engine.has(Quirk::DelayScalesWithTimeout) {
+        true => (0.0, (node_timeout_ms / 15.0).round().min(1000.0)),
+        false => (500.0, 1000.0),
+    };
     match measure {
         Measure::DetectionTime => Some(ExpectedRange {
             min_ms: node_timeout_ms,
@@ -36,8 +45,8 @@ pub(crate) fn expected_range(measure: Measure, node_timeout_ms: f64) -> Option<E
         }),
         // The coverage gap only if the master stopped: one that is cut off serves for a while.
         Measure::FailoverTime | Measure::WriteGap | Measure::CoverageGap => Some(ExpectedRange {
-            min_ms: node_timeout_ms + 500.0,
-            typical_max_ms: 1.5 * node_timeout_ms + 1000.0,
+            min_ms: node_timeout_ms + least_wait_ms,
+            typical_max_ms: 1.5 * node_timeout_ms + most_wait_ms,
         }),
         _ => None,
     }
@@ -70,8 +79,11 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
         if expectation.measure == Measure::CoverageGap && !stops_a_master(&checked.scenario) {
             continue;
         }
-        if let Some(range) = expected_range(expectation.measure, node_timeout_ms)
-            && let Some(draft) = infeasible(expectation, range, node_timeout_ms, *span)
+        if let Some(range) = expected_range(
+            expectation.measure,
+            checked.scenario.engine,
+            node_timeout_ms,
+        ) && let Some(draft) = infeasible(expectation, range, node_timeout_ms, *span)
         {
             diagnostics.add(draft);
         }

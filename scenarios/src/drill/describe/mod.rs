@@ -263,7 +263,9 @@ fn expected(scenario: &Scenario) -> String {
         return text;
     }
     let timeout_ms = scenario.config.cluster_node_timeout_ms as f64;
-    if let Some(range) = feasibility::expected_range(Measure::FailoverTime, timeout_ms) {
+    if let Some(range) =
+        feasibility::expected_range(Measure::FailoverTime, scenario.engine, timeout_ms)
+    {
         let _ = writeln!(
             text,
             "  (The protocol needs {} to {} for a failover, and up to 2 s more until the masters \
