@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use redrill_sim::checkers::Verdict as OfInvariants;
 use redrill_sim::scenario::{Measure, Unit};
 use serde::Serialize;
 
@@ -68,6 +69,8 @@ pub struct ConfigurationComparison {
     pub not_paired: Option<NotPaired>,
     /// Number of runs in each result.
     pub runs: [usize; 2],
+    /// Number of those that broke an invariant.
+    pub broken: [usize; 2],
     /// Number of seeds that occur in both results.
     pub common_seeds: usize,
     /// The measures that have values in both results.
@@ -272,7 +275,9 @@ fn configuration(
             .filter(|measure| has(*measure, one) && !has(*measure, other))
             .collect()
     };
+    let is_broken = |run: &&RunSummary| run.verdict == OfInvariants::Invalid;
     ConfigurationComparison {
+        broken: [first, second].map(|runs| runs.iter().filter(is_broken).count()),
         incomplete: compared()
             .map(|it| it.0)
             .filter(|it| !is_complete(it))
@@ -307,6 +312,7 @@ pub fn render(comparison: &Comparison) -> String {
             text.push('\n');
         }
         text.push_str(&head(configuration));
+        text.push_str(&broken(configuration));
         text.push_str(&table(configuration));
     }
     for (labels, which) in comparison.left_out.iter().zip(["first", "second"]) {
@@ -340,6 +346,20 @@ fn head(configuration: &ConfigurationComparison) -> String {
             format!("{name}not paired, because {why}: {one} runs against {other}\n")
         }
     }
+}
+
+/// A server that skips a rule can be faster, so this comes before the measures.
+fn broken(configuration: &ConfigurationComparison) -> String {
+    if configuration.broken == [0, 0] {
+        return String::new();
+    }
+    let [first, second] = [0, 1].map(|side| {
+        let [broken, runs] = [configuration.broken, configuration.runs].map(|it| it[side] as u64);
+        format!("{} of {}", grouped(broken), grouped(runs))
+    });
+    let line =
+        format!("  runs with a BROKEN invariant: {first} in the first, {second} in the second");
+    wrapped(&line, TERMINAL_WIDTH) + "\n"
 }
 
 fn table(configuration: &ConfigurationComparison) -> String {
@@ -376,9 +396,9 @@ fn table(configuration: &ConfigurationComparison) -> String {
             .to_owned(),
         ]);
     }
-    let same = configuration.measures.iter().filter(is_same);
-    let mut same = Vec::from_iter(same.map(|it| it.measure));
-    same.dedup();
+    let by_measure = (configuration.measures).chunk_by(|a, b| a.measure == b.measure);
+    let same = by_measure.filter(|statistics| statistics.iter().all(|it| is_same(&it)));
+    let same = Vec::from_iter(same.map(|statistics| statistics[0].measure));
     let differing = configuration.measures.iter().any(|it| !is_same(&it));
     let mut notes = Vec::new();
     for (title, measures) in [

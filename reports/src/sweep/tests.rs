@@ -488,3 +488,34 @@ fn what_the_drill_cannot_miss_is_not_tested() {
     assert_eq!(idle.advice.judgement(0), Some(Judgement::Inconclusive));
     assert!(table::render(&idle, false).contains("Nothing fails in this drill"));
 }
+
+/// The comparison of 40 runs with a write gap of 3 s with the same runs after a change.
+fn compared_after(change: impl Fn(&mut RunSummary)) -> String {
+    let results = |runs: &[RunSummary]| Results {
+        drill: "mine".into(),
+        world: "event".into(),
+        configurations: vec![(String::new(), runs.to_vec())],
+    };
+    let mut runs = Vec::from_iter((0..40).map(|seed| run(seed, &[3000.0], 0)));
+    let first = results(&runs);
+    runs.iter_mut().take(8).for_each(change);
+    compare::render(&Compared::of(&first, &results(&runs)).unwrap())
+}
+
+#[test]
+fn a_comparison_counts_the_runs_that_broke_an_invariant() {
+    let text = compared_after(|run| run.verdict = Verdict::Invalid);
+    let wanted = "BROKEN invariant: 0 of 40 in the first, 8 of 40 in the second";
+    assert!(text.contains(wanted), "{text}");
+    assert!(!compared_after(|_| ()).contains("BROKEN"));
+}
+
+#[test]
+fn a_measure_is_the_same_only_if_all_its_statistics_are() {
+    assert!(compared_after(|_| ()).contains("the same: write-gap"));
+    let text = compared_after(|slower| *slower = run(slower.seed, &[9000.0], 0));
+    assert!(
+        text.contains("worse") && !text.contains("the same: write-gap"),
+        "{text}"
+    );
+}
