@@ -325,7 +325,7 @@ fn summary(report: &HuntReport) -> String {
     for reason in main_reasons(hunted) {
         let (drills, first) = (counted(reason.runs, "drill"), reason.first_seed);
         let words = format!(
-            "  inconclusive: {drills}, the first with seed {first}: {}",
+            "  inconclusive: {drills}, the first in inconclusive-{first}.toml: {}",
             reason.words
         );
         let _ = writeln!(text, "{}", wrapped(&words, TERMINAL_WIDTH));

@@ -36,7 +36,9 @@ impl RealSearch<'_> {
             servers: Some(self.new.builds.clone()),
             server_arguments: self.new.servers.arguments().to_vec(),
             learned: self.new.learned(),
-            ..self.search.report(hunt, None, own.map(problem))?
+            ..self
+                .search
+                .report(hunt, None, &Vec::from_iter(own), problem)?
         })
     }
 
@@ -191,7 +193,7 @@ pub(super) fn summary(report: &HuntReport) -> String {
             baseline.servers
         ));
         if let Some(first) = baseline.undecided.first() {
-            let alarms = counted(baseline.undecided.len() as u64, "alarm");
+            let alarms = counted(baseline.undecided.len() as u64, "further alarm");
             let why = match report.interrupted {
                 true => "not compared before the interruption, or too rare",
                 false => "too rare to compare",

@@ -7,11 +7,11 @@ use std::time::Instant;
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Shard;
 use redrill::hunt::{Hunt, HuntReport, Hunted, Regression};
-use redrill::reports::text::counted;
+use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::{HuntArguments, baseline, failed};
-use crate::Exit;
 use crate::sweep::Seeds;
+use crate::{Exit, output};
 
 /// The search for known bugs takes this part of the time of the search for new ones.
 const RELEASED_SHARE: u32 = 5;
@@ -37,19 +37,46 @@ impl Search<'_> {
         let own = regressions
             .iter()
             .filter(|it| it.server.is_none() && it.programs.is_empty());
-        self.report(fixed, Some(released), own.map(Regression::problem))
+        self.report(
+            fixed,
+            Some(released),
+            &Vec::from_iter(own),
+            Regression::problem,
+        )
     }
 
-    /// `regressions` runs those drills, and has the problem of each.
+    /// Runs the regressions, and returns their problems.
+    fn still_broken(
+        &self,
+        regressions: &[&Regression],
+        problem: impl Fn(&Regression) -> Option<String>,
+    ) -> Vec<String> {
+        let say = |words: String| output::message(&wrapped(&words, TERMINAL_WIDTH));
+        let drills = counted(regressions.len() as u64, "drill");
+        if !regressions.is_empty() {
+            say(format!(
+                "running {drills} of {} first",
+                self.arguments.regressions.display()
+            ));
+        }
+        let begun = regressions.iter().take_while(|_| !self.is_stopped());
+        let results = Vec::from_iter(begun.map(|it| problem(it)));
+        if results.len() < regressions.len() {
+            say(format!("interrupted after {} of {drills}", results.len()));
+        }
+        let mut problems = Vec::from_iter(results.into_iter().flatten());
+        problems.sort();
+        problems
+    }
+
     pub(super) fn report(
         &self,
         hunt: &mut Hunt,
         released: Option<&mut Hunt>,
-        regressions: impl Iterator<Item = Option<String>>,
+        regressions: &[&Regression],
+        problem: impl Fn(&Regression) -> Option<String>,
     ) -> Result<HuntReport, Exit> {
-        let regressions = regressions.take_while(|_| !self.is_stopped());
-        let mut still_broken: Vec<String> = regressions.flatten().collect();
-        still_broken.sort();
+        let still_broken = self.still_broken(regressions, problem);
         let began = Instant::now();
         let hunted = self.run(hunt, 1)?;
         let released = released

@@ -71,7 +71,16 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
             .count(),
         1
     );
-    assert!(hunt(&drill, 102, "--server ./patched --shard 1/2").contains("still broken: recovery"));
+    assert!(
+        !progress.contains("redrill-regressions.toml first"),
+        "{progress}"
+    );
+    let [printed, progress] = result_and_progress(&drill, 102, "--server ./patched --shard 1/2");
+    assert!(printed.contains("still broken: recovery"), "{printed}");
+    assert!(
+        progress.contains("running 1 drill of redrill-regressions.toml first"),
+        "{progress}"
+    );
     hunt(&drill, 0, "--server redis-server");
 }
 
