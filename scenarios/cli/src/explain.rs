@@ -31,7 +31,7 @@ pub(crate) fn explain(arguments: &ExplainArguments) -> Exit {
         output::result(&format!("{}\n", markdown::for_terminal(section)));
         return Exit::Pass;
     }
-    if let Some(text) = [measure, engine, check, finding]
+    if let Some(text) = [measure, engine, check, finding, loss_cause]
         .iter()
         .find_map(|of| of(name))
     {
@@ -83,6 +83,7 @@ fn measure(name: &str) -> Option<String> {
     let measure = Measure::ALL.into_iter().find(|it| it.name() == name)?;
     let per = match measure.per() {
         Per::Run => "run",
+        Per::Failover if matches!(measure, Measure::WriteGap | Measure::ReadGap) => "outage",
         Per::Failover => "failover",
         Per::Mistake => "false suspicion",
     };
@@ -129,6 +130,12 @@ fn finding(name: &str) -> Option<String> {
     ))
 }
 
+/// The causes that have no section of their own.
+fn loss_cause(name: &str) -> Option<String> {
+    let cause = LossCause::ALL.iter().find(|it| it.label() == name)?;
+    Some(format!("A cause of lost writes: {}.", cause.words()))
+}
+
 fn list() -> String {
     let mut table = Table::new(&[
         ("bug", Side::Left),
@@ -138,7 +145,6 @@ fn list() -> String {
     for bug in Bug::ALL {
         table.row(vec![bug.name().to_owned(), breaks(*bug), engines(*bug)]);
     }
-    let causes = LossCause::ALL.iter().map(|it| it.label());
     let lists = [
         (
             "Invariants",
@@ -146,7 +152,7 @@ fn list() -> String {
         ),
         (
             "Causes of lost writes",
-            causes.filter(|it| section(it).is_some()).collect(),
+            Vec::from_iter(LossCause::ALL.iter().map(|it| it.label())),
         ),
         ("Measures", Measure::ALL.map(Measure::name).to_vec()),
     ];

@@ -280,6 +280,7 @@ fn explain_knows_the_names_that_a_hunt_prints() {
             "A check of the invariant recovery: no server crashes.",
         ),
         ("paused-slot-loss", "A master crashes if it loses a slot"),
+        ("unexplained", "A cause of lost writes: "),
         ("two-majorities", "both halves can have a majority"),
         ("quorum-of-one", "The smallest drill that shows it"),
     ] {
