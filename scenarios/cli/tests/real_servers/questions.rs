@@ -41,3 +41,14 @@ fn asking_after_each_turn_gives_the_same_event_log() {
         other_server(version).inspect(|it| assert_same_log(it, KILL, 1));
     }
 }
+
+#[test]
+fn a_suspicion_is_seen_in_time_while_a_child_holds_the_dead_link_open() {
+    let run = |at, line| format!("[[step]]\nat = '{at}'\non = 'all'\nrun = '{line}'\n");
+    let saves = [
+        run("600ms", "CONFIG SET rdb-key-save-delay 1000000"),
+        run("700ms", "BGSAVE"),
+        run("800ms", "CONFIG SET rdb-key-save-delay 0"),
+    ];
+    assert_same_log("redis-server", &(saves.concat() + KILL), 1);
+}

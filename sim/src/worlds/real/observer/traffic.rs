@@ -110,6 +110,11 @@ impl Tap for Traffic {
                 VecDeque::new(),
             ),
         };
+        if matches!(kind, Kind::Bus { is_own: true }) {
+            // The node has given up its old link, even if a child that saves the data still holds it open.
+            let old = self.links.iter().filter(|(_, it)| it.peer == peer);
+            old.for_each(|(link, _)| self.pings.forget(*link));
+        }
         let (read, written) = Default::default();
         self.links.insert(
             object,
