@@ -100,7 +100,7 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: false,
         said: &[(Check::NoCrash, "isPausedActions")],
-        logged: &["(clusterDelKeysInSlot+"],
+        logged: &["(clusterDelKeysInSlot+", "(delKeysInSlot+"],
         within_us: 200_000,
     },
     Worded {
