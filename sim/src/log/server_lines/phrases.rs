@@ -261,7 +261,7 @@ pub(super) fn epoch_of(text: &[u8]) -> Option<u32> {
     u32::try_from(number(text)?).ok()
 }
 
-/// The meaning of the first list with a pattern that [`fits`].
+/// The meaning of the first list with a pattern that `fits`.
 pub fn said(line: &[u8], meanings: &[(&[&str], Said)]) -> Option<Said> {
     let mut meanings = meanings.iter();
     meanings.find_map(|(starts, said)| fits(line, starts).then_some(*said))
