@@ -136,8 +136,9 @@ bugs! {
     TrustsGossipedPongs = "gossip-pong-blind", breaks "L";
     /// The only master of a cluster never marks a node FAIL.
     SoleMasterNeverMarksFail = "redis-12824", breaks "L", without SoleMasterMarksFail and SuspicionMarksFail;
-    /// A candidate that lost an epoch to another one waits for the whole retry time.
-    LoserWaits = "redis-3770", breaks "L", without ClaimResetsElection;
+    /// A candidate that lost an epoch to another one waits for the whole retry time. If its own master has raised its epoch,
+    /// it can still win a manual failover, which that master then undoes.
+    LoserWaits = "redis-3770", breaks "L, S", without ClaimResetsElection;
     /// A voter refuses a candidate with an old slot epoch without telling it about the owner.
     RefusesSilently = "valkey-2169", breaks "L", without RefusalSendsUpdate;
     /// A slot still belongs to a master that has given it up, until somebody claims it with a higher config epoch. So

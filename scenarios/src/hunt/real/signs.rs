@@ -76,6 +76,7 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         known(Bug::StaysWithDemotedMaster, true)
     } else if is(Check::SlotMove, "which is not higher") {
         known(Bug::GivesBackMovedSlot, has_just_got_slot(violation, trace))
+            .or_else(|| known(Bug::LoserWaits, was_outbid(violation, before)))
     } else if violation.words.ends_with("which has left the cluster") {
         known(Bug::KeepsMasterWithoutAddress, has_new_id(violation, trace))
     } else if is(Check::NoCrash, "'cluster|reset'") || is(Check::StateFile, "'cluster|reset'") {
@@ -163,6 +164,24 @@ fn has_just_got_slot(violation: &Violation, trace: &Trace) -> bool {
         }
     }
     is_replica && lost.iter().all(|slot| got.contains(slot))
+}
+
+/// Whether the new owner has heard of a higher config epoch of its master since it last asked for votes.
+fn was_outbid(violation: &Violation, before: &[Record]) -> bool {
+    let mut raised = BTreeMap::new();
+    for Record { event, .. } in before.iter().rev() {
+        let Event::Node { node, fact } = event else {
+            continue;
+        };
+        if [violation.nodes.first(), violation.nodes.last()] != [Some(node); 2] {
+            continue;
+        } else if let Fact::PeerConfigEpoch { node, epoch } = fact {
+            raised.entry(node).or_insert(epoch);
+        } else if let Fact::ElectionStarted { epoch, master, .. } = fact {
+            return raised.get(master).is_some_and(|it| *it > epoch);
+        }
+    }
+    false
 }
 
 /// What has happened to one of the two masters that a sentence names.
@@ -520,6 +539,34 @@ mod tests {
         assert_eq!(after_meet("valkey-9.1", &[3]), None);
         assert_eq!(after_meet("redis-8.8", &[3, 0]), None);
         assert_eq!(after_meet("redis-8.8", &[]), None);
+    }
+
+    #[test]
+    fn a_promotion_with_a_lower_epoch_is_known_only_if_the_master_raised_its_own_meanwhile() {
+        let master = "a".repeat(40).parse().unwrap();
+        let (epoch, needed) = (9, 2);
+        let asks = (
+            5,
+            Fact::ElectionStarted {
+                epoch,
+                master,
+                needed,
+            },
+        );
+        let raised = |ms| {
+            (
+                ms,
+                Fact::PeerConfigEpoch {
+                    node: master,
+                    epoch: 10,
+                },
+            )
+        };
+        let known = |engine, facts| named(engine, Check::SlotMove, "which is not higher", facts);
+        let during = || vec![asks.clone(), raised(6)];
+        assert_eq!(known("redis-8.8", during()), Some("redis-3770"));
+        assert_eq!(known("valkey-9.1", during()), None);
+        assert_eq!(known("redis-8.8", vec![raised(4), asks.clone()]), None);
     }
 
     #[test]
