@@ -211,3 +211,20 @@ fn a_slot_that_its_owner_once_left_out_may_go_to_a_lower_epoch() {
     let moved = r#""epoch":1,"slots":[{"first":16000,"last":16000}],"why":"claimed-free""#;
     assert!(drill.read("o/events.ndjson").contains(moved));
 }
+
+#[test]
+fn a_setslot_in_the_stream_of_a_replica_is_no_claim_of_the_new_owner() {
+    let Some(server) = other_server("v=9.1") else {
+        return;
+    };
+    let assigns = |at: &str, on: &str| {
+        format!(
+            "[[step]]\nat = '{at}'\non = '{on}'\nrun = 'CLUSTER SETSLOT 16000 NODE {{id:m1}}'\n"
+        )
+    };
+    // For a while, m1 claims the slot with its low epoch, and hears no objection.
+    let deaf = "[[step]]\nat = '0s'\ndegrade = { from = 'all', to = 'm1', delay = '+450ms' }\nport = 'bus'\nfor = '2s'\n";
+    let drill = Drill::new(&[deaf, &assigns("500ms", "m1"), &assigns("850ms", "m2")].concat());
+    let done = drill.run(&server, &["--set", "duration=3s", "--seed", "2"]);
+    assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+}

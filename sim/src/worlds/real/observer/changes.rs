@@ -159,7 +159,7 @@ impl Observer {
         };
         if to.id == myself.id && replaced.is_some() {
             SlotChange::Promoted
-        } else if self.was_told(&["SETSLOT"]) {
+        } else if self.was_told(&["SETSLOT"]) || self.logged.has_assigned_slot {
             SlotChange::SetSlot
         } else if self.was_told(&["ADDSLOTS", "ADDSLOTSRANGE"]) {
             SlotChange::Operator

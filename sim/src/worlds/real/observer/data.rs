@@ -62,7 +62,9 @@ impl Observer {
         self.is_refused &= before.is_none() || !has_new_master;
         let is_released = is_master(myself) && before.is_some_and(|it| !is_master(it));
         let (id, offset, keys) = (info.replication_id, info.replication_offset, info.keys);
-        let why = match (self.in_sync, info.in_sync) {
+        let came_and_went =
+            self.logged.was_in_sync && !(self.in_sync || info.in_sync || has_new_master);
+        let why = match (self.in_sync, info.in_sync || came_and_went) {
             _ if before.is_none() => Some(KeyspaceChange::Loaded),
             _ if is_released => Some(KeyspaceChange::Released),
             (false, true) if self.copies > 0 => {
@@ -96,6 +98,8 @@ impl Observer {
             self.record_version(why, history, questions);
             self.copies = 0;
         }
+        self.facts
+            .extend(came_and_went.then_some(Fact::MasterLinkLost));
         (self.in_sync, self.keys) = (info.in_sync && before.is_some(), keys);
     }
 

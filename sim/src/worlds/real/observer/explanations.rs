@@ -5,6 +5,16 @@ use redrill_node::Fact;
 use super::Observer;
 use crate::log::server_lines::words::Said;
 
+/// What a server has logged since its last answer, and its next answer may not show.
+#[derive(Default)]
+pub(super) struct Logged {
+    /// It has executed `CLUSTER SETSLOT NODE`. A replica gets that in its stream, which we do not read.
+    pub(super) has_assigned_slot: bool,
+    has_synced: bool,
+    /// It has finished a sync, and has lost its master after that.
+    pub(super) was_in_sync: bool,
+}
+
 impl Observer {
     pub(in crate::worlds::real) fn explain(&mut self, message: &str) {
         self.signs.line(message);
@@ -14,6 +24,10 @@ impl Observer {
         self.is_refused |= matches!(said, Some(Said::CannotAuthenticate))
             || message.starts_with("Unexpected reply to PSYNC") && message.contains("-NOAUTH");
         self.elections.has_caught_up |= message.ends_with("manual failover can start.");
+        let logged = &mut self.logged;
+        logged.has_assigned_slot |= message.starts_with("Assigning slot ");
+        logged.has_synced |= matches!(said, Some(Said::InSync { .. }));
+        logged.was_in_sync |= logged.has_synced && matches!(said, Some(Said::LinkLost));
         let fact = match said {
             Some(Said::WillAsk {
                 delay_ms,

@@ -99,6 +99,7 @@ pub(super) struct Observer {
     sent_as_master: Vec<(Message, SocketAddr)>,
     /// The owners that UPDATE packets were about.
     updates: Vec<NodeId>,
+    logged: explanations::Logged,
     pub(super) rewrites: super::rewrite::Rewrites,
 }
 
@@ -343,6 +344,7 @@ impl Observer {
         self.record_requests_for_votes();
         self.commands.clear();
         self.updates.clear();
+        self.logged = explanations::Logged::default();
         self.signs.answered(has_table, self.now_us);
     }
 
