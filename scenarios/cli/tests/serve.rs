@@ -30,6 +30,17 @@ fn redis_cli_is_refused_by_a_dead_master_and_served_by_its_replica() {
 }
 
 #[test]
+fn a_port_that_is_taken_ends_the_command_with_an_error() {
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = taken.local_addr().unwrap().port().to_string();
+    let folder = tempfile::tempdir().unwrap();
+    let arguments = ["serve", "kill-master", "--port", "0", "--control", &port];
+    let done = crate::support::redrill(folder.path(), &arguments);
+    let wanted = format!("cannot listen on port {port}");
+    assert!(done.code != 0 && done.err.contains(&wanted), "{}", done.err);
+}
+
+#[test]
 fn the_steps_of_a_drill_can_wait_for_a_request() {
     let served = Served::start(KILL, &["--manual", "--speed", "5"]);
     let (code, error) = served.post("/steps", "crsh = \"m1\"");

@@ -48,8 +48,11 @@ pub(super) fn program(failure: Failure) -> (Tunnels, Program) {
 async fn accept(cluster: ClusterAccess, mut arriving: mpsc::UnboundedReceiver<Tunnel>) {
     let mut tasks = tokio::task::JoinSet::new();
     while !cluster.is_over() {
-        if let Ok(Some(tunnel)) = timeout(CHECK_EVERY, arriving.recv()).await {
-            tasks.spawn(tunnel.run());
+        match timeout(CHECK_EVERY, arriving.recv()).await {
+            Ok(Some(tunnel)) => drop(tasks.spawn(tunnel.run())),
+            // The thread with the real sockets has given up. A closed channel never waits, so no time would pass.
+            Ok(None) => return,
+            Err(_) => {}
         }
         while tasks.try_join_next().is_some() {}
     }
