@@ -151,9 +151,12 @@ impl Host {
         server
             .observer
             .listen(&mut server.traffic, &run.access, run.now_us);
-        // As a shared library, jemalloc starts them past the shim. They never get a turn, and the server waits for them.
-        if server.observer.starts_allocator_threads()
-            && matches!(server.kernel.activity(), Activity::Computes)
+        // As a shared library, jemalloc starts them past the shim. They never get a turn, and the server waits for them:
+        // mostly at once, but sometimes after another answer.
+        let waits_at_once = server.observer.starts_allocator_threads()
+            && matches!(server.kernel.activity(), Activity::Computes);
+        if waits_at_once
+            || server.observer.has_allocator_threads && server.pause == Some(PauseKind::Script)
         {
             let what = "waits for a thread of jemalloc, which redrill cannot simulate";
             return Err(self.problem(what, "Leave `CONFIG SET jemalloc-bg-thread` out.", run));

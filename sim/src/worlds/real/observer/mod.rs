@@ -74,6 +74,8 @@ pub(super) struct Observer {
     pub(super) is_refused: bool,
     /// We stop asking when one server has.
     pub(super) has_evicted: bool,
+    /// Whether it has ever read a command that lets jemalloc start threads.
+    pub(super) has_allocator_threads: bool,
     failures: Failures,
     elections: Elections,
     packets: Packets,
@@ -153,11 +155,7 @@ impl Observer {
 
     /// Whether it has read a command since its last answer that lets jemalloc start threads.
     pub(super) fn starts_allocator_threads(&self) -> bool {
-        let names_them = |it: &CommandLine| {
-            it.iter()
-                .any(|it| it.eq_ignore_ascii_case(b"jemalloc-bg-thread"))
-        };
-        (self.commands.iter()).any(|it| is(it, &["CONFIG", "SET"]) && names_them(it))
+        self.commands.iter().any(enables_allocator_threads)
     }
 
     /// Takes what the server has read and written.
@@ -247,6 +245,7 @@ impl Observer {
             return;
         }
         self.signs.command(&command);
+        self.has_allocator_threads |= enables_allocator_threads(&command);
         if let how @ Some(_) = failover_of(&command) {
             self.elections.ask_for(how);
         }
@@ -371,6 +370,12 @@ impl Observer {
             self.facts.push(Fact::ClusterState { ok, why });
         }
     }
+}
+
+fn enables_allocator_threads(command: &CommandLine) -> bool {
+    let mut pairs = command.get(2..).unwrap_or_default().chunks(2);
+    is(command, &["CONFIG", "SET"])
+        && pairs.any(|pair| matches!(pair, [name, value] if name.eq_ignore_ascii_case(b"jemalloc-bg-thread") && value.eq_ignore_ascii_case(b"yes")))
 }
 
 /// Whether a command changes nothing that we ask for. A reshard moves spare keys together with others.
