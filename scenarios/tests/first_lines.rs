@@ -85,9 +85,12 @@ fn a_short_pause_does_not_explain_a_long_outage() {
     assert!(!text.contains("none was left"), "{text}");
     let steps = [&steps[0].replace("1s", "3s"), steps[1]];
     let (text, _) = first_lines(&drill(&steps));
-    let wanted = "m2 was back after 3.00 s, but could not serve without the others: 2 of the 3 masters with slots must agree, and only 1 was left";
+    let wanted = "After 3.00 s, m2 was back, but could not serve without the others: 2 of the 3 masters with slots must agree, and only 1 was left";
     assert!(text.contains(wanted), "{text}");
-    assert_eq!(text.matches("was back after").count(), 1, "{text}");
+    assert_eq!(text.matches("was back").count(), 1, "{text}");
+    let without_files = r#"at = "5s"; crash = "all"; restart-after = "3s"; disk = "empty""#;
+    let (text, _) = first_lines(&drill(&[without_files]));
+    assert!(!text.contains("was back"), "{text}");
 }
 
 #[test]

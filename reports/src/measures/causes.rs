@@ -175,11 +175,11 @@ impl Explanation<'_> {
     fn back_in_minority(&self, back_us: u64) -> Option<String> {
         let (away_us, rest_us) = (back_us - self.outage.from_us, self.ended_us - back_us);
         let quorum_us = self.evidence.log.longest_quorum_us(back_us, self.ended_us);
-        (rest_us > away_us && 2 * quorum_us < rest_us).then(|| {
+        (!self.lost?.is_displaced && rest_us > away_us && 2 * quorum_us < rest_us).then(|| {
             format!(
-                "{} was back after {}, but could not serve without the others: {}",
-                self.evidence.model.name(self.outage.master),
+                "After {}, {} was back, but could not serve without the others: {}",
                 time(away_us as f64 / 1000.0),
+                self.evidence.model.name(self.outage.master),
                 self.no_majority()
             )
         })
