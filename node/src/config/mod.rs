@@ -357,9 +357,10 @@ impl Config {
     #[must_use]
     pub fn find(&self, name: &str) -> Option<&'static Directive> {
         let same = |known: &str| known.eq_ignore_ascii_case(name);
-        let known = Self::directives().iter();
-        let mut known = known.filter(|directive| directive.is_known_to(self.engine));
-        known.find(|directive| directive.names_in(self.engine).any(same))
+        // Names are compared first, because versions take much longer.
+        let is_named = |it: &&Directive| same(it.name) || it.alias.is_some_and(same);
+        let mut named = Self::directives().iter().filter(is_named);
+        named.find(|it| it.is_known_to(self.engine) && it.names_in(self.engine).any(same))
     }
 
     /// The directive that is probably meant by a misspelled name.

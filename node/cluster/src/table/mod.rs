@@ -564,8 +564,8 @@ impl NodeTable {
 fn run_length(owners: &[u16], owner: u16) -> usize {
     const BLOCK: usize = 32;
     let (blocks, _) = owners.as_chunks::<BLOCK>();
-    let is_same = |block: &&[u16; BLOCK]| block.iter().all(|one| *one == owner);
-    let whole = blocks.iter().take_while(is_same).count() * BLOCK;
+    let same = [owner; BLOCK];
+    let whole = blocks.iter().take_while(|it| **it == same).count() * BLOCK;
     let rest = owners[whole..].iter().take_while(|one| **one == owner);
     whole + rest.count()
 }
