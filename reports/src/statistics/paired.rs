@@ -57,9 +57,18 @@ pub enum Finding {
 }
 
 impl Compared {
-    fn of(self, values: &mut [f64]) -> Option<f64> {
+    /// The statistic of the pooled values of some runs.
+    fn of(self, runs: &[Vec<f64>], indexes: impl Iterator<Item = usize>) -> Option<f64> {
+        let mut values = Vec::with_capacity(runs.len());
+        for index in indexes {
+            // Most runs have one value, and copying it as a slice would take most of the time.
+            match runs[index][..] {
+                [value] => values.push(value),
+                _ => values.extend_from_slice(&runs[index]),
+            }
+        }
         match self {
-            Self::Quantile(share) => quantile_of_unsorted(values, share),
+            Self::Quantile(share) => quantile_of_unsorted(&mut values, share),
             Self::Mean if values.is_empty() => None,
             Self::Mean => Some(values.iter().sum::<f64>() / values.len() as f64),
         }
@@ -79,24 +88,19 @@ pub fn compare_paired(
     compared: Compared,
     independent: usize,
 ) -> Option<Difference> {
-    let first: Vec<&[f64]> = pairs.iter().map(|pair| &pair.0[..]).collect();
-    let second: Vec<&[f64]> = pairs.iter().map(|pair| &pair.1[..]).collect();
+    let (first, second): (Vec<_>, Vec<_>) = pairs.iter().cloned().unzip();
     let all = || 0..pairs.len();
-    let (value, estimate) = difference(
-        &mut pool(&first, all()),
-        &mut pool(&second, all()),
-        compared,
-    )?;
+    let value = compared.of(&first, all())?;
+    let estimate = difference(Some(value), compared.of(&second, all()))?;
     let mut resampler = Resampler::new();
     let mut paired = Vec::with_capacity(RESAMPLES);
     let mut unpaired = Vec::with_capacity(RESAMPLES);
     for _ in 0..RESAMPLES {
         let seeds: Vec<usize> = resampler.draw(independent, pairs.len()).collect();
-        let mut one = pool(&first, seeds.iter().copied());
-        let mut other = pool(&second, seeds.iter().copied());
-        paired.extend(difference(&mut one, &mut other, compared).map(|it| it.1));
-        let mut other = pool(&second, resampler.draw(independent, pairs.len()));
-        unpaired.extend(difference(&mut one, &mut other, compared).map(|it| it.1));
+        let [one, same_seeds] = [&first, &second].map(|it| compared.of(it, seeds.iter().copied()));
+        let other_seeds = compared.of(&second, resampler.draw(independent, pairs.len()));
+        paired.extend(difference(one, same_seeds));
+        unpaired.extend(difference(one, other_seeds));
     }
     let runs = pairs.len() as u64;
     let spread = error(&paired);
@@ -123,36 +127,27 @@ pub fn compare_unpaired(
     second: &[Vec<f64>],
     compared: Compared,
 ) -> Option<Difference> {
-    let first: Vec<&[f64]> = first.iter().map(|run| &run[..]).collect();
-    let second: Vec<&[f64]> = second.iter().map(|run| &run[..]).collect();
-    let values = difference(
-        &mut pool(&first, 0..first.len()),
-        &mut pool(&second, 0..second.len()),
-        compared,
-    )?;
+    let value = compared.of(first, 0..first.len())?;
+    let estimate = difference(Some(value), compared.of(second, 0..second.len()))?;
     let mut resampler = Resampler::new();
     let mut differences = Vec::with_capacity(RESAMPLES);
     for _ in 0..RESAMPLES {
-        let mut one = pool(&first, resampler.resample(first.len()));
-        let mut other = pool(&second, resampler.resample(second.len()));
-        differences.extend(difference(&mut one, &mut other, compared).map(|it| it.1));
+        let [one, other] = [first, second].map(|it| compared.of(it, resampler.resample(it.len())));
+        differences.extend(difference(one, other));
     }
     let fewer = first.len().min(second.len()) as u64;
-    let needed = runs_needed(fewer, values.1, &differences);
+    let needed = runs_needed(fewer, estimate, &differences);
     let runs = (first.len() + second.len()) as u64;
     Some(Difference {
         unpaired_runs_needed: needed,
-        ..found(compared, false, runs, values, interval(differences)?)
+        ..found(
+            compared,
+            false,
+            runs,
+            (value, estimate),
+            interval(differences)?,
+        )
     })
-}
-
-/// The values of these runs.
-fn pool(runs: &[&[f64]], indexes: impl Iterator<Item = usize>) -> Vec<f64> {
-    let mut values = Vec::with_capacity(runs.len());
-    for index in indexes {
-        values.extend_from_slice(runs[index]);
-    }
-    values
 }
 
 fn found(
@@ -182,11 +177,9 @@ fn found(
     }
 }
 
-/// The value of the first sample, and the difference between the second and the first one.
-fn difference(one: &mut [f64], other: &mut [f64], compared: Compared) -> Option<(f64, f64)> {
-    let first = compared.of(one)?;
-    let difference = compared.of(other)? - first;
-    (!difference.is_nan()).then_some((first, difference))
+/// `None` if a statistic is missing, or if both are infinite.
+fn difference(first: Option<f64>, second: Option<f64>) -> Option<f64> {
+    Some(second? - first?).filter(|it| !it.is_nan())
 }
 
 /// The standard error, estimated by resampling; `None` if some differences are infinite.
