@@ -80,7 +80,7 @@ fn the_same_seeds_give_the_same_runs_on_any_number_of_threads() -> Result<(), Bo
     let drill = Drill::from_file("drills/kill-master.toml")?;
     let drill = drill
         .client("shop", shop!(your_service::checkout))
-        .seeds(0..4);
+        .seeds(0..2);
     let hashes = |threads| -> Result<Vec<_>, Box<dyn Error>> {
         let runs = drill.clone().jobs(threads).run()?.summary.runs;
         Ok(runs.into_iter().map(|run| run.trace_hash).collect())

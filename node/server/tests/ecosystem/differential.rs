@@ -557,9 +557,13 @@ fn compare_replies(sandbox: &mut Sandbox, server: ServerKind, engine: &str) {
         .iter()
         .map(|&(text, count)| (Family::parse(text.lines()), count));
     let general = (Family::parse(TEMPLATES.iter().copied()), COMMANDS);
+    let nth = match server {
+        ServerKind::Other(_) => crate::short_or_long(3, 1),
+        ServerKind::Redis | ServerKind::Redrill => 1,
+    };
     for (family, count) in std::iter::once(general).chain(families) {
         replies(&mut clients[0], &["FLUSHALL".to_owned()]);
-        for _ in 0..count {
+        for _ in 0..count / nth {
             let words = random.command(&family);
             let [real, ours] = replies(&mut clients[random.below(2)], &words);
             history.push(words.join(" ").chars().take(200).collect());

@@ -185,10 +185,12 @@ fn slots_move_both_ways(sandbox: &mut Sandbox) {
     sandbox.wait_until_ok(&[7000, 7001, 7002]);
     fill(sandbox);
     let written = read(sandbox, 7000);
+    // The lowest slots move first, and the keys are in slot 3300.
+    let slots = crate::short_or_long(3301, 16_384);
     for (from, to) in [(7000, 7001), (7001, 7002)] {
         let moved = sandbox.shell(&format!(
             "redis-cli --cluster reshard 127.0.0.1:7000 --cluster-from $(redis-cli -p {from} cluster myid) \\
-    --cluster-to $(redis-cli -p {to} cluster myid) --cluster-slots 16384 --cluster-yes",
+    --cluster-to $(redis-cli -p {to} cluster myid) --cluster-slots {slots} --cluster-yes",
         ));
         assert!(!moved.contains("ERR"), "{moved}");
         sandbox.eventually("the new owner serves the slot", |sandbox| {
