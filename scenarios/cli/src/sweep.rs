@@ -181,10 +181,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
     // Read these files before the runs: an error in them must not appear only after hours.
     let references = match files::measured(&arguments.measured) {
         Ok(cells) => ReferencePoint::of_measured(&cells),
-        Err(error) => {
-            output::error(&error);
-            return Exit::InvalidDrill;
-        }
+        Err(error) => return Exit::InvalidDrill.because(error),
     };
     let _lock = files::lock_folder(&folder);
     let stop = interrupt::flag();
@@ -417,10 +414,7 @@ fn write(
         .and_then(|()| files::write_charts(swept, references, &command(arguments), folder));
     match written {
         Ok(()) => Exit::Pass,
-        Err(error) => {
-            output::error(&error);
-            Exit::Usage
-        }
+        Err(error) => Exit::Usage.because(error),
     }
 }
 

@@ -23,6 +23,7 @@ use self::search::Search;
 use super::servers::ServerArguments;
 use super::{Exit, files, interrupt, output};
 use crate::completions::DrillPath;
+use crate::exit::OrExit;
 use crate::sweep::Seeds;
 
 /// Search for broken invariants with random drills, or for faults that break your program.
@@ -108,7 +109,7 @@ pub(crate) fn hunt(arguments: &HuntArguments) -> Exit {
 
 /// An error has been printed when this returns it.
 fn try_hunt(arguments: &HuntArguments) -> Result<Exit, Exit> {
-    let regressions = hunt::read(&arguments.regressions).map_err(failed(Exit::InvalidDrill))?;
+    let regressions = hunt::read(&arguments.regressions).or_exit(Exit::InvalidDrill)?;
     let shard = super::sweep::shard(arguments.shard)?;
     let stop = interrupt::flag();
     let search = Search {
@@ -136,7 +137,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     if arguments.corpus.is_some() || arguments.seeds.is_none() && arguments.baseline.is_none() {
         hunt = hunt
             .guided(arguments.corpus.as_deref())
-            .map_err(failed(Exit::Usage))?;
+            .or_exit(Exit::Usage)?;
     }
     if arguments.corpus.is_some() {
         let drills = counted(hunt.inherited() as u64, "drill");
@@ -152,9 +153,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
             };
             let mut report = search.report(&mut hunt, regressions)?;
             save_early(&report, &arguments.out);
-            let news = search
-                .news(&hunt, &mut report)
-                .map_err(failed(Exit::NothingRan))?;
+            let news = search.news(&hunt, &mut report).or_exit(Exit::NothingRan)?;
             (report, String::new(), news)
         }
     };
@@ -179,19 +178,7 @@ fn choose(arguments: &HuntArguments, servers: &ServerArguments) -> Result<Hunt, 
         true => hunt,
         false => hunt.and_then(|hunt| hunt.on(servers)),
     };
-    let hunt = hunt.map_err(|bad| {
-        output::invalid_drill(&bad);
-        Exit::InvalidDrill
-    });
-    hunt?.with_abilities().map_err(failed(Exit::NothingRan))
-}
-
-/// Prints an error, and turns it into an exit code.
-fn failed<E: ToString>(exit: Exit) -> impl Fn(E) -> Exit {
-    move |error| {
-        output::error(&error.to_string());
-        exit
-    }
+    hunt?.with_abilities().or_exit(Exit::NothingRan)
 }
 
 /// Returns the results, the lines about `--baseline`, and the new problems.
@@ -205,7 +192,7 @@ fn in_built_in_nodes(
     save_early(&report, &search.arguments.out);
     let mut new = report.hunted.clone();
     let compared = search.compare_with_baseline(&mut new, report.interrupted);
-    let compared = compared.map_err(failed(Exit::Usage))?;
+    let compared = compared.or_exit(Exit::Usage)?;
     let mut news = name_new(hunt, &mut new, search.stop);
     report.hunted.name_causes(&new);
     news.extend(name_known(

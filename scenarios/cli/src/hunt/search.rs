@@ -9,7 +9,8 @@ use redrill::Shard;
 use redrill::hunt::{Hunt, HuntReport, Hunted, Regression};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
-use super::{HuntArguments, baseline, failed};
+use super::{HuntArguments, baseline};
+use crate::exit::OrExit;
 use crate::sweep::Seeds;
 use crate::{Exit, output};
 
@@ -136,8 +137,8 @@ impl Search<'_> {
             if next.is_empty() {
                 break;
             }
-            hunted.merge(hunt.search(&next, jobs).map_err(failed(Exit::NothingRan))?);
-            hunt.save_corpus().map_err(failed(Exit::Usage))?;
+            hunted.merge(hunt.search(&next, jobs).or_exit(Exit::NothingRan)?);
+            hunt.save_corpus().or_exit(Exit::Usage)?;
             progress.set_position(hunted.runs);
             let problems = counted(hunted.groups.len() as u64, "problem");
             progress.set_message(format!("{problems} found"));

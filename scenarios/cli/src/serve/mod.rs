@@ -62,10 +62,7 @@ pub(crate) fn serve(arguments: &ServeArguments) -> Exit {
     });
     match served {
         Ok(Ok(exit)) | Err(exit) => exit,
-        Ok(Err(error)) => {
-            output::error(&error);
-            Exit::Usage
-        }
+        Ok(Err(error)) => Exit::Usage.because(error),
     }
 }
 

@@ -85,10 +85,7 @@ fn verify_drill(
     let seeds = arguments.seeds.clone().map_or(0..SEEDS, |it| it.0);
     let comparison = match Comparison::of(&drill, seeds, crate::threads(arguments.jobs), stop) {
         Ok(comparison) => comparison,
-        Err(error) => {
-            output::error(&error.to_string());
-            return Exit::NothingRan;
-        }
+        Err(error) => return Exit::NothingRan.because(error),
     };
     if comparison.interrupted {
         output::message("interrupted: these are the results of the runs that had finished");

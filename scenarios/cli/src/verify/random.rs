@@ -56,10 +56,7 @@ pub(super) fn verify(arguments: &VerifyArguments, servers: RealServers, stop: &A
     };
     let (mut searched, found) = match search(arguments, &hunt, verifier) {
         Ok(found) => found,
-        Err(error) => {
-            output::error(&error.to_string());
-            return Exit::NothingRan;
-        }
+        Err(error) => return Exit::NothingRan.because(error),
     };
     let mut saved = Exit::Pass;
     let mut shrunk = BTreeSet::new();
@@ -71,8 +68,7 @@ pub(super) fn verify(arguments: &VerifyArguments, servers: RealServers, stop: &A
             differing = verifier.shrink(differing);
         }
         let command = save(arguments, &servers, seed, &differing).unwrap_or_else(|error| {
-            output::error(&error);
-            saved = Exit::Usage;
+            saved = Exit::Usage.because(error);
             String::new()
         });
         searched.differences.push(Difference {
