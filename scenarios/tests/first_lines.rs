@@ -620,3 +620,16 @@ fn an_outage_without_an_election_has_a_reason() {
         }
     }
 }
+
+#[test]
+fn a_master_that_cannot_read_its_state_file_has_failed_and_is_named_once() {
+    let drill = "bugs = 'torn-state-file'\n[[step]]\nat = '10s'\ncrash = 'm1'\n\
+        [[step]]\nafter = 'failover auth granted'\ncrash = 'm2'\nhow = 'power-off'\nrestart-after = '1s'";
+    let drill = Drill::parse(drill).unwrap().without_repairs();
+    let summary = drill.seed(0).run().unwrap().summary;
+    let measures = summary.runs[0].measures.as_ref().unwrap();
+    assert_eq!((measures.failovers.len(), measures.false_failovers), (1, 0));
+    let failures = summary.failures.iter();
+    let damaged = failures.filter(|it| it.words.contains("is damaged"));
+    assert_eq!(damaged.count(), 1);
+}

@@ -99,6 +99,9 @@ fn of_run(run: &RunSummary, invocation: &Invocation) -> Vec<(Severity, Failure)>
     for unknown in run.unknowns.iter().chain(&run.error) {
         add(DrillOutcome::Inconclusive, unknown.clone());
     }
+    // The sentences have no time, so one that comes again says nothing new.
+    let mut said = BTreeSet::new();
+    failures.retain(|(_, it)| said.insert(it.words.clone()));
     failures
 }
 

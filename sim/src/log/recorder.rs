@@ -9,6 +9,7 @@ use crate::log::contact::{Reach, RecordedContact};
 use crate::log::trace::{
     Event, NodeNumber, Operation, PauseKind, ProcessChange, Record, StateLoad,
 };
+use crate::scenario::CrashKind;
 use crate::scenario::Scenario;
 use crate::scenario::hosts::Port;
 
@@ -152,6 +153,15 @@ impl Recorder {
             }
         }
         self.record(at_us, Event::Process { node, change });
+    }
+
+    /// Records that a process has ended itself, and why.
+    pub(crate) fn exited(&mut self, at_us: u64, node: NodeNumber, error: Option<String>) {
+        if let Some(error) = error {
+            let error = error.into();
+            self.fact(at_us, node, Fact::Fatal { error });
+        }
+        self.process(at_us, node, ProcessChange::Crashed(CrashKind::Shutdown));
     }
 
     /// Records that the event loop of a process waits for its disk, if it is long enough to matter.

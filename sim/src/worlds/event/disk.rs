@@ -20,10 +20,9 @@ use super::event_loop::TurnStatus;
 use super::host::{FileEvent, LoopState};
 use super::simulation::{ScheduledEvent, Simulation};
 use crate::log::recorder::MIN_PAUSE_US;
-use crate::log::trace::{NodeNumber, ProcessChange};
+use crate::log::trace::NodeNumber;
 use crate::machine::disk::HostDisk;
 use crate::machine::tcp::NEVER;
-use crate::scenario::CrashKind;
 
 #[derive(Debug)]
 pub(super) struct Disk {
@@ -346,9 +345,7 @@ impl Simulation {
 
     pub(super) fn on_exit(&mut self, node: NodeNumber) {
         if self.hosts[usize::from(node)].exits {
-            let change = ProcessChange::Crashed(CrashKind::Shutdown);
-            let now_us = self.now_us;
-            self.recorder.borrow_mut().process(now_us, node, change);
+            self.recorder.borrow_mut().exited(self.now_us, node, None);
             self.kill(node);
         }
     }

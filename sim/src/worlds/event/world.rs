@@ -153,15 +153,14 @@ impl World for EventWorld<'_> {
         let now_us = self.simulation.now_us;
         let loaded = self.simulation.state_on_disk(node);
         self.recorder.borrow_mut().state_found(now_us, node, loaded);
-        if loaded == StateLoad::Torn {
-            let text = format!("node {node} cannot start: its state file is torn");
-            self.recorder.borrow_mut().remark(now_us, text);
-            return;
-        }
-        if let Err(error) = self.simulation.start(node, config, seed) {
-            self.recorder
-                .borrow_mut()
-                .remark(now_us, format!("node {node} cannot start: {error}"));
+        let started = match loaded {
+            StateLoad::Torn => Err("unrecoverable error: corrupted cluster config file".to_owned()),
+            StateLoad::Absent | StateLoad::Whole { .. } => {
+                (self.simulation.start(node, config, seed)).map_err(|error| error.to_string())
+            }
+        };
+        if let Err(error) = started {
+            self.recorder.borrow_mut().exited(now_us, node, Some(error));
         }
     }
 

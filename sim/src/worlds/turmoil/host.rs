@@ -17,11 +17,10 @@ use super::socket::HostNetwork;
 use super::time::{HostTime, TICK_US};
 use crate::director::plan::Plan;
 use crate::log::recorder::{MIN_PAUSE_US, Recorder};
-use crate::log::trace::{NodeNumber, ProcessChange};
+use crate::log::trace::NodeNumber;
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
 use crate::machine::processor::Processor;
-use crate::scenario::CrashKind;
 
 const STATE_FILE: &str = "nodes.conf";
 
@@ -155,17 +154,8 @@ pub(super) async fn run_host(
         let ended = process.run_until(serve(server)).await;
         drop(process);
         if !matches!(ended, Ok(Ended::Killed)) {
-            let now_us = time.now_us();
-            let mut recorder = recorder.borrow_mut();
-            if let Err(error) = ended {
-                let error = with_sources(&error).into();
-                recorder.fact(now_us, host.node, Fact::Fatal { error });
-            }
-            recorder.process(
-                now_us,
-                host.node,
-                ProcessChange::Crashed(CrashKind::Shutdown),
-            );
+            let error = ended.err().map(|error| with_sources(&error));
+            (recorder.borrow_mut()).exited(time.now_us(), host.node, error);
             host.end();
         }
     }
