@@ -237,7 +237,10 @@ fn numbers(it: &Difference, unit: Unit) -> String {
         true => short_number(value / divisor),
         false => "never".to_owned(),
     };
-    format!("{sign}{estimate} [{}, {}]", end(it.low), end(it.high))
+    match it.has_interval() {
+        true => format!("{sign}{estimate} [{}, {}]", end(it.low), end(it.high)),
+        false => format!("{sign}{estimate} [?]"),
+    }
 }
 
 const fn verdict(theme: Theme, it: &Difference) -> (&'static str, Shape, Colour) {

@@ -12,6 +12,7 @@ mod rate;
 mod two_samples;
 
 pub use interval::Interval;
+pub(crate) use paired::FEWEST_RUNS;
 pub use paired::{Compared, Difference, Finding};
 pub use quantile::{Bound, CONFIDENCE, Quantiles, quantile};
 pub use rate::Rate;

@@ -7,6 +7,10 @@ use super::bootstrap::{RESAMPLES, Resampler, interval};
 use super::interval::{Interval, Z_95};
 use super::quantile::quantile_of_unsorted;
 
+/// With fewer runs of a configuration, a difference has no interval. Even if all of five pairs agree, chance does that in
+/// more than 5 % of the cases, and the bootstrap would not notice: it resamples only what it has seen.
+pub(crate) const FEWEST_RUNS: usize = 6;
+
 /// The statistic in which two samples are compared.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -30,7 +34,7 @@ pub struct Difference {
     /// The value of the second configuration minus that of the first one. Infinite if only one of
     /// them is.
     pub estimate: f64,
-    /// Lower end of the 95 % bootstrap interval.
+    /// Lower end of the 95 % bootstrap interval. With too few runs, both ends are infinite.
     pub low: f64,
     /// Upper end of the 95 % bootstrap interval.
     pub high: f64,
@@ -54,6 +58,12 @@ pub enum Finding {
     Higher,
     /// The interval contains 0.
     Inconclusive,
+}
+
+impl Difference {
+    pub(crate) fn has_interval(&self) -> bool {
+        self.low > f64::NEG_INFINITY || self.high < f64::INFINITY
+    }
 }
 
 impl Compared {
@@ -111,10 +121,11 @@ pub fn compare_paired(
         }
         (Some(_) | None, _) => None,
     };
-    let interval = interval(paired)?;
+    let is_known = independent >= FEWEST_RUNS || first == second;
+    let interval = known_if(is_known, interval(paired)?);
     Some(Difference {
         unpaired_runs_needed: needed,
-        unpaired_runs_as_sure: as_sure,
+        unpaired_runs_as_sure: as_sure.filter(|_| is_known),
         ..found(compared, true, runs, (value, estimate), interval)
     })
 }
@@ -138,16 +149,20 @@ pub fn compare_unpaired(
     let fewer = first.len().min(second.len()) as u64;
     let needed = runs_needed(fewer, estimate, &differences);
     let runs = (first.len() + second.len()) as u64;
+    let interval = known_if(fewer >= FEWEST_RUNS as u64, interval(differences)?);
     Some(Difference {
         unpaired_runs_needed: needed,
-        ..found(
-            compared,
-            false,
-            runs,
-            (value, estimate),
-            interval(differences)?,
-        )
+        ..found(compared, false, runs, (value, estimate), interval)
     })
+}
+
+fn known_if(is_known: bool, interval: Interval) -> Interval {
+    let (low, high) = (f64::NEG_INFINITY, f64::INFINITY);
+    if is_known {
+        interval
+    } else {
+        Interval { low, high }
+    }
 }
 
 fn found(
@@ -309,8 +324,20 @@ mod tests {
             let found = found.expect("values");
             found.high - found.low
         };
-        let ratio = width(4) / width(100);
-        assert!((3.5..7.0).contains(&ratio), "{ratio}");
+        let ratio = width(9) / width(100);
+        assert!((2.5..4.5).contains(&ratio), "{ratio}");
+    }
+
+    #[test]
+    fn five_runs_decide_nothing_and_six_can() {
+        let findings = |runs| {
+            let pairs = pairs(runs, 5000.0);
+            let (first, second): (Vec<_>, Vec<_>) = pairs.iter().cloned().unzip();
+            let unpaired = compare_unpaired(&first, &second, Compared::Mean);
+            [compare(&pairs, Compared::Mean), unpaired].map(|it| it.map(|it| it.finding))
+        };
+        assert_eq!(findings(5), [Some(Finding::Inconclusive); 2]);
+        assert_eq!(findings(6), [Some(Finding::Higher); 2]);
     }
 
     #[test]

@@ -9,10 +9,10 @@ use serde::Serialize;
 use super::{SweepData, paired, values_of_run};
 pub use crate::bad_results::BadResults;
 use crate::measures::Definition;
-use crate::statistics::{Compared, Difference, Finding, compare_unpaired};
+use crate::statistics::{Compared, Difference, FEWEST_RUNS, Finding, compare_unpaired};
 use crate::summary::{RunSummary, Summary};
 use crate::table::{Side, Table};
-use crate::text::{TERMINAL_WIDTH, grouped, in_unit, span, time, wrapped};
+use crate::text::{TERMINAL_WIDTH, counted, grouped, in_unit, span, time, wrapped};
 
 /// Version of the format of a comparison.
 pub const SCHEMA_VERSION: u32 = 1;
@@ -332,10 +332,11 @@ fn head(configuration: &ConfigurationComparison) -> String {
         (one, "") | ("", one) => format!("{one}: "),
         (one, other) => format!("{other} against {one}: "),
     };
-    let [one, other] = configuration.runs.map(|runs| grouped(runs as u64));
-    let seeds = grouped(configuration.common_seeds as u64);
+    let [one, other] = configuration.runs.map(|runs| runs as u64);
+    let (one, other) = (counted(one, "run"), grouped(other));
+    let seeds = counted(configuration.common_seeds as u64, "common seed");
     match configuration.not_paired {
-        None => format!("{name}paired by {seeds} common seeds, with the same weather\n"),
+        None => format!("{name}paired by {seeds}, with the same weather\n"),
         Some(why) => {
             let why = match why {
                 NotPaired::OtherDrill => "the drills are different",
@@ -343,7 +344,7 @@ fn head(configuration: &ConfigurationComparison) -> String {
                 NotPaired::OtherSimulation => "the simulation of redrill has changed",
                 NotPaired::OtherSeeds => "they have no seed in common",
             };
-            format!("{name}not paired, because {why}: {one} runs against {other}\n")
+            format!("{name}not paired, because {why}: {one} against {other}\n")
         }
     }
 }
@@ -375,8 +376,6 @@ fn table(configuration: &ConfigurationComparison) -> String {
     for it in configuration.measures.iter().filter(|it| !is_same(it)) {
         let difference = &it.difference;
         let unit = it.measure.unit();
-        let [estimate, low, high] =
-            [difference.estimate, difference.low, difference.high].map(|it| signed(it, unit));
         table.row(vec![
             it.measure.name().to_owned(),
             match difference.compared {
@@ -386,7 +385,7 @@ fn table(configuration: &ConfigurationComparison) -> String {
                 Compared::Quantile(share) => format!("p{}", (share * 100.0).round()),
             },
             shown(difference.first, unit),
-            format!("{estimate} [{}]", span(&low, ", ", &high)),
+            with_interval(difference, unit),
             match it.verdict {
                 BetterOrWorse::Better => "better",
                 BetterOrWorse::Worse => "worse",
@@ -409,6 +408,15 @@ fn table(configuration: &ConfigurationComparison) -> String {
     ] {
         let names = Vec::from_iter(measures.iter().map(|it| it.name())).join(", ");
         notes.extend((!names.is_empty()).then(|| format!("  {title} {names}")));
+    }
+    let runs = match configuration.paired {
+        true => configuration.common_seeds,
+        false => configuration.runs[0].min(configuration.runs[1]),
+    };
+    if differing && runs < FEWEST_RUNS {
+        notes.push(format!(
+            "  Too few runs to tell a difference from chance. Use --seeds {FEWEST_RUNS} or more."
+        ));
     }
     let unpaired = configuration.measures.iter().filter(|it| !is_same(it));
     let unpaired = unpaired.filter_map(|it| it.difference.unpaired_runs_as_sure);
@@ -439,6 +447,18 @@ pub(super) fn endless(difference: f64) -> String {
     } else {
         "now ends"
     })
+}
+
+fn with_interval(difference: &Difference, unit: Unit) -> String {
+    let estimate = signed(difference.estimate, unit);
+    let [low, high] = [difference.low, difference.high].map(|it| match it.is_finite() {
+        true => signed(it, unit),
+        false => "?".to_owned(),
+    });
+    match difference.estimate.is_finite() && difference.has_interval() {
+        true => format!("{estimate} [{}]", span(&low, ", ", &high)),
+        false => estimate,
+    }
 }
 
 fn signed(value: f64, unit: Unit) -> String {

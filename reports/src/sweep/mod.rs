@@ -336,6 +336,8 @@ fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDiffer
     COMPARED
         .into_iter()
         .filter(|(measure, _)| is_complete(*measure, base.iter().chain(other)))
+        // Only weather has a rate: nobody knows how often the faults of steps happen in a year.
+        .filter(|(measure, _)| days.is_none() || data.has_weather || !is_rate(*measure))
         .filter_map(|(measure, compared)| {
             let independent = independence_of(measure, independence).runs(pairs.len());
             let difference = paired(measure, compared, &pairs, days, independent)?;

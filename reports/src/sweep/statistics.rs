@@ -273,9 +273,14 @@ impl QuantileEstimate {
     #[doc(hidden)]
     #[must_use]
     pub fn of(sorted: &[f64], independent: &[f64], share: f64) -> Self {
+        let estimate = quantile(sorted, share).filter(|value| value.is_finite());
         Self {
-            estimate: quantile(sorted, share).filter(|value| value.is_finite()),
-            low: lower_bound(independent, share),
+            estimate,
+            // A bound is one of the values. With few of them, the estimate can lie between it and the one before.
+            low: match (lower_bound(independent, share), estimate) {
+                (Bound::At(low), Some(estimate)) => Bound::At(low.min(estimate)),
+                (low, _) => low,
+            },
             high: upper_bound(independent, share),
         }
     }

@@ -519,3 +519,24 @@ fn a_measure_is_the_same_only_if_all_its_statistics_are() {
         "{text}"
     );
 }
+
+#[test]
+fn a_comparison_of_few_runs_says_that_they_are_too_few() {
+    let text = |seeds: u64| {
+        let [one, other] = [2000.0, 3000.0].map(|gap_ms| {
+            let runs = (0..seeds).map(|seed| run(seed, &[gap_ms + seed as f64], 0));
+            Results::from(sweep(vec![runs.collect(); 2], Vec::new()).data)
+        });
+        compare::render(&Compared::of(&one, &other).expect("equal labels"))
+    };
+    let says = |text: String| ["Too few runs", "worse", "s ["].map(|it| text.contains(it));
+    assert_eq!(says(text(1)), [true, false, false]);
+    assert_eq!(says(text(6)), [false, true, true]);
+}
+
+#[test]
+fn the_lower_bound_of_a_quantile_is_not_above_its_estimate() {
+    let values = [2573.8, 2625.2];
+    let p99 = statistics::QuantileEstimate::of(&values, &values, 0.99);
+    assert_eq!(p99.low.value(), p99.estimate);
+}

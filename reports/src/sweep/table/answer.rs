@@ -69,8 +69,12 @@ pub(super) fn lines(sweep: &Sweep, lead: &Lead) -> [String; 2] {
 pub fn forewarning(data: &SweepData) -> Option<String> {
     let names = Vec::from_iter(not_tested(data).into_iter().map(|it| it.name()));
     if !names.is_empty() && !data.goals.is_empty() {
+        let step = match data.faults {
+            Some(Faults::None) => "a step that crashes a master, and ",
+            _ => "",
+        };
         let text = format!(
-            "this sweep cannot test {}, so it will recommend nothing. The drill needs a step that crashes a master, and weather such as",
+            "this sweep cannot test {}, so it will recommend nothing. The drill needs {step}weather such as",
             names.join(", ")
         );
         let example: String = PAUSES.iter().map(|it| format!("\n    {it}")).collect();
@@ -116,7 +120,11 @@ impl Page<'_> {
             } else {
                 ""
             };
-            return format!("Not tested: {}.{nothing}", names.join(", "));
+            let missed = match advice.best() {
+                Some(Judgement::Missed) => "Every configuration misses an objective. ",
+                _ => "",
+            };
+            return format!("{missed}Not tested: {}.{nothing}", names.join(", "));
         }
         if let Some(chosen) = advice.chosen {
             return format!("Take {}: {}.", self.words(chosen), self.why(chosen));

@@ -17,7 +17,7 @@ use super::statistics::{MeasureStatistics, PerDay, QuantileEstimate, Statistics}
 use super::{
     Configuration, DAYS_PER_YEAR, Goal, GoalStatistic, MeasureDifference, Sweep, programs,
 };
-use crate::statistics::{Bound, Compared, Difference, Finding, runs_for_upper_bound};
+use crate::statistics::{Bound, Compared, Difference, FEWEST_RUNS, Finding, runs_for_upper_bound};
 use crate::summary::RunSummary;
 use crate::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, counted, gap, grouped, in_unit, paint, percent, time, wrapped};
@@ -259,7 +259,7 @@ impl<'a> Page<'a> {
                 *first = format!("* {first}");
             }
             let columns = row(configuration);
-            self.has_open_bounds |= columns.iter().any(|cell| cell.contains("?]"));
+            self.has_open_bounds |= columns.iter().any(|cell| cell.contains(" ?]"));
             self.has_open_differences |= columns.iter().any(|cell| cell.ends_with(" ~"));
             self.has_no_difference |= columns.iter().any(|cell| cell == "=");
             self.has_unseen |= columns.iter().any(|cell| cell == NONE_SEEN);
@@ -603,6 +603,12 @@ impl<'a> Page<'a> {
         if self.has_open_differences {
             self.line("~  unclear: the interval contains 0");
         }
+        let mut differences = self.sweep.differences.iter().flatten();
+        if differences.any(|it| !it.difference.has_interval()) {
+            self.line(&format!(
+                "[?]  no interval: it takes {FEWEST_RUNS} independent runs"
+            ));
+        }
         if has_censored {
             self.line(
                 "never: had not happened when the run ended; counts as longer than all other values",
@@ -800,26 +806,21 @@ fn difference(color: bool, it: &MeasureDifference) -> String {
         ..
     } = it.difference;
     let sign = if estimate > 0.0 { "+" } else { "" };
-    let text = match it.measure.unit() {
+    let number = |value: f64| match estimate.abs() {
+        large if large >= 10.0 => format!("{value:.0}"),
+        _ => format!("{value:.2}"),
+    };
+    let (text, [from, to]) = match it.measure.unit() {
         Unit::Time if estimate.is_infinite() => return super::compare::endless(estimate),
-        Unit::Time => format!(
-            "{sign}{} [{}, {}]",
+        Unit::Time => (
             time(estimate),
-            bare_time(low, estimate),
-            bare_time(high, estimate)
+            [low, high].map(|it| bare_time(it, estimate)),
         ),
-        Unit::Number | Unit::Share | Unit::ByteRate => {
-            let number = |value: f64| match estimate.abs() {
-                large if large >= 10.0 => format!("{value:.0}"),
-                _ => format!("{value:.2}"),
-            };
-            format!(
-                "{sign}{} [{}, {}]",
-                number(estimate),
-                number(low),
-                number(high)
-            )
-        }
+        Unit::Number | Unit::Share | Unit::ByteRate => (number(estimate), [low, high].map(number)),
+    };
+    let text = match it.difference.has_interval() {
+        true => format!("{sign}{text} [{from}, {to}]"),
+        false => format!("{sign}{text} [?]"),
     };
     let is_nothing = estimate == 0.0 && low == 0.0 && high == 0.0;
     match finding {

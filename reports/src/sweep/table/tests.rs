@@ -5,7 +5,7 @@ use redrill_sim::scenario::Measure;
 use super::*;
 use crate::charts::charts;
 use crate::sweep::tests::{FALSE, goal, run, run_without_recovery, sweep};
-use crate::sweep::{Axis, AxisValue, Between, Harm, SweepData, WeatherRun, WeatherRunKind};
+use crate::sweep::{Axis, AxisValue, Between, Faults, Harm, SweepData, WeatherRun, WeatherRunKind};
 use crate::theme::Theme;
 
 /// What a year with a configuration is like.
@@ -345,4 +345,35 @@ fn the_answer_may_lie_between_neighbours_that_miss_different_objectives() {
         &["justifies no change"],
         &["may lie between"],
     );
+}
+
+#[test]
+fn without_weather_a_miss_is_still_named_first_and_false_failovers_have_no_rate() {
+    let calm = |most_ms| {
+        let mut data = data(&[FAST, SLOW], &[gap_below(0.5, most_ms)]);
+        (data.has_weather, data.faults) = (false, Some(Faults::Failures));
+        data
+    };
+    let missed = "Every configuration misses an objective. Not tested: false-failovers.";
+    assert_says(calm(1000.0), &[missed], &[]);
+    assert_says(calm(5000.0), &["Not tested"], &["Every configuration"]);
+    let step = |data: &SweepData| forewarning(data).is_some_and(|it| it.contains("crashes"));
+    let mut data = calm(5000.0);
+    assert!(!step(&data));
+    let has_rate = |data: SweepData| {
+        let mut measures = Sweep::new(data).differences.concat().into_iter();
+        measures.any(|it| it.measure == Measure::FalseFailovers)
+    };
+    assert!(!has_rate(data.clone()) && has_rate(lenient(&[FAST, SLOW])));
+    data.faults = Some(Faults::None);
+    assert!(step(&data));
+}
+
+#[test]
+fn a_difference_of_few_runs_has_no_interval() {
+    let words = ["s [?] ~", "[?] no interval"];
+    let mut data = lenient(&[FAST, SLOW]);
+    assert_says(data.clone(), &[], &words);
+    data.configurations[0].runs.truncate(5);
+    assert_says(data, &words, &[]);
 }
