@@ -330,3 +330,9 @@ fn explain_knows_the_rules_of_an_engine_and_every_measure() {
         done.err
     );
 }
+
+#[test]
+fn a_hunt_in_which_no_drill_ran_does_not_pass() {
+    let done = redrill(folder().path(), &["hunt", "--for", "0s"]);
+    assert_eq!(done.code, 4, "{}{}", done.out, done.err);
+}

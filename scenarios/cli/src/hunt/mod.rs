@@ -28,9 +28,10 @@ use crate::sweep::Seeds;
 
 /// Search for broken invariants with random drills, or for faults that break your program.
 ///
-/// Each seed is one random drill and one run of it. With a drill file, the random faults happen in the cluster of
-/// that drill. For each kind of problem found, the smallest drill that shows it is written to the folder and added
-/// to the file of regressions, whose drills run first in the next hunt.
+/// Each seed is one random drill and one run of it. Without --server and --client, a few more drills look for known
+/// bugs. With a drill file, the random faults happen in the cluster of that drill. For each kind of problem found, the
+/// smallest drill that shows it is written to the folder and added to the file of regressions, whose drills run first
+/// in the next hunt.
 #[derive(Debug, clap::Args)]
 pub(crate) struct HuntArguments {
     /// A drill whose cluster, configuration and load to use. Otherwise these are random too.
@@ -164,7 +165,12 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     let errors = save(arguments, &hunt, &report, &news);
     errors.iter().for_each(|error| output::error(error));
     let saved = errors.first().map_or(Exit::Pass, |_| Exit::Usage);
-    Ok(exit(&report, !news.is_empty()).max(saved))
+    let exit = exit(&report, !news.is_empty()).max(saved);
+    // One of many machines may get no seed.
+    match report.hunted.runs == 0 && regressions.is_empty() && report.parts.is_empty() {
+        true => Ok(exit.max(Exit::NothingRan.because("no drill ran"))),
+        false => Ok(exit),
+    }
 }
 
 fn choose(arguments: &HuntArguments, servers: &ServerArguments) -> Result<Hunt, Exit> {
