@@ -314,6 +314,7 @@ fn report(
     collected
         .errors
         .extend(printed.err().map(|error| error.to_string()));
+    collected.errors.dedup();
     for error in &collected.errors {
         output::error(error);
     }
