@@ -69,9 +69,9 @@ limits! {
     /// The name of a drill is part of the names of folders, which have at most 255 bytes.
     NAME_BYTES = 200, "bytes in a name", "use a shorter name";
     /// The summaries of all runs are kept in memory, with about 8 KB each.
-    RUNS = 500_000, "runs of one command", "use fewer seeds, or divide them among machines with --shard";
+    RUNS = 500_000, "runs of one command", "use fewer seeds, or give each of several commands a range of them";
     /// More threads than processors do not make anything faster.
-    THREADS = 1024, "threads", "one per core is the fastest";
+    THREADS = 1024, "threads", "a higher --jobs counts as this; one per core is the fastest";
     /// A drill, a list of nodes to import, regressions, or measured trials. A thousand nodes need 200 KB.
     TEXT_MB = 10, "MB in a text file", "keep only the part that redrill needs";
     /// For a week of round-trip times, every second between three pairs of zones.
