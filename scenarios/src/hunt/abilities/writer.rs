@@ -177,7 +177,7 @@ impl Writer<'_> {
     }
 
     fn aim(&mut self) -> Aim {
-        let (fault, _) = self.near_some_fault();
+        let fault = self.some_fault();
         let mut nodes = steps::neighbors(&fault, self.shape);
         nodes.truncate(3);
         let tag = self.dice.draw(0..BUSY_SLOTS.len());
@@ -216,9 +216,13 @@ impl Writer<'_> {
         }
     }
 
+    fn some_fault(&mut self) -> Table {
+        self.dice.pick(&self.faults).cloned().unwrap_or_default()
+    }
+
     /// A fault, and how much later, ms.
     pub(super) fn near_some_fault(&mut self) -> (Table, i64) {
-        let fault = self.dice.pick(&self.faults).cloned().unwrap_or_default();
+        let fault = self.some_fault();
         let later_ms = self.near(&fault);
         (fault, later_ms)
     }
