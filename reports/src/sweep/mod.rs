@@ -336,7 +336,7 @@ fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDiffer
     COMPARED
         .into_iter()
         .filter(|(measure, _)| is_complete(*measure, base.iter().chain(other)))
-        // Only weather has a rate: nobody knows how often the faults of steps happen in a year.
+        // We compute the yearly rate of false failovers from the weather, so we omit it if the drill has none.
         .filter(|(measure, _)| days.is_none() || data.has_weather || !is_rate(*measure))
         .filter_map(|(measure, compared)| {
             let independent = independence_of(measure, independence).runs(pairs.len());
