@@ -67,7 +67,7 @@ fn target_at(call: &Call<'_>, index: usize) -> Result<PeerIndex, CommandError> {
         return Err(CommandError::SYNTAX);
     };
     if id.len() != 40 {
-        let message = format_args!("Invalid node name: {}", text(id));
+        let message = format!("Invalid node name: {}", text(id));
         return Err(CommandError::err(message));
     }
     match find_node(call, index + 1) {

@@ -104,7 +104,7 @@ pub(super) fn serve(call: &mut Call<'_>) -> Outcome {
         ));
     }
     let Some(target) = find_node(call, 4).filter(|&target| target != MYSELF) else {
-        let message = format_args!("Destination node {} is unknown", text(call.word(4)));
+        let message = format!("Destination node {} is unknown", text(call.word(4)));
         return Err(CommandError::err(message));
     };
     if let Some(obstacle) = slot_migration::obstacle(call.node) {
