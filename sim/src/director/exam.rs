@@ -13,6 +13,7 @@ use crate::log::state::ClusterState;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::machine::rng::Purpose;
 use crate::scenario::commands::is_harmless;
+use crate::scenario::effects::{Effect, Slots};
 use crate::scenario::words::list;
 use crate::scenario::{CrashKind, Step};
 
@@ -82,7 +83,11 @@ impl Director<'_> {
     /// addresses, one waits for a MEET or a FORGET, or we cannot know what users have done.
     pub(super) fn last_chance(&self, now_us: u64, world: &dyn World) -> Option<Exam> {
         let (state, nodes) = (self.state(world), node_infos(self.scenario, self.plan));
-        let is_foreign = |step: &Step| !step.action.commands().all(is_harmless);
+        // A write to a key cannot keep a cluster from recovering.
+        let is_known = |line: &str| {
+            is_harmless(line) || matches!(Effect::of(line), Effect::Writes(Slots::Named(_)))
+        };
+        let is_foreign = |step: &Step| !step.action.commands().all(is_known);
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)

@@ -14,6 +14,9 @@ pub struct Defect {
     /// It counts only if roles and slots in the node's table have not changed since this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since_us: Option<u64>,
+    /// For [`DefectKind::ForeignKeys`], the slots of these keys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub slots: Vec<u16>,
 }
 
 impl Defect {
@@ -23,6 +26,7 @@ impl Defect {
             kind,
             words,
             since_us: None,
+            slots: Vec::new(),
         }
     }
 }
@@ -49,4 +53,6 @@ pub enum DefectKind {
     ExtraReply,
     /// It redirects a transaction, but none of its commands.
     Transaction,
+    /// It is a replica in sync, but a client can read something else there than on its master.
+    ReplicaData,
 }

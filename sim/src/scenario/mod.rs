@@ -6,10 +6,13 @@
 mod action;
 #[doc(hidden)]
 pub mod addressing;
+pub(crate) mod command_table;
 #[doc(hidden)]
 pub mod commands;
 #[doc(hidden)]
 pub mod deployment;
+#[doc(hidden)]
+pub mod effects;
 pub(crate) mod hosts;
 pub(crate) mod latency;
 pub mod limits;

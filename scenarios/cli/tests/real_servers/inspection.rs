@@ -149,3 +149,48 @@ fn a_server_that_cannot_start_from_its_own_files_fails_only_with_an_exam() {
     assert!(printed.contains(wanted), "{printed}");
     assert!(drill.read("o/logs/m1.log").contains("server aborting"));
 }
+
+#[test]
+fn a_replica_must_equal_its_master_in_what_the_digest_leaves_out() {
+    // A script can keep a write from the replicas.
+    let printed = |server: &str, shared: &str, hidden: &str| {
+        let script = format!(
+            "EVAL \"redis.set_repl(redis.REPL_NONE) redis.call(unpack(ARGV))\" 1 spare:a {hidden}"
+        );
+        let session = format!("{shared}\n{script}");
+        let drill = Drill::new(&format!(
+            "[cluster]\nmasters = 1\n[[step]]\nat = '0s'\non = 'm1'\nsession = {session:?}\n"
+        ));
+        let done = drill.run(server, &SHORT);
+        done.out.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    let stream = "XADD spare:a 1 b c\nXGROUP CREATE spare:a workers 0";
+    for (shared, hidden, wanted) in [
+        (
+            "SET spare:a 1 EX 900",
+            "EXPIRE spare:a 800",
+            "r1 is in sync with m1, but has another expiry time",
+        ),
+        (
+            stream,
+            "XGROUP SETID spare:a workers 1",
+            "other consumer groups",
+        ),
+        (stream, "XSETID spare:a 7", "other counters"),
+        (stream, "XLEN spare:a", "PASS"),
+    ] {
+        let printed = printed("redis-server", shared, hidden);
+        assert!(printed.contains(wanted), "{printed}");
+    }
+    if let Some(server) = super::other_server("v=9.1") {
+        let printed = printed(
+            &server,
+            "HSETEX spare:a EX 900 FIELDS 1 b c",
+            "HEXPIRE spare:a 800 FIELDS 1 b",
+        );
+        assert!(
+            printed.contains("another expiry time of a hash field"),
+            "{printed}"
+        );
+    }
+}

@@ -1,11 +1,10 @@
 //! What a command of a client means for the event log.
 
-use redrill_node::{
-    Slot, Word, command_digest, key_digest, key_of_command, key_slot, write_digest,
-};
+use redrill_node::{Slot, Word, command_digest, key_digest, key_slot, write_digest};
 
 use crate::log::attempt::{Attempt, Purpose};
 use crate::log::trace::{ClientNumber, NodeNumber};
+use crate::scenario::command_table::{flags, key_of_command};
 
 /// The longest part of a key that the log has, characters.
 const SHOWN_CHARACTERS: usize = 80;
@@ -101,9 +100,7 @@ impl Request {
             digest: command_digest(command),
             record,
             kind,
-            may_block: ["BL", "BR", "BZ", "XREAD"]
-                .iter()
-                .any(|start| name.starts_with(start)),
+            may_block: may_block(&name, command),
             is_abandoned: false,
         }
     }
@@ -130,6 +127,8 @@ impl Request {
         if let RequestKind::Key { slot, write, .. } = self.kind {
             let key = key_of_command(command).map(|it| shown(&String::from_utf8_lossy(it.0)));
             (attempt.key, attempt.slot, attempt.write) = (key, Some(slot), write);
+        } else if self.kind == RequestKind::ChangesProtocol {
+            attempt.slot = key_of_command(command).map(|(channel, _)| key_slot(channel));
         }
         (attempt.expires_ms, attempt.may_block) = (expires_ms, self.may_block);
         attempt
@@ -142,6 +141,18 @@ impl Request {
         }
         self
     }
+}
+
+/// The table also calls commands blocking that wait only with an option, or only for replicas.
+fn may_block(name: &str, command: &[Word]) -> bool {
+    let has_option = || {
+        command
+            .iter()
+            .any(|word| word.eq_ignore_ascii_case(b"BLOCK"))
+    };
+    flags(name).is_some_and(|flags| flags.may_block)
+        && !UPKEEP.contains(&name)
+        && (!name.starts_with("XREAD") || has_option())
 }
 
 fn upper_case(command: &[Word], index: usize) -> String {

@@ -198,7 +198,7 @@ impl Acknowledgements {
         }
         let limits = self.nodes.get_mut(usize::from(node))?;
         if cluster.connectivity.clock_was_moved(node)
-            || cluster.operator_commands.config_us.is_some()
+            || cluster.operator_commands.has_changed_rules(node)
         {
             return None;
         }

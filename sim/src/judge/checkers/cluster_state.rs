@@ -190,7 +190,7 @@ fn can_judge(cluster: &ClusterModel<'_>, node: NodeNumber, now: &NodeModel) -> b
     cluster.connectivity.is_running(node)
         && !is_blocked
         && !has_new_id
-        && cluster.operator_commands.config_us.is_none()
+        && !cluster.operator_commands.has_changed_rules(node)
 }
 
 /// Whether a fact changes the cluster state of a node, or what it depends on.

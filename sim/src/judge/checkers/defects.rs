@@ -5,15 +5,16 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Fact, SlotChange};
+use redrill_node::{Fact, SLOT_COUNT, SlotChange, SlotSet};
 
+use super::operator_commands::Place;
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::defect::{Defect, DefectKind};
 use crate::log::trace::{Event, NodeNumber, Phase, Record};
 
 #[derive(Default)]
 pub(super) struct Defects {
-    has_reshard: bool,
+    resharded: SlotSet,
     /// Whether a node has started or changed its role since the cluster formed.
     has_other_masters: bool,
     /// When roles or slots in each node's table last changed.
@@ -32,14 +33,16 @@ impl Checker for Defects {
             if changes_routes(fact) {
                 self.changed_us.insert(*node, *at_us);
             }
-            self.has_reshard |= matches!(
-                fact,
-                Fact::SlotMigration { .. }
-                    | Fact::SlotsOwned {
-                        why: SlotChange::SetSlot,
-                        ..
-                    }
-            );
+            if let Fact::SlotMigration { slot, .. } = fact {
+                self.resharded.insert(*slot);
+            } else if let Fact::SlotsOwned {
+                why: SlotChange::SetSlot,
+                slots,
+                ..
+            } = fact
+            {
+                self.resharded.insert_all(&slots.iter().collect());
+            }
             self.has_other_masters |= cluster.phase() > Some(Phase::Form)
                 && matches!(fact, Fact::Role { .. } | Fact::Started { .. });
         }
@@ -48,13 +51,14 @@ impl Checker for Defects {
         };
         let check = match defect.kind {
             _ if self.is_outdated(defect) => return,
-            DefectKind::ForeignKeys if self.may_have_left_keys(cluster) => return,
-            DefectKind::SavedData if may_start_without_data(cluster) => return,
+            DefectKind::ForeignKeys if self.may_have_left_keys(cluster, defect) => return,
+            DefectKind::SavedData if may_start_without_data(cluster, defect.node) => return,
             DefectKind::Views
             | DefectKind::ForeignChannels
             | DefectKind::Shards
             | DefectKind::ForeignKeys
             | DefectKind::Redirect => Check::Claim,
+            DefectKind::ReplicaData => Check::SameKeys,
             DefectKind::Start | DefectKind::SavedData => Check::StateFile,
             DefectKind::ExtraReply | DefectKind::Transaction => Check::LegalCommand,
         };
@@ -64,9 +68,12 @@ impl Checker for Defects {
 }
 
 /// `CONFIG SET appendonly` does not change the file with which a server starts, and `rdb-del-sync-files` can delete it.
-fn may_start_without_data(cluster: &ClusterModel<'_>) -> bool {
+fn may_start_without_data(cluster: &ClusterModel<'_>, node: NodeNumber) -> bool {
     let deletes = cluster.header().config.get("rdb-del-sync-files");
-    cluster.operator_commands.config_us.is_some() || deletes.is_some_and(|it| it == "yes")
+    cluster
+        .operator_commands
+        .has_configured(node, &["append", "aof-", "rdb", "save", "dbfilename"])
+        || deletes.is_some_and(|it| it == "yes")
 }
 
 const fn changes_routes(fact: &Fact) -> bool {
@@ -81,8 +88,22 @@ impl Defects {
         defect.since_us.is_some() && self.changed_us.get(&defect.node).copied() >= defect.since_us
     }
 
-    const fn may_have_left_keys(&self, cluster: &ClusterModel<'_>) -> bool {
-        cluster.operator_commands.slots_us.is_some() || self.has_reshard && self.has_other_masters
+    /// Older logs do not list the slots of a defect, so it can be about any.
+    fn may_have_left_keys(&self, cluster: &ClusterModel<'_>, defect: &Defect) -> bool {
+        let is_excused = |slot| {
+            let place = Place {
+                slot: Some(slot),
+                nodes: &[defect.node],
+                since_us: 0,
+            };
+            cluster.operator_commands.has_assigned(place)
+                || self.has_other_masters && self.resharded.contains(slot)
+        };
+        if defect.slots.is_empty() {
+            (0..SLOT_COUNT as u16).any(is_excused)
+        } else {
+            defect.slots.iter().copied().all(is_excused)
+        }
     }
 }
 
@@ -94,8 +115,9 @@ mod tests {
     use super::*;
     use crate::scenario::CrashKind;
 
-    fn keeps_keys(log: &mut Log) -> String {
-        let defect = Defect::new(0, DefectKind::ForeignKeys, "keeps keys".to_owned());
+    fn keeps_keys(log: &mut Log, slot: u16) -> String {
+        let mut defect = Defect::new(0, DefectKind::ForeignKeys, "keeps keys".to_owned());
+        defect.slots = vec![slot];
         log.event(Event::Defect(Box::new(defect)))
             .said(Check::Claim)
     }
@@ -120,11 +142,12 @@ mod tests {
         let mut log = Log::with_packets(&[]);
         let state = SlotMigration::Importing(id("m2"));
         log.fact("m1", Fact::SlotMigration { slot: 6000, state });
-        assert_eq!(keeps_keys(&mut log), "m1 keeps keys");
+        assert_eq!(keeps_keys(&mut log, 6000), "m1 keeps keys");
 
         let mut log = Log::with_packets(&[]);
         log.fact("m1", Fact::SlotMigration { slot: 6000, state });
         log.crash("m2", CrashKind::Kill).start("m2", whole());
-        assert_eq!(keeps_keys(&mut log), "");
+        assert_eq!(keeps_keys(&mut log, 6000), "");
+        assert_eq!(keeps_keys(&mut log, 6001), "m1 keeps keys");
     }
 }

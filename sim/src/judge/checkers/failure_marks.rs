@@ -119,7 +119,7 @@ impl Checker for FailureMarks {
             if let Some(suspect) = cluster.number(*suspect)
                 && *silent_ms != 0
                 && *silent_ms <= (cluster.own_timeout_us(*listener) / 1000).cast_signed()
-                && cluster.operator_commands.config_us.is_none()
+                && !cluster.operator_commands.has_changed_rules(*listener)
             {
                 let words = format!(
                     "{} suspects {}, which sent it something {silent_ms} ms before",
@@ -292,7 +292,7 @@ impl FailureMarks {
     ) -> Option<String> {
         let name = cluster.name(by);
         let valid_ms = 2 * (cluster.own_timeout_us(mark.listener) / 1000).cast_signed();
-        if report.age_ms > valid_ms && cluster.operator_commands.config_us.is_none() {
+        if report.age_ms > valid_ms && !cluster.operator_commands.has_changed_rules(mark.listener) {
             return Some(format!("the report of {name} is {} ms old", report.age_ms));
         }
         let received = self

@@ -85,7 +85,7 @@ fn hears_in_time(cluster: &ClusterModel<'_>, master: NodeNumber, since_us: u64) 
             .active()
             .iter()
             .all(|it| it.fault != FaultKind::Degrade)
-        && cluster.operator_commands.pause_us.is_none()
+        && !cluster.may_be_paused(master, since_us)
 }
 
 #[cfg(test)]

@@ -116,7 +116,7 @@ impl Waiting {
             && settings
                 .refusal(Link::LostAt(heard_us), self.look_us)
                 .is_none()
-            && cluster.operator_commands.roles_us.is_none()
+            && !cluster.operator_commands.has_redirected(node)
             && cluster.keeps_time_since(node, self.since_us)
             // Seen from outside, a request exists only if it has left.
             && (cluster.header().has(Evidence::Reasons)

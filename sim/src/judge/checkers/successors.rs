@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use redrill_node::{Fact, RoleChange, SlotChange};
 
 use super::duties::{Duties, Duty};
+use super::operator_commands::Place;
 use super::slot_map::slot_count;
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
@@ -88,10 +89,19 @@ impl Successors {
             return;
         };
         let promotion = (Some(old), now.view.peer(new).config_epoch);
+        let commands = &cluster.operator_commands;
+        let shard = Place {
+            slot: None,
+            nodes: &[node, old, new],
+            since_us: 0,
+        };
         let is_failover = self.promotions.get(&new) == Some(&promotion)
             && !self.has_moved_slots
-            && cluster.operator_commands.slots_us.is_none()
-            && cluster.operator_commands.roles_us.is_none();
+            && !commands.has_assigned(shard)
+            && !shard
+                .nodes
+                .iter()
+                .any(|node| commands.has_redirected(*node));
         if is_failover || config.cluster_allow_replica_migration {
             let [name, loser, winner] = [node, old, new].map(|it| cluster.name(it));
             let words = format!(

@@ -30,7 +30,7 @@ impl Checker for WritePauses {
             let mut faults = cluster.connectivity.active().iter();
             if cluster.node(node).is_some_and(|now| now.refusals.paused)
                 && cluster.keeps_time_since(node, since_us)
-                && cluster.operator_commands.pause_us.is_none()
+                && !cluster.may_be_paused(node, since_us)
                 && faults.all(|it| it.fault.affects_links() || !it.nodes.contains(&node))
             {
                 let words = format!(

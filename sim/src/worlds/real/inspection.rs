@@ -2,6 +2,8 @@
 //!
 //! Each question compares a server with its own node table, so none needs a model of the protocol.
 
+use std::collections::BTreeSet;
+
 use redrill_node::{NodeId, Reply, SavedNode, Slot, Word, key_slot};
 
 use super::questions::Questions;
@@ -20,9 +22,10 @@ impl RealWorld<'_> {
         for node in 0..self.numbers.nodes {
             let mut found = vec![(DefectKind::Redirect, self.missing_ask(node))];
             if is_healthy {
+                defects.extend(self.foreign_keys(node));
                 found.extend([
                     (DefectKind::Shards, self.misplaced_node(node)),
-                    (DefectKind::ForeignKeys, self.foreign_keys(node)),
+                    (DefectKind::ReplicaData, self.difference_from_master(node)),
                     (DefectKind::ForeignChannels, self.foreign_channels(node)),
                     (DefectKind::Redirect, self.wrong_redirect(node)),
                 ]);
@@ -63,7 +66,7 @@ impl RealWorld<'_> {
         self.table(node)?.iter().find(|it| it.id == id).cloned()
     }
 
-    fn name(&self, id: NodeId) -> Option<(NodeNumber, &str)> {
+    pub(super) fn name(&self, id: NodeId) -> Option<(NodeNumber, &str)> {
         let node = *self.run.history.numbers.get(&id)?;
         Some((
             node,
@@ -106,7 +109,7 @@ impl RealWorld<'_> {
         Some(format!("contradicts itself: {difference}"))
     }
 
-    fn foreign_keys(&mut self, node: NodeNumber) -> Option<String> {
+    fn foreign_keys(&mut self, node: NodeNumber) -> Option<Event> {
         let myself = self.myself(node).filter(|it| it.replica_of.is_none())?;
         let info = (self as &dyn World).status(node, |it| it.info())?;
         if info.keys == 0 || info.migrates_slots == Some(true) {
@@ -117,15 +120,18 @@ impl RealWorld<'_> {
         let is_own = |slot: &u16| {
             myself.slots.contains(*slot) || myself.importing.iter().any(|it| it.0 == *slot)
         };
-        let slot = slots.filter(|it| !is_own(it)).min()?;
+        let slots: BTreeSet<u16> = slots.filter(|slot| !is_own(slot)).collect();
+        let slot = *slots.first()?;
         let owner = self
             .table(node)?
             .iter()
             .find(|it| it.slots.contains(slot))?;
         let (_, owner) = self.name(owner.id)?;
-        Some(format!(
-            "keeps keys in slot {slot}, which it gives to {owner}"
-        ))
+        let words = format!("keeps keys in slot {slot}, which it gives to {owner}");
+        Some(Event::Defect(Box::new(Defect {
+            slots: slots.into_iter().collect(),
+            ..Defect::new(node, DefectKind::ForeignKeys, words)
+        })))
     }
 
     /// Such a subscriber waits for messages that go to another shard.

@@ -24,6 +24,7 @@ mod kernel;
 mod observer;
 mod programs;
 mod questions;
+mod replicas;
 mod rewrite;
 mod server_log;
 mod starts;

@@ -20,15 +20,29 @@ impl ClusterModel<'_> {
             .then_some(peer)
     }
 
-    /// The configuration of a node; `None` if an operator has changed that of any node.
+    /// The configuration of a node; `None` if an operator has changed a setting of its protocol.
     pub(in crate::judge::checkers) fn config_of(&self, node: NodeNumber) -> Option<Config> {
         let own = &self.header.nodes.get(usize::from(node))?.config;
-        self.operator_commands.config_us.is_none().then(|| {
+        (!self.operator_commands.has_changed_rules(node)).then(|| {
             config_with(
                 pairs(&self.header.config).chain(pairs(own)),
                 Config::default(),
             )
         })
+    }
+
+    /// Whether an operator may have paused a node since this time. A clock that goes back prolongs a pause.
+    pub(in crate::judge::checkers) fn may_be_paused(
+        &self,
+        node: NodeNumber,
+        since_us: u64,
+    ) -> bool {
+        let since_us = if self.connectivity.clock_was_moved(node) {
+            0
+        } else {
+            since_us
+        };
+        self.operator_commands.may_have_paused(node, since_us)
     }
 
     /// Whether a node can have a quirk. After a restart, it can have any engine.
@@ -51,7 +65,7 @@ impl ClusterModel<'_> {
             .and_then(|it| it.config.get("hz"));
         let hz = own.map(String::as_str).or_else(|| self.config("hz"));
         hz.is_none_or(|it| it.parse::<u32>().is_ok_and(|hz| hz >= 10))
-            && self.operator_commands.config_us.is_none()
+            && !self.operator_commands.has_changed_rules(node)
             && (self.connectivity.steady_since_us(node)).is_some_and(|it| it <= since_us)
     }
 }

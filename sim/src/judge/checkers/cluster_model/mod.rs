@@ -348,8 +348,8 @@ impl<'t> ClusterModel<'t> {
         } = &record.event
         {
             let worked = operator::may_have_worked(*failed, reply);
-            self.operator_commands.note(command, !worked, record.at_us);
             if worked {
+                self.operator_commands.note(*node, command, record.at_us);
                 self.apply_setting(*node, command);
                 let Self {
                     header,

@@ -10,6 +10,7 @@ use super::turning_points::{Crash, TurningPoints};
 use super::{LossCause, OldVersions};
 use crate::judge::checkers::ClusterModel;
 use crate::judge::checkers::keyspaces::{Data, Execution, Keyspace, Keyspaces};
+use crate::judge::checkers::operator_commands::Place;
 use crate::log::evidence::Evidence;
 
 pub(super) struct Causes<'b, 't> {
@@ -69,7 +70,17 @@ impl Causes<'_, '_> {
         let holder = self.keyspaces.get(found.keyspace).map(|it| it.node);
         let mut nodes = holder.into_iter().chain([last.node]);
         let outsider = nodes.find(|it| self.cluster.membership.is_claimant(*it));
-        if commands.data_us >= Some(last.at_us) {
+        let lineage = self.keyspaces.lineage(found);
+        let keyspaces = lineage
+            .iter()
+            .filter_map(|data| self.keyspaces.get(data.keyspace));
+        let mut holders: Vec<_> = keyspaces.map(|keyspace| keyspace.node).collect();
+        holders.extend(executions.iter().map(|execution| execution.node));
+        if commands.has_written(Place {
+            slot,
+            nodes: &holders,
+            since_us: last.at_us,
+        }) {
             // The servers need not be the reason. The log does not say which keys were edited.
             Explanation {
                 has_vanished: explanation.has_vanished,
@@ -234,8 +245,12 @@ impl Causes<'_, '_> {
     ) -> (LossCause, &'static str) {
         let is_persistent = crash.is_some_and(|crash| crash.is_persistent);
         let syncs_all = self.cluster.config("appendfsync") == Some("always");
-        let may_lose =
-            !is_persistent || !syncs_all || self.cluster.operator_commands.config_us.is_some();
+        let may_lose = !is_persistent
+            || !syncs_all
+            || self
+                .cluster
+                .operator_commands
+                .has_configured(loaded.node, &["append", "no-append", "aof-"]);
         let cause = match may_lose {
             true => LossCause::NotPersisted,
             false => LossCause::Unexplained,

@@ -26,8 +26,8 @@ impl Evictions {
                 && get("maxmemory-policy")
                     .is_some_and(|it| it.to_ascii_lowercase().starts_with("allkeys"))
         };
-        let is_cache =
-            header.nodes.iter().any(evicts) || cluster.operator_commands.maxmemory_us.is_some();
+        let is_cache = header.nodes.iter().any(evicts)
+            || cluster.operator_commands.has_configured_any(&["maxmemory"]);
         match (is_cache, header.has(Evidence::DataVersions)) {
             (false, _) => Self::Impossible,
             (true, false) => Self::Indistinguishable,

@@ -18,6 +18,7 @@ use super::evictions::Evictions;
 use super::key_index::KeyIndex;
 use super::{LossCause, LostWrite, TurningPoints};
 use crate::judge::checkers::keyspaces::{Data, Execution, KeyspaceNumber, Keyspaces};
+use crate::judge::checkers::operator_commands::Place;
 use crate::judge::checkers::{Check, ClusterModel, Findings};
 use crate::log::evidence::Evidence;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
@@ -316,7 +317,13 @@ impl Search<'_, '_> {
     }
 
     fn report_unknown_value(&self, writes: &[Write], audit: &Audit, findings: &mut Findings) {
-        let by_hand = self.cluster.operator_commands.data_us.is_some();
+        // We do not know on which node the value was written.
+        let nodes: Vec<NodeNumber> = self.cluster.nodes().map(|(node, _)| node).collect();
+        let by_hand = self.cluster.operator_commands.has_written(Place {
+            slot: writes.first().map(|write| write.slot),
+            nodes: &nodes,
+            since_us: 0,
+        });
         let node: Vec<NodeNumber> = audit.node.into_iter().collect();
         let slot = writes.first().map_or(0, |write| write.slot);
         let words = format!(

@@ -3,6 +3,7 @@
 use super::LossCause;
 use super::causes::{Causes, Explanation};
 use crate::judge::checkers::keyspaces::{Data, Execution};
+use crate::judge::checkers::operator_commands::Place;
 use crate::log::trace::NodeNumber;
 
 impl Causes<'_, '_> {
@@ -151,8 +152,12 @@ impl Causes<'_, '_> {
         if !last.is_in(&self.keyspaces.lineage(left)) {
             return Some(self.of(slot, executions, Some(left)));
         }
-        let by_hand_us = self.cluster.operator_commands.slots_us;
-        Some(if by_hand_us >= Some(last.at_us) {
+        let place = Place {
+            slot,
+            nodes: &[last.node, old, moved.to],
+            since_us: last.at_us,
+        };
+        Some(if self.cluster.operator_commands.has_assigned(place) {
             let why = "an operator moved slots without their keys".into();
             Explanation::new(LossCause::Open, why, &[moved.index])
         } else {

@@ -543,7 +543,8 @@ fn an_operator_who_edits_keys_does_not_hide_the_cause() {
 #[test]
 fn keys_edited_by_an_operator_make_the_result_unknown() {
     let mut log = replicated();
-    operator(&mut log, "DEL key");
+    // It is in slot 7, as the write is.
+    operator(&mut log, "DEL key616");
     log.converged().audited(1, None, "m1");
     let findings = log.check();
     assert_eq!(

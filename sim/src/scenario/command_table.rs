@@ -1,0 +1,124 @@
+//! What a command is, by the flags that `COMMAND` gives it.
+//!
+//! We ask a built-in node once. Tests compare its table with those of real servers, and the log has operations only for
+//! the commands in it.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::sync::LazyLock;
+
+use redrill_node::{
+    Action, ClientId, Config, Input, Mono, Node, Now, Reply, Seed, WallMillis, Word,
+};
+
+/// A command can have none of these, as `SPUBLISH` and `WATCH`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Flags {
+    pub(crate) writes: bool,
+    pub(crate) only_reads: bool,
+    pub(crate) may_block: bool,
+    /// With its name.
+    least_words: u64,
+}
+
+/// `None` if the built-in nodes do not have this command. The name is in upper case.
+pub(crate) fn flags(name: &str) -> Option<Flags> {
+    static TABLE: LazyLock<BTreeMap<String, Flags>> = LazyLock::new(|| {
+        let table = ask_node();
+        table.iter().flat_map(items).filter_map(entry).collect()
+    });
+    TABLE.get(name).copied()
+}
+
+/// [`redrill_node::key_of_command`] for any command line. One that lacks arguments has no key.
+pub(crate) fn key_of_command(words: &[Word]) -> Option<(&Word, bool)> {
+    if lacks_arguments(words) {
+        return None;
+    }
+    redrill_node::key_of_command(words)
+}
+
+/// The same for [`redrill_node::keys_of_command`].
+pub(crate) fn keys_of_command(words: &[Word]) -> Option<Vec<&Word>> {
+    if lacks_arguments(words) {
+        return Some(Vec::new());
+    }
+    redrill_node::keys_of_command(words)
+}
+
+fn lacks_arguments(words: &[Word]) -> bool {
+    let name = words
+        .first()
+        .map(|name| String::from_utf8_lossy(name).to_ascii_uppercase());
+    let flags = name.and_then(|name| flags(&name));
+    flags.is_some_and(|flags| (words.len() as u64) < flags.least_words)
+}
+
+fn ask_node() -> Option<Reply> {
+    let now = Now {
+        mono: Mono(0),
+        wall: WallMillis(0),
+    };
+    let mut node = Node::new(Config::default(), Seed(Default::default()), None, now).ok()?;
+    let client = ClientId(1);
+    let inputs = [
+        Input::ClientAccepted {
+            client,
+            peer: (Ipv4Addr::LOCALHOST, 1).into(),
+            local: Ipv4Addr::LOCALHOST.into(),
+        },
+        Input::Command {
+            client,
+            command: vec![Word::copy_from_slice(b"COMMAND")].into(),
+            wire_len: 0,
+        },
+        Input::TurnEnd,
+    ];
+    let mut actions = Vec::new();
+    for input in inputs {
+        node.handle(now, input, &mut actions);
+    }
+    actions.into_iter().find_map(|action| {
+        let Action::Reply { reply, .. } = action else {
+            return None;
+        };
+        Some(reply)
+    })
+}
+
+fn entry(command: &Reply) -> Option<(String, Flags)> {
+    let [Reply::Bulk(name), Reply::Integer(arity), flags, ..] = items(command) else {
+        return None;
+    };
+    let has = |flag: &'static str| items(flags).contains(&Reply::Simple(flag.into()));
+    let flags = Flags {
+        writes: has("write"),
+        only_reads: has("readonly"),
+        may_block: has("blocking"),
+        least_words: arity.unsigned_abs(),
+    };
+    Some((String::from_utf8_lossy(name).to_ascii_uppercase(), flags))
+}
+
+/// Empty for a reply that is no list.
+pub(crate) fn items(reply: &Reply) -> &[Reply] {
+    if let Reply::Array(items) | Reply::Set(items) = reply {
+        items
+    } else {
+        &[]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_with_a_slot_need_be_neither_a_read_nor_a_write() {
+        let of = |name| flags(name).map(|flags| [flags.writes, flags.only_reads, flags.may_block]);
+        assert_eq!(of("GET"), Some([false, true, false]));
+        assert_eq!(of("BLPOP"), Some([true, false, true]));
+        assert_eq!(of("SPUBLISH"), Some([false; 3]));
+        assert_eq!(of("BLOOM.ADD"), None);
+    }
+}
