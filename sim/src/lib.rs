@@ -44,4 +44,6 @@ pub use worlds::real::{
 pub use worlds::run::{HAS_CIRCLE, SPINS};
 pub use worlds::run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
 #[doc(hidden)]
+pub use worlds::run_folder::exit_during_runs;
+#[doc(hidden)]
 pub use worlds::{live, panics, program, run};

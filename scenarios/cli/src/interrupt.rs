@@ -15,23 +15,31 @@ const SAME_REQUEST: Duration = Duration::from_millis(200);
 /// A flag that Ctrl-C sets, or a request to terminate. A second one ends the process at once.
 pub(crate) fn flag() -> Arc<AtomicBool> {
     let stop = Arc::new(AtomicBool::new(false));
-    if let Err(error) = watch(Arc::clone(&stop)) {
+    if let Err(error) = watch(Some(Arc::clone(&stop))) {
         output::message(&format!("Ctrl-C will not print a summary: {error}"));
     }
     stop
 }
 
-fn watch(stop: Arc<AtomicBool>) -> std::io::Result<()> {
+/// For a command that has nothing to save: the first request ends it, but leaves no temporary folder.
+pub(crate) fn exit_at_once() {
+    // Without the watcher, the signal itself ends the process.
+    let _ = watch(None);
+}
+
+fn watch(stop: Option<Arc<AtomicBool>>) -> std::io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
     let watcher = runtime.spawn(async move {
         requested().await;
-        stop.store(true, Ordering::Relaxed);
-        output::message("stopping after the current runs; press Ctrl-C again to stop now");
-        tokio::time::sleep(SAME_REQUEST).await;
-        requested().await;
-        std::process::exit(INTERRUPTED)
+        if let Some(stop) = stop {
+            stop.store(true, Ordering::Relaxed);
+            output::message("stopping after the current runs; press Ctrl-C again to stop now");
+            tokio::time::sleep(SAME_REQUEST).await;
+            requested().await;
+        }
+        redrill::sim::exit_during_runs(INTERRUPTED)
     });
     // Lets that task install its handlers.
     runtime.block_on(tokio::task::yield_now());

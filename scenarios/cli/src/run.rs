@@ -105,6 +105,9 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
         progress: progress(seeds.end - seeds.start, is_single),
         collected: Mutex::default(),
     };
+    if is_single && (drill.scenario().servers.is_some() || !drill.scenario().processes.is_empty()) {
+        interrupt::exit_at_once();
+    }
     let stop = match is_single {
         true => Arc::default(),
         false => interrupt::flag(),

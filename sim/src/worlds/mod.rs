@@ -9,5 +9,5 @@ pub mod panics;
 pub mod program;
 pub(crate) mod real;
 pub mod run;
-mod run_folder;
+pub(crate) mod run_folder;
 pub(crate) mod turmoil;

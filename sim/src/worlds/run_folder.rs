@@ -2,13 +2,15 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::path::Path;
-use std::sync::Once;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 use std::time::Duration;
 
 use tempfile::TempDir;
 
 const PREFIX: &str = "redrill-servers-";
+
+const REMOVAL_TRIES: usize = 20;
 
 /// Dropping it removes the folder.
 pub(super) struct RunFolder {
@@ -23,7 +25,10 @@ impl RunFolder {
         let mut builder = tempfile::Builder::new();
         #[cfg(unix)]
         builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+        let mut in_use = in_use();
         let folder = builder.prefix(PREFIX).tempdir()?;
+        in_use.retain(|path| path.exists());
+        in_use.push(folder.path().to_owned());
         let lock = File::open(folder.path())?;
         lock.lock()?;
         Ok(Self {
@@ -35,6 +40,23 @@ impl RunFolder {
     pub(super) fn path(&self) -> &Path {
         self.folder.path()
     }
+}
+
+/// The folders of this process that may still exist.
+fn in_use() -> MutexGuard<'static, Vec<PathBuf>> {
+    static IN_USE: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+    IN_USE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Ends the process in the middle of its runs, and removes their folders, because no destructor will.
+pub fn exit_during_runs(code: i32) -> ! {
+    // We keep the lock, so that no further run begins.
+    let in_use = in_use();
+    for path in in_use.iter() {
+        // A server may create a file meanwhile.
+        let _ = (0..REMOVAL_TRIES).any(|_| fs::remove_dir_all(path).is_ok());
+    }
+    std::process::exit(code)
 }
 
 /// A redrill that was killed could not remove its folders. Their lock has ended with it.
