@@ -1,5 +1,6 @@
 //! What a hunt looks for, and how it recognizes the same problem in different runs.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use redrill_node::NodeId;
@@ -10,6 +11,7 @@ use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 
+use super::identity::Identity;
 use super::known::Known;
 use super::real::signs;
 
@@ -19,16 +21,19 @@ pub struct Alarm {
     pub kind: AlarmKind,
     /// What happened, as a sentence.
     pub words: String,
-    /// The same for all runs with the same problem: the sentence without names and numbers.
+    /// The same for all runs with the same problem. Results up to version 0.5 lack it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub id: String,
+    /// The sentence without names and numbers.
     pub pattern: String,
     /// Microseconds since the run began.
     pub at_us: u64,
     /// The known bug that the run of a real server shows by itself.
     #[serde(skip)]
     pub(super) shown: Option<Known>,
-    /// Whether the answers of a real server show it. The built-in nodes are not asked, so they cannot explain it.
+    /// The facts behind `id`; `None` in a saved result.
     #[serde(skip)]
-    pub(super) is_defect: bool,
+    pub(super) identity: Option<Identity>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -73,15 +78,43 @@ impl fmt::Display for Alarm {
 }
 
 impl Alarm {
+    /// `names` are those of the nodes and clients.
+    pub(super) fn new(kind: AlarmKind, identity: Identity, words: String, names: &[&str]) -> Self {
+        Self {
+            kind,
+            id: identity.to_string(),
+            pattern: without_names(&words, names),
+            words,
+            at_us: 0,
+            shown: None,
+            identity: Some(identity),
+        }
+    }
+
     /// Whether both are about the same problem.
-    pub(super) fn is_same(&self, other: &Self) -> bool {
-        (self.kind, &self.pattern) == (other.kind, &other.pattern)
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
+        let is_old = self.id.is_empty() || other.id.is_empty();
+        self.kind == other.kind
+            && if is_old {
+                self.pattern == other.pattern
+            } else {
+                self.id == other.id
+            }
     }
 
     /// Whether a server has crashed.
     #[must_use]
-    pub fn is_crash(&self) -> bool {
-        self.kind == AlarmKind::Broken(Invariant::C) && self.pattern.starts_with("NODE crashed: ")
+    pub const fn is_crash(&self) -> bool {
+        matches!(self.identity, Some(Identity::Crash { .. }))
+    }
+
+    /// Whether the answers of a real server show it. The built-in nodes are not asked, so they cannot explain it.
+    pub(super) const fn is_defect(&self) -> bool {
+        matches!(
+            self.identity,
+            Some(Identity::Defect(_) | Identity::EndlessLoop)
+        )
     }
 
     /// The crash or the endless loop with which the message of a failed world begins.
@@ -89,79 +122,103 @@ impl Alarm {
         let line = message.lines().next()?;
         let looping = line.split_once(" (at ").map(|it| it.0);
         let looping = looping.filter(|it| it.ends_with(SPINS));
-        let words = looping.unwrap_or(line);
         let names = Vec::from_iter(scenario.cluster.nodes.iter().map(|it| it.name.as_str()));
-        let alarm = Self {
-            kind: looping.map_or(AlarmKind::Broken(Invariant::C), |_| AlarmKind::Endless),
-            pattern: without_names(words, &names),
-            words: words.to_owned(),
-            at_us: 0,
-            shown: looping.and_then(|_| signs::behind_loop(message, scenario.engine)),
-            is_defect: looping.is_some(),
+        if let Some(words) = looping {
+            return Some(Self {
+                shown: signs::behind_loop(message, scenario.engine),
+                ..Self::new(
+                    AlarmKind::Endless,
+                    Identity::EndlessLoop,
+                    words.to_owned(),
+                    &names,
+                )
+            });
+        }
+        let (_, report) = line
+            .split_once(" crashed: ")
+            .filter(|(name, _)| names.contains(name))?;
+        let crash = Identity::Crash {
+            report: report.to_owned(),
+            function: None,
         };
-        (alarm.is_crash() || alarm.is_defect).then_some(alarm)
+        Some(Self::new(
+            AlarmKind::Broken(Invariant::C),
+            crash,
+            line.to_owned(),
+            &names,
+        ))
     }
 
     pub(super) fn panic(message: String) -> Self {
-        Self {
-            kind: AlarmKind::Panic,
-            pattern: pattern(&message, None),
-            words: message,
-            at_us: 0,
-            shown: None,
-            is_defect: false,
-        }
+        Self::new(
+            AlarmKind::Panic,
+            Identity::Panic(message.clone()),
+            message,
+            &[],
+        )
     }
 
-    /// A cluster without any fault never became healthy.
-    pub(super) fn not_formed(words: String, trace: &Trace) -> Self {
+    /// A run has not got to its end.
+    pub(super) fn endless(identity: Identity, words: String, trace: &Trace) -> Self {
         Self {
-            kind: AlarmKind::Endless,
-            pattern: pattern(&words, Some(trace)),
-            words,
             at_us: trace.records.last().map_or(0, |record| record.at_us),
-            shown: None,
-            is_defect: false,
+            ..Self::new(AlarmKind::Endless, identity, words, &names_in(Some(trace)))
         }
     }
 
-    /// All alarms of a finished run. A second violation of an invariant mostly follows from the first, and is left out. But
-    /// no earlier violation hides a crash, and a defect in the answers of a server hides nothing.
+    /// All alarms of a finished run.
     pub(super) fn all(trace: &Trace, findings: &Findings) -> Vec<Self> {
-        let (mut alarms, mut sorts) = (Vec::new(), Vec::new());
-        let crash = (findings.violations.iter()).find(|it| it.check == Some(Check::NoCrash));
-        for violation in &findings.violations {
-            let defect = defect_of(violation, trace);
-            let violation = crash
-                .filter(|it| it.code == violation.code && defect.is_none())
-                .unwrap_or(violation);
-            if !sorts.contains(&(violation.code, defect)) {
-                sorts.push((violation.code, defect));
-                alarms.push(Self {
-                    kind: AlarmKind::Broken(violation.code),
-                    pattern: pattern(&violation.words, Some(trace)),
-                    words: violation.words.clone(),
-                    at_us: violation.at_us,
-                    shown: (trace.header.servers.as_ref())
-                        .and_then(|_| signs::bug_behind(violation.code, defect, trace, findings)),
-                    is_defect: defect.is_some(),
-                });
-            }
-        }
-        if let Some(record) = trace.records.last()
-            && let Event::Stopped { why } = &record.event
-        {
-            alarms.push(Self {
-                kind: AlarmKind::Endless,
-                pattern: pattern(why, Some(trace)),
-                words: why.clone(),
-                at_us: record.at_us,
-                shown: None,
-                is_defect: false,
-            });
+        let alarm = |violations: Vec<&Violation>| {
+            let first = violations.first()?;
+            let kind = AlarmKind::Broken(first.code);
+            Some(Self {
+                at_us: first.at_us,
+                shown: trace
+                    .header
+                    .servers
+                    .as_ref()
+                    .and_then(|_| signs::bug_behind(&violations, trace)),
+                ..Self::new(
+                    kind,
+                    Identity::of(first, trace)?,
+                    first.words.clone(),
+                    &names_in(Some(trace)),
+                )
+            })
+        };
+        let mut alarms: Vec<Self> = by_problem(trace, findings)
+            .into_iter()
+            .filter_map(alarm)
+            .collect();
+        if let Some(Event::Stopped { why }) = trace.records.last().map(|record| &record.event) {
+            alarms.push(Self::endless(Identity::OverLimit, why.clone(), trace));
         }
         alarms
     }
+}
+
+/// Each kind of crash and of defect is a problem of its own. Any other violation mostly follows from the first one of its
+/// invariant, and so does a cluster that does not recover from a crash.
+fn by_problem<'a>(trace: &Trace, findings: &'a Findings) -> Vec<Vec<&'a Violation>> {
+    let mut problems: Vec<Vec<&Violation>> = Vec::new();
+    let mut indexes = BTreeMap::new();
+    let mut has_crashed = false;
+    for violation in &findings.violations {
+        let is_crash = violation.check == Some(Check::NoCrash);
+        let is_own = is_crash || defect_of(violation, trace).is_some();
+        has_crashed |= is_crash;
+        if has_crashed && !is_own && violation.code == Invariant::C {
+            continue;
+        }
+        let id =
+            is_own.then(|| Identity::of(violation, trace).map(|identity| identity.to_string()));
+        let index = *indexes
+            .entry((violation.code, id))
+            .or_insert(problems.len());
+        problems.resize_with(indexes.len(), Vec::new);
+        problems[index].push(violation);
+    }
+    problems
 }
 
 pub(super) fn defect_of(violation: &Violation, trace: &Trace) -> Option<DefectKind> {
@@ -174,13 +231,16 @@ pub(super) fn defect_of(violation: &Violation, trace: &Trace) -> Option<DefectKi
 /// What a sentence about a run has in common with sentences about other runs: the names of nodes and clients become
 /// `NODE`, and numbers become `#`.
 pub(super) fn pattern(words: &str, trace: Option<&Trace>) -> String {
+    without_names(words, &names_in(trace))
+}
+
+fn names_in(trace: Option<&Trace>) -> Vec<&str> {
     let header = trace.map(|trace| &trace.header);
     let nodes = header.iter().flat_map(|header| &header.nodes);
     let clients = header.iter().flat_map(|header| &header.clients);
-    let names: Vec<&str> = (nodes.map(|node| node.name.as_str()))
+    (nodes.map(|node| node.name.as_str()))
         .chain(clients.map(|client| client.name.as_str()))
-        .collect();
-    without_names(words, &names)
+        .collect()
 }
 
 /// A list of names becomes one `NODE`.

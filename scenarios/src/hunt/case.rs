@@ -12,6 +12,7 @@ use toml::{Table, Value};
 use super::abilities::verdicts;
 use super::alarm::{Alarm, AlarmKind};
 use super::generate::table;
+use super::identity::Identity;
 use crate::drill::{DrillFile, InvalidDrill, ParsedDrill};
 use crate::run::servers::RealServers;
 
@@ -59,7 +60,9 @@ impl CaseResult {
             .find(Alarm::is_crash);
         // Faults may prevent that the cluster forms, but the settings of a random drill do not.
         let is_calm = trace.records.iter().all(|it| it.event.fault().is_none());
-        let alarm = crash.or_else(|| is_calm.then(|| Alarm::not_formed(words.clone(), &trace)));
+        let alarm = crash.or_else(|| {
+            is_calm.then(|| Alarm::endless(Identity::NotFormed, words.clone(), &trace))
+        });
         Self::unfinished(alarm, words, Some(*trace))
     }
 

@@ -7,7 +7,7 @@ use redrill_sim::scenario::{CrashKind, StallKind};
 use redrill_sim::trace::{Event, FaultKind, Trace};
 use serde::{Deserialize, Serialize};
 
-/// How often each situation occurred, by its name. Contains all of `SITUATIONS`.
+/// How often each situation occurred, by its name. Contains all of `FAULTS` and `SITUATIONS`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Coverage {
@@ -16,8 +16,7 @@ pub struct Coverage {
 
 type Situation = (&'static str, fn(&Event) -> bool);
 
-/// Situations that a single event shows.
-const SITUATIONS: &[Situation] = &[
+const FAULTS: &[Situation] = &[
     ("partition", |event| began(event, FaultKind::Partition)),
     ("one-way block", |event| began(event, FaultKind::Block)),
     ("blocked bus port", |event| {
@@ -44,6 +43,10 @@ const SITUATIONS: &[Situation] = &[
     ("full disk", |event| began(event, FaultKind::FullDisk)),
     ("forced resync", |event| began(event, FaultKind::Resync)),
     ("operator's command", |event| began(event, FaultKind::Run)),
+];
+
+/// The other situations that a single event shows.
+const SITUATIONS: &[Situation] = &[
     ("automatic failover", |event| {
         won(event, FailoverKind::Automatic)
     }),
@@ -164,7 +167,7 @@ fn refused(event: &Event, is_it: impl Fn(&VoteRefusal) -> bool) -> bool {
 
 impl Default for Coverage {
     fn default() -> Self {
-        let names = SITUATIONS.iter().map(|(name, _)| *name);
+        let names = FAULTS.iter().chain(SITUATIONS).map(|(name, _)| *name);
         let names = names.chain([CONTESTED]);
         Self {
             counts: names.map(|name| (name.to_owned(), 0)).collect(),
@@ -180,7 +183,7 @@ impl Coverage {
             if record.event.data().is_some() {
                 continue;
             }
-            for (name, is_it) in SITUATIONS {
+            for (name, is_it) in FAULTS.iter().chain(SITUATIONS) {
                 if is_it(&record.event) {
                     coverage.add(name, 1);
                 }
@@ -215,6 +218,13 @@ impl Coverage {
     #[must_use]
     pub fn count(&self, name: &str) -> u64 {
         self.counts.get(name).copied().unwrap_or(0)
+    }
+
+    /// The kinds of fault that no drill had.
+    #[must_use]
+    pub fn missing_faults(&self) -> Vec<&str> {
+        let names = FAULTS.iter().map(|(name, _)| *name);
+        names.filter(|name| self.count(name) == 0).collect()
     }
 
     /// The situations that never occurred.

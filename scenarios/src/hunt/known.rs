@@ -9,6 +9,7 @@ use toml::Value;
 
 use super::alarm::{Alarm, AlarmKind};
 use super::case::Case;
+use super::identity::Identity;
 use super::real::findings;
 use crate::run::culprit::Suspects;
 
@@ -21,15 +22,12 @@ pub struct Known {
     pub words: &'static str,
 }
 
-/// Faults in the design of the protocol. No node can be without them, so we recognize them by what a checker says.
-const BY_DESIGN: &[(&str, Known)] = &[(
-    "which got the votes of different masters",
-    Known {
-        name: "two-majorities",
-        words: "If the network breaks right after a failover, both halves can have a majority, because they \
+/// A fault in the design of the protocol. No node can be without it.
+const TWO_MAJORITIES: Known = Known {
+    name: "two-majorities",
+    words: "If the network breaks right after a failover, both halves can have a majority, because they \
                     count different masters.",
-    },
-)];
+};
 
 const OTHER_SEEDS: u64 = 4;
 
@@ -46,9 +44,7 @@ impl Known {
     /// The cause with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        let mut others = (BY_DESIGN.iter().map(|(_, known)| known.clone()))
-            .chain(findings::all())
-            .chain([SEVERAL]);
+        let mut others = findings::all().chain([TWO_MAJORITIES, SEVERAL]);
         let other = others.find(|known| known.name == name);
         other.or_else(|| Some(Self::of(Bug::from_name(name)?)))
     }
@@ -56,10 +52,7 @@ impl Known {
     /// The fault in the design of the protocol that an alarm shows.
     #[must_use]
     pub fn by_design(alarm: &Alarm) -> Option<Self> {
-        let known = BY_DESIGN
-            .iter()
-            .find(|(part, _)| alarm.words.contains(part));
-        known.map(|(_, known)| known.clone())
+        (alarm.identity == Some(Identity::TwoMajorities)).then_some(TWO_MAJORITIES)
     }
 
     /// The known bug that raises an alarm in released servers; `None` if no known bug explains it.

@@ -16,6 +16,7 @@ mod difference;
 mod faults;
 mod generate;
 mod guide;
+mod identity;
 mod incidents;
 mod known;
 mod limits;
@@ -28,6 +29,7 @@ mod shrink;
 mod steps;
 #[cfg(test)]
 mod tests;
+mod tolerated;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -55,15 +57,17 @@ pub use known::Known;
 #[doc(hidden)]
 pub use museum::Exhibit;
 #[doc(hidden)]
-pub use programs::{ProgramFailure, ProgramHunt, seed_of_drill};
+pub use programs::{ProgramFailure, ProgramHunt, TriedFaults};
 pub use programs::{ProgramHuntError, ProgramHunted};
 #[doc(hidden)]
 pub use real::{Baseline, BaselineReport, Counts, Origin, Real};
 #[doc(hidden)]
-pub use regressions::{Regression, RegressionsError, append, read};
+pub use regressions::{Regression, RegressionsError, Repeated, append, read};
 pub use regressions::{assert_regressions_pass, assert_regressions_pass_on};
 #[doc(hidden)]
 pub use shrink::{Shrunk, shrink, smallest};
+#[doc(hidden)]
+pub use tolerated::{Excuse, Tolerated};
 
 use crate::drill::{DrillFile, InvalidDrill};
 use crate::run::servers::RealServers;
@@ -116,7 +120,7 @@ pub struct Hunted {
     pub inconclusive: u64,
     /// Why they did not, in the order of the first seed.
     pub reasons: Vec<Reason>,
-    /// Alarms, grouped by their pattern, in the order of the first seed.
+    /// Alarms, grouped by their id, in the order of the first seed.
     pub groups: Vec<Group>,
     pub coverage: Coverage,
     /// A digest of all event logs. It does not depend on the order of the runs.
@@ -197,6 +201,12 @@ pub struct HuntReport {
     /// In a guided hunt, the drills that have shown something new, without those of earlier hunts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<u64>,
+    /// The alarms that do not fail the hunt, and are in no group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tolerated: Vec<Tolerated>,
+    /// What was tried on programs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub faults: Option<TriedFaults>,
 }
 
 /// Version of the format of `hunt.json`.
@@ -209,10 +219,12 @@ impl HuntReport {
     /// Without the time and the servers.
     #[must_use]
     pub fn of_programs(found: &ProgramHunted) -> Self {
-        let regression = found.failure.iter().filter(|it| it.number.is_none());
+        let regression = found.failures.iter().filter(|it| it.number.is_none());
         Self {
             schema_version: SCHEMA_VERSION_OF_PROGRAMS,
             hunted: found.hunted.clone(),
+            tolerated: found.tolerated.clone(),
+            faults: Some(found.faults.clone()),
             still_broken: regression.map(|it| it.shrunk.alarm.words.clone()).collect(),
             ..Self::default()
         }
@@ -222,6 +234,17 @@ impl HuntReport {
     #[must_use]
     pub const fn is_of_programs(&self) -> bool {
         self.schema_version == SCHEMA_VERSION_OF_PROGRAMS
+    }
+
+    /// The seed with which the drill of this number has run.
+    #[must_use]
+    pub const fn seed_of_drill(&self, number: u64) -> u64 {
+        const DRILLS_PER_SEED_IN_0_5: u64 = 48;
+        match self.faults {
+            Some(_) => programs::seed_of_drill(number),
+            None if self.is_of_programs() => number - number % DRILLS_PER_SEED_IN_0_5,
+            None => number,
+        }
     }
 
     /// Reads a `hunt.json`.
@@ -257,6 +280,11 @@ impl HuntReport {
             .into_iter()
             .chain(other.kept)
             .reduce(u64::saturating_add);
+        for tolerated in other.tolerated {
+            tolerated.add_to(&mut self.tolerated);
+        }
+        let faults = self.faults.take().into_iter().chain(other.faults);
+        self.faults = faults.reduce(TriedFaults::merged);
         let baselines = self.baseline.take().into_iter().chain(other.baseline);
         self.baseline = baselines.reduce(BaselineReport::merged);
     }
@@ -282,7 +310,10 @@ impl HuntReport {
         let Hunted {
             runs, inconclusive, ..
         } = self.hunted;
-        !self.interrupted && (runs == 0 && !self.is_of_programs() || inconclusive < runs)
+        let is_late = matches!(&self.baseline, Some(baseline) if baseline.out_of_time);
+        !self.interrupted
+            && !is_late
+            && (runs == 0 && !self.is_of_programs() || inconclusive < runs)
     }
 }
 
@@ -301,6 +332,8 @@ impl Default for HuntReport {
             baseline: None,
             learned: None,
             kept: None,
+            tolerated: Vec::new(),
+            faults: None,
             unknown_servers: Vec::new(),
         }
     }
@@ -421,15 +454,6 @@ impl Hunted {
     #[must_use]
     pub fn has_news(&self) -> bool {
         self.groups.iter().any(|group| group.cause.is_none())
-    }
-
-    /// Takes over the causes of the same problems.
-    pub fn name_causes(&mut self, named: &Self) {
-        for group in &mut self.groups {
-            let mut named = named.groups.iter();
-            let same = named.find(|it| it.alarm.is_same(&group.alarm));
-            group.cause = same.and_then(|it| it.cause.clone());
-        }
     }
 
     /// Adds the results of other seeds.

@@ -1,16 +1,18 @@
 //! The file of drills that once broke an invariant. Hunts and tests run them first.
 
-use std::fmt::Write as _;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use redrill_sim::WorldKind;
 use redrill_sim::limits::TEXT_MB;
 use serde::Deserialize;
+use toml::Value;
 
-use super::case::{Case, CaseResult};
+use super::case::Case;
+use super::identity::name_of;
+use super::programs::Tactic;
 use super::shrink::Shrunk;
-use super::{Hunt, Known, Real};
+use super::{Alarm, Excuse, Hunt, Known, Real, Tolerated};
 use crate::run::servers::RealServers;
 
 /// Another build of a real server takes another path with the same seed, so its drill runs with this many.
@@ -26,41 +28,168 @@ pub struct Regression {
     pub server: Option<String>,
     /// The names of the user's programs, if one of them failed. Their commands never come from a file.
     pub programs: Vec<String>,
+    /// See [`Alarm::id`]. A `*` at its end matches any text.
+    pub(super) alarm: Option<String>,
+    /// The kind of fault with which a program failed.
+    pub(super) fault: Option<Tactic>,
+    /// Why the user does not want this alarm to fail a hunt.
+    pub(super) accepted: Option<String>,
+}
+
+/// What the drill of a regression does today.
+#[derive(Clone, Debug, Default)]
+pub struct Repeated {
+    /// What it still breaks. A drill that cannot run does not show that the problem is gone.
+    pub problem: Option<String>,
+    pub tolerated: Vec<Tolerated>,
 }
 
 impl Regression {
-    /// Runs the drill, and says what it still breaks. A drill that cannot run does not show that the problem is gone.
-    #[must_use]
-    pub fn problem(&self) -> Option<String> {
-        match &self.server {
-            None => self.problem_in(self.case.run(WorldKind::Event)),
-            Some(server) => Some(format!(
-                "{} (found in {server}: use assert_regressions_pass_on)",
-                self.found
-            )),
+    pub(super) fn of(finding: &Shrunk) -> Self {
+        Self {
+            found: finding.alarm.to_string(),
+            case: finding.case.clone(),
+            server: None,
+            programs: Vec::new(),
+            alarm: Some(finding.alarm.id.clone()),
+            fault: None,
+            accepted: None,
         }
     }
 
-    /// The same on real servers. They keep their known bugs, so only the alarm that was found counts, and only if none of
-    /// those is its cause.
+    /// Runs the drill on built-in nodes, and says what it still breaks.
     #[must_use]
-    pub fn problem_on(&self, real: &Real) -> Option<String> {
-        self.case.with_next_seeds(0..REAL_SEEDS).find_map(|case| {
-            let mut result = real.run(&case);
-            result.alarms.retain(|alarm| {
-                // Up to 0.4, the file had the letter of an invariant.
-                let kind = self.found.split(':').next();
-                (kind == Some(alarm.kind.code()) || kind == Some(&alarm.kind.to_string()))
-                    && Known::behind_real(&case, alarm).is_none()
-            });
-            self.problem_in(result)
-        })
+    pub fn problem(&self) -> Option<String> {
+        self.clone().repeat(&[], None, None).problem
     }
 
-    fn problem_in(&self, result: CaseResult) -> Option<String> {
-        let not_run = result.inconclusive.filter(|_| result.trace.is_none());
-        let not_run = not_run.map(|why| format!("{} (cannot be repeated: {why})", self.found));
-        result.alarms.first().map(ToString::to_string).or(not_run)
+    /// Runs the drill, with `real` on real servers. `others` may accept its alarms too, and `old` is the baseline.
+    pub fn repeat(&mut self, others: &[Self], real: Option<&Real>, old: Option<&Real>) -> Repeated {
+        let mut repeated = Repeated::default();
+        if let Some(server) = self.server.as_ref().filter(|_| real.is_none()) {
+            repeated.problem = Some(format!(
+                "{} (found in {server}: use assert_regressions_pass_on)",
+                self.found
+            ));
+            return repeated;
+        }
+        let first = self.case.clone();
+        for case in first.with_next_seeds(0..real.map_or(1, |_| REAL_SEEDS)) {
+            let mut result =
+                real.map_or_else(|| case.run(WorldKind::Event), |real| real.run(&case));
+            if let Some(why) = result.inconclusive.filter(|_| result.trace.is_none()) {
+                repeated.problem = Some(format!("{} (cannot be repeated: {why})", self.found));
+                return repeated;
+            }
+            // Real servers keep their known bugs, so only the invariant that was found counts.
+            result
+                .alarms
+                .retain(|alarm| real.is_none() || self.has_kind_of(alarm));
+            for alarm in result.alarms {
+                let known = real.and_then(|_| Known::behind_real(&case, &alarm));
+                let known = known.map(|known| Excuse::Known(known.name.to_owned()));
+                let Some(why) = known.or_else(|| self.tolerate(&alarm, others, old)) else {
+                    repeated.problem = Some(format!("{alarm} (alarm = {:?})", alarm.id));
+                    return repeated;
+                };
+                Tolerated {
+                    alarm,
+                    why,
+                    seeds: Vec::new(),
+                }
+                .add_to(&mut repeated.tolerated);
+            }
+            // Further seeds only make sure that a problem is gone.
+            if repeated
+                .tolerated
+                .iter()
+                .any(|tolerated| self.names(&tolerated.alarm))
+            {
+                break;
+            }
+        }
+        repeated
+    }
+
+    fn tolerate(&mut self, alarm: &Alarm, others: &[Self], old: Option<&Real>) -> Option<Excuse> {
+        self.learn(alarm);
+        let mut all = std::iter::once(&*self).chain(others);
+        all.find_map(|regression| regression.excuse_for(alarm))
+            .or_else(|| {
+                let old = old?;
+                let mut cases = self.case.with_next_seeds(0..REAL_SEEDS);
+                cases
+                    .any(|case| old.again(&case, alarm).is_some())
+                    .then_some(Excuse::Baseline)
+            })
+    }
+
+    /// Up to 0.4, the file had the letter of an invariant.
+    fn has_kind_of(&self, alarm: &Alarm) -> bool {
+        let kind = self.found.split(':').next();
+        self.names(alarm)
+            || kind == Some(alarm.kind.code())
+            || kind == Some(&alarm.kind.to_string())
+    }
+
+    /// An entry without `alarm` is about the first one that its drill raises.
+    pub(super) fn learn(&mut self, alarm: &Alarm) {
+        self.alarm.get_or_insert_with(|| alarm.id.clone());
+    }
+
+    fn names(&self, alarm: &Alarm) -> bool {
+        self.alarm
+            .as_ref()
+            .is_some_and(|id| match id.strip_suffix('*') {
+                Some(start) => alarm.id.starts_with(start),
+                None => *id == alarm.id,
+            })
+    }
+
+    /// `None` unless the user has accepted this alarm here.
+    pub(super) fn excuse_for(&self, alarm: &Alarm) -> Option<Excuse> {
+        self.accepted
+            .clone()
+            .filter(|_| self.names(alarm))
+            .map(Excuse::Accepted)
+    }
+
+    /// Appends it to a file, unless it is already there.
+    pub(super) fn append_to(&self, file: &Path) -> Result<(), RegressionsError> {
+        let known = read(file)?;
+        let is_same = |other: &Self| {
+            other.case == self.case
+                && other.server.is_some() == self.server.is_some()
+                && other.fault == self.fault
+                && (other.alarm.is_none() || other.alarm == self.alarm)
+        };
+        if known.iter().any(is_same) {
+            return Ok(());
+        }
+        let head = if known.is_empty() { HEAD } else { "" };
+        append_text(file, &format!("{head}\n{}", self.text()))
+    }
+
+    fn text(&self) -> String {
+        let keys = [
+            ("found", Some(self.found.clone().into())),
+            ("alarm", self.alarm.clone().map(Value::from)),
+            ("fault", self.fault.map(|fault| name_of(&fault).into())),
+            ("server", self.server.clone().map(Value::from)),
+            (
+                "programs",
+                (!self.programs.is_empty()).then(|| self.programs.clone().into()),
+            ),
+        ];
+        let lines = keys
+            .into_iter()
+            .filter_map(|(key, value)| Some(format!("{key} = {}\n", value?)));
+        format!(
+            "[[regression]]\n{}seed = {}\ndrill = {}\n",
+            lines.collect::<String>(),
+            self.case.seed,
+            Value::from(self.case.text())
+        )
     }
 }
 
@@ -82,6 +211,9 @@ struct Written {
 #[serde(deny_unknown_fields)]
 struct WrittenCase {
     found: String,
+    alarm: Option<String>,
+    fault: Option<Tactic>,
+    accepted: Option<String>,
     server: Option<String>,
     #[serde(default)]
     programs: Vec<String>,
@@ -92,6 +224,7 @@ struct WrittenCase {
 const HEAD: &str = "\
 # Drills that broke an invariant or a program. `redrill hunt` runs them first, and so can a test:
 # redrill::hunt::assert_regressions_pass(\"FILE\"). Keep this file in version control.
+# An entry with accepted = \"REASON\" is listed, but does not fail.
 ";
 
 /// Reads a file of regressions. A file that does not exist has none.
@@ -114,6 +247,9 @@ pub fn read(file: &Path) -> Result<Vec<Regression>, RegressionsError> {
         let drill = drill.map_err(|invalid| error(format!("{}: {invalid}", written.found)))?;
         Ok(Regression {
             found: written.found,
+            alarm: written.alarm,
+            fault: written.fault,
+            accepted: written.accepted,
             server: written.server,
             programs: written.programs,
             case: Case {
@@ -130,39 +266,14 @@ pub fn read(file: &Path) -> Result<Vec<Regression>, RegressionsError> {
 /// # Errors
 /// [`RegressionsError`] if the file cannot be read or written.
 pub fn append(file: &Path, finding: &Shrunk, server: Option<&str>) -> Result<(), RegressionsError> {
-    append_for(file, finding, server, &[])
+    let regression = Regression {
+        server: server.map(str::to_owned),
+        ..Regression::of(finding)
+    };
+    regression.append_to(file)
 }
 
-pub(super) fn append_for(
-    file: &Path,
-    finding: &Shrunk,
-    server: Option<&str>,
-    programs: &[String],
-) -> Result<(), RegressionsError> {
-    let known = read(file)?;
-    if known.iter().any(|regression| {
-        regression.case == finding.case && regression.server.is_some() == server.is_some()
-    }) {
-        return Ok(());
-    }
-    let mut text = if known.is_empty() {
-        HEAD.to_owned()
-    } else {
-        String::new()
-    };
-    let found = finding.alarm.to_string();
-    let server = server.map(|name| format!("server = {}\n", toml::Value::from(name)));
-    let programs = (!programs.is_empty())
-        .then(|| format!("programs = {}\n", toml::Value::from(programs.to_vec())));
-    let _ = write!(
-        text,
-        "\n[[regression]]\nfound = {}\n{}{}seed = {}\ndrill = {}\n",
-        toml::Value::from(found),
-        server.unwrap_or_default(),
-        programs.unwrap_or_default(),
-        finding.case.seed,
-        toml::Value::from(finding.case.text())
-    );
+fn append_text(file: &Path, text: &str) -> Result<(), RegressionsError> {
     // We append UTF-8, so a file in another encoding is converted first.
     let converted = match std::fs::read_to_string(file) {
         Err(other) if other.kind() == std::io::ErrorKind::InvalidData => {
@@ -189,7 +300,7 @@ pub(super) fn append_for(
 /// With the invariants and the drills, or if the file is missing or cannot be read.
 #[track_caller]
 pub fn assert_regressions_pass(file: impl AsRef<Path>) {
-    assert_no_problem(file.as_ref(), Regression::problem);
+    assert_no_problem(file.as_ref(), None);
 }
 
 /// The same for a file with drills that `redrill hunt --server` has found. These run on `server`: a path, or a name in
@@ -205,17 +316,12 @@ pub fn assert_regressions_pass_on(file: impl AsRef<Path>, server: impl AsRef<Pat
         Ok(hunt) => hunt,
         Err(error) => panic!("{error}"),
     };
-    assert_no_problem(file.as_ref(), |regression| {
-        match hunt.real().filter(|_| regression.server.is_some()) {
-            Some(real) => regression.problem_on(real),
-            None => regression.problem(),
-        }
-    });
+    assert_no_problem(file.as_ref(), hunt.real());
 }
 
 #[track_caller]
 #[allow(clippy::panic, reason = "a test fails by panicking")]
-fn assert_no_problem(file: &Path, problem: impl Fn(&Regression) -> Option<String>) {
+fn assert_no_problem(file: &Path, real: Option<&Real>) {
     assert!(
         file.exists(),
         "{} does not exist. Correct the path, or create an empty file if no hunt has found anything yet",
@@ -235,7 +341,10 @@ fn assert_no_problem(file: &Path, problem: impl Fn(&Regression) -> Option<String
         file.display()
     );
     let failed = own.filter_map(|regression| {
-        let problem = problem(regression)?;
+        let mut others = regressions.clone();
+        others.retain(|other| other.server.is_some() == regression.server.is_some());
+        let real = real.filter(|_| regression.server.is_some());
+        let problem = regression.clone().repeat(&others, real, None).problem?;
         let Case { seed, .. } = regression.case;
         Some(format!(
             "{problem}\nwith seed {seed} and this drill:\n{}",

@@ -26,11 +26,19 @@ pub struct Shrunk {
 
 /// Shrinks a case that raises `alarm`. Runs at most `most` drills.
 #[must_use]
-pub fn shrink(case: Case, alarm: Alarm, most: usize) -> Shrunk {
-    shrink_while(case, alarm, most, |_| true)
+pub fn shrink(case: Case, mut alarm: Alarm, most: usize, is_stopped: &dyn Fn() -> bool) -> Shrunk {
+    let (case, tried) = smallest(case, most, |smaller| {
+        if is_stopped() {
+            return false;
+        }
+        let mut alarms = smaller.run(WorldKind::Event).alarms.into_iter();
+        let again = alarms.find(|again| again.is_same(&alarm));
+        again.map(|again| alarm = again).is_some()
+    });
+    Shrunk { case, alarm, tried }
 }
 
-/// As [`shrink`], but the smaller drills must also have a property.
+/// As [`shrink`], but any alarm of the same invariant counts, if its drill has a property.
 pub(super) fn shrink_while(
     case: Case,
     mut alarm: Alarm,

@@ -43,7 +43,7 @@ fn a_write_that_is_repeated_is_found_and_stays_a_regression_until_it_is_fixed() 
     let (file, fixed) = (folder.path().join("r.toml"), Arc::clone(&is_fixed));
     let shop = drill("").client("shop", move |it| book(it, fixed.load(Ordering::Relaxed)));
     let text = |drills| shop.hunt(drills, &file).unwrap().to_string();
-    let found = text(4);
+    let found = text(1);
     for part in [
         "booked twice",
         "but was executed",
@@ -54,7 +54,7 @@ fn a_write_that_is_repeated_is_found_and_stays_a_regression_until_it_is_fixed() 
     }
     assert!(text(0).contains("A regression still fails"));
     is_fixed.store(true, Ordering::Relaxed);
-    assert_eq!(text(1), "No program failed in 1 drill and 1 regression.\n");
+    assert!(text(1).starts_with("No program failed in 1 drill and 1 regression."));
 }
 
 #[test]
@@ -107,9 +107,9 @@ fn every_tactic_writes_a_drill_that_hits_its_target() {
             let _ = Link::to(0, &cluster).send("SET {b}:17 x PX 100").await;
             pause(100).await;
         });
-    let (found, text) = hunt(&drill, 12);
+    let (found, text) = hunt(&drill, 13);
     let reasons = Vec::from_iter(found.hunted.reasons.iter().map(|it| &it.words));
-    assert!(found.passed() && found.hunted.runs == 12, "{text}");
+    assert!(found.passed() && found.hunted.runs == 13, "{text}");
     assert!(
         reasons
             .iter()
@@ -127,5 +127,63 @@ fn a_hunt_says_what_it_cannot_check() {
         hunt(&drill, 1)
             .1
             .contains("No program failed in 1 drill. Not checked: whether shop receives")
+    );
+}
+
+#[test]
+fn a_hunt_goes_on_after_a_failure_and_one_that_is_accepted_excuses_only_its_own_fault() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("r.toml");
+    let shop = drill("").client("shop", |cluster| async move {
+        let mut link = Link::to(0, &cluster);
+        link.send("INCR orders")
+            .await
+            .map(drop)
+            .map_err(|_| "no reply")
+    });
+    let found = shop.hunt(3, &file).unwrap().to_string();
+    assert!(found.contains("It also fails with dead-master"), "{found}");
+    let after_accepting = |fault: &str| {
+        let line = format!("fault = {fault:?}");
+        let text = std::fs::read_to_string(&file).unwrap();
+        std::fs::write(
+            &file,
+            text.replace(&line, &format!("{line}\naccepted = 'we know'")),
+        )
+        .unwrap();
+        shop.hunt(3, &file).unwrap()
+    };
+    assert!(!after_accepting("late-reply").passed());
+    let found = after_accepting("dead-master");
+    assert!(
+        found.passed()
+            && found
+                .to_string()
+                .contains("accepted (we know), in 2 drills"),
+        "{found}"
+    );
+}
+
+#[test]
+fn a_program_that_needs_its_old_master_fails_and_the_result_lists_the_faults_that_did_not_come() {
+    let text = "duration = '1s'\nconverge-within = '2s'\nconfig = { cluster-node-timeout = 500, repl-diskless-sync-delay = 0 }";
+    let drill = Drill::parse(text)
+        .unwrap()
+        .client("shop", |cluster| async move {
+            while !cluster.is_over() {
+                let reply = Link::to(0, &cluster).send("INCR b").await;
+                // Only an error reply leads it to the replica.
+                if reply.is_err_and(|error| error.kind() == io::ErrorKind::Other) {
+                    let _ = Link::to(3, &cluster).send("INCR b").await;
+                }
+                pause(100).await;
+            }
+        });
+    let (found, text) = hunt(&drill, 3);
+    assert_eq!(found.failures.len(), 1, "{text}");
+    assert!(
+        text.contains("never returns")
+            && text.contains("Tried 3 of 13 kinds of fault. Not tried: moved-slot,"),
+        "{text}"
     );
 }

@@ -221,3 +221,99 @@ fn the_page_says_whether_a_write_without_a_reply_was_executed() {
     );
     assert!(never_read.contains(unchanged) && !never_read.contains(executed));
 }
+
+/// Sends the commands `before` every 100 ms, and those `after` once one has failed. `b` is on m1, and `a` on m2.
+fn with_change_of_commands(before: &'static [&str], after: &'static [&str]) -> Drill {
+    drill(CUT)
+        .set("cluster.masters=2")
+        .unwrap()
+        .client("shop", move |cluster| async move {
+            let mut links = [0, 1].map(|node| Link::to(node, &cluster));
+            let mut commands = before;
+            while !cluster.is_over() {
+                for command in commands {
+                    if links[usize::from(command.ends_with('a'))]
+                        .send(command)
+                        .await
+                        .is_err()
+                    {
+                        commands = after;
+                        break;
+                    }
+                }
+                pause(100).await;
+            }
+        })
+}
+
+#[test]
+fn a_kind_of_command_that_stops_silently_is_a_failure_also_in_the_saved_log() {
+    let replayed = Mutex::new(Pass);
+    let outcome = with_change_of_commands(&["GET b", "INCR b"], &["GET b"]).run_with(|run| {
+        *replayed.lock().unwrap() = redrill::replay(run.trace.unwrap(), "", &|_| ())
+            .summary
+            .outcome;
+    });
+    let error = outcome.unwrap().summary.runs[0].client_errors.concat();
+    assert!(
+        error.contains("INCR with the slots of m1 never worked again")
+            && error.contains("goes on without faults"),
+        "{error}"
+    );
+    assert_eq!(replayed.into_inner().unwrap(), ExpectationMissed);
+}
+
+#[test]
+fn a_program_that_goes_on_with_another_key_has_not_failed() {
+    assert_eq!(
+        run(&with_change_of_commands(&["INCR b"], &["INCR a"]))
+            .0
+            .outcome(),
+        Pass
+    );
+}
+
+#[test]
+fn a_kind_of_command_that_also_ends_without_faults_is_no_failure() {
+    let drill = drill(CUT).client("shop", |cluster| async move {
+        for _ in 0..11 {
+            let _ = Link::to(0, &cluster).send("GET stock").await;
+            pause(100).await;
+        }
+        count(cluster, 100).await;
+    });
+    assert_eq!(run(&drill).0.outcome(), Pass);
+}
+
+#[test]
+fn a_worker_may_wait_for_ever_but_not_on_a_host_that_has_lost_power() {
+    let outcome = |steps: &str| {
+        let drill = drill(steps).client("shop", |cluster| async move {
+            let mut stream = cluster.connect(cluster.addresses()[0]).await.unwrap();
+            stream.write_all(b"BLPOP jobs 0\r\n").await.unwrap();
+            count(cluster, 100).await;
+        });
+        run(&drill).0.client_errors.concat()
+    };
+    assert_eq!(outcome(CUT), "");
+    let error =
+        outcome("step = [{ at = '1s', crash = 'm1', how = 'power-off', restart-after = '100ms' }]");
+    assert!(
+        error.contains("BLPOP with the slots of m1 never worked again"),
+        "{error}"
+    );
+}
+
+#[test]
+fn the_program_that_failed_first_is_the_headline() {
+    let fails = |ms| {
+        move |_| async move {
+            pause(ms).await;
+            Err::<(), _>("no")
+        }
+    };
+    let (_, page) = run(&drill("")
+        .client("shop", fails(200))
+        .client("web", fails(100)));
+    assert!(page.contains("invalid\">The client web failed"));
+}

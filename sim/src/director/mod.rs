@@ -44,9 +44,9 @@ use crate::director::world::{CommandId, Hosts, World};
 use crate::judge::exam::{Limits, Task};
 use crate::log::attempt;
 use crate::log::recorder::Recorder;
-use crate::log::trace::{Event, FaultSource, NodeNumber, Phase};
+use crate::log::trace::{Event, FaultSource, NodeNumber, Phase, ProcessChange};
 use crate::machine::addresses::Addresses;
-use crate::scenario::{Formation, NodeChange, Scenario, Step, Trigger};
+use crate::scenario::{CrashKind, Formation, NodeChange, Scenario, Step, Trigger};
 use audit::KeyReader;
 use exam::Exam;
 use formation::ClusterCreation;
@@ -647,6 +647,8 @@ impl Director<'_> {
                 for (client, why) in world.unfinished_programs() {
                     let error = Some(why);
                     self.record(now_us, Event::ProgramEnded { client, error });
+                    let change = ProcessChange::Crashed(CrashKind::Kill);
+                    self.record(now_us, Event::ProgramChanged { client, change });
                 }
                 self.audit = Audit::CatchingUp;
                 self.phase_until_us = now_us + CATCH_UP_WITHIN_US;

@@ -90,11 +90,9 @@ impl<'a> Director<'a> {
         let recorder = self.recorder.borrow();
         let is_failing = |client: ClientNumber| {
             let routes = Routes::new(self.scenario.cluster.nodes.iter().map(|it| &it.slots));
-            let standing = Standing::of(recorder.records_from(0), routes, client, now_us);
+            let standing = Standing::of(recorder.records_from(0), &routes, client, now_us);
             let start = Due::Start(self.hosts.client(client));
-            standing.life == Life::Runs
-                && (standing.failing.is_some() || standing.is_silent_since_start)
-                || self.due.iter().any(|it| it.1 == start)
+            standing.may_recover() || self.due.iter().any(|it| it.1 == start)
         };
         let mut clients = (0..).zip(&self.scenario.workload.clients);
         let waits = clients.any(|(client, spec)| spec.must_work && is_failing(client));

@@ -37,6 +37,21 @@ pub struct Attempt {
     /// The code of an error, or `nil`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply: Option<Box<str>>,
+    /// Only for the last command of its kind, and only if the run was compared with one without faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_faults: Option<WithoutFaults>,
+}
+
+/// What a run without faults shows about a kind of command that has stopped.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum WithoutFaults {
+    GoesOn,
+    Ends,
+    /// It goes on, but so rarely that chance can explain the difference.
+    TooRare,
+    /// With faults, other keys or another program have taken its place.
+    Replaced,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -91,6 +106,7 @@ impl Attempt {
             end: End::Open,
             ended_us: None,
             reply: None,
+            without_faults: None,
         }
     }
 

@@ -305,7 +305,7 @@ pub enum Event {
     /// A program has begun to connect, or has sent a command.
     #[doc(hidden)]
     Attempt(Box<Attempt>),
-    /// A step has paused, resumed, ended or started a program.
+    /// A step has paused, resumed, ended or started a program. In the audit: our signal has ended it, not its own code.
     #[doc(hidden)]
     ProgramChanged {
         client: ClientNumber,

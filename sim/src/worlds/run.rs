@@ -7,13 +7,15 @@ use rayon::prelude::*;
 use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
+use crate::judge::programs::{compare, needs_comparison};
 use crate::log::trace::{
-    ClientInfo, Event, Evidence, Header, Record, SCHEMA_VERSION, SIMULATION, Trace,
+    ClientInfo, Event, Evidence, Header, Phase, Record, SCHEMA_VERSION, SIMULATION, Trace,
     VERSION_WITHOUT_PROGRAMS,
 };
 use crate::log::trace_io::TraceHash;
-use crate::scenario::Scenario;
 use crate::scenario::limits::{CLIENTS, THREADS};
+use crate::scenario::weather::Weather;
+use crate::scenario::{Scenario, Trigger};
 use crate::worlds;
 use crate::worlds::live::Conductor;
 use crate::worlds::program::{Program, passwords};
@@ -83,7 +85,8 @@ pub fn run(scenario: &Scenario, seed: u64, world: WorldKind) -> Result<Run, RunE
 }
 
 /// The same with clients whose code is the user's own. `programs` belong to the clients with
-/// [`crate::scenario::ClientSpec::is_program`], in the same order.
+/// [`crate::scenario::ClientSpec::is_program`], in the same order. If a program seems to have stopped a kind of
+/// command, all programs run a second time, without faults.
 ///
 /// # Errors
 /// As [`run`], and [`RunError::NeedsSockets`].
@@ -93,7 +96,39 @@ pub fn run_programs(
     world: WorldKind,
     programs: &[Program],
 ) -> Result<Run, RunError> {
-    run_conducted(scenario, seed, world, programs, None)
+    let mut run = run_conducted(scenario, seed, world, programs, None)?;
+    if needs_comparison(&run.trace) {
+        let calm = run_conducted(
+            &without_faults(scenario, &run.trace),
+            seed,
+            world,
+            programs,
+            None,
+        )?;
+        compare(&mut run.trace, &calm.trace);
+        run.trace_hash = TraceHash::of(&run.trace);
+    }
+    Ok(run)
+}
+
+/// The same cluster with the same preparations, and with a load that lasts as long as that in `trace`.
+fn without_faults(scenario: &Scenario, trace: &Trace) -> Scenario {
+    let began_us = |phase| {
+        let record = trace
+            .records
+            .iter()
+            .find(|record| record.event.begins(phase));
+        record.map(|record| record.at_us)
+    };
+    let mut calm = scenario.clone();
+    calm.steps
+        .retain(|step| step.trigger == Trigger::Before || step.while_forming);
+    calm.weather = Weather::default();
+    calm.has_exam = false;
+    if let Some((from_us, to_us)) = began_us(Phase::Disturb).zip(began_us(Phase::Audit)) {
+        calm.duration_us = to_us - from_us;
+    }
+    calm
 }
 
 /// The event world has no conductor.

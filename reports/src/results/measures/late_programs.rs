@@ -37,7 +37,9 @@ pub(super) fn find(history: &History<'_>) -> Vec<SideEffect> {
                 .iter()
                 .any(|it| it.0 <= outage.span.to_us && outage.span.from_us <= it.1);
             let pause = pause(&successes, history.window(outage), end_us).filter(|_| !is_named);
-            let pause = pause.and_then(|it| while_trying(it, &attempts, history.window(outage)));
+            let pause = pause.and_then(|pause| {
+                while_trying(pause, &attempts, history.window(outage), pause.1 == end_us)
+            });
             let Some(pause) = pause else {
                 continue;
             };
@@ -73,10 +75,12 @@ fn attempts(records: &[Record], client: ClientNumber) -> Vec<(u64, &Attempt)> {
 }
 
 /// A pause without the time at its beginning in which the program wanted nothing. An older log has no attempts.
+/// `is_open` says that no success has ended the pause.
 fn while_trying(
     (from_us, to_us): (u64, u64),
     attempts: &[(u64, &Attempt)],
     outage: Window<'_>,
+    is_open: bool,
 ) -> Option<(u64, u64)> {
     let is_held_up = |(sent_us, it): &&(u64, &Attempt)| {
         let is_slow = it
@@ -94,6 +98,15 @@ fn while_trying(
         true => from_us,
         false => attempts.iter().find(is_held_up)?.0,
     };
+    // It has not used these slots again, and has left nothing undone.
+    let is_after = |(_, attempt): &(u64, &Attempt)| {
+        attempt
+            .ended_us
+            .is_none_or(|ended_us| ended_us > outage.span.to_us + LATE_US)
+    };
+    if is_open && !attempts.is_empty() && !attempts.iter().filter(is_held_up).any(is_after) {
+        return None;
+    }
     let from_us = if tried_us > from_us.saturating_add(IDLE_US) {
         tried_us
     } else {

@@ -161,9 +161,9 @@ impl Assessment<'_> {
     /// The worst issue as a sentence, or else what happened. With it comes what a program printed.
     pub(crate) fn lead(&self) -> (String, Vec<&str>) {
         let program = programs::worst(self.measures().flat_map(|run| &run.programs));
-        let sentence = match (self.worst(), program.and_then(|program| program.problem())) {
-            (Some(Issue::ProgramFailed(_) | Issue::NotJudged(_)), Some(problem)) => {
-                return programs::headline(problem);
+        let sentence = match (self.worst(), program.and_then(|program| program.headline())) {
+            (Some(Issue::ProgramFailed(_) | Issue::NotJudged(_)), Some(headline)) => {
+                return headline;
             }
             (Some(Issue::Broken(rule)), _) => format!("An invariant broke: {}", rule.words),
             (Some(Issue::NotJudged(why)), _) => format!("Not every run could be judged: {why}"),

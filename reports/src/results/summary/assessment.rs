@@ -165,6 +165,13 @@ impl<'a> Assessment<'a> {
             None if self.measures().any(Measures::has_lost_clients) => {
                 "no invariant was broken, but clients did not find all nodes"
             }
+            None if self
+                .measures()
+                .flat_map(|run| &run.programs)
+                .any(|program| program.cut_short) =>
+            {
+                "no invariant was broken, but your program gave no verdict"
+            }
             None => PASSED,
         }
     }

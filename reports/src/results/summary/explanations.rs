@@ -119,9 +119,9 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
     let Some(run) = &summary.measures else {
         return lines;
     };
-    let problem = programs::worst(run.programs.iter()).and_then(|program| program.problem());
-    if let Some(problem) = problem.or(summary.client_errors.first().map(String::as_str)) {
-        let (text, output) = programs::headline(problem);
+    let headline = programs::worst(run.programs.iter()).and_then(|program| program.headline());
+    let saved = || Some(programs::saved_headline(summary.client_errors.first()?));
+    if let Some((text, output)) = headline.or_else(saved) {
         lines.push(Line {
             output,
             ..Topic::Program.line(summary.client_errors.len() as u64, text)

@@ -273,7 +273,9 @@ impl RunSummary {
             None => Some(NO_DRILL.to_owned()),
         };
         let failing_clients = faultless::failures(trace, expected);
-        let programs = measures.programs.iter();
+        let mut programs: Vec<_> = measures.programs.iter().collect();
+        programs.sort_by_key(|program| program.rank());
+        let programs = programs.into_iter();
         let of_programs = Vec::from_iter(programs.clone().filter_map(|it| it.unknown.clone()));
         let of_clients = if failing_clients.is_some() || !of_programs.is_empty() {
             Verdict::Unknown

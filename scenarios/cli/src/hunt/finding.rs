@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill::hunt::{self, AlarmKind, Group, Hunt, Real, Shrunk};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 use redrill::sim::WorldKind;
 
 use super::HuntArguments;
+use super::budget::Budget;
 use super::{file_name, repeat};
 use crate::files;
 
@@ -39,15 +39,12 @@ pub(super) fn give_own_files(news: &mut [Finding]) {
 }
 
 impl Finding {
-    /// After an interrupt, it is the random drill itself.
-    pub(super) fn smallest(hunt: &Hunt, group: &Group, stop: &AtomicBool) -> Self {
-        let tries = if stop.load(Ordering::Relaxed) {
-            0
-        } else {
-            SHRINK_TRIES
-        };
+    /// Without any time left, it is the random drill itself.
+    pub(super) fn smallest(hunt: &Hunt, group: &Group, budget: Budget<'_>) -> Self {
         let first = group.seeds.first().copied().unwrap_or_default();
-        let shrunk = hunt::shrink(hunt.case(first), group.alarm.clone(), tries);
+        let shrunk = hunt::shrink(hunt.case(first), group.alarm.clone(), SHRINK_TRIES, &|| {
+            budget.is_spent()
+        });
         Self::new(shrunk, &group.seeds)
     }
 

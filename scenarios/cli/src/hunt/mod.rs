@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::sync::atomic::AtomicBool;
+
 use std::time::Duration;
 
 use redrill::Shard;
@@ -17,6 +17,7 @@ use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
 use redrill_node::Engine;
 
+use self::budget::Budget;
 use self::finding::Finding;
 use self::real::RealSearch;
 use self::search::Search;
@@ -43,6 +44,9 @@ pub(crate) struct HuntArguments {
     /// Search for this long, for example 60s or 2h, from the first seed on.
     #[arg(long = "for", value_name = "TIME", default_value = "60s")]
     time: Time,
+    /// After the search, take at most this long to compare alarms with the baseline and to shrink their drills.
+    #[arg(long, value_name = "TIME", default_value = "10m")]
+    follow_up: Time,
     /// The first seed of a search with --for.
     #[arg(long, value_name = "N", default_value_t = 0)]
     from: u64,
@@ -52,13 +56,13 @@ pub(crate) struct HuntArguments {
     #[command(flatten)]
     servers: ServerArguments,
     /// Search for the faults with which this program fails, for example 'python service.py'. They are aimed at its
-    /// commands. The hunt ends with the first failure.
+    /// commands.
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["engine", "baseline", "baseline_server"])]
     client: Vec<String>,
     /// With --client: override a value of the drill, for example config.cluster-node-timeout=5000.
     #[arg(long, value_name = "PATH=VALUE", requires = "client")]
     set: Vec<String>,
-    /// Report only crashes, and what --server does more often than this one: the same server without your patch.
+    /// Fail only for what --server does more often than this one: the same server without your patch.
     #[arg(long, value_name = "PATH", requires = "server")]
     baseline_server: Option<PathBuf>,
     /// Run only a part, for example 2/8 for the second of eight; `redrill merge` combines them. Slurm
@@ -83,6 +87,7 @@ pub(crate) struct HuntArguments {
 }
 
 mod baseline;
+mod budget;
 mod finding;
 mod programs;
 mod real;
@@ -161,6 +166,9 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     finding::give_own_files(&mut news);
     let mut page = summary(&report) + &compared + &known_findings(&report);
     page.extend(news.iter().map(|finding| finding.text(&arguments.out)));
+    if !news.is_empty() || !report.still_broken.is_empty() {
+        page += &how_to_accept(arguments);
+    }
     output::result(&(page + &unseen(&report)));
     let errors = save(arguments, &hunt, &report, &news);
     errors.iter().for_each(|error| output::error(error));
@@ -171,6 +179,12 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         true => Ok(exit.max(Exit::NothingRan.because("no drill ran"))),
         false => Ok(exit),
     }
+}
+
+fn how_to_accept(arguments: &HuntArguments) -> String {
+    let file = arguments.regressions.display();
+    let text = format!("To accept a problem, add accepted = \"REASON\" to its entry in {file}.");
+    format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
 }
 
 fn choose(arguments: &HuntArguments, servers: &ServerArguments) -> Result<Hunt, Exit> {
@@ -194,18 +208,17 @@ fn in_built_in_nodes(
     regressions: &[Regression],
 ) -> Result<(HuntReport, String, Vec<Finding>), Exit> {
     let mut released = hunt.unguided().in_servers(Servers::Released);
-    let mut report = search.all(hunt, &mut released, regressions)?;
+    let mut report = search.report(hunt, Some(&mut released), regressions, None)?;
     save_early(&report, &search.arguments.out);
-    let mut new = report.hunted.clone();
-    let compared = search.compare_with_baseline(&mut new, report.interrupted);
+    let compared = search.compare_with_baseline(&mut report);
     let compared = compared.or_exit(Exit::Usage)?;
-    let mut news = name_new(hunt, &mut new, search.stop);
-    report.hunted.name_causes(&new);
+    let budget = search.budget();
+    let mut news = name_new(hunt, &mut report.hunted, budget);
     news.extend(name_known(
         &released,
         &mut report.released,
         &report.hunted,
-        search.stop,
+        budget,
     ));
     Ok((report, compared, news))
 }
@@ -254,12 +267,12 @@ fn save(
 }
 
 /// Alarms in servers without known bugs are new, unless the protocol is designed so.
-fn name_new(hunt: &Hunt, hunted: &mut Hunted, stop: &AtomicBool) -> Vec<Finding> {
+fn name_new(hunt: &Hunt, hunted: &mut Hunted, budget: Budget<'_>) -> Vec<Finding> {
     let mut news = Vec::new();
     for group in &mut hunted.groups {
         group.cause = Known::by_design(&group.alarm).map(|known| known.name.to_owned());
         if group.cause.is_none() {
-            news.push(Finding::smallest(hunt, group, stop));
+            news.push(Finding::smallest(hunt, group, budget.half()));
         }
     }
     news
@@ -270,7 +283,7 @@ fn name_known(
     released: &Hunt,
     hunted: &mut Hunted,
     new: &Hunted,
-    stop: &AtomicBool,
+    budget: Budget<'_>,
 ) -> Vec<Finding> {
     let mut news = Vec::new();
     for group in &mut hunted.groups {
@@ -278,7 +291,7 @@ fn name_known(
         let known = Known::behind(&released.case(first), &group.alarm);
         group.cause = known.map(|known| known.name.to_owned());
         if group.cause.is_none() && !new.groups.iter().any(|it| it.is_same(group)) {
-            news.push(Finding::smallest(released, group, stop));
+            news.push(Finding::smallest(released, group, budget.half()));
         }
     }
     news
@@ -323,6 +336,13 @@ fn summary(report: &HuntReport) -> String {
         );
         let _ = writeln!(text, "{}", wrapped(&words, TERMINAL_WIDTH));
     }
+    for tolerated in &report.tolerated {
+        let _ = writeln!(
+            text,
+            "\n{}",
+            wrapped(&tolerated.to_string(), TERMINAL_WIDTH)
+        );
+    }
     for problem in &report.still_broken {
         let words = format!("still broken: {problem}");
         let _ = writeln!(text, "\n{}", wrapped(&words, TERMINAL_WIDTH));
@@ -362,15 +382,23 @@ fn known_findings(report: &HuntReport) -> String {
 }
 
 fn unseen(report: &HuntReport) -> String {
-    match &report.hunted.coverage.missing()[..] {
-        // Most situations are decisions that a real server does not show.
-        _ if report.servers.is_some() || report.is_of_programs() => String::new(),
-        [] => String::new(),
-        missing => {
-            let text = format!("Situations that never occurred: {}.", missing.join(", "));
-            format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
-        }
+    if report.is_of_programs() {
+        return report
+            .faults
+            .as_ref()
+            .map_or_else(String::new, |faults| format!("\n{faults}"));
     }
+    let coverage = &report.hunted.coverage;
+    let (title, missing) = match report.servers {
+        // Most other situations are decisions that a real server does not show.
+        Some(_) => ("Faults that were not tried", coverage.missing_faults()),
+        None => ("Situations that never occurred", coverage.missing()),
+    };
+    if missing.is_empty() {
+        return String::new();
+    }
+    let text = format!("{title}: {}.", missing.join(", "));
+    format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
 }
 
 /// Writes `hunt.json`.
@@ -404,11 +432,7 @@ pub(super) fn merged_page(report: &HuntReport, parts: &[PathBuf]) -> String {
             .map(|part| part.join(&name))
             .find(|file| file.exists());
         if let Some(file) = file {
-            let seed = if report.is_of_programs() {
-                hunt::seed_of_drill(first)
-            } else {
-                first
-            };
+            let seed = report.seed_of_drill(first);
             let _ = writeln!(page, "  {}", repeat(&file, seed, &report.server_arguments));
         }
     }

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::Path;
 use std::sync::Mutex;
-use std::sync::atomic::Ordering;
+
 use std::time::Instant;
 
 use redrill::hunt::{self, AlarmKind, HuntReport, ProgramFailure, ProgramHunt, ProgramHunted};
@@ -11,7 +11,7 @@ use redrill::reports::summary::DrillOutcome;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::search::{Search, progress};
-use super::{file_name, main_reasons, repeat, save_report};
+use super::{file_name, how_to_accept, main_reasons, repeat, save_report};
 use crate::exit::OrExit;
 use crate::{Exit, files, output};
 
@@ -26,44 +26,46 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
     ))?;
     let (nodes, builds) = (drill.scenario().nodes_in_words(), drill.scenario().builds());
     let hunt = ProgramHunt::new(drill.jobs(crate::threads(arguments.jobs)));
-    let progress = progress();
-    let has_time = |_: &u64| arguments.seeds.is_some() || began.elapsed() < arguments.time.0;
-    let numbers = search.shard.seeds(search.seeds(1)).take_while(has_time);
-    let is_stopped = || search.stop.load(Ordering::Relaxed);
-    let found = hunt.search(
-        &mut numbers.inspect(|_| progress.inc(1)),
-        regressions,
-        &is_stopped,
-    );
-    progress.finish_and_clear();
-    let found = found.or_exit(Exit::NothingRan)?;
+    let found = search_and_shrink(search, &hunt, regressions)?;
     let report = HuntReport {
         took_s: began.elapsed().as_secs_f64(),
         parts: search.shard.part(search.seeds(1)).into_iter().collect(),
-        interrupted: is_stopped(),
+        interrupted: search.is_stopped(),
         servers: builds,
         server_arguments,
         ..HuntReport::of_programs(&found)
     };
     let _lock = files::lock_folder(&arguments.out);
-    let mut page = found.to_string();
+
     let mut errors = Vec::from_iter(save_report(&report, &arguments.out).err());
-    if let Some(failure) = &found.failure {
-        errors.extend(
-            hunt.keep(failure, &arguments.regressions)
-                .err()
-                .map(|it| it.to_string()),
-        );
-        match save(&hunt, failure, &arguments.out, &report.server_arguments) {
-            Ok(lines) => page += &lines,
-            Err(error) => errors.push(error),
-        }
+    let mut regression_files = (1..).map(|number| match number {
+        1 => "regression.toml".to_owned(),
+        _ => format!("regression-{number}.toml"),
+    });
+    let mut page = found.page(&mut |failure, is_first| {
+        let kept = hunt.keep(failure, &arguments.regressions);
+        errors.extend(kept.err().map(|error| error.to_string()));
+        let name = failure
+            .number
+            .map(|number| file_name(AlarmKind::Program, number));
+        let mut file = arguments.out.clone();
+        file.extend(name.or_else(|| regression_files.next()));
+        let mut lines = vec![save(failure, &file, &report.server_arguments)];
+        lines.extend(is_first.then(|| write_report(&hunt, failure, &file)));
+        let lines = lines
+            .into_iter()
+            .filter_map(|line| line.map_err(|error| errors.push(error)).ok());
+        lines.collect()
+    });
+    if found.failures.iter().any(ProgramFailure::needs_fault) {
+        page += &how_to_accept(arguments);
     }
+    page = format!("{}\n", page.trim_end());
     page += &basis(&report, &nodes);
     page += &inconclusive(&found, &report, &arguments.out, &mut errors);
     output::result(&page);
     errors.iter().for_each(|error| output::error(error));
-    let exit = Exit::of(match found.failure {
+    let exit = Exit::of(match found.failures.first() {
         Some(_) => DrillOutcome::ExpectationMissed,
         None if found.passed() && !report.interrupted => DrillOutcome::Pass,
         None => DrillOutcome::Inconclusive,
@@ -71,29 +73,57 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
     Ok(exit.max(errors.first().map_or(Exit::Pass, |_| Exit::Usage)))
 }
 
-/// Writes the drill, and runs it again for its report. Returns the lines that name them.
-fn save(
+fn search_and_shrink(
+    search: &Search<'_>,
+    hunt: &ProgramHunt,
+    regressions: &[hunt::Regression],
+) -> Result<ProgramHunted, Exit> {
+    let arguments = search.arguments;
+    let progress = progress();
+    // The regressions do not use up the time of the search.
+    let mut began = None;
+    let has_time = |_: &u64| {
+        arguments.seeds.is_some()
+            || began.get_or_insert_with(Instant::now).elapsed() < arguments.time.0
+    };
+    let numbers = search.shard.seeds(search.seeds(1)).take_while(has_time);
+    let found = hunt.search(
+        &mut numbers.inspect(|_| progress.inc(1)),
+        regressions,
+        &|| search.is_stopped(),
+    );
+    progress.finish_and_clear();
+    let mut found = found.or_exit(Exit::NothingRan)?;
+    let budget = search.budget();
+    for failure in &mut found.failures {
+        let budget = budget.half();
+        hunt.shrink(failure, &|| budget.is_spent());
+    }
+    Ok(found)
+}
+
+/// Writes the drill, and returns the line that repeats it.
+fn save(failure: &ProgramFailure, file: &Path, servers: &[String]) -> Result<String, String> {
+    let case = &failure.shrunk.case;
+    let head = wrapped(&failure.shrunk.alarm.words, 98).replace('\n', "\n# ");
+    let text = format!(
+        "# {head}\n# It needs --seed {}.\n\n{}",
+        case.seed,
+        case.text()
+    );
+    files::write_text(file, &text)?;
+    Ok(format!("repeat  {}\n", repeat(file, case.seed, servers)))
+}
+
+/// Runs the drill in `file` again, and returns the lines about its report.
+fn write_report(
     hunt: &ProgramHunt,
     failure: &ProgramFailure,
-    out: &Path,
-    servers: &[String],
+    file: &Path,
 ) -> Result<String, String> {
-    let (case, words) = (&failure.shrunk.case, &failure.shrunk.alarm.words);
-    let name = failure.number.map(|it| file_name(AlarmKind::Program, it));
-    let file = out.join(name.as_deref().unwrap_or("regression.toml"));
-    let (folder, head) = (
-        file.with_extension(""),
-        wrapped(words, 98).replace('\n', "\n# "),
-    );
-    files::write_text(
-        &file,
-        &format!(
-            "# {head}\n# It needs --seed {}.\n\n{}",
-            case.seed,
-            case.text()
-        ),
-    )?;
-    let drill = hunt.drill_of(case, &file).map_err(|it| it.to_string())?;
+    let case = &failure.shrunk.case;
+    let folder = file.with_extension("");
+    let drill = hunt.drill_of(case, file).map_err(|it| it.to_string())?;
     let written = Mutex::new(Ok(()));
     let runs = drill.run_again(&[case.seed], |run| {
         if let Ok(mut written) = written.lock() {
@@ -102,11 +132,7 @@ fn save(
     });
     let runs = runs.map_err(|it| it.to_string())?;
     written.into_inner().unwrap_or(Ok(()))?;
-    let mut lines = format!(
-        "\nrepeat  {}\nreport  {}\n",
-        repeat(&file, case.seed, servers),
-        folder.join("report.html").display()
-    );
+    let mut lines = format!("report  {}\n", folder.join("report.html").display());
     if runs.iter().all(|it| it.client_errors.is_empty()) {
         let doubt = "The drill passed when it ran again, so the program depends on something outside of the simulation, such \
                      as files.";

@@ -6,9 +6,10 @@ use std::time::Instant;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Shard;
-use redrill::hunt::{Hunt, HuntReport, Hunted, Regression};
+use redrill::hunt::{Hunt, HuntReport, Hunted, Real, Regression};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
+use super::budget::Budget;
 use super::{HuntArguments, baseline};
 use crate::exit::OrExit;
 use crate::sweep::Seeds;
@@ -28,30 +29,13 @@ pub(super) struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// The alarms have no causes yet.
-    pub(super) fn all(
+    /// Runs the regressions. The report has only their results.
+    fn repeat(
         &self,
-        fixed: &mut Hunt,
-        released: &mut Hunt,
-        regressions: &[Regression],
-    ) -> Result<HuntReport, Exit> {
-        let own = regressions
-            .iter()
-            .filter(|it| it.server.is_none() && it.programs.is_empty());
-        self.report(
-            fixed,
-            Some(released),
-            &Vec::from_iter(own),
-            Regression::problem,
-        )
-    }
-
-    /// Runs the regressions, and returns their problems.
-    fn still_broken(
-        &self,
-        regressions: &[&Regression],
-        problem: impl Fn(&Regression) -> Option<String>,
-    ) -> Vec<String> {
+        regressions: &mut [Regression],
+        real: Option<&Real>,
+        old: Option<&Real>,
+    ) -> HuntReport {
         let say = |words: String| output::message(&wrapped(&words, TERMINAL_WIDTH));
         let drills = counted(regressions.len() as u64, "drill");
         if !regressions.is_empty() {
@@ -60,57 +44,73 @@ impl Search<'_> {
                 self.arguments.regressions.display()
             ));
         }
-        let begun = regressions.iter().take_while(|_| !self.is_stopped());
-        let results = Vec::from_iter(begun.map(|it| problem(it)));
-        if results.len() < regressions.len() {
-            say(format!("interrupted after {} of {drills}", results.len()));
+        let mut report = HuntReport::default();
+        let all = regressions.to_vec();
+        for (done, regression) in regressions.iter_mut().enumerate() {
+            if self.is_stopped() {
+                say(format!("interrupted after {done} of {drills}"));
+                break;
+            }
+            let repeated = regression.repeat(&all, real, old);
+            report.still_broken.extend(repeated.problem);
+            for tolerated in repeated.tolerated {
+                tolerated.add_to(&mut report.tolerated);
+            }
         }
-        let mut problems = Vec::from_iter(results.into_iter().flatten());
-        problems.sort();
-        problems
+        report.still_broken.sort();
+        report
     }
 
+    /// Runs the regressions for the nodes of this hunt, and its random drills. `old` is the baseline of real servers.
     pub(super) fn report(
         &self,
         hunt: &mut Hunt,
         released: Option<&mut Hunt>,
-        regressions: &[&Regression],
-        problem: impl Fn(&Regression) -> Option<String>,
+        regressions: &[Regression],
+        old: Option<&Real>,
     ) -> Result<HuntReport, Exit> {
-        let still_broken = self.still_broken(regressions, problem);
+        let mut own = regressions.to_vec();
+        own.retain(|regression| {
+            regression.programs.is_empty() && regression.server.is_some() == hunt.real().is_some()
+        });
+        let repeated = self.repeat(&mut own, hunt.real(), old);
         let began = Instant::now();
         let hunted = self.run(hunt, 1)?;
         let released = released
             .map(|it| self.run(it, RELEASED_SHARE))
             .transpose()?;
-        Ok(HuntReport {
+        let mut report = HuntReport {
             took_s: began.elapsed().as_secs_f64(),
             hunted,
             released: released.unwrap_or_default(),
-            still_broken,
             parts: self.shard.part(self.seeds(1)).into_iter().collect(),
             interrupted: self.is_stopped(),
             unknown_servers: hunt.unknown_servers().to_vec(),
             kept: hunt.kept().map(|it| it as u64),
-            ..HuntReport::default()
-        })
+            ..repeated
+        };
+        for hunted in [&mut report.hunted, &mut report.released] {
+            hunted.take_accepted(&own, &mut report.tolerated);
+        }
+        Ok(report)
     }
 
     /// Removes the alarms that `--baseline` raises too. Returns the lines that say so.
-    pub(super) fn compare_with_baseline(
-        &self,
-        hunted: &mut Hunted,
-        interrupted: bool,
-    ) -> Result<String, String> {
+    pub(super) fn compare_with_baseline(&self, report: &mut HuntReport) -> Result<String, String> {
         match &self.arguments.baseline {
             None => Ok(String::new()),
             // The other build would take as long again.
-            Some(_) if interrupted => Ok("not compared with the baseline\n".to_owned()),
-            Some(old) => Ok(baseline::keep_new(old, self.arguments, hunted)? + "\n"),
+            Some(_) if report.interrupted => Ok("not compared with the baseline\n".to_owned()),
+            Some(old) => Ok(baseline::keep_new(old, self, report)? + "\n"),
         }
     }
 
-    fn is_stopped(&self) -> bool {
+    /// The time of `--follow-up`, from now on.
+    pub(super) fn budget(&self) -> Budget<'_> {
+        Budget::new(self.arguments.follow_up.0, self.stop)
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
         self.stop.load(Ordering::Relaxed)
     }
 

@@ -1,5 +1,7 @@
 //! `redrill hunt --server`.
 
+use std::process::{Command, Stdio};
+
 use redrill::hunt::{AlarmKind, Case, Hunt, Known};
 use redrill::sim::checkers::Invariant;
 use redrill::{LibraryDrill, RealServers};
@@ -85,16 +87,15 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
 }
 
 #[test]
-fn a_crash_that_the_baseline_has_too_is_reported_as_such_and_parts_of_other_servers_are_not_merged()
-{
+fn a_crash_that_the_baseline_has_too_is_only_listed_and_parts_of_other_servers_are_not_merged() {
     let drill = patched();
     let printed = hunt(
         &drill,
-        102,
-        "--server ./patched --baseline-server ./patched --out a --regressions a.toml",
+        0,
+        "--server ./patched --follow-up 1ms --baseline-server ./patched --out a --regressions a.toml",
     );
     assert!(
-        printed.contains("m1 crashed") && printed.contains("the baseline crashes in the same way"),
+        printed.contains("m1 crashed") && printed.contains("also in the baseline"),
         "{printed}"
     );
     hunt(&drill, 0, "--server redis-server --out b");
@@ -206,4 +207,78 @@ fn crashes_that_the_built_in_nodes_lack_are_known_by_the_log_of_the_server() {
         { at = '1s', on = 'm2', run = 'CLUSTER SETSLOT 2592 IMPORTING {id:m1}' }, \
         { at = '1100ms', on = 'm2', run = 'CLUSTER SETSLOT 2592 NODE {id:m2}' }]";
     assert_eq!(behind(slot_loss_during_pause), Some("paused-slot-loss"));
+}
+
+#[test]
+fn an_accepted_crash_is_listed_and_does_not_excuse_another_one() {
+    let drill = patched();
+    let options = "--server ./patched --follow-up 1ms";
+    assert!(hunt(&drill, 102, options).contains("add accepted = \"REASON\""));
+    let accepted = drill.read("redrill-regressions.toml") + "accepted = 'reported'\n";
+    let write =
+        |text: &str| std::fs::write(drill.0.path().join("redrill-regressions.toml"), text).unwrap();
+    write(&accepted);
+    let printed = hunt(&drill, 0, options);
+    assert!(
+        printed.contains("accepted (reported), in 1 drill"),
+        "{printed}"
+    );
+    write(&accepted.replace("alarm = \"crash signal", "alarm = \"crash assertion"));
+    hunt(&drill, 102, options);
+}
+
+#[test]
+fn a_run_with_two_different_crashes_raises_two_alarms() {
+    let steps = "[[step]]\nat = '0s'\non = 'm1'\nrun = 'DEBUG ASSERT'\n[[step]]\nat = '0s'\non = 'm2'\nrun = 'DEBUG PANIC'\n";
+    let drill = Drill::new(&format!(
+        "[cluster]\nmasters = 2\nreplicas-per-master = 0\n{steps}"
+    ));
+    let servers = RealServers::default().server("redis-server").unwrap();
+    let hunt = Hunt::in_drill(&drill.0.path().join("d.toml"))
+        .unwrap()
+        .on(servers)
+        .unwrap();
+    let groups = hunt.without_causes().run(&[1], 1).unwrap().groups;
+    assert_eq!(
+        groups.iter().filter(|group| group.alarm.is_crash()).count(),
+        2,
+        "{groups:?}"
+    );
+}
+
+#[test]
+fn a_hunt_that_is_ended_at_once_leaves_no_temporary_folder() {
+    let drill = Drill::new("");
+    let endless = drill.read("d.toml").replace("7s", "1h");
+    std::fs::write(drill.0.path().join("d.toml"), endless).unwrap();
+    let temporary = tempfile::tempdir().unwrap();
+    let mut child = Command::new(env!("CARGO_BIN_EXE_redrill"))
+        .args([
+            "hunt",
+            "d.toml",
+            "--server",
+            "redis-server",
+            "--client",
+            "sleep 9999",
+        ])
+        .current_dir(drill.0.path())
+        .env("TMPDIR", temporary.path())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    let folders = || temporary.path().read_dir().unwrap().count();
+    let code = loop {
+        if let Some(status) = child.try_wait().unwrap() {
+            break status.code();
+        }
+        // One for the servers, and one for the program.
+        if folders() == 2 {
+            Command::new("sh")
+                .args(["-c", &format!("kill -INT {}", child.id())])
+                .status()
+                .unwrap();
+        }
+        std::thread::sleep(std::time::Duration::from_millis(100));
+    };
+    assert_eq!((code, folders()), (Some(130), 0));
 }

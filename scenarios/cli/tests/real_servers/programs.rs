@@ -309,7 +309,7 @@ fn a_hunt_prints_a_command_that_repeats_the_failure_of_a_program() {
     let drill = Drill::new("");
     let printed = drill.with_program(
         100,
-        "hunt --seeds 50..56 --set program=[{name='web'}]",
+        "hunt --seeds 50..52 --set program=[{name='web'}]",
         COUNTS_TWICE,
     );
     assert!(
@@ -386,4 +386,60 @@ print(URL, len(ids), redis.RedisCluster.from_url(URL).incr('a'))",
         output.contains("redis://redis.shop.svc:7000 6 1"),
         "{output}"
     );
+}
+
+#[test]
+fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
+    let works = format!("import signal, time\n{COUNTS_TWICE}\n");
+    let printed =
+        |rest: &str| Drill::new("").with_program(0, "run", &format!("{works}{rest}time.sleep(99)"));
+    assert!(printed("").contains("its own checks gave no verdict. To let it finish"));
+    assert!(
+        !printed("signal.signal(signal.SIGTERM, lambda *_: os._exit(0))\n").contains("no verdict")
+    );
+}
+
+#[test]
+fn no_command_of_a_server_raises_an_alarm_while_its_cluster_is_down() {
+    let drill = Drill::new(
+        "[cluster]\nreplicas-per-master = 0\n[[step]]\nat = '0s'\ncrash = 'm2'\nrestart-after = '5s'\nexpect = 'no-failover'\n",
+    );
+    let command = drill.python(
+        "host, port = os.environ['REDRILL_NODES'].split(',')[0].split(':')
+link = redis.Connection(host=host, port=port, protocol=2, decode_responses=True)
+def send(*commands):
+    link.send_packed_command(link.pack_commands(commands))
+    for _ in commands:
+        try: reply = link.read_response()
+        except redis.RedisError as error: reply = error
+    return reply
+table = [each for entry in send(['COMMAND']) for each in entry[9] or [entry] if each[8]]
+while 'cluster_state:ok' in send(['CLUSTER', 'INFO']): time.sleep(0.1)
+for name, arity, *_ in sorted(table, key=lambda entry: 'subscribe' in entry[0]):
+    words = name.split('|') + ['b'] * 9
+    right, wrong = words[:max(2, abs(arity))], words[:2 if arity < 0 else arity + 1]
+    send(right, wrong, ['MULTI'], right, wrong, ['EXEC'])
+link.disconnect()
+assert len(table) > 150 and 'cluster_state:fail' in send(['CLUSTER', 'INFO'])
+time.sleep(4)
+link.disconnect()
+while isinstance(send(['GET', 'b']), Exception): time.sleep(0.1)",
+    );
+    let others = ["v=8.8", "v=9.1"]
+        .into_iter()
+        .filter_map(super::other_server);
+    for server in others.chain(["redis-server".to_owned()]) {
+        let done = drill.run(
+            &server,
+            &[
+                "--set",
+                "duration=12s",
+                "--set",
+                "workload.clients=[]",
+                "--client",
+                &command,
+            ],
+        );
+        assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+    }
 }

@@ -1,16 +1,17 @@
 //! A drill in which a program fails, and its smallest form.
 
-use std::fmt::{self, Write as _};
 use std::path::Path;
 
-use redrill_reports::measures::programs::headline;
+use redrill_reports::measures::programs::worst;
 use redrill_reports::summary::RunSummary;
-use redrill_reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill_reports::text::counted;
 
-use super::{ProgramHunt, failure_of};
+use super::found::{line, quoted};
+use super::{ProgramHunt, Tactic, programs_of};
 use crate::drill::describe::step_text;
-use crate::hunt::alarm::{Alarm, AlarmKind, without_names};
+use crate::hunt::alarm::{Alarm, AlarmKind};
 use crate::hunt::case::Case;
+use crate::hunt::identity::{Identity, name_of};
 use crate::hunt::shrink::{Shrunk, fewest_faults};
 
 /// Most drills that are tried to make one smaller. Each takes a second or more.
@@ -22,6 +23,8 @@ pub struct ProgramFailure {
     pub shrunk: Shrunk,
     /// The number of the drill that showed it first; `None` for a regression.
     pub number: Option<u64>,
+    /// The kind of fault that the hunt has added.
+    pub(super) fault: Option<Tactic>,
     /// What the program has printed last.
     output: Vec<String>,
     /// A sentence for each step of the drill.
@@ -33,7 +36,11 @@ pub struct ProgramFailure {
 impl ProgramHunt {
     /// `None` if no program has failed in this run of the case.
     pub(super) fn failure(&self, case: &Case, run: &RunSummary) -> Option<ProgramFailure> {
-        let (words, output) = headline(failure_of(run)?);
+        let program = worst(programs_of(run))?;
+        let problem = program
+            .problems
+            .first()
+            .filter(|problem| problem.kind.is_failure())?;
         let drill = self.drill_of(case, Path::new("drill.toml")).ok()?;
         let scenario = drill.scenario();
         let (nodes, clients) = (
@@ -41,17 +48,8 @@ impl ProgramHunt {
             scenario.workload.clients.iter(),
         );
         let names = Vec::from_iter(nodes.map(|it| &*it.name).chain(clients.map(|it| &*it.name)));
-        // Most programs exit with 1, whatever the reason. Their last line usually begins with the kind of error.
-        let last = output.last().and_then(|it| it.split(':').next());
-        let first = words.split(';').next().unwrap_or_default();
-        let alarm = Alarm {
-            kind: AlarmKind::Program,
-            pattern: without_names(&format!("{first} {}", last.unwrap_or_default()), &names),
-            words,
-            at_us: 0,
-            shown: None,
-            is_defect: false,
-        };
+        let identity = Identity::of_program(&program.name, problem, &names);
+        let alarm = Alarm::new(AlarmKind::Program, identity, problem.sentence(), &names);
         let steps = scenario
             .steps
             .iter()
@@ -65,27 +63,36 @@ impl ProgramHunt {
                 tried: 0,
             },
             number: None,
-            output: output.into_iter().map(str::to_owned).collect(),
+            fault: None,
+            output: problem.output.clone(),
             steps: steps.chain(weather).collect(),
             notes: programs.flat_map(|it| it.notes.clone()).collect(),
         })
     }
 
     /// The cluster and its settings stay: they are those of the user.
-    pub(super) fn shrink(
-        &self,
-        mut best: ProgramFailure,
-        is_stopped: &dyn Fn() -> bool,
-    ) -> ProgramFailure {
-        let (number, case) = (best.number, best.shrunk.case.clone());
+    pub fn shrink(&self, best: &mut ProgramFailure, is_stopped: &dyn Fn() -> bool) {
+        let ProgramFailure { number, fault, .. } = *best;
+        // The drill of a regression is small already.
+        if number.is_none() {
+            return;
+        }
+        let case = best.shrunk.case.clone();
         let tried = fewest_faults(case, SHRINK_TRIES, |smaller| {
             let run = (!is_stopped()).then(|| self.run(smaller).ok()).flatten();
             let again = run.and_then(|run| self.failure(smaller, &run));
             let again = again.filter(|it| it.shrunk.alarm.is_same(&best.shrunk.alarm));
-            again.map(|again| best = again).is_some()
+            again
+                .map(|again| {
+                    *best = ProgramFailure {
+                        number,
+                        fault,
+                        ..again
+                    }
+                })
+                .is_some()
         });
-        (best.number, best.shrunk.tried) = (number, tried);
-        best
+        best.shrunk.tried = tried;
     }
 }
 
@@ -94,25 +101,32 @@ impl ProgramFailure {
     pub const fn needs_fault(&self) -> bool {
         !self.steps.is_empty()
     }
-}
 
-impl fmt::Display for ProgramFailure {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let line = |text: &str| wrapped(text, TERMINAL_WIDTH) + "\n";
-        let mut text = line(&self.shrunk.alarm.words);
-        for printed in &self.output {
-            writeln!(text, "  | {printed}")?;
-        }
-        text.extend(self.notes.iter().map(|it| line(it)));
+    /// What the program has done.
+    pub(super) fn symptoms(&self) -> String {
+        let mut text = line(&self.shrunk.alarm.words) + &quoted(&self.output);
+        text.extend(self.notes.iter().map(|note| line(note)));
+        text
+    }
+
+    /// Its drill. `is_first` is false if it follows another one with the same symptoms.
+    pub(super) fn cause(&self, is_first: bool) -> String {
         let steps = counted(self.steps.len() as u64, "step");
-        text += &match self.number {
+        let title = match (self.number, self.fault) {
             _ if !self.needs_fault() => {
-                "\nIt fails without any fault. Correct that first.\n".to_owned()
+                "It fails without any fault. Correct that first.".to_owned()
             }
-            None => format!("\nA regression still fails. Its drill has {steps}:\n"),
-            Some(_) => format!("\nThe smallest drill has {steps}:\n"),
+            (None, _) => format!(
+                "A regression still fails, with alarm = {:?}. Its drill has {steps}:",
+                self.shrunk.alarm.id
+            ),
+            (Some(_), Some(fault)) if !is_first => {
+                format!("It also fails with {}:", name_of(&fault))
+            }
+            (Some(_), _) => format!("The smallest drill has {steps}:"),
         };
-        text.extend(self.steps.iter().map(|it| line(&format!("  {it}"))));
-        formatter.write_str(&text)
+        let mut text = format!("\n{}", line(&title));
+        text.extend(self.steps.iter().map(|step| line(&format!("  {step}"))));
+        text
     }
 }

@@ -2,24 +2,29 @@
 //!
 //! A fault at a random time seldom falls between a write and its reply. So the drill first runs as it is, and its event log
 //! shows the commands of the programs (`moments`). Each further drill adds a fault that waits for one of them (`tactics`).
-//! It has the same seed, so the run is the same up to that command. The search ends with the first failure (`search`), whose
-//! drill is made smaller (`failure`).
+//! It has the same seed, so the run is the same up to that command. The search collects the failures (`search`), whose
+//! drills are made smaller (`failure`).
 
 mod failure;
+mod found;
 mod moments;
 mod search;
 mod tactics;
+mod tried;
 
 use std::path::Path;
 use std::sync::OnceLock;
 
-use redrill_reports::measures::programs::{headline, worst};
+use redrill_reports::measures::programs::{Problem, ProgramResult, worst};
 use redrill_reports::summary::{Issue, RunSummary};
 use redrill_sim::scenario::Scenario;
 use toml::{Table, Value};
 
 pub use failure::ProgramFailure;
-pub use search::{ProgramHuntError, ProgramHunted};
+pub use found::ProgramHunted;
+pub use search::ProgramHuntError;
+pub(super) use tactics::Tactic;
+pub use tried::TriedFaults;
 
 use super::case::Case;
 use crate::builder::Drill;
@@ -35,8 +40,9 @@ const WITHOUT_DRILL: &str =
 /// Of a drill that has neither a duration nor steps.
 const DURATION: &str = "15s";
 
-/// So many drills share a seed, and with it the run that shows the moments.
-const DRILLS_PER_SEED: u64 = 48;
+/// So many drills share a seed, and with it the run that shows the moments. Each round of faults has its own, because
+/// libraries choose nodes at random.
+const DRILLS_PER_SEED: u64 = tactics::ROUND.len() as u64;
 
 /// A drill with programs, to which faults are added.
 #[derive(Clone, Debug)]
@@ -46,9 +52,16 @@ pub struct ProgramHunt {
     base: Table,
 }
 
+/// A drill of a hunt.
+struct Aimed {
+    number: u64,
+    case: Case,
+    /// The faults that were added, the main one first.
+    tactics: Vec<Tactic>,
+}
+
 /// The seed with which the drill of this number runs.
-#[must_use]
-pub const fn seed_of_drill(number: u64) -> u64 {
+pub(super) const fn seed_of_drill(number: u64) -> u64 {
     number - number % DRILLS_PER_SEED
 }
 
@@ -122,8 +135,12 @@ impl ProgramHunt {
     }
 
     /// The drill with this number. `moments` are those of its seed.
-    fn case(&self, number: u64, moments: &Moments) -> Case {
-        let (steps, duration_ms) = tactics::steps(number, moments, self.drill.scenario());
+    fn case(&self, number: u64, moments: &Moments) -> Aimed {
+        let tactics::Faults {
+            steps,
+            duration_ms,
+            tactics,
+        } = tactics::steps(number, moments, self.drill.scenario());
         let mut drill = self.base.clone();
         let own = drill.get("step").and_then(Value::as_array).cloned();
         let steps = own
@@ -133,7 +150,11 @@ impl ProgramHunt {
         drill.insert("step".into(), Value::Array(steps.collect()));
         drill.insert("duration".into(), tactics::time(duration_ms));
         let seed = seed_of_drill(number);
-        Case { drill, seed }
+        Aimed {
+            number,
+            case: Case { drill, seed },
+            tactics,
+        }
     }
 }
 
@@ -157,18 +178,18 @@ fn table<const N: usize>(entries: [(&str, Value); N]) -> Table {
     Table::from_iter(entries.map(|(key, value)| (key.to_owned(), value)))
 }
 
-/// Why a program has failed or cannot be judged, with its last output.
-fn problem_of(run: &RunSummary) -> Option<&str> {
-    worst(run.measures.iter().flat_map(|it| &it.programs))?.problem()
+fn programs_of(run: &RunSummary) -> impl Iterator<Item = &ProgramResult> {
+    run.measures.iter().flat_map(|measures| &measures.programs)
 }
 
-fn failure_of(run: &RunSummary) -> Option<&str> {
-    problem_of(run).filter(|_| !run.client_errors.is_empty())
+/// Why the first program has failed, or why one cannot be judged.
+fn problem_of(run: &RunSummary) -> Option<&Problem> {
+    worst(programs_of(run))?.problems.first()
 }
 
 /// Why a run in which no program has failed does not show that they survive its faults.
 fn doubt_of(run: &RunSummary) -> Option<String> {
-    let of_program = problem_of(run).map(|problem| headline(problem).0);
+    let of_program = problem_of(run).map(Problem::sentence);
     run.issues().into_iter().find_map(|issue| match issue {
         Issue::Broken(rule) => Some(format!("an invariant broke: {}", rule.words)),
         Issue::NotRecovered => Some("the cluster did not recover".to_owned()),

@@ -6,18 +6,23 @@ use std::collections::BTreeMap;
 use redrill_node::key_slot;
 use redrill_sim::log::attempt::{Attempt, End, VERBS};
 use redrill_sim::scenario::passwords::HIDDEN;
-use redrill_sim::trace::{Event, Phase, Trace};
+use redrill_sim::trace::{Event, Header, Phase, Trace};
 
 /// Parts of the names of commands that have another effect if they run twice.
 const NOT_IDEMPOTENT: [&str; 9] = [
     "INCR", "DECR", "PUSH", "POP", "MOVE", "APPEND", "XADD", "EVAL", "FCALL",
 ];
 
+/// A fault hits a subscription this long after its command, when the program relies on it, ms.
+const SUBSCRIBED_MS: u64 = 1_000;
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Moments {
     /// Commands with the same name and similar keys, in the order in which they were sent. A program has many commands of
     /// one kind and few of another, and each kind deserves the same number of faults. The most promising kind is first.
     pub(super) kinds: Vec<Vec<Moment>>,
+    /// The same for the commands that subscribe.
+    pub(super) subscriptions: Vec<Vec<Moment>>,
     /// Of the drill.
     pub(super) duration_ms: u64,
     /// When the last program ended, if all did so by themselves.
@@ -38,6 +43,8 @@ pub(super) struct Moment {
     /// `key:NAME` or `slot:N`, for selectors.
     pub(super) place: String,
     pub(super) expires_ms: Option<u64>,
+    /// The node of a subscription. It need not be a master.
+    pub(super) node: Option<String>,
 }
 
 /// How likely a fault at a command does harm, the likeliest first.
@@ -60,6 +67,7 @@ impl Moments {
             ..Self::default()
         };
         let (mut kinds, mut ends) = (BTreeMap::<_, Vec<Moment>>::new(), Vec::new());
+        let mut subscriptions = BTreeMap::<_, Vec<Moment>>::new();
         for record in trace.records.iter().take_while(|it| it.at_us < to_us) {
             let at_ms = record.at_us.saturating_sub(from_us) / 1000;
             if let Event::Attempt(attempt) = &record.event {
@@ -68,6 +76,12 @@ impl Moments {
                 let times = (at_ms, took_us.div_ceil(1000));
                 if let Some(moment) = Moment::of(attempt, program, times, moments.lines.len()) {
                     kinds.entry(kind(attempt)).or_default().push(moment);
+                } else if let Some(moment) = Moment::of_subscription(attempt, &trace.header, at_ms)
+                {
+                    subscriptions
+                        .entry(&attempt.command)
+                        .or_default()
+                        .push(moment);
                 }
                 moments
                     .lines
@@ -83,6 +97,7 @@ impl Moments {
             .filter(|_| ends.len() >= programs.count());
         let mut kinds = Vec::from_iter(kinds);
         kinds.sort_by_key(|((risk, ..), all)| (*risk, Reverse(all.len())));
+        moments.subscriptions = subscriptions.into_values().collect();
         moments.kinds = kinds.into_iter().map(|it| it.1).collect();
         moments
     }
@@ -123,6 +138,35 @@ impl Moment {
                 false => format!("slot:{slot}"),
             },
             expires_ms: attempt.expires_ms,
+            node: None,
+        })
+    }
+
+    fn of_subscription(attempt: &Attempt, header: &Header, at_ms: u64) -> Option<Self> {
+        if !["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"].contains(&&*attempt.command) {
+            return None;
+        }
+        let info = |node| header.nodes.get(usize::from(node));
+        let node = info(attempt.node?)?;
+        let master = node.replica_of.and_then(info).unwrap_or(node);
+        let slot = attempt
+            .slot
+            .or(master.slots.first().map(|range| range.first))?;
+        // A node of another shard only redirects the subscriber.
+        master.slots.iter().find(|range| range.contains(slot))?;
+        Some(Self {
+            program: header
+                .clients
+                .get(usize::from(attempt.client))?
+                .name
+                .clone(),
+            after: None,
+            at_ms: at_ms + SUBSCRIBED_MS,
+            took_ms: 0,
+            slot,
+            place: format!("slot:{slot}"),
+            expires_ms: None,
+            node: Some(node.name.clone()),
         })
     }
 }

@@ -8,6 +8,7 @@
 
 use redrill_node::key_slot;
 use redrill_sim::scenario::Scenario;
+use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -23,14 +24,22 @@ const LONGEST_EXPIRY_MS: u64 = 120_000;
 /// A drill goes on for this long after its faults, ms.
 const AFTERWARDS_MS: u64 = 3_000;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Tactic {
+/// Results and the file of regressions have these names.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(in crate::hunt) enum Tactic {
     /// The master executes the command, but its reply is late.
     LateReply,
     /// The master replies, and loses power before its replicas have the write.
     LostWrite,
     /// The master is killed before it has the command.
     DeadMaster,
+    /// The same, but it never returns, so it sends no `MOVED` that would rescue the program.
+    GoneMaster,
+    /// It loses power for good, so that connections to it are not even refused.
+    GoneHost,
+    /// It is killed, and returns with another address.
+    NewAddress,
     /// The replicas get the write, but the master loses power before the program has the reply.
     LostReply,
     /// The program is paused after the reply, until its key has expired.
@@ -46,52 +55,57 @@ enum Tactic {
 }
 
 use Tactic::{
-    CutProgram, DeadMaster, LateReply, LostReply, LostWrite, ManualFailover, MovedSlot,
-    PausedMaster, PausedProgram, SplitBrain,
+    CutProgram, DeadMaster, GoneHost, GoneMaster, LateReply, LostReply, LostWrite, ManualFailover,
+    MovedSlot, NewAddress, PausedMaster, PausedProgram, SplitBrain,
 };
 
-const ROUND: [Tactic; 12] = [
+/// Each comes once. The first ones differ most, because a slow program gets only a few drills.
+pub(super) const ROUND: [Tactic; 13] = [
     LateReply,
     LostWrite,
+    GoneMaster,
+    MovedSlot,
+    ManualFailover,
+    PausedProgram,
     DeadMaster,
     LostReply,
-    PausedProgram,
+    NewAddress,
     SplitBrain,
-    LateReply,
+    GoneHost,
     PausedMaster,
-    LostWrite,
     CutProgram,
-    ManualFailover,
-    MovedSlot,
 ];
 
 /// Second faults leave the cluster alone, so that it can recover from the first one.
 const SECOND: [Tactic; 3] = [LateReply, PausedProgram, CutProgram];
 
-/// The steps that the drill with this number adds, and its duration in ms.
-pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> (Vec<Table>, u64) {
+/// What a drill adds.
+pub(super) struct Faults {
+    pub(super) steps: Vec<Table>,
+    pub(super) duration_ms: u64,
+    pub(super) tactics: Vec<Tactic>,
+}
+
+/// The faults of the drill with this number.
+pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> Faults {
     let round = Vec::from_iter(ROUND.into_iter().filter(|it| it.fits(scenario)));
     let (rounds, index) = (
         number / round.len() as u64,
         (number % round.len() as u64) as usize,
     );
     let tactic = round[index];
-    let count = |tactics: &[Tactic]| tactics.iter().filter(|it| **it == tactic).count() as u64;
-    // How often this tactic had its turn before.
-    let turn = rounds
-        .wrapping_mul(count(&round))
-        .wrapping_add(count(&round[..index]));
+    let mut tactics = vec![tactic];
     let mut drill = Writer {
         moments,
         scenario,
         dice: Dice(number),
-        varies: turn >= moments.kinds.len().max(1) as u64,
+        varies: rounds >= (moments.kinds.len() + moments.subscriptions.len()).max(1) as u64,
         steps: Vec::new(),
         until_ms: 0,
         longest_ms: 0,
     };
-    drill.add(tactic, turn);
-    if drill.varies && rounds > 0 && drill.dice.below(3) == 0 {
+    drill.add(tactic, rounds);
+    if drill.varies && drill.dice.below(3) == 0 {
         let (first, second) = (drill.steps.len(), *drill.dice.one_of(&SECOND));
         let turn = drill.dice.below(u64::MAX);
         let (until_ms, longest_ms) = (
@@ -99,6 +113,7 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> (Vec
             std::mem::take(&mut drill.longest_ms),
         );
         drill.add(second, turn);
+        tactics.push(second);
         // The earlier fault delays the command for which the later one waits.
         drill.until_ms = (until_ms + drill.longest_ms).max(drill.until_ms + longest_ms);
         // After the first fault, the program may not get that far.
@@ -107,7 +122,11 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> (Vec
         }
     }
     let duration_ms = (drill.until_ms + AFTERWARDS_MS).next_multiple_of(1000);
-    (drill.steps, duration_ms.max(moments.duration_ms))
+    Faults {
+        steps: drill.steps,
+        duration_ms: duration_ms.max(moments.duration_ms),
+        tactics,
+    }
 }
 
 pub(super) fn time(ms: u64) -> Value {
@@ -118,11 +137,24 @@ pub(super) fn time(ms: u64) -> Value {
 }
 
 impl Tactic {
-    fn fits(self, scenario: &Scenario) -> bool {
+    /// Whether it changes where a program must connect. Such a fault goes to subscriptions first.
+    const fn changes_routes(self) -> bool {
+        matches!(
+            self,
+            DeadMaster | GoneMaster | GoneHost | NewAddress | ManualFailover | MovedSlot
+        )
+    }
+
+    pub(super) fn fits(self, scenario: &Scenario) -> bool {
         let nodes = || scenario.cluster.nodes.iter();
         match self {
             LostWrite | LostReply | SplitBrain | ManualFailover => {
                 nodes().any(|it| it.replica_of.is_some())
+            }
+            // Without a quorum, nobody would replace the master.
+            GoneMaster | GoneHost | NewAddress => {
+                ManualFailover.fits(scenario)
+                    && nodes().filter(|node| !node.slots.is_empty()).count() > 2
             }
             MovedSlot => nodes().filter(|it| !it.slots.is_empty()).count() > 1,
             LateReply | DeadMaster | PausedProgram | PausedMaster | CutProgram => true,
@@ -159,7 +191,7 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn add(&mut self, tactic: Tactic, turn: u64) {
-        let moment = self.moment(turn);
+        let moment = self.moment(tactic, turn);
         let (program, place) = (Value::from(moment.program.as_str()), &moment.place);
         let [master, replicas] =
             ["master", "replica"].map(|it| Value::from(format!("{it}-of:{place}")));
@@ -172,7 +204,7 @@ impl Writer<'_> {
         let (wait_ms, replied_ms) = (self.wait_ms(), moment.took_ms + 1);
         let expiry_ms = moment.expires_ms.filter(|it| *it <= LONGEST_EXPIRY_MS);
         let expired_ms = expiry_ms.map_or(wait_ms, |it| it + 2_000);
-        let failover_ms = 2 * self.scenario.config.cluster_node_timeout_ms.unsigned_abs() + 3_000;
+        let failover_ms = self.failover_ms();
         let later_ms = self.later_ms(expiry_ms);
         let mut step = |delay_ms, action, lasts| self.step(&moment, delay_ms, action, lasts);
         match tactic {
@@ -192,11 +224,10 @@ impl Writer<'_> {
                 let crash = table([("crash", master.clone()), ("how", "power-off".into())]);
                 step(delay_ms, crash, Some(("restart-after", failover_ms)));
             }
-            DeadMaster => step(
-                later_ms,
-                table([("crash", master)]),
-                Some(("restart-after", failover_ms)),
-            ),
+            DeadMaster | GoneMaster | GoneHost | NewAddress => {
+                let node = moment.node.clone().map_or(master, Value::from);
+                self.crash(tactic, &moment, node, later_ms);
+            }
             PausedMaster => {
                 let stall = table([("stall", master), ("how", "sigstop".into())]);
                 step(later_ms, stall, Some(("for", failover_ms.max(wait_ms))));
@@ -238,6 +269,31 @@ impl Writer<'_> {
         }
     }
 
+    const fn failover_ms(&self) -> u64 {
+        2 * self.scenario.config.cluster_node_timeout_ms.unsigned_abs() + 3_000
+    }
+
+    fn crash(&mut self, tactic: Tactic, moment: &Moment, node: Value, delay_ms: u64) {
+        let mut crash = table([("crash", node)]);
+        if tactic == GoneHost {
+            crash.insert("how".into(), "power-off".into());
+        } else if tactic == NewAddress {
+            crash.insert("address".into(), "new".into());
+        }
+        if matches!(tactic, GoneMaster | GoneHost) {
+            crash.insert("returns".into(), "never".into());
+            self.step(moment, delay_ms, crash, None);
+            self.last_for(moment, delay_ms, self.failover_ms());
+        } else {
+            self.step(
+                moment,
+                delay_ms,
+                crash,
+                Some(("restart-after", self.failover_ms())),
+            );
+        }
+    }
+
     /// `lasts` is the key for the length of the fault, and that length in ms.
     fn step(&mut self, moment: &Moment, delay_ms: u64, action: Table, lasts: Option<(&str, u64)>) {
         let mut step = Table::new();
@@ -252,17 +308,30 @@ impl Writer<'_> {
         step.extend(action);
         step.extend(lasts.map(|(key, ms)| (key.to_owned(), time(ms))));
         self.steps.push(step);
+        self.last_for(moment, delay_ms, lasts.map_or(0, |(_, ms)| ms));
+    }
+
+    /// Makes the drill long enough for a fault.
+    fn last_for(&mut self, moment: &Moment, delay_ms: u64, lasts_ms: u64) {
         let from_ms = (moment.at_ms + delay_ms).max(self.moments.ended_ms.unwrap_or(0));
-        let lasts_ms = lasts.map_or(0, |it| it.1);
+
         self.until_ms = self.until_ms.max(from_ms + lasts_ms);
         self.longest_ms = self.longest_ms.max(lasts_ms);
     }
 
     /// At first an early command, which makes a short run.
-    fn moment(&mut self, turn: u64) -> Moment {
+    fn moment(&mut self, tactic: Tactic, turn: u64) -> Moment {
         let Moments {
-            kinds, duration_ms, ..
+            kinds,
+            subscriptions,
+            duration_ms,
+            ..
         } = self.moments;
+        let kinds: Vec<_> = if tactic.changes_routes() {
+            subscriptions.iter().chain(kinds).collect()
+        } else {
+            kinds.iter().chain(subscriptions).collect()
+        };
         let Some(all) = turn
             .checked_rem(kinds.len() as u64)
             .map(|it| &kinds[it as usize])
@@ -290,6 +359,7 @@ impl Writer<'_> {
             slot,
             place: format!("slot:{slot}"),
             expires_ms: None,
+            node: None,
         }
     }
 

@@ -4,7 +4,7 @@
 //! both, until one of them raises the alarm so much more often that chance cannot explain it. The seed that found the
 //! alarm does not count: it was chosen for its result.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::fmt;
 
 use redrill_reports::statistics::Count;
 use redrill_sim::scenario::servers::Builds;
@@ -27,12 +27,18 @@ const MOST_RUNS: u64 = 160;
 const RAREST: u64 = 16;
 
 /// A server with a patch, and the same server without it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct Baseline<'a> {
     pub new: &'a Real,
     pub old: &'a Real,
     pub jobs: usize,
-    pub stop: &'a AtomicBool,
+    pub is_stopped: &'a (dyn Fn() -> bool + Sync),
+}
+
+impl fmt::Debug for Baseline<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Baseline").finish_non_exhaustive()
+    }
 }
 
 /// The alarms that a hunt does not report, because nothing shows that the patch is their cause.
@@ -43,11 +49,15 @@ pub struct BaselineReport {
     pub shared: u64,
     /// The seeds of those that were too rare to compare, ascending.
     pub undecided: Vec<u64>,
+    /// Whether the time limit has left one of them undecided.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub out_of_time: bool,
 }
 
 impl BaselineReport {
     pub(in crate::hunt) fn merged(mut self, other: Self) -> Self {
         self.shared += other.shared;
+        self.out_of_time |= other.out_of_time;
         self.undecided.extend(other.undecided);
         self.undecided.sort_unstable();
         self
@@ -103,23 +113,26 @@ impl Baseline<'_> {
     pub fn origin(&self, cases: &[Case], alarm: &Alarm) -> Result<Origin, RunError> {
         let hits = |servers: &Real, cases: &[Case]| -> Result<u64, RunError> {
             let raised = in_parallel(cases.len(), self.jobs, |index| {
-                self.raises(servers, &cases[index], alarm)
+                !(self.is_stopped)() && self.raises(servers, &cases[index], alarm)
             });
             Ok(raised?.into_iter().map(u64::from).sum())
         };
-        let origin = decide(cases.len(), |index, runs| {
+        decide(cases.len(), |index, runs| {
             let case = &cases[index];
             let next = Vec::from_iter(case.with_next_seeds(runs + 1..runs + 1 + ROUND));
-            // Often a patch does not change the path, and one run is enough.
-            if runs == 0 && self.is_shared(case, alarm) {
-                return Ok(None);
+            // Often a patch does not change the path, and one run is enough. The first drill always gets it.
+            let may_run = index == 0 || !(self.is_stopped)();
+            if runs == 0 && may_run && self.is_shared(case, alarm) {
+                return Ok(Round::Shared);
             }
-            Ok(Some((hits(self.new, &next)?, hits(self.old, &next)?)))
-        })?;
-        // Runs that were left out must not count as runs without the alarm.
-        Ok(match self.stop.load(Ordering::Relaxed) {
-            true => Origin::Unknown,
-            false => origin,
+            let new = hits(self.new, &next)?;
+            let old = hits(self.old, &next)?;
+            // Runs that were left out must not count as runs without the alarm.
+            Ok(if (self.is_stopped)() {
+                Round::Stopped
+            } else {
+                Round::Hits { new, old }
+            })
         })
     }
 
@@ -135,24 +148,39 @@ impl Baseline<'_> {
         if let Some((own, new)) = servers.abilities.as_ref().zip(self.new.abilities.as_ref()) {
             own.remove_unknown_settings(&mut case.drill, new);
         }
-        !self.stop.load(Ordering::Relaxed) && servers.raises(&case, alarm)
+        servers.again(&case, alarm).is_some()
     }
 }
 
-/// `round` gets a drill and the number of seeds that it has had. It returns the alarms of the new and the old server in
-/// the next [`ROUND`], or `None` if the old one is known to have the problem.
+/// The result of the next [`ROUND`] of seeds.
+enum Round {
+    /// How often each server raised the alarm.
+    Hits {
+        new: u64,
+        old: u64,
+    },
+    /// The old server is known to have the problem.
+    Shared,
+    Stopped,
+}
+
+/// `round` gets a drill and the number of seeds that it has had.
 fn decide(
     drills: usize,
-    mut round: impl FnMut(usize, u64) -> Result<Option<(u64, u64)>, RunError>,
+    mut round: impl FnMut(usize, u64) -> Result<Round, RunError>,
 ) -> Result<Origin, RunError> {
     let (mut all, mut best) = (Counts::default(), (0, 0));
     let mut is_shared = false;
-    for index in 0..drills {
+    'drills: for index in 0..drills {
         let mut own = Counts::default();
         while own.needs_more() && all.runs < MOST_RUNS {
-            let Some((new, old)) = round(index, own.runs)? else {
-                is_shared = true;
-                break;
+            let (new, old) = match round(index, own.runs)? {
+                Round::Hits { new, old } => (new, old),
+                Round::Shared => {
+                    is_shared = true;
+                    break;
+                }
+                Round::Stopped => break 'drills,
             };
             let runs = ROUND;
             own.add(Counts { runs, new, old });
@@ -182,7 +210,10 @@ mod tests {
                 let until = |runs: u64| runs.checked_div(nth).unwrap_or(0);
                 until(runs + ROUND) - until(runs)
             };
-            Ok(Some((hits(drills[index].0), hits(drills[index].1))))
+            Ok(Round::Hits {
+                new: hits(drills[index].0),
+                old: hits(drills[index].1),
+            })
         };
         decide(drills.len(), round).unwrap()
     }

@@ -46,6 +46,16 @@ struct Worded {
 const WORDED: &[Worded] = &[
     Worded {
         known: Known {
+            name: "newcomer-circle",
+            words: "With `enable-debug-assert`, a new node crashes if it takes a failover for a move to another shard.",
+        },
+        is_in_valkey: true,
+        said: &[(Check::NoCrash, "'primary->replicaof == ")],
+        logged: &["is no longer primary of shard"],
+        within_us: 1_000_000,
+    },
+    Worded {
+        known: Known {
             name: "paused-reset",
             words: "A replica without save points crashes if it gets `CLUSTER RESET` while writes are paused.",
         },

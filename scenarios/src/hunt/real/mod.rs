@@ -7,8 +7,6 @@ mod baseline;
 pub(super) mod findings;
 pub(super) mod signs;
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use redrill_node::Engine;
 use redrill_sim::WorldKind;
 use redrill_sim::scenario::servers::Builds;
@@ -128,7 +126,7 @@ impl Real {
     pub(super) fn name_causes(&self, case: &Case, hunted: &mut Hunted, unexplained: &[Alarm]) {
         for group in &mut hunted.groups {
             let known =
-                match self.names_causes && !unexplained.iter().any(|it| it.is_same(&group.alarm)) {
+                match self.names_causes && !unexplained.iter().any(|it| it.is_like(&group.alarm)) {
                     true => Known::behind_real(case, &group.alarm),
                     false => group.alarm.shown.clone(),
                 };
@@ -143,11 +141,11 @@ impl Real {
         alarms.find(|alarm| alarm.kind == kind)
     }
 
-    /// Whether a drill breaks the same invariant. A crash or a defect is shown only by the same one, and shows nothing else.
-    fn raises(&self, case: &Case, wanted: &Alarm) -> bool {
-        let is_general = |it: &Alarm| it.kind == wanted.kind && !it.is_crash() && !it.is_defect;
+    /// Runs a drill, and returns its alarm about the same problem. A known bug is not the same as an unknown one.
+    #[must_use]
+    pub fn again(&self, case: &Case, wanted: &Alarm) -> Option<Alarm> {
         let mut alarms = self.run(case).alarms.into_iter();
-        alarms.any(|it| it.is_like(wanted) || is_general(&it) && is_general(wanted))
+        alarms.find(|alarm| alarm.is_same(wanted) && alarm.shown == wanted.shown)
     }
 
     /// Makes a drill smaller while these servers raise the alarm, and `keeps` is true. Tries at most `most` drills.
@@ -157,7 +155,7 @@ impl Real {
         case: Case,
         mut alarm: Alarm,
         most: usize,
-        stop: &AtomicBool,
+        is_stopped: &dyn Fn() -> bool,
         keeps: impl Fn(&Case) -> bool,
     ) -> Shrunk {
         let cost = |case: &Case| {
@@ -171,19 +169,13 @@ impl Real {
         let (case, tried) = smallest(case, most, |smaller| {
             // Without its tables, a drill has the default cluster and node-timeout, with which all further runs can take long.
             let costs = cost(smaller).zip(before);
-            if stop.load(Ordering::Relaxed)
-                || costs.is_none_or(|(now, old)| now.0 > old.0 || now.1 > old.1)
-            {
+            if is_stopped() || costs.is_none_or(|(now, old)| now.0 > old.0 || now.1 > old.1) {
                 return false;
             }
             // With another sentence, it could become a known problem.
-            let is_same = |it: &Alarm| it.is_like(&alarm) && it.shown == alarm.shown;
             let again = self
-                .run(smaller)
-                .alarms
-                .into_iter()
-                .find(is_same)
-                .filter(|_| keeps(smaller));
+                .again(smaller, &alarm)
+                .filter(|again| again.is_like(&alarm) && keeps(smaller));
             again.map(|again| alarm = again).is_some()
         });
         Shrunk { case, alarm, tried }
@@ -200,7 +192,7 @@ impl Known {
         }
         let case = &case.for_built_in_nodes();
         let (scenario, seed) = (&case.scenario()?, case.seed);
-        if alarm.is_defect || alarm.is_crash() && !(Suspects { scenario, seed }).can_crash() {
+        if alarm.is_defect() || alarm.is_crash() && !(Suspects { scenario, seed }).can_crash() {
             return None;
         }
         let shown = case.with_next_seeds(0..BUILT_IN_SEEDS).filter_map(|case| {
@@ -213,7 +205,8 @@ impl Known {
 
 impl Alarm {
     /// Whether both kinds of node can have said it about the same problem. Only a built-in node knows where it got a
-    /// signal, and one lost write is the same problem as two.
+    /// signal, and one lost write is the same problem as two. Violations of one check differ only in their
+    /// sentences, and a known bug must not explain all of them.
     fn is_like(&self, other: &Self) -> bool {
         let essence = |alarm: &Self| {
             let start = alarm.pattern.split_inclusive("crashed: signal").next();

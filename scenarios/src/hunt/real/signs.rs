@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Bug, Engine, EpochChange, Fact, NodeId, RoleChange, SlotChange, SlotSet};
 use redrill_sim::HAS_CIRCLE;
-use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
-use redrill_sim::log::defect::DefectKind;
+use redrill_sim::checkers::{Check, Violation};
+
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
 
@@ -16,7 +16,7 @@ use super::findings::{
     self, DEMOTED_KEEPS_SLOTS, EMPTY_MASTER, ENDLESS_SHARDS, ENDLESS_SUB_REPLICA, RESET_KEEPS_SHARD,
 };
 use crate::hunt::Known;
-use crate::hunt::alarm::defect_of;
+use crate::hunt::identity::{Damage, last_state};
 
 /// `CLUSTER_WRITABLE_DELAY`: after its start, a master does not count the masters for this long.
 const UNCOUNTED_US: u64 = 2_000_000;
@@ -27,16 +27,9 @@ const CRON_US: u64 = 200_000;
 /// For this long, a master waits until its replicas have executed `CLUSTER SETSLOT`.
 const SETSLOT_US: u64 = 2_000_000;
 
-/// The first known bug, if one explains each violation of an invariant, or each defect of this kind.
-pub(in crate::hunt) fn bug_behind(
-    code: Invariant,
-    defect: Option<DefectKind>,
-    trace: &Trace,
-    findings: &Findings,
-) -> Option<Known> {
-    let is_meant = |it: &&Violation| it.code == code && defect_of(it, trace) == defect;
-    let violations = findings.violations.iter().filter(is_meant);
-    let mut bugs = violations.map(|it| bug_of(it, trace));
+/// The first known bug, if one explains each of these violations.
+pub(in crate::hunt) fn bug_behind(violations: &[&Violation], trace: &Trace) -> Option<Known> {
+    let mut bugs = violations.iter().map(|violation| bug_of(violation, trace));
     let first = bugs.next()??;
     bugs.all(|it| it.is_some()).then_some(first)
 }
@@ -60,13 +53,17 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         trace.header.engine,
     );
     let is = |check, words| violation.check == Some(check) && violation.words.contains(words);
+    let breaks = |check| violation.check == Some(check);
+    let remains = |damage: Damage| {
+        breaks(Check::Recovery) && last_state(before).is_some_and(|state| damage.is_in(state))
+    };
     let known = |bug: Bug, is_shown: bool| (is_shown && bug.is_in(engine)).then(|| Known::of(bug));
     if let Some(known) = findings::shown_by(violation, before, engine) {
         Some(known)
-    } else if is(Check::FailQuorum, "masters that it needs") {
+    } else if breaks(Check::FailQuorum) {
         known(Bug::QuorumOfOne, has_not_counted_masters(before))
-    } else if is(Check::Recovery, "differ on the slots") {
-        known(Bug::ForgetsUnsyncedSlots, disputes_forgotten_slots(before))
+    } else if remains(Damage::DisputedSlots) && disputes_forgotten_slots(before) {
+        known(Bug::ForgetsUnsyncedSlots, true)
     } else if is(Check::Recovery, " nodes of ") {
         known(Bug::KeepsDeadLink, has_one_sided_meet(before))
     } else if violation
@@ -74,25 +71,25 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         .ends_with("replicates a node that is no master")
     {
         known(Bug::StaysWithDemotedMaster, true)
-    } else if is(Check::SlotMove, "which is not higher") {
+    } else if breaks(Check::SlotMove) {
         known(Bug::GivesBackMovedSlot, has_just_got_slot(violation, trace))
             .or_else(|| known(Bug::LoserWaits, was_outbid(violation, before)))
     } else if violation.words.ends_with("which has left the cluster") {
         known(Bug::KeepsMasterWithoutAddress, has_new_id(violation, trace))
     } else if is(Check::NoCrash, "'cluster|reset'") || is(Check::StateFile, "'cluster|reset'") {
         known(Bug::ReplicatesReset, true)
-    } else if is(Check::Invitation, "joined the cluster") {
+    } else if breaks(Check::Invitation) {
         known(Bug::MeetsUnheardNodes, was_called_unheard(violation, trace))
     } else if is(Check::Claim, "CLUSTER SHARDS gives its shard slot") {
         (engine.is_valkey() && follows_old_master(violation, before)).then_some(DEMOTED_KEEPS_SLOTS)
-    } else if is(Check::EpochIsSaved, "other nodes have seen") {
+    } else if breaks(Check::EpochIsSaved) {
         known(
             Bug::VotesBeforeSaving,
             ended_while_asking(violation, before),
         )
     } else if is(Check::Claim, "CLUSTER SHARDS in one shard") {
         why_second_master(&violation.words, trace)
-    } else if violation.words.contains("answered WAIT with") {
+    } else if breaks(Check::WaitCount) {
         known(
             Bug::PromotesItself,
             before.iter().any(|it| promotes_itself(&it.event).is_some()),
@@ -368,7 +365,7 @@ fn disputes_forgotten_slots(records: &[Record]) -> bool {
 #[cfg(test)]
 mod tests {
     use redrill_sim::WorldKind;
-    use redrill_sim::checkers::check;
+    use redrill_sim::checkers::{Invariant, check};
 
     use super::*;
     use crate::LibraryDrill;
@@ -384,7 +381,11 @@ mod tests {
         let mut runs = traces.map(|trace| (check(&trace), trace));
         let (findings, mut trace) = runs.find(|it| it.0.broken().contains(&code)).unwrap();
         trace.records.iter_mut().for_each(change);
-        bug_behind(code, None, &trace, &findings)
+        let violations = findings
+            .violations
+            .iter()
+            .filter(|violation| violation.code == code);
+        bug_behind(&violations.collect::<Vec<_>>(), &trace)
     }
 
     /// The bug that we see if `r1` has these facts, each at a time in ms, and the last one breaks a check with these words.

@@ -1,9 +1,13 @@
 //! What the attempts of the user's programs show: whether a program works, and what happened to each command.
 
+mod comparison;
 mod fates;
 mod routes;
+mod series;
 mod standing;
 
+pub(crate) use comparison::{compare, needs_comparison};
 pub use fates::{Executed, Fate, fates};
 pub use routes::Routes;
-pub use standing::{Failing, Life, Standing};
+pub use series::{Failing, Kind, Sent, Stop, Symptom};
+pub use standing::{Life, Standing};

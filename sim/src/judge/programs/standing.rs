@@ -1,13 +1,11 @@
 //! Whether a program works at some moment.
-//!
-//! We cannot know when it wants to send something, so silence is no failure. Only its last attempt counts: its last one of all,
-//! and its last one with each shard, because a library with an old slot map still works with the other shards.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use super::Routes;
+use super::series::{AllSeries, Failing, Kind, Sent, Stop, Times};
 use crate::log::attempt::{Attempt, End, Purpose};
-use crate::log::trace::{ClientNumber, Event, NodeNumber, ProcessChange, Record};
+use crate::log::trace::{ClientNumber, Event, NodeNumber, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
 
 /// A command without a reply hangs after this time. Before, it is in flight.
@@ -18,12 +16,6 @@ const GIVES_UP_US: u64 = 50_000;
 
 /// A program closes its connections shortly before it ends.
 const ENDS_US: u64 = 10_000;
-
-/// With fewer commands for a shard, a program may simply have no further use for it.
-const REGULAR: u32 = 3;
-
-/// A program that has not tried to connect for this long has no command for that node.
-const RETRIES_US: u64 = 5_000_000;
 
 /// These errors say that a node lacks what the program has set up, as a replica does after a failover.
 const LACKS_SETUP: [&str; 4] = ["NOSCRIPT", "NOGROUP", "NOPERM", "WRONGPASS"];
@@ -39,7 +31,7 @@ pub enum Life {
     Ended(u64),
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Standing<'a> {
     pub life: Life,
     pub has_connected: bool,
@@ -52,17 +44,12 @@ pub struct Standing<'a> {
     pub unread: Option<&'a str>,
     /// Its last attempt that did not succeed.
     pub last_failure: Option<&'a Attempt>,
+    /// Set if its very last attempts have failed.
     pub failing: Option<Failing<'a>>,
-}
-
-/// Attempts that failed, and after which none succeeded.
-#[derive(Clone, Copy, Debug)]
-pub struct Failing<'a> {
-    pub since_us: u64,
-    pub last: &'a Attempt,
-    last_us: u64,
-    /// If only the commands for this shard fail.
-    pub shard: Option<NodeNumber>,
+    /// The kinds of command that seem to have stopped, the clearest first.
+    pub stops: Vec<Stop<'a>>,
+    pub(super) series: AllSeries<'a>,
+    pub(super) times: Times,
 }
 
 impl Life {
@@ -90,44 +77,77 @@ impl Life {
     }
 }
 
-/// The failures that no success has followed yet.
-#[derive(Default)]
-struct Streaks<'a> {
-    /// Only work that succeeds ends it.
-    work: Option<Failing<'a>>,
-    /// Of connects and upkeep. Any success ends it, because an idle library connects again by itself.
-    contact: Option<Failing<'a>>,
-    shards: BTreeMap<NodeNumber, Shard<'a>>,
-    /// When it last sent work, and its longest pause between two such commands.
-    pace: Option<(u64, u64)>,
-}
-
-#[derive(Default)]
-struct Shard<'a> {
-    commands: u32,
-    work: Option<Failing<'a>>,
-    contact: Option<Failing<'a>>,
-}
-
 impl<'a> Standing<'a> {
-    /// `records` are those until `now_us`, and `routes` has seen none of them.
+    /// When the load has ended, and before the program is told so.
     #[must_use]
-    pub fn of(
-        records: &'a [Record],
-        mut routes: Routes,
-        program: ClientNumber,
-        now_us: u64,
-    ) -> Self {
-        let life = match Life::of(records, program) {
+    pub fn at_end(trace: &'a Trace, program: ClientNumber) -> Self {
+        let mut parts = trace
+            .records
+            .split_inclusive(|record| record.event.begins(Phase::Audit));
+        let under_load = parts.next().unwrap_or_default();
+        let routes = Routes::new(trace.header.nodes.iter().map(|node| &node.slots));
+        let now_us = under_load.last().map_or(0, |record| record.at_us);
+        Self::of(under_load, &routes, program, now_us)
+    }
+
+    /// `records` are those from the start until `now_us`.
+    #[must_use]
+    pub fn of(records: &'a [Record], routes: &Routes, program: ClientNumber, now_us: u64) -> Self {
+        let mut standing = Self::new(Life::of(records, program), now_us);
+        let stop_us = standing.times.now_us;
+        let mut down = BTreeSet::new();
+        let records = records.iter().take_while(|record| record.at_us <= stop_us);
+        for (index, &Record { at_us, ref event }) in records.enumerate() {
+            if let Event::Attempt(attempt) = event
+                && attempt.client == program
+            {
+                standing.observe(
+                    Sent {
+                        attempt,
+                        at_us,
+                        index,
+                    },
+                    routes,
+                    &down,
+                );
+            } else if let Event::ProgramChanged {
+                client,
+                change: ProcessChange::Started,
+            } = *event
+                && client == program
+            {
+                standing.series = AllSeries::default();
+                standing.failing = None;
+                standing.is_silent_since_start = standing.has_worked;
+            } else if let Event::Process { node, change } = *event {
+                if let ProcessChange::Crashed(_) = change {
+                    down.insert(node);
+                    standing.series.lose_node(node, at_us);
+                } else {
+                    down.remove(&node);
+                }
+            } else if event.begins(Phase::Disturb) {
+                standing.times.first_fault_us = None;
+            } else if event.begins(Phase::Heal) {
+                standing.times.healed_us = at_us;
+            } else if event.fault().is_some() {
+                standing.times.first_fault_us.get_or_insert(at_us);
+            }
+        }
+        if standing.life != Life::Down {
+            standing.stops = standing.series.stops(standing.times);
+        }
+        standing
+    }
+
+    fn new(life: Life, now_us: u64) -> Self {
+        let (life, now_us) = match life {
             // The end of the drill has ended it.
-            Life::Ended(at_us) if at_us >= now_us => Life::Runs,
-            life @ (Life::Runs | Life::Stops(_) | Life::Down | Life::Ended(_)) => life,
+            Life::Ended(at_us) if at_us >= now_us => (Life::Runs, now_us),
+            Life::Ended(at_us) => (life, at_us),
+            Life::Runs | Life::Stops(_) | Life::Down => (life, now_us),
         };
-        let (stop_us, patience_us) = match life {
-            Life::Ended(at_us) => (at_us, GIVES_UP_US),
-            Life::Runs | Life::Stops(_) | Life::Down => (now_us, HANGS_US),
-        };
-        let mut standing = Self {
+        Self {
             life,
             has_connected: false,
             has_tried: false,
@@ -136,26 +156,62 @@ impl<'a> Standing<'a> {
             unread: None,
             last_failure: None,
             failing: None,
-        };
-        let mut streaks = Streaks::default();
-        for record in records.iter().take_while(|it| it.at_us <= stop_us) {
-            if let Event::Attempt(attempt) = &record.event
-                && attempt.client == program
-            {
-                let wanted = routes.observe(attempt);
-                let is_recent = record.at_us.saturating_add(patience_us) > stop_us;
-                if let Some(is_served) = is_served(attempt, is_recent, stop_us) {
-                    standing.add(attempt, is_served);
-                    streaks.add((attempt, record.at_us), is_served, &wanted, &routes);
-                }
-            } else if matches!(record.event, Event::ProgramChanged { client, change: ProcessChange::Started } if client == program)
-            {
-                (streaks, standing.is_silent_since_start) =
-                    (Streaks::default(), standing.has_worked);
-            }
+            stops: Vec::new(),
+            series: AllSeries::default(),
+            times: Times {
+                first_fault_us: None,
+                healed_us: now_us,
+                now_us,
+            },
         }
-        standing.failing = streaks.worst(stop_us).filter(|_| life != Life::Down);
-        standing
+    }
+
+    /// Whether more time may change its result.
+    #[must_use]
+    pub fn may_recover(&self) -> bool {
+        let has_not_begun = self.failed_start().is_some();
+        self.life == Life::Runs
+            && (has_not_begun || self.is_silent_since_start || !self.stops.is_empty())
+    }
+
+    /// Its failures, if it has not even been able to send a command since it started.
+    #[must_use]
+    pub fn failed_start(&self) -> Option<Failing<'a>> {
+        self.failing
+            .filter(|_| self.series.by_kind.is_empty() && self.life != Life::Down)
+    }
+
+    /// `down` are the nodes that do not run.
+    fn observe(&mut self, sent: Sent<'a>, routes: &Routes, down: &BTreeSet<NodeNumber>) {
+        let attempt = sent.attempt;
+        let stop_us = self.times.now_us;
+        let patience_us = match self.life {
+            Life::Ended(_) => GIVES_UP_US,
+            Life::Runs | Life::Stops(_) | Life::Down => HANGS_US,
+        };
+        let is_recent = sent.at_us.saturating_add(patience_us) > stop_us;
+        let Some(is_served) = is_served(attempt, is_recent, stop_us) else {
+            return;
+        };
+        let is_in_vain =
+            attempt.is_unanswered() && attempt.node.is_some_and(|node| down.contains(&node));
+        let is_served = is_served && !is_in_vain;
+        self.add(attempt, is_served);
+        if attempt.purpose == Purpose::Work {
+            let kind = Kind {
+                command: &attempt.command,
+                shard: attempt.slot.and_then(|slot| routes.shard(slot)),
+            };
+            let is_open = attempt.ended_us.is_none_or(|ended_us| ended_us >= stop_us);
+            self.series.add_work(kind, sent, is_served, is_open);
+        } else {
+            self.series.add_contact(sent, is_served);
+        }
+        if !is_served {
+            self.failing = Some(Failing::continued(self.failing, sent));
+        } else if attempt.purpose == Purpose::Work || !self.series.has_failed_work(self.failing) {
+            self.failing = None;
+        }
     }
 
     fn add(&mut self, attempt: &'a Attempt, is_served: bool) {
@@ -197,57 +253,5 @@ fn is_served(attempt: &Attempt, is_recent: bool, stop_us: u64) -> Option<bool> {
         | End::Failed
         | End::Disconnected
         | End::Refused => Some(false),
-    }
-}
-
-impl<'a> Streaks<'a> {
-    /// `wanted` are the slots for which a connect has failed.
-    fn add(
-        &mut self,
-        (attempt, at_us): (&'a Attempt, u64),
-        is_served: bool,
-        wanted: &[u16],
-        routes: &Routes,
-    ) {
-        let update = |streak: &mut Option<Failing<'a>>, shard| {
-            *streak = (!is_served).then_some(Failing {
-                since_us: streak.map_or(at_us, |it| it.since_us),
-                last: attempt,
-                last_us: at_us,
-                shard,
-            });
-        };
-        // We never see the command for which a connect has failed, but a busy program had one.
-        let is_due = |(last_us, pause_us): (u64, u64)| at_us <= last_us + 2 * pause_us;
-        if attempt.purpose == Purpose::Work {
-            let pause_us = self.pace.map_or(0, |it| it.1.max(at_us - it.0));
-            self.pace = Some((at_us, pause_us));
-        }
-        if attempt.purpose == Purpose::Work || !wanted.is_empty() && self.pace.is_some_and(is_due) {
-            update(&mut self.work, None);
-        }
-        if attempt.purpose != Purpose::Work || is_served {
-            update(&mut self.contact, None);
-        }
-        if let Some(number) = attempt.slot.and_then(|slot| routes.shard(slot)) {
-            let shard = self.shards.entry(number).or_default();
-            (shard.commands, shard.contact) = (shard.commands + 1, None);
-            update(&mut shard.work, Some(number));
-        }
-        for number in wanted.iter().filter_map(|slot| routes.shard(*slot)) {
-            let shard = self.shards.entry(number).or_default();
-            update(&mut shard.contact, Some(number));
-        }
-    }
-
-    fn worst(self, now_us: u64) -> Option<Failing<'a>> {
-        let is_retried = |it: &Failing<'_>| it.last_us.saturating_add(RETRIES_US) > now_us;
-        let regular = self
-            .shards
-            .into_values()
-            .filter(|it| it.commands >= REGULAR);
-        let of_shards = regular.filter_map(|it| it.work.or(it.contact.filter(is_retried)));
-        let all = [self.work, self.contact].into_iter().flatten();
-        all.chain(of_shards).min_by_key(|it| it.since_us)
     }
 }

@@ -20,6 +20,7 @@ use super::client_stream::{self, ClientStream};
 use super::{ClusterAccess, Program};
 use crate::client::observed::{ClosedBy, Log, ObservedClient, ObservedConnection};
 use crate::director::plan::Plan;
+use crate::log::output::PANICKED;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, Event};
 use crate::machine::addresses::{Addresses, Target};
@@ -210,7 +211,7 @@ impl ProgramHost {
         let error = match spawn_local(async move { program.start(cluster).await }).await {
             Ok(Ok(())) => None,
             Ok(Err(error)) => Some(error),
-            Err(_) => Some("it panicked".to_owned()),
+            Err(_) => Some(PANICKED.to_owned()),
         };
         if let Some(running) = self.running.get().filter(|_| !self.has_ended.replace(true)) {
             self.record_end(running.network.now_us(), error);

@@ -185,7 +185,9 @@ impl<'a> Processes<'a> {
     /// Tells them that the drill is over.
     pub(in crate::worlds) fn end(&mut self) {
         if let Some((tracer, _)) = &mut self.traced {
-            self.running.iter_mut().for_each(|it| it.terminate(tracer));
+            self.running
+                .iter_mut()
+                .for_each(|process| process.end_drill(tracer));
         }
     }
 

@@ -7,9 +7,10 @@ use std::path::Path;
 use redrill_process::{Ended, Launch};
 use redrill_tracer::{Stuck, Tracer};
 
-use crate::log::output::{LAST_LINES, last_lines};
+use crate::log::output::{Excerpt, SEARCHED_LINES, last_lines};
 use crate::log::recorder::Recorder;
-use crate::log::trace::{ClientNumber, Event};
+use crate::log::trace::{ClientNumber, Event, ProcessChange};
+use crate::scenario::CrashKind;
 use crate::scenario::words::list;
 
 /// How much of its output the event log gets.
@@ -33,6 +34,8 @@ pub(super) struct Process<'a> {
     last: VecDeque<String>,
     lines: usize,
     got_sigterm: bool,
+    /// Whether its first `SIGTERM` was that at the end of the drill.
+    has_outlasted_drill: bool,
 }
 
 pub(super) fn cannot_start(launch: &Launch, error: &io::Error) -> String {
@@ -57,7 +60,13 @@ impl<'a> Process<'a> {
             last: VecDeque::new(),
             lines: 0,
             got_sigterm: false,
+            has_outlasted_drill: false,
         }
+    }
+
+    pub(super) fn end_drill(&mut self, tracer: &mut Tracer) {
+        self.has_outlasted_drill = !self.got_sigterm;
+        self.terminate(tracer);
     }
 
     pub(super) fn terminate(&mut self, tracer: &mut Tracer) {
@@ -77,6 +86,10 @@ impl<'a> Process<'a> {
             Some(Ended::Exit(code)) => Some(format!("it exited with code {code}")),
             Some(Ended::Signal(signal)) => Some(format!("signal {signal} ended it")),
         };
+        if self.has_outlasted_drill && what.is_none() && ended != Some(Ended::Exit(0)) {
+            let change = ProcessChange::Crashed(CrashKind::Shutdown);
+            recorder.record(now_us, Event::ProgramChanged { client, change });
+        }
         let error = what.map(|it| self.failure(&it, tracer));
         if let Some(refused) = self.refused(tracer).filter(|_| error.is_none()) {
             recorder.remark(now_us, format!("client {}: {refused}", self.name));
@@ -104,9 +117,17 @@ impl<'a> Process<'a> {
             }
             self.last.extend(Some(line).filter(|it| !it.is_empty()));
             self.last
-                .drain(..self.last.len().saturating_sub(LAST_LINES));
+                .drain(..self.last.len().saturating_sub(SEARCHED_LINES));
         }
         self.unread.drain(..end);
+        if is_last {
+            // The error is at the end, however much came before.
+            let left_out = self.lines.saturating_sub(MOST_LINES);
+            for line in self.last.iter().rev().take(left_out).rev() {
+                let line = line.as_str().into();
+                recorder.record(now_us, Event::Printed { client, line });
+            }
+        }
     }
 
     fn refused(&self, tracer: &Tracer) -> Option<String> {
@@ -121,11 +142,7 @@ impl<'a> Process<'a> {
     pub(super) fn failure(&self, what: &str, tracer: &Tracer) -> String {
         let refused =
             (self.refused(tracer)).map(|it| format!("; {it}. If it needs that: {USE_SERVE}"));
-        format!(
-            "{what}{}. {}",
-            refused.unwrap_or_default(),
-            last_lines(&self.last)
-        )
+        format!("{what}{}", refused.unwrap_or_default())
     }
 
     /// `None` if another program is stuck.
@@ -146,7 +163,8 @@ impl<'a> Process<'a> {
         };
         let seconds = now.1 as f64 / 1e6;
         self.record_output(tracer, true, now);
-        let (name, lines) = (self.name, last_lines(&self.last));
+        let name = self.name;
+        let lines = last_lines(Excerpt::of(self.last.make_contiguous()).lines);
         Some(format!(
             "client {name} {what} (at {seconds:.3} s). {lines}\n{USE_SERVE}."
         ))

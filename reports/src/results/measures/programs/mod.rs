@@ -1,12 +1,16 @@
 //! How each program of the user has done.
 
+mod problem;
+mod verdict;
+
 use redrill_sim::checkers::Findings;
-use redrill_sim::judge::programs::{Failing, Fate, Life, Routes, Standing, fates};
-use redrill_sim::log::attempt::{Attempt, End, Purpose};
-use redrill_sim::log::output::{LAST_LINES, last_lines};
+use redrill_sim::judge::programs::{Fate, Life, Standing, fates};
+use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Trace};
 use serde::{Deserialize, Serialize};
 
+pub use self::problem::{Problem, ProblemKind};
+use self::verdict::Surroundings;
 use super::{RunTimes, ms};
 use crate::text::{counted, grouped, rough_time};
 
@@ -34,15 +38,38 @@ pub struct ProgramResult {
     /// What a reader should know, although it decides nothing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    /// The facts behind `failures` and `unknown`. Results up to version 0.5 lack them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub problems: Vec<Problem>,
+    /// The notes that say what the run cannot show.
+    #[serde(skip)]
+    pub not_checked: Vec<String>,
+    /// Whether the `SIGTERM` at the end of the drill has killed it, so that its own checks gave no verdict.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub cut_short: bool,
 }
 
 impl ProgramResult {
-    /// The failure that says most, or else why the result is unknown.
+    /// Its first problem as a sentence, and what it printed.
     #[must_use]
-    pub fn problem(&self) -> Option<&str> {
-        // The message of a panic is a failure of its own.
-        let telling = self.failures.iter().find(|it| !it.ends_with("it panicked"));
-        (telling.or(self.failures.first()).or(self.unknown.as_ref())).map(String::as_str)
+    pub fn headline(&self) -> Option<(String, Vec<&str>)> {
+        let Some(problem) = self.problems.first() else {
+            return Some(saved_headline(
+                self.failures.first().or(self.unknown.as_ref())?,
+            ));
+        };
+        Some((
+            problem.sentence(),
+            problem.output.iter().map(String::as_str).collect(),
+        ))
+    }
+
+    /// The least is shown first.
+    pub(crate) fn rank(&self) -> impl Ord + use<> {
+        (
+            self.failures.is_empty(),
+            self.problems.first().map(Problem::rank),
+        )
     }
 
     /// `shop: 512 commands succeeded; 41 attempts failed, for up to 8.3 s in a row`
@@ -68,16 +95,16 @@ impl ProgramResult {
     }
 }
 
-/// The first problem of these programs; a failure comes before an unknown result.
+/// The program that failed first. A failure comes before an unknown result.
 #[must_use]
 pub fn worst<'a>(programs: impl Iterator<Item = &'a ProgramResult>) -> Option<&'a ProgramResult> {
-    let with_problem = programs.filter(|it| it.problem().is_some());
-    with_problem.min_by_key(|it| it.failures.is_empty())
+    let with_problem =
+        programs.filter(|program| !program.failures.is_empty() || program.unknown.is_some());
+    with_problem.min_by_key(|program| program.rank())
 }
 
-/// Splits a message about a program into a sentence, and what the program printed.
-#[must_use]
-pub fn headline(problem: &str) -> (String, Vec<&str>) {
+/// Splits a message from an older result into a sentence, and what the program printed.
+pub(crate) fn saved_headline(problem: &str) -> (String, Vec<&str>) {
     let mut lines = problem.lines();
     let first = lines.next().unwrap_or_default();
     let sentence = first.split(". ").next().unwrap_or_default();
@@ -97,31 +124,30 @@ pub(super) fn all(
     times: &RunTimes,
     is_down: bool,
 ) -> Vec<ProgramResult> {
-    let (fates, end_us) = (fates(trace, &findings.ledger), times.load_end_us());
-    let under_load = &trace.records[..trace.records.partition_point(|it| it.at_us <= end_us)];
+    let fates = fates(trace, &findings.ledger);
     let clients = (0..)
         .zip(&trace.header.clients)
         .filter(|it| it.1.is_program);
     let programs = Vec::from_iter(clients.map(|(client, info)| {
-        let routes = Routes::new(trace.header.nodes.iter().map(|it| &it.slots));
         Program {
             trace,
             times,
             client,
             info,
-            standing: Standing::of(under_load, routes, client, end_us),
+            standing: Standing::at_end(trace, client),
             fates: fates
                 .iter()
                 .filter(|it| it.attempt.client == client)
                 .collect(),
         }
     }));
-    // A load generator only talks to a web service, and that one to the cluster.
-    let has_witness =
-        (programs.iter()).any(|it| it.standing.has_tried || it.errors().next().is_some());
-    let results = programs
-        .iter()
-        .filter_map(|it| it.result(has_witness, is_down));
+    let has_error = programs.iter().any(|program| !program.errors().is_empty());
+    let around = Surroundings {
+        has_witness: has_error || programs.iter().any(|program| program.standing.has_tried),
+        has_error,
+        is_down,
+    };
+    let results = programs.iter().filter_map(|program| program.result(around));
     results.collect()
 }
 
@@ -136,54 +162,31 @@ struct Program<'a> {
 
 impl Program<'_> {
     /// `None` if the log has nothing about it, as an older one.
-    fn result(&self, has_witness: bool, is_down: bool) -> Option<ProgramResult> {
-        let name = &self.info.name;
-        let mut result = self.counts();
-        result.failures = self
-            .errors()
-            .map(|it| format!("client {name} failed: {it}"))
-            .collect();
-        result.notes = self.notes();
-        if !self.info.must_work || !result.failures.is_empty() {
-            return (!self.fates.is_empty() || !result.failures.is_empty()).then_some(result);
+    fn result(&self, around: Surroundings) -> Option<ProgramResult> {
+        let mut problems = self.errors();
+        if problems.is_empty() && self.info.must_work {
+            problems.extend(self.problem_in_commands(around));
+        } else if problems.is_empty() && self.fates.is_empty() {
+            return None;
         }
-        let output = self.output();
-        if !has_witness {
-            let what = match self.standing.has_connected {
-                true => "only connected to the cluster",
-                false => "sent no command to the cluster",
-            };
-            let remarks = self.remarks();
-            result.unknown = Some(format!(
-                "client {name} {what}, so the run says nothing about it{remarks}. {output}"
-            ));
-        } else if let Some(why) = self.why_not_working().filter(|_| !is_down) {
-            match self.standing.life {
-                Life::Ended(_) => {
-                    result.unknown = Some(format!(
-                        "client {name} ended without an error, but {why}. {output}"
-                    ))
-                }
-                Life::Runs | Life::Stops(_) | Life::Down => {
-                    result
-                        .failures
-                        .push(format!("client {name} failed: {why}. {output}"));
-                }
-            }
-        } else if self.standing.is_silent_since_start && self.standing.life != Life::Down {
-            result.unknown = Some(format!(
-                "client {name} sent no command after it was started again, so the run does not show that it works. {output}"
-            ));
-        }
-        Some(result)
-    }
-
-    fn errors(&self) -> impl Iterator<Item = &str> {
-        self.trace.records.iter().filter_map(|record| {
-            let Event::ProgramEnded { client, error } = &record.event else {
-                return None;
-            };
-            error.as_deref().filter(|_| *client == self.client)
+        let messages = |is_failure| {
+            let wanted = problems
+                .iter()
+                .filter(move |problem| problem.kind.is_failure() == is_failure);
+            wanted.map(Problem::message)
+        };
+        let failures = messages(true).collect();
+        let unknown = messages(false).next();
+        let cut_short = self.info.must_work && self.is_cut_short();
+        let not_checked = self.not_checked(cut_short && problems.is_empty() && !around.has_error);
+        Some(ProgramResult {
+            failures,
+            unknown,
+            notes: [self.notes(), not_checked.clone()].concat(),
+            problems,
+            not_checked,
+            cut_short,
+            ..self.counts()
         })
     }
 
@@ -214,57 +217,10 @@ impl Program<'_> {
         result
     }
 
-    fn why_not_working(&self) -> Option<String> {
-        let standing = &self.standing;
-        if !standing.has_worked && standing.unread.is_none() {
-            let last = self.attempt_words(standing.last_failure.filter(|_| standing.has_tried)?);
-            return Some(format!("none of its commands succeeded; {last}"));
-        }
-        let Failing {
-            since_us,
-            last,
-            shard,
-            ..
-        } = standing.failing?;
-        let slots = shard.map(|it| format!(" with the slots of {}", self.node(Some(it))));
-        Some(format!(
-            "it never worked again{} after {} of the drill; {}",
-            slots.unwrap_or_default(),
-            rough_time(self.times.drill_ms(since_us)),
-            self.attempt_words(last)
-        ))
-    }
-
-    fn attempt_words(&self, attempt: &Attempt) -> String {
-        let (node, end) = (self.node(attempt.node), attempt.end_words());
-        match attempt.purpose {
-            Purpose::Connect => format!("its last attempt, a connect to {node}, {end}"),
-            Purpose::Upkeep | Purpose::Work => {
-                format!("its last attempt, `{}` to {node}, {end}", attempt.words())
-            }
-        }
-    }
-
-    fn node(&self, node: Option<u16>) -> &str {
-        let node = node.and_then(|it| self.trace.header.nodes.get(usize::from(it)));
-        node.map_or("an address without a node", |it| &it.name)
-    }
-
     fn notes(&self) -> Vec<String> {
         let name = &self.info.name;
         let unanswered = self.note_on(|it| it.is_executed_unanswered() && !it.is_cut_short);
         let mut notes = Vec::from_iter(unanswered.into_iter().chain(self.note_on(|it| it.is_lost)));
-        notes.extend(self.standing.unread.map(|why| match why {
-            _ if why.ends_with("SUBSCRIBE") => {
-                format!("Not checked: whether {name} receives its Pub/Sub messages.")
-            }
-            "TLS" => {
-                format!("Not checked: whether the commands of {name} succeed, because it uses TLS.")
-            }
-            _ => format!(
-                "Not checked: a connection of {name}, which redrill cannot read after {why}."
-            ),
-        }));
         let first_fault = self
             .trace
             .records
@@ -283,6 +239,31 @@ impl Program<'_> {
         {
             notes.push(format!("{name} sent no command after the first fault."));
         }
+        notes
+    }
+
+    fn not_checked(&self, lacks_verdict: bool) -> Vec<String> {
+        let name = &self.info.name;
+        let mut notes = Vec::new();
+        if lacks_verdict {
+            notes.push(format!("SIGTERM ended {name} when the drill was over, so its own checks gave no verdict. To let it finish, \
+                 raise the duration (--set duration=5m), or handle SIGTERM and exit with the result."));
+        }
+        notes.extend(self.standing.unread.map(|why| match why {
+            _ if why.ends_with("SUBSCRIBE") => {
+                format!("Not checked: whether {name} receives its Pub/Sub messages.")
+            }
+            "TLS" => {
+                format!("Not checked: whether the commands of {name} succeed, because it uses TLS.")
+            }
+            _ => format!(
+                "Not checked: a connection of {name}, which redrill cannot read after {why}."
+            ),
+        }));
+        let mut stops = self.standing.stops.iter();
+        let rare =
+            stops.find(|stop| stop.last.attempt.without_faults == Some(WithoutFaults::TooRare));
+        notes.extend(rare.map(|stop| format!("Not checked: whether {name} sends {} again. It is too rare to tell; raise converge-within.", self.kind_words(stop))));
         notes
     }
 
@@ -316,15 +297,5 @@ impl Program<'_> {
             .iter()
             .filter_map(|it| remark(&it.event))
             .collect()
-    }
-
-    fn output(&self) -> String {
-        let lines = self.trace.records.iter().rev().filter_map(|record| {
-            let Event::Printed { client, line } = &record.event else {
-                return None;
-            };
-            (*client == self.client && !line.is_empty()).then_some(line)
-        });
-        last_lines(Vec::from_iter(lines.take(LAST_LINES)).into_iter().rev())
     }
 }

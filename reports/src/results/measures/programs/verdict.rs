@@ -1,0 +1,255 @@
+//! The problems of one program. Its own exit code comes first, and then what its commands show.
+
+use redrill_sim::judge::programs::{Life, Stop, Symptom};
+use redrill_sim::log::attempt::{Attempt, Purpose, WithoutFaults};
+use redrill_sim::log::output::{Excerpt, PANICKED, SEARCHED_LINES};
+use redrill_sim::scenario::CrashKind;
+use redrill_sim::trace::{Event, Phase, ProcessChange, Record};
+
+use super::{Problem, ProblemKind, Program};
+use crate::text::rough_time;
+
+/// Logs up to version 0.5 have the output of a process in its error, after one of these.
+const OLD_ENDINGS: [&str; 2] = [". Its last lines:", ". It printed nothing."];
+
+/// What the rest of the run means for each program.
+#[derive(Clone, Copy)]
+pub(super) struct Surroundings {
+    /// Whether any program has tried a command. A load generator only talks to a web service, and that one to the cluster.
+    pub(super) has_witness: bool,
+    /// Whether a program has ended with an error, so that the others may lack work.
+    pub(super) has_error: bool,
+    /// Whether the cluster did not recover. Then no program can.
+    pub(super) is_down: bool,
+}
+
+impl Program<'_> {
+    pub(super) fn errors(&self) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        let mut panic = None;
+        for (index, record) in self.trace.records.iter().enumerate() {
+            if let Event::ProgramEnded {
+                client,
+                error: Some(error),
+            } = &record.event
+                && *client == self.client
+            {
+                let problem = self.error(index, error);
+                if error == PANICKED {
+                    panic = Some(problem);
+                } else {
+                    problems.push(problem);
+                }
+            }
+        }
+        // The message of a panic says more, but it is recorded only at the end of the run.
+        if let Some((panic, message)) = panic.as_ref().zip(problems.first_mut()) {
+            message.at_ms = message.at_ms.min(panic.at_ms);
+        }
+        problems.extend(panic);
+        problems
+    }
+
+    fn error(&self, index: usize, error: &str) -> Problem {
+        let records = &self.trace.records;
+        let mut lines = error.lines();
+        let first = lines.next().unwrap_or(error);
+        let first = OLD_ENDINGS
+            .iter()
+            .find_map(|ending| first.strip_suffix(ending))
+            .unwrap_or(first);
+        let mut excerpt = self.excerpt(&records[..index]);
+        if excerpt.lines.is_empty() {
+            excerpt.lines = lines.map(str::to_owned).collect();
+        }
+        let is_hung = records
+            .get(index + 1)
+            .is_some_and(|next| self.is_ended_by(CrashKind::Kill, next));
+        Problem {
+            kind: if is_hung {
+                ProblemKind::Hung
+            } else {
+                ProblemKind::Error
+            },
+            at_ms: self.times.drill_ms(records[index].at_us),
+            words: format!("client {} failed: {first}", self.info.name),
+            details: None,
+            output: excerpt.lines,
+            subject: (!is_hung).then(|| excerpt.error.unwrap_or_else(|| error.to_owned())),
+        }
+    }
+
+    fn is_ended_by(&self, how: CrashKind, record: &Record) -> bool {
+        let change = ProcessChange::Crashed(how);
+        record.event
+            == Event::ProgramChanged {
+                client: self.client,
+                change,
+            }
+    }
+
+    /// Whether it has died of the `SIGTERM` at the end of the drill.
+    pub(super) fn is_cut_short(&self) -> bool {
+        let records = self.trace.records.iter();
+        let mut after_load = records.skip_while(|record| !record.event.begins(Phase::Audit));
+        after_load.any(|record| self.is_ended_by(CrashKind::Shutdown, record))
+    }
+
+    /// For a program without an error of its own.
+    pub(super) fn problem_in_commands(&self, around: Surroundings) -> Option<Problem> {
+        let standing = &self.standing;
+        let end_us = self.times.load_end_us();
+        if !around.has_witness {
+            let what = if standing.has_connected {
+                "only connected to the cluster"
+            } else {
+                "sent no command to the cluster"
+            };
+            let words = format!("{what}, so the run says nothing about it{}", self.remarks());
+            return Some(self.problem(ProblemKind::Idle, end_us, &words));
+        }
+        let failure = self.never_worked().or_else(|| self.stopped(around));
+        failure.filter(|_| !around.is_down).or_else(|| {
+            let words = "sent no command after it was started again, so the run does not show that it works";
+            let is_idle = standing.is_silent_since_start && standing.life != Life::Down;
+            is_idle.then(|| self.problem(ProblemKind::Idle, end_us, words))
+        })
+    }
+
+    fn never_worked(&self) -> Option<Problem> {
+        let standing = &self.standing;
+        if standing.has_worked || standing.unread.is_some() || !standing.has_tried {
+            return None;
+        }
+        Some(Problem {
+            details: Some(self.attempt_words(standing.last_failure?)),
+            ..self.failure(
+                ProblemKind::NeverWorked,
+                self.times.formed_us,
+                "none of its commands succeeded",
+            )
+        })
+    }
+
+    fn stopped(&self, around: Surroundings) -> Option<Problem> {
+        let standing = &self.standing;
+        let failing = match standing.life {
+            Life::Ended(_) => Some(standing.failing?),
+            Life::Runs | Life::Stops(_) | Life::Down => standing.failed_start(),
+        };
+        if let Some(failing) = failing {
+            let words = format!(
+                "it never worked again after {}",
+                self.time(failing.since_us)
+            );
+            return Some(Problem {
+                details: Some(self.attempt_words(failing.last.attempt)),
+                ..self.failure(ProblemKind::Stopped, failing.since_us, &words)
+            });
+        }
+        let is_own = |stop: &&Stop<'_>| !around.has_error || stop.symptom == Symptom::StillFails;
+        let stops = standing.stops.iter().filter(|stop| stop.is_for_good());
+        self.stopped_kinds(&stops.filter(is_own).collect::<Vec<_>>())
+    }
+
+    fn stopped_kinds(&self, stops: &[&Stop<'_>]) -> Option<Problem> {
+        let first = stops.first()?;
+        let mut words = format!(
+            "{} never worked again after {}",
+            self.kind_words(first),
+            self.time(first.since_us)
+        );
+        if first.last.attempt.without_faults == Some(WithoutFaults::GoesOn) {
+            words += ", although it goes on without faults";
+        }
+        let mut details = match first.failure {
+            Some(failure) => self.attempt_words(failure.attempt),
+            None => "the program no longer sent it".to_owned(),
+        };
+        let mut others: Vec<&str> = stops.iter().map(|stop| stop.kind.command).collect();
+        others.retain(|command| *command != first.kind.command);
+        others.sort_unstable();
+        others.dedup();
+        if !others.is_empty() {
+            details += &format!("; {} stopped too", redrill_sim::words::list(&others));
+        }
+        Some(Problem {
+            details: Some(details),
+            subject: Some(first.kind.command.to_owned()),
+            ..self.failure(ProblemKind::Stopped, first.since_us, &words)
+        })
+    }
+
+    /// `SET with the slots of m1`
+    pub(super) fn kind_words(&self, stop: &Stop<'_>) -> String {
+        match stop.kind.shard {
+            Some(_) => format!(
+                "{} with the slots of {}",
+                stop.kind.command,
+                self.node(stop.kind.shard)
+            ),
+            None => stop.kind.command.to_owned(),
+        }
+    }
+
+    /// A program that has ended without an error may have meant to give up.
+    fn failure(&self, kind: ProblemKind, at_us: u64, why: &str) -> Problem {
+        if let Life::Ended(_) = self.standing.life {
+            self.problem(
+                ProblemKind::GaveUp,
+                at_us,
+                &format!("ended without an error, but {why}"),
+            )
+        } else {
+            self.problem(kind, at_us, &format!("failed: {why}"))
+        }
+    }
+
+    fn problem(&self, kind: ProblemKind, at_us: u64, what: &str) -> Problem {
+        Problem {
+            kind,
+            at_ms: self.times.drill_ms(at_us),
+            words: format!("client {} {what}", self.info.name),
+            details: None,
+            output: self.excerpt(&self.trace.records).lines,
+            subject: None,
+        }
+    }
+
+    fn time(&self, at_us: u64) -> String {
+        format!("{} of the drill", rough_time(self.times.drill_ms(at_us)))
+    }
+
+    fn excerpt(&self, records: &[Record]) -> Excerpt {
+        let lines = records.iter().rev().filter_map(|record| {
+            let Event::Printed { client, line } = &record.event else {
+                return None;
+            };
+            (*client == self.client && !line.is_empty()).then_some(line)
+        });
+        let mut lines: Vec<_> = lines.take(SEARCHED_LINES).collect();
+        lines.reverse();
+        Excerpt::of(&lines)
+    }
+
+    fn attempt_words(&self, attempt: &Attempt) -> String {
+        let node = self.node(attempt.node);
+        let is_open = attempt.is_unanswered() && attempt.ended_us >= Some(self.times.load_end_us());
+        let end = if is_open {
+            "got no reply".to_owned()
+        } else {
+            attempt.end_words()
+        };
+        match attempt.purpose {
+            Purpose::Connect => format!("its last attempt, a connect to {node}, {end}"),
+            Purpose::Upkeep | Purpose::Work => {
+                format!("its last attempt, `{}` to {node}, {end}", attempt.words())
+            }
+        }
+    }
+
+    fn node(&self, node: Option<u16>) -> &str {
+        let node = node.and_then(|it| self.trace.header.nodes.get(usize::from(it)));
+        node.map_or("an address without a node", |it| &it.name)
+    }
+}

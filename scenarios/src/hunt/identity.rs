@@ -1,0 +1,237 @@
+//! The facts by which alarms are told apart. They do not depend on our wording, so a file of regressions can name them.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use redrill_node::Fact;
+use redrill_reports::measures::programs::{Problem, ProblemKind};
+use redrill_sim::checkers::{Check, Violation};
+use redrill_sim::exam::Task;
+use redrill_sim::log::defect::DefectKind;
+use redrill_sim::state::{ClusterState, NodeState};
+use redrill_sim::trace::{Event, NodeNumber, ProcessChange, Record, Trace};
+use serde::Serialize;
+
+use super::alarm::without_names;
+
+/// An error message of a program usually begins with its kind, and ends with keys and values.
+const ERROR_WORDS: usize = 4;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Identity {
+    /// What the server says, and the function in which it got a signal.
+    Crash {
+        report: String,
+        function: Option<String>,
+    },
+    Defect(DefectKind),
+    NotRecovered(Damage),
+    SlowExam(Task),
+    /// Two winners of one epoch without a common voter.
+    TwoMajorities,
+    Broken(Check),
+    Panic(String),
+    EndlessLoop,
+    NotFormed,
+    OverLimit,
+    Program {
+        name: String,
+        kind: ProblemKind,
+        subject: String,
+    },
+}
+
+/// What is wrong with a cluster that has not recovered. Each can cause those after it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Damage {
+    UnknownNode,
+    DisputedSlots,
+    ChainedReplica,
+    SilentMaster,
+    StateFail,
+    OutOfSync,
+    NodeDown,
+    StaleNode,
+    Other,
+}
+
+impl Identity {
+    /// `None` for a violation from before version 0.4.
+    pub(super) fn of(violation: &Violation, trace: &Trace) -> Option<Self> {
+        let check = violation.check?;
+        let before = violation
+            .evidence
+            .last()
+            .and_then(|index| trace.records.get(..=*index));
+        let before = before.unwrap_or_default();
+        Some(match (check, before.last().map(|record| &record.event)) {
+            (_, Some(Event::Defect(defect))) => Self::Defect(defect.kind),
+            (Check::NoCrash, Some(Event::Node { node, fact })) => Self::Crash {
+                report: fact.crash()?,
+                function: crashed_function(*node, before),
+            },
+            (Check::Recovery, Some(Event::Examined(_))) => {
+                Self::NotRecovered(last_state(before).map_or(Damage::Other, Damage::of))
+            }
+            (_, Some(Event::Examined(examined))) => Self::SlowExam(examined.task),
+            (Check::Election, _) if has_two_majorities(violation, before) => Self::TwoMajorities,
+            _ => Self::Broken(check),
+        })
+    }
+
+    /// `names` are those of the nodes and clients.
+    pub(super) fn of_program(name: &str, problem: &Problem, names: &[&str]) -> Self {
+        // Which of several commands stops first is a matter of chance.
+        let subject = problem
+            .subject
+            .as_deref()
+            .filter(|_| problem.kind == ProblemKind::Error);
+        let subject = without_names(subject.unwrap_or_default(), names);
+        let words = subject
+            .split_whitespace()
+            .filter(|word| word.contains(char::is_alphabetic));
+        Self::Program {
+            name: name.to_owned(),
+            // So is whether a fault hits the very first command.
+            kind: if problem.kind == ProblemKind::NeverWorked {
+                ProblemKind::Stopped
+            } else {
+                problem.kind
+            },
+            subject: words.take(ERROR_WORDS).collect::<Vec<_>>().join(" "),
+        }
+    }
+}
+
+/// The form in files. Numbers become `#`, because those of lines differ between builds.
+impl fmt::Display for Identity {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = match self {
+            Self::Crash { report, function } => {
+                format!(
+                    "crash {} {}",
+                    without_names(report, &[]),
+                    function.as_deref().unwrap_or_default()
+                )
+            }
+            Self::Defect(kind) => format!("defect {}", name_of(kind)),
+            Self::NotRecovered(damage) => format!("recovery {}", name_of(damage)),
+            Self::SlowExam(task) => format!("exam {}", name_of(task)),
+            Self::TwoMajorities => "two-majorities".to_owned(),
+            Self::Broken(check) => name_of(check),
+            Self::Panic(message) => format!("panic {}", without_names(message, &[])),
+            Self::EndlessLoop => "endless-loop".to_owned(),
+            Self::NotFormed => "not-formed".to_owned(),
+            Self::OverLimit => "over-limit".to_owned(),
+            Self::Program {
+                name,
+                kind,
+                subject,
+            } => format!("{name} {} {subject}", name_of(kind)),
+        };
+        formatter.write_str(text.trim_end())
+    }
+}
+
+/// The name that a variant without fields has in files.
+pub(super) fn name_of(variant: &impl Serialize) -> String {
+    let quoted = serde_json::json!(variant).to_string();
+    quoted.trim_matches('"').to_owned()
+}
+
+impl Damage {
+    fn of(state: &ClusterState) -> Self {
+        let all = [
+            Self::UnknownNode,
+            Self::DisputedSlots,
+            Self::ChainedReplica,
+            Self::SilentMaster,
+            Self::StateFail,
+            Self::OutOfSync,
+            Self::NodeDown,
+            Self::StaleNode,
+        ];
+        all.into_iter()
+            .find(|damage| damage.is_in(state))
+            .unwrap_or(Self::Other)
+    }
+
+    pub(super) fn is_in(self, state: &ClusterState) -> bool {
+        // A node that was reset is no member until somebody meets it.
+        let members = || {
+            state
+                .running()
+                .map(|(_, node)| node)
+                .filter(|node| node.knows > 1 || !node.slots.is_empty())
+        };
+        let count = members().count();
+        let follows_replica = |node: &NodeState| {
+            members()
+                .any(|master| Some(master.id) == node.replica_of && master.replica_of.is_some())
+        };
+        members().any(|node| match self {
+            Self::UnknownNode => usize::from(node.knows) < count,
+            Self::DisputedSlots => !node.misplaced.is_empty(),
+            Self::ChainedReplica => follows_replica(node),
+            Self::SilentMaster => !node.silent.is_empty(),
+            Self::StateFail => !node.state_ok,
+            Self::OutOfSync => node.replica_of.is_some() && !node.in_sync,
+            Self::NodeDown => state.nodes.contains(&None),
+            Self::StaleNode => usize::from(node.knows) > count,
+            Self::Other => false,
+        })
+    }
+}
+
+pub(super) fn last_state(records: &[Record]) -> Option<&ClusterState> {
+    records.iter().rev().find_map(|record| {
+        let Event::State(state) = &record.event else {
+            return None;
+        };
+        Some(&**state)
+    })
+}
+
+/// A crash report has `EIP:`, and then a line such as `redis-server(dictFind+0x1a)[0x5555]`.
+fn crashed_function(crashed: NodeNumber, before: &[Record]) -> Option<String> {
+    let is_start = |record: &Record| matches!(record.event, Event::Process { node, change: ProcessChange::Started } if node == crashed);
+    let of_process = before.rsplit(is_start).next()?;
+    let lines = of_process.iter().filter_map(|record| {
+        let Event::Logged { node, line } = &record.event else {
+            return None;
+        };
+        (*node == crashed).then_some(&**line)
+    });
+    let frame = lines.skip_while(|line| *line != "EIP:").nth(1)?;
+    let (_, place) = frame.rsplit_once('(')?;
+    let (function, _) = place.split_once('+')?;
+    Some(function.to_owned())
+}
+
+/// The evidence of such a violation are the two victories.
+fn has_two_majorities(violation: &Violation, before: &[Record]) -> bool {
+    let won_epoch = |index: usize| {
+        let Event::Node {
+            fact: Fact::ElectionWon { epoch, .. },
+            ..
+        } = before.get(index)?.event
+        else {
+            return None;
+        };
+        Some(epoch)
+    };
+    let (&[one, other], &[first, second]) = (&violation.nodes[..], &violation.evidence[..]) else {
+        return false;
+    };
+    let Some(won) = won_epoch(first)
+        .and(won_epoch(second))
+        .filter(|_| one != other)
+    else {
+        return false;
+    };
+    let mut voters = BTreeSet::new();
+    before.iter().all(|record| {
+        !matches!(record.event, Event::Node { node, fact: Fact::VoteGranted { epoch, .. } } if epoch == won && !voters.insert(node))
+    })
+}

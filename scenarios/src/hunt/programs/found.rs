@@ -1,0 +1,210 @@
+//! The result of a hunt for the faults with which programs fail.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::PathBuf;
+
+use redrill_reports::measures::programs::Problem;
+use redrill_reports::summary::RunSummary;
+use redrill_reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill_sim::scenario::Scenario;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::{Aimed, ProgramFailure, TriedFaults};
+use crate::hunt::alarm::pattern;
+use crate::hunt::{Case, Group, Hunted, Reason, Tolerated};
+
+/// The result of [`Drill::hunt`](crate::Drill::hunt).
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ProgramHunted {
+    #[doc(hidden)]
+    pub hunted: Hunted,
+    /// One for each alarm and kind of fault. Those with the same alarm are together.
+    #[doc(hidden)]
+    pub failures: Vec<ProgramFailure>,
+    /// The first drill of each reason why runs proved nothing.
+    #[doc(hidden)]
+    pub inconclusive: BTreeMap<u64, Case>,
+    /// The report of the first failure, if it could be written.
+    pub report: Option<PathBuf>,
+    pub(in crate::hunt) tolerated: Vec<Tolerated>,
+    pub(in crate::hunt) faults: TriedFaults,
+    /// Why the programs cannot be judged even without further faults.
+    pub(super) unjudged: Option<Problem>,
+    /// What the runs cannot show about the programs.
+    pub(super) not_checked: Vec<String>,
+    pub(super) passed_regressions: u64,
+    /// Why the other regressions show nothing.
+    pub(super) not_repeated: Vec<String>,
+}
+
+impl ProgramHunted {
+    pub(super) fn new(scenario: &Scenario) -> Self {
+        Self {
+            faults: TriedFaults::none(scenario),
+            ..Self::default()
+        }
+    }
+
+    /// `doubt` says why the drill proves nothing.
+    pub(super) fn count(&mut self, aimed: &Aimed, run: Option<&RunSummary>, doubt: Option<String>) {
+        let number = aimed.number;
+        let hash = run.and_then(|run| run.trace_hash);
+        let hash = hash.map(|hash| hash.to_string()).unwrap_or_default();
+        if let Some(tactic) = aimed.tactics.first().filter(|_| doubt.is_none()) {
+            self.faults.add(*tactic, 1);
+        }
+        let problem = run.and_then(super::problem_of);
+        let reason = doubt.map(|words| Reason {
+            pattern: pattern(problem.map_or(&words, |problem| &problem.words), None),
+            words,
+            runs: 1,
+            first_seed: number,
+        });
+        self.hunted.merge(Hunted {
+            runs: 1,
+            inconclusive: u64::from(reason.is_some()),
+            reasons: reason.into_iter().collect(),
+            digest: xxh3_64_with_seed(hash.as_bytes(), number),
+            drills: xxh3_64_with_seed(aimed.case.text().as_bytes(), number),
+            ..Hunted::default()
+        });
+        if self
+            .hunted
+            .reasons
+            .iter()
+            .any(|reason| reason.first_seed == number)
+        {
+            self.inconclusive.insert(number, aimed.case.clone());
+        }
+    }
+
+    pub(super) fn add_failure(&mut self, failure: ProgramFailure) {
+        let alarm = &failure.shrunk.alarm;
+        let group = failure.number.map(|number| Group {
+            alarm: alarm.clone(),
+            seeds: vec![number],
+            cause: None,
+        });
+        self.hunted.merge(Hunted {
+            groups: group.into_iter().collect(),
+            ..Hunted::default()
+        });
+        let same = self
+            .failures
+            .iter()
+            .rposition(|other| other.shrunk.alarm.is_same(alarm));
+        self.failures
+            .insert(same.map_or(self.failures.len(), |index| index + 1), failure);
+    }
+
+    /// Whether no client has failed, and at least one drill could be judged. Accepted failures do not count.
+    #[must_use]
+    pub const fn passed(&self) -> bool {
+        let has_regression = self.passed_regressions > 0 || !self.tolerated.is_empty();
+        let has_judged =
+            self.hunted.inconclusive < self.hunted.runs || self.hunted.runs == 0 && has_regression;
+        self.failures.is_empty() && self.unjudged.is_none() && has_judged
+    }
+
+    /// Panics unless the hunt [passed](Self::passed).
+    ///
+    /// # Panics
+    /// With the failures, and the smallest drill that shows the first.
+    #[track_caller]
+    #[allow(clippy::panic, reason = "a test fails by panicking")]
+    pub fn assert_valid(&self) -> &Self {
+        if !self.passed() {
+            let case = self.failures.first().map(|failure| &failure.shrunk.case);
+            let drill = case
+                .map(|case| format!("\nwith seed {} and this drill:\n{}", case.seed, case.text()));
+            let report = self
+                .report
+                .as_ref()
+                .map(|path| format!("\nreport: {}", path.display()));
+            panic!(
+                "{self}{}{}",
+                drill.unwrap_or_default(),
+                report.unwrap_or_default()
+            );
+        }
+        self
+    }
+
+    /// `files` gives the lines that follow a failure. It also learns whether that is the first one with its alarm.
+    #[doc(hidden)]
+    pub fn page(&self, files: &mut dyn FnMut(&ProgramFailure, bool) -> String) -> String {
+        let mut page = String::new();
+        for same in self
+            .failures
+            .chunk_by(|one, other| one.shrunk.alarm.is_same(&other.shrunk.alarm))
+        {
+            page += &same[0].symptoms();
+            for (index, failure) in same.iter().enumerate() {
+                page += &failure.cause(index == 0);
+                page += &files(failure, index == 0);
+            }
+            page.push('\n');
+        }
+        if self.failures.is_empty() {
+            page += &self.verdict();
+        }
+        page.extend(
+            self.tolerated
+                .iter()
+                .map(|tolerated| line(&tolerated.to_string())),
+        );
+        for why in &self.not_repeated {
+            page += &line(&format!("A regression was not repeated: {why}"));
+        }
+        if self.hunted.runs > 0 || self.passed() {
+            page += &self.faults.to_string();
+        }
+        page
+    }
+
+    /// If no program has failed.
+    fn verdict(&self) -> String {
+        if let Some(problem) = &self.unjudged {
+            let sentence = problem.sentence();
+            return line(&format!("{sentence} So the hunt has added no fault."))
+                + &quoted(&problem.output);
+        }
+        if !self.passed() {
+            let reason = self.hunted.reasons.first();
+            let why = reason.map(|reason| format!(": {}", reason.words.trim_end_matches('.')));
+            return line(&format!(
+                "No drill could be judged{}.",
+                why.unwrap_or_default()
+            ));
+        }
+        let mut drills = counted(self.hunted.runs - self.hunted.inconclusive, "drill");
+        if self.passed_regressions > 0 {
+            drills += &format!(" and {}", counted(self.passed_regressions, "regression"));
+        }
+        let what = if self.tolerated.is_empty() {
+            "No program failed"
+        } else {
+            "No new failure"
+        };
+        let mut text = format!("{what} in {drills}.\n");
+        text.extend(self.not_checked.iter().map(|note| line(note)));
+        text
+    }
+}
+
+impl fmt::Display for ProgramHunted {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.page(&mut |_, _| String::new()))
+    }
+}
+
+pub(super) fn line(text: &str) -> String {
+    wrapped(text, TERMINAL_WIDTH) + "\n"
+}
+
+/// The output of a program.
+pub(super) fn quoted(lines: &[String]) -> String {
+    lines.iter().flat_map(|line| ["  | ", line, "\n"]).collect()
+}

@@ -1,0 +1,120 @@
+//! Compares programs with themselves in a run without faults: which kinds of command have stopped for good?
+//!
+//! The answers are written into the event log, so that a saved log is judged without the second run.
+
+use std::collections::BTreeSet;
+
+use super::series::{Kind, Series, Stop, Symptom};
+use super::{Life, Standing};
+use crate::log::attempt::WithoutFaults;
+use crate::log::trace::{Event, Trace};
+
+/// A program may choose its commands at random. Whatever their rate, chance gives this many in one run and none in the
+/// other less than once in 4,000 times.
+const SIGNIFICANT: usize = 10;
+
+/// Whether a run without faults can change the result. The exit code of a program comes first.
+pub(crate) fn needs_comparison(trace: &Trace) -> bool {
+    let programs = standings(trace);
+    let has_suspect = |program| suspects(program).next().is_some();
+    programs.iter().any(has_suspect) && !has_error(trace)
+}
+
+/// `calm` is the same run without faults. A program that fails there is no measure.
+pub(crate) fn compare(trace: &mut Trace, calm: &Trace) {
+    if has_error(calm) {
+        return;
+    }
+    let both = standings(trace).into_iter().zip(standings(calm));
+    let programs: Vec<_> = both
+        .map(|(disturbed, calm)| Program { disturbed, calm })
+        .collect();
+    let mut answers = Vec::new();
+    for program in &programs {
+        for stop in suspects(&program.disturbed) {
+            answers.push((stop.last.index, program.compare(stop, &programs)));
+        }
+    }
+    for (index, answer) in answers {
+        if let Event::Attempt(attempt) = &mut trace.records[index].event {
+            attempt.without_faults = answer;
+        }
+    }
+}
+
+fn standings(trace: &Trace) -> Vec<Standing<'_>> {
+    let clients = (0..).zip(&trace.header.clients);
+    let programs = clients.filter(|(_, info)| info.must_work);
+    programs
+        .map(|(client, _)| Standing::at_end(trace, client))
+        .collect()
+}
+
+fn has_error(trace: &Trace) -> bool {
+    let mut events = trace.records.iter().map(|record| &record.event);
+    events.any(|event| matches!(event, Event::ProgramEnded { error: Some(_), .. }))
+}
+
+fn suspects<'a>(program: &'a Standing<'a>) -> impl Iterator<Item = &'a Stop<'a>> {
+    let can_differ = program.life == Life::Runs && program.times.first_fault_us.is_some();
+    let stops = program.stops.iter();
+    stops.filter(move |stop| can_differ && stop.symptom != Symptom::StillFails)
+}
+
+/// One program in both runs.
+struct Program<'a> {
+    disturbed: Standing<'a>,
+    calm: Standing<'a>,
+}
+
+impl<'a> Program<'a> {
+    /// `None` if the program has no such commands without faults.
+    fn compare(&self, stop: &Stop<'a>, all: &[Self]) -> Option<WithoutFaults> {
+        let own = self.disturbed.series.by_kind.get(&stop.kind)?;
+        let calm = self.calm.series.by_kind.get(&stop.kind)?;
+        let since_us = stop.since_us.max(self.disturbed.times.healed_us);
+        let missing = calm.served_since(since_us).len();
+        let has_more_to_do = missing > 0 || calm.served.len() > own.served.len();
+        let goes_on = missing >= SIGNIFICANT
+            || calm.waits
+            || stop.symptom == Symptom::Stranded && (has_more_to_do || calm.is_unread());
+        let is_replaced = self.has_changed_keys(stop, own, calm)
+            || all
+                .iter()
+                .any(|other| other.has_taken_over(stop.kind, since_us));
+        Some(if is_replaced {
+            WithoutFaults::Replaced
+        } else if goes_on {
+            WithoutFaults::GoesOn
+        } else if missing > 0 {
+            WithoutFaults::TooRare
+        } else {
+            WithoutFaults::Ends
+        })
+    }
+
+    /// Whether it has given up its keys for new ones, as a shop does that begins another cart.
+    fn has_changed_keys(&self, stop: &Stop<'a>, own: &Series<'a>, calm: &Series<'a>) -> bool {
+        let keys = |standing: &Standing<'a>, since_us| -> BTreeSet<&str> {
+            let all = standing.series.by_kind.iter();
+            let same = all.filter(|(kind, _)| kind.command == stop.kind.command);
+            same.flat_map(|(_, series)| series.keys_since(since_us))
+                .collect()
+        };
+        let mut old_keys = own.keys_since(0);
+        old_keys.extend(stop.last.attempt.key.as_deref());
+        calm.keys_since(0).is_subset(&old_keys)
+            && !keys(&self.disturbed, self.disturbed.times.healed_us)
+                .is_subset(&keys(&self.calm, 0))
+    }
+
+    /// Whether only the faults have made it send such commands, as a standby does that becomes the leader.
+    fn has_taken_over(&self, kind: Kind<'a>, since_us: u64) -> bool {
+        let sends = |standing: &Standing<'a>| {
+            let series = standing.series.by_kind.get(&kind);
+            series
+                .is_some_and(|series| series.waits || !series.served_since(since_us + 1).is_empty())
+        };
+        sends(&self.disturbed) && !sends(&self.calm)
+    }
+}

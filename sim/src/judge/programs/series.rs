@@ -1,0 +1,264 @@
+//! The commands of a program by kind, and which kinds seem to have stopped.
+//!
+//! One run cannot tell a dead worker from one that has nothing to do. So a kind that has stopped is only a suspect, until
+//! `comparison` has looked at the same program without faults.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::log::attempt::{Attempt, End, WithoutFaults};
+use crate::log::trace::NodeNumber;
+
+/// A kind is overdue after this many of its mean pauses, and one second. That only chooses what is worth a second run.
+const OVERDUE_PAUSES: u64 = 5;
+const OVERDUE_US: u64 = 1_000_000;
+
+/// The shard belongs to it, because a library with an old slot map still works with the other shards.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Kind<'a> {
+    pub command: &'a str,
+    /// `None` for a command without a key.
+    pub shard: Option<NodeNumber>,
+}
+
+/// An attempt, and its place in the log.
+#[derive(Clone, Copy, Debug)]
+pub struct Sent<'a> {
+    pub attempt: &'a Attempt,
+    pub at_us: u64,
+    pub(super) index: usize,
+}
+
+/// Attempts that failed, and after which none succeeded.
+#[derive(Clone, Copy, Debug)]
+pub struct Failing<'a> {
+    pub since_us: u64,
+    pub last: Sent<'a>,
+}
+
+/// The commands of one kind.
+#[derive(Clone, Debug)]
+pub(super) struct Series<'a> {
+    pub(super) served: Vec<Sent<'a>>,
+    last: Sent<'a>,
+    failing: Option<Failing<'a>>,
+    /// We never see the command for which a connect has failed. It can be of any kind that last went to that node.
+    unreachable: Option<Failing<'a>>,
+    has_lost_node: bool,
+    /// Whether its last command blocks on a node that runs.
+    pub(super) waits: bool,
+}
+
+/// A kind of command that has not succeeded since some time.
+#[derive(Clone, Copy, Debug)]
+pub struct Stop<'a> {
+    pub kind: Kind<'a>,
+    pub since_us: u64,
+    /// Its last command.
+    pub last: Sent<'a>,
+    /// The last command or connect that failed. `None` if it has stopped silently.
+    pub failure: Option<Sent<'a>>,
+    pub symptom: Symptom,
+}
+
+/// The strongest evidence first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Symptom {
+    /// Its commands still fail after the faults have ended. That needs no comparison.
+    StillFails,
+    /// Its command hangs, connects to its node still fail, or the program has done no work at all since the failure.
+    Stranded,
+    /// The program no longer sends it.
+    Silent,
+}
+
+/// The times of a run, µs.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Times {
+    pub(super) first_fault_us: Option<u64>,
+    /// When all faults were undone.
+    pub(super) healed_us: u64,
+    pub(super) now_us: u64,
+}
+
+/// All series of one process.
+#[derive(Clone, Debug, Default)]
+pub(super) struct AllSeries<'a> {
+    pub(super) by_kind: BTreeMap<Kind<'a>, Series<'a>>,
+    /// The index of the last work that was served, by shard.
+    worked: BTreeMap<Option<NodeNumber>, usize>,
+    /// The same for any attempt.
+    reached: Option<usize>,
+}
+
+impl Stop<'_> {
+    /// Without a comparison, silence proves nothing.
+    #[must_use]
+    pub fn is_for_good(&self) -> bool {
+        match self.last.attempt.without_faults {
+            Some(compared) => compared == WithoutFaults::GoesOn,
+            None => self.symptom != Symptom::Silent,
+        }
+    }
+}
+
+impl<'a> Failing<'a> {
+    pub(super) fn continued(earlier: Option<Self>, last: Sent<'a>) -> Self {
+        let since_us = earlier.map_or(last.at_us, |earlier| earlier.since_us);
+        Self { since_us, last }
+    }
+}
+
+impl<'a> AllSeries<'a> {
+    /// `is_open` says whether it has no reply yet.
+    pub(super) fn add_work(
+        &mut self,
+        kind: Kind<'a>,
+        sent: Sent<'a>,
+        is_served: bool,
+        is_open: bool,
+    ) {
+        let series = self.by_kind.entry(kind).or_insert(Series {
+            served: Vec::new(),
+            last: sent,
+            failing: None,
+            unreachable: None,
+            has_lost_node: false,
+            waits: false,
+        });
+        series.last = sent;
+        series.waits = is_served && is_open && sent.attempt.may_block;
+        if is_served {
+            series.served.push(sent);
+            series.failing = None;
+            series.unreachable = None;
+            series.has_lost_node = false;
+            self.worked.insert(kind.shard, sent.index);
+            self.reached = Some(sent.index);
+        } else {
+            series.failing = Some(Failing::continued(series.failing, sent));
+        }
+    }
+
+    /// A connect, or a command that the library sends by itself.
+    pub(super) fn add_contact(&mut self, sent: Sent<'a>, is_served: bool) {
+        if is_served {
+            self.reached = Some(sent.index);
+            return;
+        }
+        for series in self.by_kind.values_mut() {
+            let is_old_address = sent.attempt.node.is_none() && series.has_lost_node;
+            if is_old_address || sent.attempt.node == series.last.attempt.node {
+                series.unreachable = Some(Failing::continued(series.unreachable, sent));
+            }
+        }
+    }
+
+    /// A command that blocks on a node that has ended will never get its reply.
+    pub(super) fn lose_node(&mut self, node: NodeNumber, at_us: u64) {
+        let all = self.by_kind.values_mut();
+        for series in all.filter(|series| series.last.attempt.node == Some(node)) {
+            series.has_lost_node = true;
+            if std::mem::take(&mut series.waits) {
+                series.failing = Some(Failing {
+                    since_us: at_us,
+                    last: series.last,
+                });
+            }
+        }
+    }
+
+    /// Whether a command of the application is among these failures. Then a successful connect does not end them.
+    pub(super) fn has_failed_work(&self, failing: Option<Failing<'_>>) -> bool {
+        let mut of_work = self.by_kind.values().filter_map(|series| series.failing);
+        failing.is_some_and(|failing| of_work.any(|work| work.last.at_us >= failing.since_us))
+    }
+
+    /// The clearest first.
+    pub(super) fn stops(&self, times: Times) -> Vec<Stop<'a>> {
+        let all = self.by_kind.iter();
+        let mut stops: Vec<_> = all
+            .filter_map(|(kind, series)| self.stop(*kind, series, times))
+            .collect();
+        stops.sort_by_key(|stop| (stop.symptom, stop.failure.is_none(), stop.since_us));
+        stops
+    }
+
+    fn stop(&self, kind: Kind<'a>, series: &Series<'a>, times: Times) -> Option<Stop<'a>> {
+        // We cannot see the work on a connection that we do not read, so there any sign of life counts.
+        let last_success = if series.is_unread() {
+            self.reached
+        } else {
+            self.worked.get(&kind.shard).copied()
+        };
+        let unreachable = series
+            .unreachable
+            .filter(|failing| Some(failing.last.index) > last_success && !series.waits);
+        let failures = series.failing.into_iter().chain(unreachable);
+        let failure = failures
+            .clone()
+            .map(|failing| failing.last)
+            .max_by_key(|sent| sent.index);
+        if failure.is_none() && !series.is_overdue(times) {
+            return None;
+        }
+        // Right after the faults, the cluster itself may still be down.
+        let calm_us = times.healed_us.midpoint(times.now_us);
+        let is_late = |sent: Sent<'_>| {
+            sent.attempt
+                .ended_us
+                .is_none_or(|ended_us| ended_us >= calm_us)
+        };
+        let is_last = |sent: Sent<'_>| self.worked.values().all(|index| *index < sent.index);
+        let symptom = if series
+            .failing
+            .is_some_and(|failing| failing.last.at_us >= calm_us)
+        {
+            Symptom::StillFails
+        } else if failure.is_some_and(|sent| is_late(sent) || is_last(sent)) {
+            Symptom::Stranded
+        } else {
+            Symptom::Silent
+        };
+        let since_us = failures.map(|failing| failing.since_us).min();
+        Some(Stop {
+            kind,
+            since_us: since_us.unwrap_or(series.last.at_us),
+            last: series.last,
+            failure,
+            symptom,
+        })
+    }
+}
+
+impl<'a> Series<'a> {
+    pub(super) fn is_unread(&self) -> bool {
+        self.last.attempt.end == End::Unread
+    }
+
+    pub(super) fn served_since(&self, since_us: u64) -> &[Sent<'a>] {
+        &self.served[self.served.partition_point(|sent| sent.at_us < since_us)..]
+    }
+
+    pub(super) fn keys_since(&self, since_us: u64) -> BTreeSet<&'a str> {
+        let served = self.served_since(since_us).iter();
+        served
+            .filter_map(|sent| sent.attempt.key.as_deref())
+            .collect()
+    }
+
+    /// Whether it came regularly until the faults, and has ceased during them.
+    fn is_overdue(&self, times: Times) -> bool {
+        let ([first, .., last], Some(first_fault_us)) = (&self.served[..], times.first_fault_us)
+        else {
+            return false;
+        };
+        let pause_us = last.at_us.saturating_sub(first.at_us) / (self.served.len() as u64 - 1);
+        let due_us = last
+            .at_us
+            .saturating_add(pause_us.saturating_mul(OVERDUE_PAUSES));
+        !self.waits
+            && !self.is_unread()
+            && last.at_us < times.healed_us
+            && (first_fault_us..times.now_us.saturating_sub(OVERDUE_US)).contains(&due_us)
+    }
+}
