@@ -21,6 +21,7 @@ pub fn seed_thread(seed: u64) {
 }
 
 /// The next number of SplitMix64. The numbers are as good as a test needs, and not secret.
+#[cfg(target_os = "linux")]
 fn next(state: u64) -> (u64, u64) {
     let state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let mixed = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -29,6 +30,7 @@ fn next(state: u64) -> (u64, u64) {
 }
 
 /// Fills `bytes`, if the thread was seeded.
+#[cfg(target_os = "linux")]
 fn fill(bytes: &mut [u8]) -> bool {
     // At the end of a thread the state may be gone.
     let Ok(Some(mut state)) = STATE.try_with(Cell::get) else {

@@ -135,6 +135,7 @@ pub struct Request<'a> {
 pub(crate) const HEAD: usize = 40;
 
 impl Request<'_> {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     pub(crate) fn head(&self) -> [u8; HEAD] {
         let mut head = [0; HEAD];
         let first = (self.bytes.len() as i64) << 8 | self.call as i64;

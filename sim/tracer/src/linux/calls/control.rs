@@ -9,6 +9,24 @@ const TRY_LOCK_EVERY_NS: i64 = 5_000_000;
 
 const F_SETOWN_EX: i32 = 15;
 
+#[cfg(target_env = "musl")]
+type Ioctl = libc::c_int;
+#[cfg(not(target_env = "musl"))]
+type Ioctl = libc::c_ulong;
+
+/// These only ask for the interfaces of the host. Java needs the answers. With musl, their type is not `Ioctl`.
+const INTERFACE_QUERIES: [u64; 9] = [
+    libc::SIOCGIFNAME,
+    libc::SIOCGIFCONF,
+    libc::SIOCGIFFLAGS,
+    libc::SIOCGIFADDR,
+    libc::SIOCGIFBRDADDR,
+    libc::SIOCGIFNETMASK,
+    libc::SIOCGIFMTU,
+    libc::SIOCGIFHWADDR,
+    libc::SIOCGIFINDEX,
+];
+
 impl Tracer {
     pub(super) fn fcntl(&mut self, call: &mut Call) -> Answer {
         match call.int(1) {
@@ -58,7 +76,7 @@ impl Tracer {
     pub(super) fn ioctl(&mut self, call: &mut Call, network: &dyn Network) -> Answer {
         let (request, address) = (u64::from(call.arguments[1] as u32), call.arguments[2]);
         let own = self.descriptor(call, call.int(0))?.own();
-        match request {
+        match request as Ioctl {
             libc::FIONBIO => self.set_nonblocking(call, call.int_at(address)? != 0),
             libc::FIONREAD if own.is_some() => {
                 let count = own.map_or(0, |it| self.readable_bytes(it, network));
@@ -66,16 +84,7 @@ impl Tracer {
                 returns(0)
             }
             libc::FIOCLEX | libc::FIONCLEX | libc::FIOASYNC | libc::FIONREAD => Ok(Outcome::Passes),
-            // These only ask for the interfaces of the host. Java needs the answers.
-            libc::SIOCGIFNAME
-            | libc::SIOCGIFCONF
-            | libc::SIOCGIFFLAGS
-            | libc::SIOCGIFADDR
-            | libc::SIOCGIFBRDADDR
-            | libc::SIOCGIFNETMASK
-            | libc::SIOCGIFMTU
-            | libc::SIOCGIFHWADDR
-            | libc::SIOCGIFINDEX => Ok(Outcome::Passes),
+            _ if INTERFACE_QUERIES.contains(&request) => Ok(Outcome::Passes),
             libc::TIOCOUTQ if own.is_some() => {
                 self.refuse_call(call, "use `SIOCOUTQ`".to_owned(), libc::ENOTTY)
             }

@@ -5,10 +5,15 @@
 
 use std::io;
 
-use libc::{c_uint, c_void};
+use libc::c_void;
 use redrill_process::Ended;
 
 use crate::linux::Errno;
+
+#[cfg(target_env = "musl")]
+type Request = libc::c_int;
+#[cfg(not(target_env = "musl"))]
+type Request = libc::c_uint;
 
 pub(crate) type Registers = libc::user_regs_struct;
 
@@ -34,14 +39,14 @@ pub(crate) enum Stop {
 
 impl Thread {
     /// For requests that use none of our memory.
-    fn request(self, request: c_uint, address: u64, data: u64) -> bool {
+    fn request(self, request: Request, address: u64, data: u64) -> bool {
         // SAFETY: the callers in this file pass numbers, or addresses of the traced process.
         unsafe { libc::ptrace(request, self.0, address, data) == 0 }
     }
 
     /// # Safety
     /// `T` has the layout that the request reads or writes, and all bytes are valid for it.
-    unsafe fn exchange<T>(self, request: c_uint, address: usize, value: &mut T) {
+    unsafe fn exchange<T>(self, request: Request, address: usize, value: &mut T) {
         // SAFETY: the caller guarantees the layout.
         unsafe { libc::ptrace(request, self.0, address, std::ptr::from_mut(value)) };
     }
@@ -128,12 +133,12 @@ impl Thread {
         let (mut mask, mut all) = (0u64, u64::MAX);
         // SAFETY: a mask has these eight bytes.
         unsafe {
-            self.exchange(libc::PTRACE_GETSIGMASK, 8, &mut mask);
-            self.exchange(libc::PTRACE_SETSIGMASK, 8, &mut all);
+            self.exchange(libc::PTRACE_GETSIGMASK as Request, 8, &mut mask);
+            self.exchange(libc::PTRACE_SETSIGMASK as Request, 8, &mut all);
         }
         let result = work();
         // SAFETY: as above.
-        unsafe { self.exchange(libc::PTRACE_SETSIGMASK, 8, &mut mask) };
+        unsafe { self.exchange(libc::PTRACE_SETSIGMASK as Request, 8, &mut mask) };
         result
     }
 
