@@ -1,0 +1,39 @@
+name: checks
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    env:
+      # A later clippy has new lints.
+      RUSTUP_TOOLCHAIN: 1.95.0
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - uses: Swatinem/rust-cache@v2
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-nextest
+      # It installs the other versions of Redis and Valkey.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/run
+
+  promises:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        check: [oldest-rust, musl, macos, arm, api, packages, workflows]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The check `api` builds the last release.
+          fetch-depth: 0
+      - run: .ci/promises ${{ matrix.check }}
