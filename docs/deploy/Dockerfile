@@ -1,4 +1,6 @@
-# docker build --tag redrill --file docs/deploy/Dockerfile .
+# Compiles the source. If you have the archive of a release, release.Dockerfile is much faster.
+#
+#   docker build --tag redrill --file docs/deploy/Dockerfile .
 FROM rust:1-slim-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev && rm -rf /var/lib/apt/lists/*
 COPY . /redrill

@@ -1,4 +1,5 @@
-# A sweep in four parallel jobs. GitLab tells each job its part.
+# A sweep in four parallel jobs. GitLab tells each job its part. No job compiles: build the image once with
+# release.Dockerfile, push it to your registry, and put its name here.
 stages: [sweep, merge]
 
 sweep:

@@ -1,5 +1,5 @@
-# Runs a hunt in eight pods for an hour each. The image contains the redrill command (see Dockerfile), and the volume
-# is shared by all pods. At the end, merge the parts:
+# Runs a hunt in eight pods for an hour each. The image contains the redrill command (see release.Dockerfile), and
+# the volume is shared by all pods. At the end, merge the parts:
 #
 #   redrill merge /results/part-* --out /results/all
 apiVersion: batch/v1

@@ -1,5 +1,5 @@
 # Rehearses the Redis Cluster of this namespace every night. The job fails if a limit is missed, and its log has the plan.
-# Change the namespace, the Service, the Secret and the images. Dockerfile builds the one of redrill.
+# Change the namespace, the Service, the Secret and the images. release.Dockerfile builds the one of redrill.
 apiVersion: batch/v1
 kind: CronJob
 metadata: { name: redrill-rehearsal, namespace: default }

@@ -4,7 +4,7 @@
 #   sbatch --array=1-8 slurm.sh mine.toml
 #
 # The first argument is the drill; further ones go to `redrill sweep`. The results are in FOLDER, which all machines
-# must share.
+# must share. Unpack the archive of a release into a shared folder too, and add that to PATH before you call sbatch.
 #SBATCH --job-name=redrill
 #SBATCH --output=redrill-%A-%a.log
 set -euo pipefail
