@@ -4,11 +4,13 @@ use std::io::BufRead;
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
+use crate::support::installed::needs;
 use crate::support::served::{KILL, Served};
 use serde_json::{Value, json};
 
 #[test]
 fn redis_cli_is_refused_by_a_dead_master_and_served_by_its_replica() {
+    needs!(RedisCli);
     let served = Served::start("[config]\ncluster-node-timeout = 1000", &[]);
     // `foo` belongs to the last master.
     let set = || {

@@ -7,6 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
+use crate::support::installed::needs;
 use crate::support::served::{KILL, Served};
 
 fn example(name: &str) -> PathBuf {
@@ -42,6 +43,7 @@ fn check(experience: &Value, served: Served) {
 
 #[test]
 fn redis_py_survives_a_failover() {
+    needs!(RedisPy);
     let served = Served::start(KILL, &[]);
     let python = std::env::var("PYTHON").unwrap_or_else(|_| "python3".to_owned());
     check(&experience([&python, "write.py", "redis"], &served), served);
@@ -49,6 +51,7 @@ fn redis_py_survives_a_failover() {
 
 #[test]
 fn ioredis_survives_a_failover() {
+    needs!(Ioredis);
     let served = Served::start(KILL, &[]);
     check(
         &experience(["node", "write.js", "ioredis"], &served),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::docs::root;
+use crate::support::installed::Tool;
 use crate::support::redrill;
 
 /// A text file of the manual: a page, or an example that users copy.
@@ -337,6 +338,9 @@ fn every_example_of_a_drill_is_valid() {
             std::fs::write(path, drill).unwrap();
             let mut arguments = vec!["check", "--quiet", "drill.toml"];
             if page.name.ends_with("real-servers.md") {
+                if Tool::RedisServer.is_missing() {
+                    continue;
+                }
                 arguments.extend(["--server", "redis-server"]);
             }
             let done = redrill(folder.path(), &arguments);

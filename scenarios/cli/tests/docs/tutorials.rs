@@ -13,6 +13,7 @@ use std::sync::{Mutex, PoisonError};
 
 use super::excerpts::{Numbers, Page};
 use super::root;
+use crate::support::installed::needs;
 use crate::support::redrill;
 
 /// The servers of the tutorial have the six ports after this one.
@@ -143,6 +144,7 @@ fn the_test_for_ci_fails_and_then_passes() {
 /// The times depend on the version of the installed server.
 #[test]
 fn the_rehearsal_mends_six_real_servers() {
+    needs!(RedisServer, RedisCli);
     let terminal = Terminal::with_free_ports();
     terminal.fix_node_ids();
     follow("docs/tutorials/rehearsal.md", &terminal, Numbers::MayDiffer);

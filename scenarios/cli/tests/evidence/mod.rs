@@ -20,6 +20,7 @@ mod truth;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::support::dice::Dice;
+use crate::support::installed::needs;
 use cluster::Cluster;
 use collection::Collection;
 use referee::{Case, Referee};
@@ -37,6 +38,7 @@ fn drawn_evidence_gives_no_wrong_answer() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs several loopback addresses")]
 fn real_servers_give_no_wrong_answer() {
+    needs!(RedisServer, RedisCli);
     let program = std::env::var("EVIDENCE_SERVER").unwrap_or_else(|_| "redis-server".to_owned());
     for_each_seed("evidence::real", &[0], |referee, case| {
         let mut cluster = Cluster::draw_with(&mut case.dice, 6, None);

@@ -16,6 +16,7 @@ use std::path::Path;
 
 use redrill::reports::rehearsal::{Rehearsal, Stop};
 
+use crate::support::installed::needs;
 use crate::support::{assert_passes_shellcheck, redrill};
 use mishaps::Mishap;
 use operator::Operator;
@@ -158,6 +159,7 @@ fn a_plan_runs_from_its_files_and_loses_no_key() {
 #[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn the_printed_plan_keeps_its_promises_on_real_servers() {
+    needs!(RedisServer, RedisCli);
     for_each_cluster("the_printed_plan", &[3], |seed, cluster| {
         let server = server();
         let (rehearsal, out, folder) = planned(cluster);
@@ -329,6 +331,7 @@ cluster-node-timeout = 1000
 #[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn a_master_that_dies_while_its_new_replica_copies_keeps_its_keys() {
+    needs!(RedisServer, RedisCli);
     let (rehearsal, out, folder) = planned(&format!("{SAME_HOST}appendonly = 'yes'"));
     let window = &rehearsal.plan.as_ref().unwrap().risks[0].windows[0];
     assert!(
@@ -359,6 +362,7 @@ fn a_master_that_dies_while_its_new_replica_copies_keeps_its_keys() {
 #[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn a_pasted_repair_promotes_a_replica_only_if_it_has_keys() {
+    needs!(RedisServer, RedisCli);
     let cluster = format!("{SAME_HOST}cluster-replica-no-failover = 'yes'");
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("mine.toml"), &cluster).unwrap();

@@ -7,6 +7,7 @@ use redrill::sim::scenario::commands::has_spare_keys;
 use redrill_node::Engine;
 
 use super::Drill;
+use crate::support::installed::needs;
 
 /// A feature of the next release: a switch, and a command that writes.
 const FEATURE: &str = "static int nothing(void) { return 0; }\n\
@@ -39,6 +40,7 @@ fn debian() -> RealServers {
 
 #[test]
 fn drills_draw_what_a_server_has_but_no_setting_that_gives_up_a_promise() {
+    needs!(RedisServer);
     let folder = Drill::new("");
     let module = folder.compile("next.so", "-shared", FEATURE);
     let drills = drills(debian().load_module(module).unwrap());
@@ -72,6 +74,7 @@ fn drills_draw_what_a_server_has_but_no_setting_that_gives_up_a_promise() {
 
 #[test]
 fn a_server_accepts_most_of_the_random_commands_with_keys() {
+    needs!(RedisServer);
     let drills = drills(debian());
     let steps = drills.iter().flat_map(|it| it["step"].as_array().unwrap());
     let lines = steps.filter_map(|it| it.get("session")?.as_str());
@@ -101,6 +104,7 @@ fn a_server_accepts_most_of_the_random_commands_with_keys() {
 
 #[test]
 fn only_drills_without_an_exam_slow_down_copies() {
+    needs!(RedisServer);
     let is_slow = |it: &&toml::Table| it["config"].get("rdb-key-save-delay").is_some();
     let drills = drills(debian());
     let exams = Vec::from_iter(
@@ -114,6 +118,7 @@ fn only_drills_without_an_exam_slow_down_copies() {
 
 #[test]
 fn some_drills_have_more_faults_than_any_for_built_in_nodes() {
+    needs!(RedisServer);
     let faults = |drill: &toml::Table| {
         let steps = drill["step"].as_array().unwrap().iter();
         steps
@@ -129,6 +134,7 @@ fn some_drills_have_more_faults_than_any_for_built_in_nodes() {
 
 #[test]
 fn each_drill_of_a_hunt_keeps_both_reshards_of_its_user() {
+    needs!(RedisServer);
     let reshard = |slot| {
         format!(
             "[[step]]\nat = '1s'\nmove-slots = {{ slots = '{slot}', from = 'm1', to = 'm2' }}\n"

@@ -5,6 +5,7 @@ use redrill::hunt::{AlarmKind, Case, Hunt};
 use redrill::sim::checkers::Invariant;
 
 use super::{Drill, command};
+use crate::support::installed::needs;
 
 const ALONE: &str = "[cluster]\nmasters = 1\nreplicas-per-master = 0\n";
 
@@ -28,6 +29,7 @@ fn in_child(code: &str, exit_code: i32) -> String {
 
 #[test]
 fn undefined_behaviour_is_a_crash_also_in_a_child() {
+    needs!(RedisServer);
     let printed = in_child("large += 1;", 102);
     let wanted =
         "m1 crashed: exit in UndefinedBehaviorSanitizer (signed-integer-overflow at code.c:3:";
@@ -37,6 +39,7 @@ fn undefined_behaviour_is_a_crash_also_in_a_child() {
 
 #[test]
 fn what_asan_finds_while_a_server_starts_is_an_alarm() {
+    needs!(RedisServer);
     let drill = Drill::new(ALONE);
     let code = "#include <stdio.h>\n#include <stdlib.h>\n\
         int main(int count, char **words) {\n\
@@ -64,6 +67,7 @@ fn what_asan_finds_while_a_server_starts_is_an_alarm() {
 
 #[test]
 fn a_server_that_refuses_its_configuration_has_not_crashed() {
+    needs!(RedisServer);
     let printed = Drill::new(&format!("maxmemroy = 1\n{ALONE}")).ends_with(4, &[]);
     assert!(!printed.contains("crashed"), "{printed}");
 }

@@ -1,9 +1,11 @@
 //! What cannot run ends with a message that says why.
 
 use super::{Drill, KILL};
+use crate::support::installed::needs;
 
 #[test]
 fn a_file_that_cannot_be_simulated_is_refused_with_the_reason() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     let is_static = drill.compile("static", "-static", "int main() {}");
     let files = [
@@ -29,6 +31,7 @@ fn a_file_that_cannot_be_simulated_is_refused_with_the_reason() {
 
 #[test]
 fn a_server_that_hangs_is_reported_with_its_last_lines() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     let module = drill.module(r#"puts("last words"); fflush(stdout); pause();"#);
     let printed = drill.ends_with(4, &["--load-module", &module]);
@@ -40,6 +43,7 @@ fn a_server_that_hangs_is_reported_with_its_last_lines() {
 
 #[test]
 fn what_real_servers_cannot_do_is_refused_before_the_run() {
+    needs!(RedisServer);
     let other_engine = "[[step]]\nat = \"1s\"\nrestart = \"r1\"\nengine = \"valkey-8.1\"\n";
     assert!(
         Drill::new(other_engine)
@@ -55,6 +59,7 @@ fn what_real_servers_cannot_do_is_refused_before_the_run() {
 
 #[test]
 fn a_server_that_spins_is_reported() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     let printed = drill.ends_with(4, &["--load-module", &drill.module("for (;;);")]);
     assert!(printed.contains("without a look at the clock"), "{printed}");
@@ -62,6 +67,7 @@ fn a_server_that_spins_is_reported() {
 
 #[test]
 fn a_server_that_crashes_at_its_start_shows_the_beginning_of_its_report() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     let module = drill.module("*(volatile char *) 1 = 0;");
     let printed = drill.ends_with(4, &["--load-module", &module]);
@@ -70,6 +76,7 @@ fn a_server_that_crashes_at_its_start_shows_the_beginning_of_its_report() {
 
 #[test]
 fn a_directive_that_the_server_does_not_know_either_is_shown_in_its_words() {
+    needs!(RedisServer);
     let printed = Drill::new("maxmemroy = 1\n").ends_with(4, &[]);
     for wanted in ["did you mean `maxmemory`?", "Bad directive"] {
         assert!(printed.contains(wanted), "{printed}");
@@ -78,6 +85,7 @@ fn a_directive_that_the_server_does_not_know_either_is_shown_in_its_words() {
 
 #[test]
 fn trouble_of_our_own_machine_is_named() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     for (trouble, name) in [
         ("export TMPDIR=missing", "TMPDIR"),
@@ -95,6 +103,7 @@ fn trouble_of_our_own_machine_is_named() {
 
 #[test]
 fn a_server_that_reports_a_full_disk_ends_the_run_unless_the_drill_has_filled_it() {
+    needs!(RedisServer);
     let reports = Drill::new(&super::command(
         "m1",
         "DEBUG LOG \"No space left on device\"",
@@ -108,6 +117,7 @@ fn a_server_that_reports_a_full_disk_ends_the_run_unless_the_drill_has_filled_it
 
 #[test]
 fn threads_of_jemalloc_run_or_are_refused_by_name() {
+    needs!(RedisServer);
     let drill = Drill::new(&super::command("m1", "CONFIG SET jemalloc-bg-thread yes"));
     let done = drill.run("redis-server", &[]);
     let printed = done.out + &done.err;

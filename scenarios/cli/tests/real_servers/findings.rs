@@ -8,6 +8,7 @@ use redrill::sim::scenario::servers::Server;
 use redrill_tools::findings::{FINDINGS, Finding};
 
 use super::{lacks, other_server};
+use crate::support::installed::needs;
 use crate::support::redrill;
 
 const TABLE: &str = include_str!("../../../../docs/findings/versions.md");
@@ -38,6 +39,7 @@ fn listed(finding: Finding, server: &Server) -> f64 {
 /// Without `LONG_TESTS`, each fifth one.
 #[test]
 fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
+    needs!(RedisServer);
     let paths = [
         Some("redis-server".to_owned()),
         other_server("v=8.8"),
@@ -86,6 +88,7 @@ fn each_finding_was_seen_on_some_server_and_has_a_page() {
 
 #[test]
 fn a_drill_that_does_not_apply_to_a_server_is_no_zero() {
+    needs!(RedisServer);
     let folder = tempfile::tempdir().unwrap();
     let command =
         "findings dual-channel-exit clock-jump --server redis-server --seeds 2 --markdown t.md";

@@ -7,6 +7,7 @@ use redrill::sim::checkers::Invariant;
 use redrill::{LibraryDrill, RealServers};
 
 use super::Drill;
+use crate::support::installed::needs;
 use crate::support::redrill;
 
 /// A module that makes a server crash when it shuts down, if its file has "patched" in its name.
@@ -46,6 +47,7 @@ fn result_and_progress(drill: &Drill, code: i32, options: &str) -> [String; 2] {
 
 #[test]
 fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed() {
+    needs!(RedisServer);
     let drill = patched();
     let [printed, progress] = result_and_progress(
         &drill,
@@ -105,6 +107,7 @@ fn a_crash_that_the_baseline_has_too_is_only_listed_and_parts_of_other_servers_a
 
 #[test]
 fn a_crash_that_came_once_is_reported_and_another_crash_of_the_baseline_does_not_explain_it() {
+    needs!(RedisServer);
     let drill = patched();
     // The seed decides the process id. So a first run tells us how to crash with this seed only.
     drill.run("redis-server", &["--seed", "1"]);
@@ -151,6 +154,7 @@ fn the_drill_of_a_hunt_may_have_the_directives_of_its_server() {
 
 #[test]
 fn an_alarm_is_known_only_if_the_built_in_nodes_raise_the_same_one() {
+    needs!(RedisServer);
     let text = LibraryDrill::named("failover-before-sync").unwrap().text;
     let drill = text.replace("valkey-9.1", "redis-7.0").parse().unwrap();
     let case = Case { drill, seed: 0 };
@@ -169,6 +173,7 @@ fn an_alarm_is_known_only_if_the_built_in_nodes_raise_the_same_one() {
 
 #[test]
 fn two_problems_of_one_invariant_in_one_run_have_two_drills() {
+    needs!(RedisServer);
     // Redis 7.0 redirects this transaction, and the patch crashes at the restart.
     let drill = patched();
     let steps = "[cluster]\nmasters = 1\n[[step]]\nat = '0s'\non = 'r1'\nsession = \"MULTI\\nSPUBLISH a b\\nEXEC\"\n\

@@ -1,6 +1,7 @@
 //! What a server shows by itself at the end of a run.
 
 use super::{Drill, command};
+use crate::support::installed::needs;
 
 const MASTERS: &str = "[cluster]\nmasters = 3\nreplicas-per-master = 0\n";
 
@@ -21,6 +22,7 @@ fn module(drill: &Drill, functions: &str, start: &str) -> String {
 
 #[test]
 fn a_master_with_keys_in_the_slots_of_another_breaks_slot_coverage() {
+    needs!(RedisServer);
     let drill = Drill::new(&format!("{MASTERS}{}", command("m1", "DEBUG POPULATE 2")));
     let printed = drill.ends_with(102, &SHORT);
     let wanted = "m1 keeps keys in slot 6657, which it gives to m2";
@@ -56,12 +58,14 @@ fn with_other_get(drill: &Drill, words: &[&str]) -> String {
 
 #[test]
 fn a_node_that_does_not_redirect_a_client_breaks_slot_coverage() {
+    needs!(RedisServer);
     let log = with_other_get(&Drill::new(MASTERS), &["ECHO"]);
     assert!(log.contains(", but answers a client with "));
 }
 
 #[test]
 fn a_node_that_does_not_send_a_client_after_a_moving_key_breaks_slot_coverage() {
+    needs!(RedisServer);
     let opens = command("m1", "CLUSTER SETSLOT 5 MIGRATING {id:m2}");
     let drill = Drill::new(&format!("{MASTERS}{opens}"));
     let wanted = "moves slot 5 to m2, but answers a read of a key that it lacks with (nil)";
@@ -74,6 +78,7 @@ fn a_node_that_does_not_send_a_client_after_a_moving_key_breaks_slot_coverage() 
 
 #[test]
 fn a_replica_that_takes_its_subscribers_to_another_shard_breaks_slot_coverage() {
+    needs!(RedisServer);
     let subscribes = "[[step]]\nat = '0s'\non = 'r1'\nsession = 'SSUBSCRIBE key:0'\n";
     let stays = Drill::new(subscribes);
     stays.ends_with(0, &SHORT);
@@ -89,6 +94,7 @@ fn a_replica_that_takes_its_subscribers_to_another_shard_breaks_slot_coverage() 
 
 #[test]
 fn a_command_with_two_replies_is_found_in_a_session() {
+    needs!(RedisServer);
     let twice = "static int twice(void *context) {\n\
         int (*reply)(void *, long long); get(\"RedisModule_ReplyWithLongLong\", &reply);\n\
         return reply(context, 1) + reply(context, 2); }";
@@ -103,6 +109,7 @@ fn a_command_with_two_replies_is_found_in_a_session() {
 
 #[test]
 fn a_transaction_may_be_redirected_only_if_its_slot_has_moved() {
+    needs!(RedisServer);
     let session = |on: &str, line: &str| {
         format!(
             "[[step]]\nat = '0s'\nfor = '1s'\non = '{on}'\nsession = \"MULTI\\n{line}\\nEXEC\"\n"
@@ -125,6 +132,7 @@ fn a_transaction_may_be_redirected_only_if_its_slot_has_moved() {
 
 #[test]
 fn a_server_must_start_with_the_spare_keys_that_it_had() {
+    needs!(RedisServer);
     let drill = |line| {
         let alone = "appendonly = 'yes'\n[cluster]\nmasters = 1\nreplicas-per-master = 0\n";
         Drill::new(&format!("{alone}{}", command("m1", line)))
@@ -139,6 +147,7 @@ fn a_server_must_start_with_the_spare_keys_that_it_had() {
 
 #[test]
 fn a_server_that_cannot_start_from_its_own_files_fails_only_with_an_exam() {
+    needs!(RedisServer);
     let drill = Drill::new("[cluster]\nmasters = 1\nreplicas-per-master = 0\n");
     let module = module(&drill, "", "return !access(\"dump.rdb\", F_OK);");
     let options = [&SHORT[..], &["--load-module", &module]].concat();

@@ -5,6 +5,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use super::{Drill, command, other_server};
+use crate::support::installed::needs;
 
 const ALONE: [&str; 6] = [
     "--set",
@@ -75,22 +76,26 @@ fn compare(program: &str, known: &[Known]) -> (Drill, Value) {
 
 #[test]
 fn destructors_and_exit_handlers_make_their_calls_and_a_seed_has_one_trace() {
+    needs!(RedisServer);
     let (drill, hash) = compare("endings", &[]);
     assert_eq!([drill.simulate(), drill.simulate()], [hash.clone(), hash]);
 }
 
 #[test]
 fn locks_are_those_of_linux() {
+    needs!(RedisServer);
     compare("locks", &[]);
 }
 
 #[test]
 fn signals_are_those_of_linux() {
+    needs!(RedisServer);
     compare("signals", &[]);
 }
 
 #[test]
 fn sockets_are_those_of_linux() {
+    needs!(RedisServer);
     let known = [
         (
             "bind to a used port",
@@ -107,6 +112,7 @@ fn sockets_are_those_of_linux() {
 
 #[test]
 fn events_are_those_of_linux() {
+    needs!(RedisServer);
     let queued = "`epoll_ctl` is only queued, which saves two context switches, so it cannot fail";
     compare(
         "events",
@@ -119,6 +125,7 @@ fn events_are_those_of_linux() {
 
 #[test]
 fn clocks_and_names_are_those_of_linux() {
+    needs!(RedisServer);
     let known = [
         ("the time of a new file agrees with time", "files are real"),
         (
@@ -136,6 +143,7 @@ fn clocks_and_names_are_those_of_linux() {
 
 #[test]
 fn a_call_that_is_not_simulated_ends_the_run_with_its_name() {
+    needs!(RedisServer);
     let hidden = "sigset_t all; sigfillset(&all); sigprocmask(SIG_BLOCK, &all, 0); signal(SIGSYS, SIG_IGN); sync();";
     let calls = [
         (
@@ -171,6 +179,7 @@ fn a_call_that_is_not_simulated_ends_the_run_with_its_name() {
 
 #[test]
 fn what_has_no_effect_is_named_once() {
+    needs!(RedisServer);
     let drill = Drill::new("tcp-keepalive = 60\nwatchdog-period = 500\n");
     let code = "#include <signal.h>\n#include <sys/socket.h>\n#include <unistd.h>\nstatic void handle(int signal) {}
         int RedisModule_OnLoad(void *context) {
@@ -199,6 +208,7 @@ fn what_has_no_effect_is_named_once() {
 
 #[test]
 fn servers_fork_sleep_and_crash_without_touching_a_limit() {
+    needs!(RedisServer);
     let steps = [
         command("m1", "BGSAVE"),
         command("m2", "BGREWRITEAOF"),

@@ -21,10 +21,9 @@ mod unreleased;
 mod verify;
 mod views;
 
-use std::fs::File;
-use std::io::Write;
 use std::process::Command;
 
+use crate::support::installed::{lacks, not_run};
 use crate::support::{Done, redrill};
 use tempfile::TempDir;
 
@@ -106,25 +105,4 @@ fn other_server(version: &str) -> Option<String> {
         ));
     }
     found.map(str::to_owned)
-}
-
-/// A test needs something that can be installed.
-fn lacks(what: &str) {
-    assert!(std::env::var_os("CI").is_none(), "{what}");
-    not_run(what);
-}
-
-/// Says that a test, or a part of it, did not run. The harness would hide `eprintln!`. `.ci/test` prints the file in its summary.
-fn not_run(why: &str) {
-    let test = std::thread::current().name().unwrap_or_default().to_owned();
-    let line = format!("NOT RUN: {test}: {why}\n");
-    std::io::stderr().write_all(line.as_bytes()).unwrap();
-    if let Some(path) = std::env::var_os("TESTS_NOT_RUN") {
-        let mut file = File::options()
-            .append(true)
-            .create(true)
-            .open(path)
-            .unwrap();
-        file.write_all(line.as_bytes()).unwrap();
-    }
 }

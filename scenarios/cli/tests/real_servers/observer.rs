@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::{Drill, KILL, other_server};
+use crate::support::installed::needs;
 
 /// Failovers of all kinds, both kinds of resync, a new node, a new address and a slot that moves.
 const STEPS: &str = r#"step=[
@@ -150,6 +151,7 @@ fn assert_facts_are_logged(server: &str) {
 
 #[test]
 fn the_facts_about_redis_7_are_those_in_its_log() {
+    needs!(RedisServer);
     assert_facts_are_logged("redis-server");
 }
 
@@ -176,6 +178,7 @@ fn nodes_are_known_although_they_announce_another_address_to_clients() {
 
 #[test]
 fn lost_writes_are_unknown_only_if_a_server_has_evicted_a_key() {
+    needs!(RedisServer);
     let cache = |limit: &str| {
         let drill = Drill::new(&format!(
             "maxmemory = '{limit}'\nmaxmemory-policy = 'allkeys-lru'\n{KILL}"
@@ -195,6 +198,7 @@ fn lost_writes_are_unknown_only_if_a_server_has_evicted_a_key() {
 
 #[test]
 fn a_slot_that_its_owner_once_left_out_may_go_to_a_lower_epoch() {
+    needs!(RedisServer);
     let step = |at: &str, on: &str, verb: &str| {
         format!("[[step]]\nat = '{at}'\non = '{on}'\nrun = 'CLUSTER {verb} 16000'\n")
     };

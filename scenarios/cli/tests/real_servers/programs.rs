@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use serde_json::Value;
 
 use super::{Drill, KILL};
+use crate::support::installed::needs;
 use crate::support::redrill;
 
 const PYTHON_BEGINS: &str = "import asyncio, os, random, socket, sys, threading, time, redis\n\
@@ -45,6 +46,7 @@ impl Drill {
 
 #[test]
 fn threads_clocks_and_random_numbers_repeat_with_the_seed() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new("");
     let command = drill.python(
         "client = redis.RedisCluster.from_url(URL)
@@ -72,6 +74,7 @@ for name in 'xy': threading.Thread(target=work, args=[name]).start()",
 
 #[test]
 fn the_writes_that_redrill_finds_lost_are_those_that_the_program_misses() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new(LOSS);
     let command = drill.python(
         "async def main():
@@ -100,6 +103,7 @@ asyncio.run(main())",
 
 #[test]
 fn writes_that_a_script_has_deleted_without_declaring_their_keys_are_not_lost() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nrestart-after = '5s'\n");
     let command = drill.python(
         "client = redis.RedisCluster.from_url(URL)
@@ -113,6 +117,7 @@ client.eval(\"for job = 0, 39 do redis.call('del', '{a}job:' .. job) end\", 1, '
 
 #[test]
 fn steps_pause_and_kill_a_process_and_it_starts_again_with_other_random_numbers() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new(
         "[[program]]\nname = 'web'\n[[step]]\nat = '500ms'\nstall = 'web'\nfor = '2s'\n\
          [[step]]\nat = '3s'\ncrash = 'web'\nrestart-after = '1s'\n",
@@ -130,6 +135,7 @@ time.sleep(100)",
 
 #[test]
 fn a_program_that_fails_misses_an_expectation_and_the_report_has_its_output() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new(KILL);
     let command = drill.python("time.sleep(2); print('<b>paid</b>'); sys.exit(3)");
     let printed = drill.ends_with(100, &["--client", &command]);
@@ -143,6 +149,7 @@ fn a_program_that_fails_misses_an_expectation_and_the_report_has_its_output() {
 
 #[test]
 fn a_program_that_ignores_sigterm_is_reported_with_its_unanswered_command() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new(KILL);
     let code = "import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN)\n\
         redis.RedisCluster.from_url(URL, socket_timeout=None).blpop('{a}jobs')";
@@ -155,6 +162,7 @@ fn a_program_that_ignores_sigterm_is_reported_with_its_unanswered_command() {
 
 #[test]
 fn a_program_reaches_no_real_service_and_the_message_names_serve() {
+    needs!(RedisServer, RedisPy);
     let (drill, service) = (Drill::new(KILL), TcpListener::bind("127.0.0.1:0").unwrap());
     let port = service.local_addr().unwrap().port();
     let code = format!("socket.create_connection(('localhost', {port}))");
@@ -168,6 +176,7 @@ fn a_program_reaches_no_real_service_and_the_message_names_serve() {
 
 #[test]
 fn a_script_and_its_children_work_without_a_real_server_and_their_folder_has_one_name() {
+    needs!(RedisServer, RedisCli, RedisPy);
     let drill = Drill::new("");
     let command = "sh -c 'redis-cli -c -u $REDRILL_URL incr a > $TMPDIR/n; grep -H . $TMPDIR/n'";
     let done = super::redrill(
@@ -180,6 +189,7 @@ fn a_script_and_its_children_work_without_a_real_server_and_their_folder_has_one
 
 #[test]
 fn keep_alive_ends_a_read_from_a_master_without_power() {
+    needs!(RedisServer, RedisPy);
     let drill =
         Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nhow = 'power-off'\nrestart-after = '6s'\n");
     let command = drill.python(
@@ -199,6 +209,7 @@ redis.RedisCluster.from_url(URL).get('a')",
 
 #[test]
 fn with_tls_a_program_works_and_its_lost_writes_are_not_checked() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new(
         "tls-cluster = \"yes\"\ntls-replication = \"yes\"\nuser = [\"app on >S3cret ~* +@all\"]\n",
     );
@@ -215,6 +226,7 @@ print(client.set('a', 1), client.acl_whoami(target_nodes='default-node'))",
 
 #[test]
 fn a_program_that_waits_for_a_sleeping_master_is_named_beside_the_clients_of_the_workload() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new("[[step]]\nat = '2s'\nstall = 'm3'\nfor = '8s'\n");
     let command = drill.python(
         "import signal
@@ -231,6 +243,7 @@ while True:
 
 #[test]
 fn a_program_that_sends_nothing_after_an_outage_is_not_late() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new(KILL);
     let command = drill.python(
         "for wait in (9, 0):
@@ -244,6 +257,7 @@ fn a_program_that_sends_nothing_after_an_outage_is_not_late() {
 
 #[test]
 fn a_program_that_dies_silently_is_neither_late_nor_given_an_old_output() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new(KILL);
     drill.with_client(103, &drill.python("print('earlier')"));
     let command = drill.python(
@@ -263,6 +277,7 @@ while time.sleep(0.05) is None:
 
 #[test]
 fn node_js_runs_in_simulated_time() {
+    needs!(RedisServer, RedisPy);
     let (drill, example) = (
         Drill::new(KILL),
         crate::docs::root().join("docs/examples/clients/write.js"),
@@ -306,6 +321,7 @@ impl Drill {
 
 #[test]
 fn a_hunt_prints_a_command_that_repeats_the_failure_of_a_program() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new("");
     let printed = drill.with_program(
         100,
@@ -343,6 +359,7 @@ fn a_hunt_prints_a_command_that_repeats_the_failure_of_a_program() {
 
 #[test]
 fn a_sweep_counts_the_failures_of_a_program_and_does_not_mix_two_versions_of_it() {
+    needs!(RedisServer, RedisPy);
     let drill =
         Drill::new("[[step]]\nat = '0s'\nblock = { from = 'm1', to = 'program' }\nfor = '1ms'\n");
     let sweep = "sweep --seeds 1 --out o --set step.1.at=0s,900ms";
@@ -360,6 +377,7 @@ fn a_sweep_counts_the_failures_of_a_program_and_does_not_mix_two_versions_of_it(
 
 #[test]
 fn a_worker_that_shuts_down_its_blocking_connection_has_not_failed() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new("");
     let program = "import time
 link = socket.create_connection(os.environ['REDRILL_NODES'].split(':'))
@@ -373,6 +391,7 @@ time.sleep(99)";
 
 #[test]
 fn a_program_finds_a_node_that_has_moved_by_the_name_of_the_service() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new("[[step]]\nat = \"1s\"\nrestart = \"r1\"\naddress = \"new\"\n");
     let command = drill.python(
         "time.sleep(4)

@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use super::{Drill, KILL, other_server};
+use crate::support::installed::needs;
 use crate::support::short_or_long;
 
 /// The time of a line of the event log in µs, and the rest of it.
@@ -36,6 +37,7 @@ fn assert_same_log(server: &str, rest: &str, seed: u64) {
 
 #[test]
 fn asking_after_each_turn_gives_the_same_event_log() {
+    needs!(RedisServer);
     assert_same_log("redis-server", KILL, 1);
     for version in short_or_long(&[][..], &["v=6.2", "v=8.8", "v=9.1"]) {
         other_server(version).inspect(|it| assert_same_log(it, KILL, 1));
@@ -44,6 +46,7 @@ fn asking_after_each_turn_gives_the_same_event_log() {
 
 #[test]
 fn a_suspicion_is_seen_in_time_while_a_child_holds_the_dead_link_open() {
+    needs!(RedisServer);
     let run = |at, line| format!("[[step]]\nat = '{at}'\non = 'all'\nrun = '{line}'\n");
     let saves = [
         run("600ms", "CONFIG SET rdb-key-save-delay 1000000"),

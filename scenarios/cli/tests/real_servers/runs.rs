@@ -3,9 +3,11 @@
 use serde_json::Value;
 
 use super::{Drill, KILL, command, other_server};
+use crate::support::installed::needs;
 
 #[test]
 fn a_killed_master_is_replaced_and_the_result_names_the_server_and_has_its_log() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     let printed = drill.ends_with(0, &[]);
     for wanted in [
@@ -25,6 +27,7 @@ fn a_killed_master_is_replaced_and_the_result_names_the_server_and_has_its_log()
 
 #[test]
 fn a_seed_has_the_same_trace_hash_on_any_number_of_threads() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     let [one, two] = ["1", "2"].map(|jobs| {
         let done = drill.run(
@@ -45,6 +48,7 @@ fn a_seed_has_the_same_trace_hash_on_any_number_of_threads() {
 
 #[test]
 fn writes_that_a_cut_off_master_took_are_lost_with_their_cause() {
+    needs!(RedisServer);
     let drill = Drill::new(
         "[[step]]\nat = \"1s\"\npartition = [[\"m1\", \"c1\"], \"rest\"]\nfor = \"5s\"\n",
     );
@@ -57,6 +61,7 @@ fn writes_that_a_cut_off_master_took_are_lost_with_their_cause() {
 
 #[test]
 fn a_power_loss_takes_the_writes_that_were_not_synced() {
+    needs!(RedisServer);
     let lost = |policy: &str| {
         let steps = "[[step]]\nat = \"2s\"\ncrash = \"m1\"\nhow = \"power-off\"\nrestart-after = \"100ms\"\nexpect = \"no-failover\"\n";
         let config = format!(
@@ -95,6 +100,7 @@ fn keys_that_moved_at_once_are_lost_with_the_data_of_their_new_master() {
 
 #[test]
 fn an_outage_does_not_end_when_a_master_that_lacks_replicas_has_started() {
+    needs!(RedisServer);
     let drill = Drill::new(
         "min-replicas-to-write = 1\n[[step]]\nat = '1s'\ncrash = 'm1'\nrestart-after = '100ms'\n\
          [[step]]\nat = '1s'\ncrash = 'r1'\nrestart-after = '5s'\n",
@@ -107,6 +113,7 @@ fn an_outage_does_not_end_when_a_master_that_lacks_replicas_has_started() {
 
 #[test]
 fn a_crash_of_a_server_is_a_violation_and_its_report_is_in_its_log() {
+    needs!(RedisServer);
     let drill = Drill::new(&command("r1", "DEBUG ASSERT"));
     let printed = drill.ends_with(102, &[]);
     assert!(printed.contains("r1 crashed: assertion"), "{printed}");
@@ -115,6 +122,7 @@ fn a_crash_of_a_server_is_a_violation_and_its_report_is_in_its_log() {
 
 #[test]
 fn a_step_can_wait_for_a_line_that_only_the_real_server_logs() {
+    needs!(RedisServer);
     let after = "[[step]]\nafter = \"Background saving terminated with success\"\ncrash = \"r2\"\n";
     let drill = Drill::new(&(command("m1", "BGSAVE") + after));
     drill.ends_with(0, &[]);
@@ -176,6 +184,7 @@ fn the_crash_report_of_a_new_server_has_a_stack_trace() {
 
 #[test]
 fn a_thread_that_takes_its_own_lock_again_gets_an_error_as_in_a_crash_report() {
+    needs!(RedisServer);
     let drill = Drill::new("");
     let module = drill.module(
         r#"pthread_mutexattr_t kind; pthread_mutex_t lock;

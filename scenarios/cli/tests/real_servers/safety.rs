@@ -5,9 +5,11 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::{Drill, KILL, command, other_server};
+use crate::support::installed::needs;
 
 #[test]
 fn code_that_bypasses_the_shim_cannot_reach_a_real_listener() {
+    needs!(RedisServer);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.set_nonblocking(true).unwrap();
     let drill = Drill::new(KILL);
@@ -26,6 +28,7 @@ fn code_that_bypasses_the_shim_cannot_reach_a_real_listener() {
 
 #[test]
 fn a_command_reaches_no_real_listener_and_no_other_folder_and_loads_no_module() {
+    needs!(RedisServer);
     commands_do_no_harm("redis-server");
 }
 
@@ -75,6 +78,7 @@ fn commands_do_no_harm(server: &str) {
 
 #[test]
 fn servers_end_when_redrill_is_killed() {
+    needs!(RedisServer);
     let (drill, folders) = (Drill::new(KILL), tempfile::tempdir().unwrap());
     let servers = || {
         let processes = std::fs::read_dir("/proc").unwrap().flatten();
@@ -111,6 +115,7 @@ fn servers_end_when_redrill_is_killed() {
 
 #[test]
 fn no_line_of_a_drill_loads_a_module_or_another_file() {
+    needs!(RedisServer);
     let outside = Drill::new("");
     let module = outside.module(r#"puts("module was loaded");"#);
     let included = outside.0.path().join("more.conf");
@@ -138,6 +143,7 @@ fn no_line_of_a_drill_loads_a_module_or_another_file() {
 
 #[test]
 fn with_landlock_even_a_module_writes_only_in_the_folder_of_its_node() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     let outside = drill.0.path().join("outside");
     let module = drill.module(&format!(
@@ -158,6 +164,7 @@ fn with_landlock_even_a_module_writes_only_in_the_folder_of_its_node() {
 
 #[test]
 fn a_server_inherits_no_descriptor_of_redrill() {
+    needs!(RedisServer);
     let drill = Drill::new(KILL);
     let module = drill.module(r#"printf("wrote: %ld\n", (long) write(200, "x", 1));"#);
     let script = r#"exec "$0" run d.toml --server redis-server --load-module "$1" 200>inherited"#;

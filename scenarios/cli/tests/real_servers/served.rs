@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::installed::needs;
 use crate::support::redrill;
 use crate::support::served::Served;
 
@@ -9,6 +10,7 @@ const CONFIG: &str = "[config]\ncluster-node-timeout = 1000\nrepl-diskless-sync-
 
 #[test]
 fn a_client_has_the_commands_of_the_server_but_not_those_of_redrill() {
+    needs!(RedisServer);
     let served = Served::start(CONFIG, &["--server", "redis-server"]);
     assert_eq!(served.ask("CLIENT TRACKING ON"), "+OK\r\n");
     for command in [
@@ -23,6 +25,7 @@ fn a_client_has_the_commands_of_the_server_but_not_those_of_redrill() {
 
 #[test]
 fn writes_that_the_replica_did_not_get_are_lost_in_a_failover() {
+    needs!(RedisServer);
     let served = Served::start(CONFIG, &["--server", "redis-server", "--speed", "10"]);
     served.ask("HSET {b}kept a 1\r\nWAIT 1 0");
     served.post("/steps", "partition = ['m1', 'r1']\nport = 'client'");
@@ -38,6 +41,7 @@ fn writes_that_the_replica_did_not_get_are_lost_in_a_failover() {
 
 #[test]
 fn a_long_pipeline_of_writes_to_a_large_key_is_still_checked() {
+    needs!(RedisServer);
     let served = Served::start(CONFIG, &["--server", "redis-server"]);
     let appends = "\r\nAPPEND {b}log x".repeat(500);
     let replies = served.ask(&format!("SETRANGE {{b}}log 999999 x{appends}"));
@@ -50,6 +54,7 @@ fn a_long_pipeline_of_writes_to_a_large_key_is_still_checked() {
 
 #[test]
 fn other_hosts_can_connect_only_to_a_cluster_with_a_password() {
+    needs!(RedisServer);
     let folder = tempfile::tempdir().unwrap();
     let done = redrill(
         folder.path(),
@@ -64,6 +69,7 @@ fn other_hosts_can_connect_only_to_a_cluster_with_a_password() {
 
 #[test]
 fn clients_are_redirected_to_the_announced_name() {
+    needs!(RedisServer);
     let drill = format!("{CONFIG}requirepass = \"S3cret\"\nmasterauth = \"S3cret\"");
     let served = Served::start(
         &drill,

@@ -1,10 +1,12 @@
 //! `redis.conf` has its real effect.
 
 use super::{Drill, KILL, command, other_server};
+use crate::support::installed::needs;
 use crate::support::redrill;
 
 #[test]
 fn clients_authenticate_and_no_file_has_the_password() {
+    needs!(RedisServer);
     let drill = Drill::new(&format!(
         "requirepass = \"S3cret\"\nmasterauth = \"S3cret\"\n{KILL}"
     ));
@@ -30,6 +32,7 @@ user = [
 
 #[test]
 fn clients_have_the_rights_of_the_first_user_and_no_file_has_its_password() {
+    needs!(RedisServer);
     let drill = Drill::new(&format!("{USERS}{KILL}"));
     assert!(drill.ends_with(0, &[]).contains("r1 took over"));
     for file in ["o/events.ndjson", "o/report.html", "o/summary.json"] {
@@ -41,6 +44,7 @@ fn clients_have_the_rights_of_the_first_user_and_no_file_has_its_password() {
 
 #[test]
 fn users_need_a_real_server_and_the_message_has_no_password() {
+    needs!(RedisServer);
     let done = redrill(Drill::new(USERS).0.path(), &["run", "d.toml"]);
     assert!(
         done.code == 3 && done.err.contains("--server"),
@@ -66,6 +70,7 @@ fn redis_6_gets_its_own_names_of_settings() {
 
 #[test]
 fn renamed_commands_work_and_disabled_ones_fail() {
+    needs!(RedisServer);
     let names = r#"rename-command = ['DEBUG ""', 'FLUSHALL ""', "SET put", "CLUSTER c"]"#;
     let drill = Drill::new(&format!("{names}\n{}{KILL}", command("m2", "FLUSHALL")));
     let printed = drill.ends_with(0, &[]);
@@ -79,6 +84,7 @@ fn renamed_commands_work_and_disabled_ones_fail() {
 
 #[test]
 fn servers_use_tls_among_each_other_and_their_votes_are_still_judged() {
+    needs!(RedisServer);
     let tls = "tls-cluster = \"yes\"\ntls-replication = \"yes\"\n";
     let drill = Drill::new(&format!("{tls}{KILL}"));
     assert!(
@@ -98,6 +104,7 @@ fn servers_use_tls_among_each_other_and_their_votes_are_still_judged() {
 
 #[test]
 fn a_module_gets_its_settings_and_answers_its_command() {
+    needs!(RedisServer);
     let drill = Drill::new(&format!(
         "\"mine.answer\" = 42\n{}",
         command("m1", "mine.ask")
@@ -109,6 +116,7 @@ fn a_module_gets_its_settings_and_answers_its_command() {
 
 #[test]
 fn a_result_names_a_socket_option_that_had_no_effect() {
+    needs!(RedisServer);
     let printed = |config: &str| Drill::new(config).ends_with(0, &["--set", "duration=1s"]);
     assert!(printed("tcp-keepalive = 5\n").contains("the simulation ignores"));
     assert!(!printed("").contains("the simulation ignores"));
@@ -116,11 +124,13 @@ fn a_result_names_a_socket_option_that_had_no_effect() {
 
 #[test]
 fn a_replica_with_a_wrong_password_is_named() {
+    needs!(RedisServer);
     assert_refused("requirepass = 'a'\nmasterauth = 'a'\n");
 }
 
 #[test]
 fn a_replica_without_a_password_is_named() {
+    needs!(RedisServer);
     assert_refused("");
 }
 

@@ -5,6 +5,7 @@ use redrill::hunt::Hunt;
 use redrill::sim::find_server;
 
 use super::{Drill, other_server};
+use crate::support::installed::needs;
 
 /// A program that says that it is an unreleased build of this server, and has these bytes in its file.
 fn unreleased(drill: &Drill, server: &str, bytes: &[u8]) -> String {
@@ -24,6 +25,7 @@ fn named(server: &str) -> String {
 
 #[test]
 fn an_unreleased_build_is_judged_as_the_release_whose_directives_it_has() {
+    needs!(RedisServer);
     let servers = [
         ("Redis", Some("redis-server".to_owned())),
         ("Redis", other_server("v=8.8")),

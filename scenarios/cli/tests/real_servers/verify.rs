@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::{Drill, KILL};
+use crate::support::installed::needs;
 use crate::support::{Done, redrill};
 
 fn verify(drill: &Drill, options: &str) -> Done {
@@ -12,6 +13,7 @@ fn verify(drill: &Drill, options: &str) -> Done {
 
 #[test]
 fn the_built_in_nodes_of_another_engine_differ_only_in_the_phases_that_this_engine_changed() {
+    needs!(RedisServer);
     let options = "d.toml --set engine=valkey-9.1 --server valkey-9.1=redis-server --seeds 8";
     let done = verify(&Drill::new(KILL), &format!("{options} --format json"));
     assert_eq!(done.code, 100, "{}{}", done.out, done.err);
@@ -24,6 +26,7 @@ fn the_built_in_nodes_of_another_engine_differ_only_in_the_phases_that_this_engi
 
 #[test]
 fn too_few_seeds_are_no_agreement() {
+    needs!(RedisServer);
     let done = verify(&Drill::new(KILL), "d.toml --server redis-server --seeds 1");
     assert_eq!(done.code, 103, "{}", done.err);
     assert!(done.out.starts_with("INCONCLUSIVE  it takes 8 seeds"));
@@ -32,6 +35,7 @@ fn too_few_seeds_are_no_agreement() {
 
 #[test]
 fn a_master_that_shuts_down_waits_for_its_replica_as_long_as_a_real_one() {
+    needs!(RedisServer);
     let step = "[[step]]\nat = \"1s\"\njitter = \"1s\"\ncrash = \"m1\"\nhow = \"shutdown\"\nrestart-after = \"1ms\"\n";
     let options = "--set cluster.masters=1 --set duration=3s --set workload.clients.rate=100/s";
     let done = verify(
@@ -44,6 +48,7 @@ fn a_master_that_shuts_down_waits_for_its_replica_as_long_as_a_real_one() {
 
 #[test]
 fn an_interrupted_verification_does_not_agree() {
+    needs!(RedisServer);
     let servers = redrill::RealServers::default().server("redis-server");
     let drill = redrill::Drill::from_file_on("kill-master", &[], servers.unwrap()).unwrap();
     let stopped = redrill_tools::verify::Comparison::of(&drill, 0..8, 1, &true.into());

@@ -1,6 +1,7 @@
 //! `CLUSTER NODES`, `SLOTS` and `SHARDS` must agree.
 
 use super::Drill;
+use crate::support::installed::needs;
 
 /// A module that answers `CLUSTER SLOTS` with an empty list. Redis 7.0 exports these functions.
 const EMPTY_SLOTS: &str = "void **lookupCommandByCString(const char *), addReplyArrayLen(void *, long), clusterCommand(void *);\n\
@@ -18,6 +19,7 @@ const EMPTY_SLOTS: &str = "void **lookupCommandByCString(const char *), addReply
 
 #[test]
 fn a_server_whose_commands_disagree_about_slots_breaks_slot_coverage() {
+    needs!(RedisServer);
     let drill = Drill::new("[cluster]\nmasters = 1\nreplicas-per-master = 0\n");
     let module = drill.compile("module.so", "-shared", EMPTY_SLOTS);
     let printed = drill.ends_with(102, &["--load-module", &module]);

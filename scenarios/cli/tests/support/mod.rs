@@ -1,6 +1,7 @@
 //! Runs the `redrill` binary as a user does.
 
 pub(crate) mod dice;
+pub(crate) mod installed;
 pub(crate) mod served;
 
 use std::path::Path;
@@ -44,12 +45,13 @@ pub(crate) fn sample<T>(all: impl IntoIterator<Item = T>, nth: usize) -> impl It
 
 #[track_caller]
 pub(crate) fn assert_passes_shellcheck(script: &str) {
+    installed::needs!(Shellcheck);
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, script).unwrap();
     let done = std::process::Command::new("shellcheck")
         .arg(file.path())
         .output()
-        .expect("the tests need shellcheck");
+        .unwrap();
     assert!(
         done.status.success(),
         "{}",

@@ -52,6 +52,9 @@ fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tall
 
 #[test]
 fn no_statement_about_damaged_logs_is_false_and_whole_logs_show_the_failover() {
+    if runs::lacks_server() {
+        return;
+    }
     let worlds = (0..8)
         .chain(troubles::first_seeds())
         .filter_map(|seed| runs::world(seed, None));

@@ -1,8 +1,9 @@
 //! Random drills on real servers: those of a hunt, and the plainer failures that people mostly have.
 
 use std::fs::File;
-use std::io::{BufReader, BufWriter};
+use std::io::{BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::Mutex;
 
 use redrill_sim::trace::Trace;
@@ -30,6 +31,26 @@ pub(super) fn world(seed: u64, folder: Option<&Path>) -> Option<World> {
         trace_io::write(&trace, BufWriter::new(file)).unwrap();
     }
     Some(World::new(seed, &trace))
+}
+
+/// Whether real servers cannot run here. It also says so, past the harness, which would hide `eprintln!`.
+pub(super) fn lacks_server() -> bool {
+    let why = if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+        "real servers need Linux on x86-64"
+    } else if Command::new("redis-server")
+        .arg("--version")
+        .output()
+        .is_err()
+    {
+        let why = "redis-server is not installed";
+        assert!(std::env::var_os("CI").is_none(), "{why}");
+        why
+    } else {
+        return false;
+    };
+    let line = format!("NOT RUN: incident::truth: {why}\n");
+    std::io::stderr().write_all(line.as_bytes()).unwrap();
+    true
 }
 
 fn run(seed: u64) -> Option<Trace> {
