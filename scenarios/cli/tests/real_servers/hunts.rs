@@ -90,6 +90,7 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
 
 #[test]
 fn a_crash_that_the_baseline_has_too_is_only_listed_and_parts_of_other_servers_are_not_merged() {
+    needs!(RedisServer);
     let drill = patched();
     let printed = hunt(
         &drill,
@@ -216,6 +217,7 @@ fn crashes_that_the_built_in_nodes_lack_are_known_by_the_log_of_the_server() {
 
 #[test]
 fn an_accepted_crash_is_listed_and_does_not_excuse_another_one() {
+    needs!(RedisServer);
     let drill = patched();
     let options = "--server ./patched --follow-up 1ms";
     assert!(hunt(&drill, 102, options).contains("add accepted = \"REASON\""));
@@ -234,6 +236,7 @@ fn an_accepted_crash_is_listed_and_does_not_excuse_another_one() {
 
 #[test]
 fn a_run_with_two_different_crashes_raises_two_alarms() {
+    needs!(RedisServer);
     let steps = "[[step]]\nat = '0s'\non = 'm1'\nrun = 'DEBUG ASSERT'\n[[step]]\nat = '0s'\non = 'm2'\nrun = 'DEBUG PANIC'\n";
     let drill = Drill::new(&format!(
         "[cluster]\nmasters = 2\nreplicas-per-master = 0\n{steps}"
@@ -253,6 +256,7 @@ fn a_run_with_two_different_crashes_raises_two_alarms() {
 
 #[test]
 fn a_hunt_that_is_ended_at_once_leaves_no_temporary_folder() {
+    needs!(RedisServer);
     let drill = Drill::new("");
     let endless = drill.read("d.toml").replace("7s", "1h");
     std::fs::write(drill.0.path().join("d.toml"), endless).unwrap();

@@ -161,6 +161,7 @@ fn a_server_that_cannot_start_from_its_own_files_fails_only_with_an_exam() {
 
 #[test]
 fn a_replica_must_equal_its_master_in_what_the_digest_leaves_out() {
+    needs!(RedisServer);
     // A script can keep a write from the replicas.
     let printed = |server: &str, shared: &str, hidden: &str| {
         let script = format!(

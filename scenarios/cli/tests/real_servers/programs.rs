@@ -409,6 +409,7 @@ print(URL, len(ids), redis.RedisCluster.from_url(URL).incr('a'))",
 
 #[test]
 fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
+    needs!(RedisPy);
     let works = format!("import signal, time\n{COUNTS_TWICE}\n");
     let printed =
         |rest: &str| Drill::new("").with_program(0, "run", &format!("{works}{rest}time.sleep(99)"));
@@ -420,6 +421,7 @@ fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
 
 #[test]
 fn no_command_of_a_server_raises_an_alarm_while_its_cluster_is_down() {
+    needs!(RedisServer, RedisPy);
     let drill = Drill::new(
         "[cluster]\nreplicas-per-master = 0\n[[step]]\nat = '0s'\ncrash = 'm2'\nrestart-after = '5s'\nexpect = 'no-failover'\n",
     );
