@@ -17,8 +17,6 @@ pub(crate) struct Flags {
     pub(crate) writes: bool,
     pub(crate) only_reads: bool,
     pub(crate) may_block: bool,
-    /// With its name.
-    least_words: u64,
 }
 
 /// `None` if the built-in nodes do not have this command. The name is in upper case.
@@ -28,30 +26,6 @@ pub(crate) fn flags(name: &str) -> Option<Flags> {
         table.iter().flat_map(items).filter_map(entry).collect()
     });
     TABLE.get(name).copied()
-}
-
-/// [`redrill_node::key_of_command`] for any command line. One that lacks arguments has no key.
-pub(crate) fn key_of_command(words: &[Word]) -> Option<(&Word, bool)> {
-    if lacks_arguments(words) {
-        return None;
-    }
-    redrill_node::key_of_command(words)
-}
-
-/// The same for [`redrill_node::keys_of_command`].
-pub(crate) fn keys_of_command(words: &[Word]) -> Option<Vec<&Word>> {
-    if lacks_arguments(words) {
-        return Some(Vec::new());
-    }
-    redrill_node::keys_of_command(words)
-}
-
-fn lacks_arguments(words: &[Word]) -> bool {
-    let name = words
-        .first()
-        .map(|name| String::from_utf8_lossy(name).to_ascii_uppercase());
-    let flags = name.and_then(|name| flags(&name));
-    flags.is_some_and(|flags| (words.len() as u64) < flags.least_words)
 }
 
 fn ask_node() -> Option<Reply> {
@@ -87,7 +61,7 @@ fn ask_node() -> Option<Reply> {
 }
 
 fn entry(command: &Reply) -> Option<(String, Flags)> {
-    let [Reply::Bulk(name), Reply::Integer(arity), flags, ..] = items(command) else {
+    let [Reply::Bulk(name), _arity, flags, ..] = items(command) else {
         return None;
     };
     let has = |flag: &'static str| items(flags).contains(&Reply::Simple(flag.into()));
@@ -95,7 +69,6 @@ fn entry(command: &Reply) -> Option<(String, Flags)> {
         writes: has("write"),
         only_reads: has("readonly"),
         may_block: has("blocking"),
-        least_words: arity.unsigned_abs(),
     };
     Some((String::from_utf8_lossy(name).to_ascii_uppercase(), flags))
 }

@@ -1,9 +1,9 @@
 //! What the command of an operator changes.
 
 use redrill_node::formats::resp::split_args;
-use redrill_node::{SlotRange, Word, key_slot};
+use redrill_node::{SlotRange, Word, key_slot, keys_of_command};
 
-use super::command_table::{flags, keys_of_command};
+use super::command_table::flags;
 use super::commands::has_spare_keys;
 
 #[derive(Clone, PartialEq, Eq, Debug)]

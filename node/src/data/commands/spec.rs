@@ -573,6 +573,9 @@ pub fn key_of_command(words: &[Word]) -> Option<(&Word, bool)> {
     let Lookup::Known(_, spec) = lookup(words) else {
         return None;
     };
+    if !spec.takes(words.len()) {
+        return None;
+    }
     let key = spec.keys_of(words).next()?;
     let may_write =
         spec.categories.contains(Categories::SCRIPTING) && !spec.flags.contains(Flags::READONLY);
@@ -583,8 +586,8 @@ pub fn key_of_command(words: &[Word]) -> Option<(&Word, bool)> {
 #[must_use]
 pub fn keys_of_command(words: &[Word]) -> Option<Vec<&Word>> {
     match lookup(words) {
-        Lookup::Known(_, spec) => Some(spec.keys_of(words).collect()),
-        Lookup::UnknownSubcommand => Some(Vec::new()),
+        Lookup::Known(_, spec) if spec.takes(words.len()) => Some(spec.keys_of(words).collect()),
+        Lookup::Known(..) | Lookup::UnknownSubcommand => Some(Vec::new()),
         Lookup::Unknown => None,
     }
 }

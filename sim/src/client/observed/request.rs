@@ -1,10 +1,12 @@
 //! What a command of a client means for the event log.
 
-use redrill_node::{Slot, Word, command_digest, key_digest, key_slot, write_digest};
+use redrill_node::{
+    Slot, Word, command_digest, key_digest, key_of_command, key_slot, write_digest,
+};
 
 use crate::log::attempt::{Attempt, Purpose};
 use crate::log::trace::{ClientNumber, NodeNumber};
-use crate::scenario::command_table::{flags, key_of_command};
+use crate::scenario::command_table::flags;
 
 /// The longest part of a key that the log has, characters.
 const SHOWN_CHARACTERS: usize = 80;

@@ -1,11 +1,12 @@
 //! The writes of the user's own clients. They can be any command, so we ask the server what its keys contain afterwards.
 
-use redrill_node::{CommandLine, Reply, command_digest, write_digest};
+use redrill_node::{
+    CommandLine, Reply, command_digest, key_of_command, keys_of_command, write_digest,
+};
 use rustc_hash::FxHashMap;
 
 use super::traffic::{Heard, is};
 use super::{History, Need, Observer};
-use crate::scenario::command_table::{key_of_command, keys_of_command};
 use crate::worlds::real::questions::Questions;
 
 /// The commands of a connection that wait for `EXEC`.

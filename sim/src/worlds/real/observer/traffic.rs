@@ -10,13 +10,14 @@ use std::net::{IpAddr, SocketAddr};
 use bytes::{Buf, BytesMut};
 use memchr::memmem::find;
 use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
-use redrill_node::{Body, CommandLine, Message, MessageKind, Reply, bus, write_digest};
+use redrill_node::{
+    Body, CommandLine, Message, MessageKind, Reply, bus, key_of_command, write_digest,
+};
 
 use super::pings::Pings;
 use super::programs::Transaction;
 use crate::client::observed::{ClosedBy, TLS_HANDSHAKE};
 use crate::machine::network::{Port, Route};
-use crate::scenario::command_table::key_of_command;
 use crate::worlds::real::PROGRAM_IP;
 use crate::worlds::real::kernel::{Layer, ObjectId, Tap};
 
