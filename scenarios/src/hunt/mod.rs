@@ -212,8 +212,8 @@ pub struct HuntReport {
 /// Version of the format of `hunt.json`.
 const SCHEMA_VERSION: u32 = 1;
 
-/// The same for a hunt with programs. Older releases do not know their kind of alarm.
-const SCHEMA_VERSION_OF_PROGRAMS: u32 = 2;
+/// The same for a hunt with programs. In version 2, its drills had other numbers.
+const SCHEMA_VERSION_OF_PROGRAMS: u32 = 3;
 
 impl HuntReport {
     /// Without the time and the servers.
@@ -233,17 +233,17 @@ impl HuntReport {
     /// Whether it searched for faults with which a program fails.
     #[must_use]
     pub const fn is_of_programs(&self) -> bool {
-        self.schema_version == SCHEMA_VERSION_OF_PROGRAMS
+        self.schema_version > SCHEMA_VERSION
     }
 
     /// The seed with which the drill of this number has run.
     #[must_use]
     pub const fn seed_of_drill(&self, number: u64) -> u64 {
         const DRILLS_PER_SEED_IN_0_5: u64 = 48;
-        match self.faults {
-            Some(_) => programs::seed_of_drill(number),
-            None if self.is_of_programs() => number - number % DRILLS_PER_SEED_IN_0_5,
-            None => number,
+        match self.schema_version {
+            SCHEMA_VERSION_OF_PROGRAMS => programs::seed_of_drill(number),
+            2 => number - number % DRILLS_PER_SEED_IN_0_5,
+            _ => number,
         }
     }
 

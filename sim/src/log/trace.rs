@@ -24,7 +24,10 @@ use crate::scenario::servers::Builds;
 use crate::scenario::weather::WeatherKind;
 
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
-pub const SCHEMA_VERSION: u32 = 4;
+pub const SCHEMA_VERSION: u32 = 5;
+
+/// Version 5 only adds facts about programs and defects. A log with a supervisor, but without these, has this version.
+pub(crate) const VERSION_WITH_SUPERVISORS: u32 = 4;
 
 /// Version 4 only adds events about programs, supervisors and defects. A log without them has this version, so that release 0.4 reads it.
 #[doc(hidden)]

@@ -10,7 +10,7 @@ use crate::director::world::{Hosts, WorldKind};
 use crate::judge::programs::{compare, needs_comparison};
 use crate::log::trace::{
     ClientInfo, Event, Evidence, Header, Phase, Record, SCHEMA_VERSION, SIMULATION, Trace,
-    VERSION_WITHOUT_PROGRAMS,
+    VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
 };
 use crate::log::trace_io::TraceHash;
 use crate::scenario::limits::{CLIENTS, THREADS};
@@ -265,6 +265,19 @@ pub(crate) struct Ended {
     pub(crate) reached: BTreeSet<u64>,
 }
 
+/// The lowest version that has all facts of this log, so that older releases read as many logs as they can.
+fn schema_version(scenario: &Scenario, world: WorldKind, records: &[Record]) -> u32 {
+    let is_defect = |record: &Record| matches!(record.event, Event::Defect(_));
+    let has_defect = world == WorldKind::Real && records.iter().any(is_defect);
+    if has_defect || scenario.program_clients().next().is_some() {
+        SCHEMA_VERSION
+    } else if scenario.deployment.supervisors.is_empty() {
+        VERSION_WITHOUT_PROGRAMS
+    } else {
+        VERSION_WITH_SUPERVISORS
+    }
+}
+
 fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: &Ended) -> Header {
     let clients = scenario.workload.clients.iter();
     let clients = clients.map(|client| ClientInfo {
@@ -274,15 +287,8 @@ fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: 
         must_work: client.must_work,
         keys_expire: scenario.workload.ttl_ms.is_some(),
     });
-    let is_defect = |it: &Record| matches!(it.event, Event::Defect(_));
-    let has_new_events = scenario.program_clients().next().is_some()
-        || !scenario.deployment.supervisors.is_empty()
-        || world == WorldKind::Real && ended.records.iter().any(is_defect);
     Header {
-        schema_version: match has_new_events {
-            true => SCHEMA_VERSION,
-            false => VERSION_WITHOUT_PROGRAMS,
-        },
+        schema_version: schema_version(scenario, world, &ended.records),
         drill: scenario.name.clone(),
         question: scenario.question.clone(),
         seed,

@@ -30,7 +30,7 @@ fn a_master_with_keys_in_the_slots_of_another_breaks_slot_coverage() {
     assert!(
         drill
             .read("o/events.ndjson")
-            .contains("\"schema-version\":4")
+            .contains("\"schema-version\":5")
     );
 }
 
