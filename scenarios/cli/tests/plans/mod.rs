@@ -49,7 +49,16 @@ fn rehearse(folder: &Path, arguments: &[&str]) -> (Rehearsal, String) {
         &[&["rehearse", "--jobs", "1", "--seeds", "1"], arguments].concat(),
     );
     // In a damaged cluster, the result of a failure can be unknown. It still gets a plan.
-    assert!([0, 103].contains(&done.code), "{}{}", done.out, done.err);
+    // So does one that shows the known bug redis-15472.
+    let text = done.out.split_whitespace().collect::<Vec<_>>().join(" ");
+    let is_known = done.code == 102 && text.contains("replicates a node that is no master");
+    assert!(
+        [0, 103].contains(&done.code) || is_known,
+        "{}{}",
+        done.out,
+        done.err
+    );
+    assert!(!text.contains("invalid drill"), "{}", done.out);
     let out = arguments[arguments.iter().position(|it| *it == "--out").unwrap() + 1];
     let json = std::fs::read_to_string(folder.join(out).join("rehearsal.json")).unwrap();
     (Rehearsal::read(&json).unwrap(), done.out)
