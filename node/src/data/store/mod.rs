@@ -385,7 +385,7 @@ impl Store {
         self.used_bytes += ENTRY_BYTES + heap_bytes(&key) + value.heap_bytes();
         let entry = Entry::new(value, slot, self.clock);
         let (index, replaced) = self.entries.insert_full(key, entry);
-        debug_assert!(replaced.is_none(), "the key was there already");
+        assert!(replaced.is_none(), "the key was there already");
         self.link(index, slot);
         if expires_at_ms.is_some() {
             self.set_expiry(KeyIndex(index), expires_at_ms);
