@@ -97,10 +97,14 @@ fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Result<Exi
     if missing.is_none() {
         whole.parts.clear();
     }
-    output::result(&hunt::merged_page(&whole, &arguments.parts));
     let has_news = whole.hunted.has_news() || whole.released.has_news();
+    let outcome = match hunt::outcome(&whole, has_news) {
+        DrillOutcome::Pass if missing.is_some() => DrillOutcome::Inconclusive,
+        outcome => outcome,
+    };
+    output::result(&hunt::merged_page(&whole, outcome, &arguments.parts));
     let _lock = files::lock_folder(&arguments.out);
-    Ok(hunt::exit(&whole, has_news).max(end(hunt::save_report(&whole, &arguments.out), missing)))
+    Ok(Exit::of(outcome).max(end(hunt::save_report(&whole, &arguments.out), missing)))
 }
 
 /// Reports the problems of the merge itself.

@@ -334,5 +334,6 @@ fn explain_knows_the_rules_of_an_engine_and_every_measure() {
 #[test]
 fn a_hunt_in_which_no_drill_ran_does_not_pass() {
     let done = redrill(folder().path(), &["hunt", "--for", "0s"]);
+    assert!(done.out.starts_with("INCONCLUSIVE"), "{}", done.out);
     assert_eq!(done.code, 4, "{}{}", done.out, done.err);
 }

@@ -1,24 +1,20 @@
 //! `redrill hunt`: searches for broken invariants with random drills.
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-
 use std::time::Duration;
 
 use redrill::Shard;
-use redrill::hunt::{
-    self, AlarmKind, Group, Hunt, HuntReport, Hunted, Known, Reason, Regression, Servers,
-};
+use redrill::hunt::{self, AlarmKind, Hunt, HuntReport, Hunted, Known, Regression, Servers};
 use redrill::reports::summary::{DrillOutcome, command_line};
-use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
+use redrill::reports::text::counted;
 use redrill_node::Engine;
 
 use self::budget::Budget;
 use self::finding::Finding;
+pub(super) use self::page::merged_page;
+use self::page::{how_to_accept, known_findings, main_reasons, summary, unseen, verdict};
 use self::real::RealSearch;
 use self::search::Search;
 use super::servers::ServerArguments;
@@ -89,6 +85,7 @@ pub(crate) struct HuntArguments {
 mod baseline;
 mod budget;
 mod finding;
+mod page;
 mod programs;
 mod real;
 mod search;
@@ -164,7 +161,15 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         }
     };
     finding::give_own_files(&mut news);
-    let mut page = summary(&report) + &compared + &known_findings(&report);
+    // One of many machines may get no seed.
+    let nothing_ran = report.hunted.runs == 0 && regressions.is_empty() && report.parts.is_empty();
+    let outcome = outcome(&report, !news.is_empty());
+    let mut page = verdict(if nothing_ran {
+        DrillOutcome::Inconclusive
+    } else {
+        outcome
+    });
+    page += &(summary(&report) + &compared + &known_findings(&report));
     page.extend(news.iter().map(|finding| finding.text(&arguments.out)));
     if !news.is_empty() || !report.still_broken.is_empty() {
         page += &how_to_accept(arguments);
@@ -173,18 +178,11 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     let errors = save(arguments, &hunt, &report, &news);
     errors.iter().for_each(|error| output::error(error));
     let saved = errors.first().map_or(Exit::Pass, |_| Exit::Usage);
-    let exit = exit(&report, !news.is_empty()).max(saved);
-    // One of many machines may get no seed.
-    match report.hunted.runs == 0 && regressions.is_empty() && report.parts.is_empty() {
+    let exit = Exit::of(outcome).max(saved);
+    match nothing_ran {
         true => Ok(exit.max(Exit::NothingRan.because("no drill ran"))),
         false => Ok(exit),
     }
-}
-
-fn how_to_accept(arguments: &HuntArguments) -> String {
-    let file = arguments.regressions.display();
-    let text = format!("To accept a problem, add accepted = \"REASON\" to its entry in {file}.");
-    format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
 }
 
 fn choose(arguments: &HuntArguments, servers: &ServerArguments) -> Result<Hunt, Exit> {
@@ -232,9 +230,10 @@ fn save_early(report: &HuntReport, folder: &Path) {
     let _ = save_report(&report, folder);
 }
 
-pub(super) fn exit(report: &HuntReport, has_news: bool) -> Exit {
+/// `has_news` says whether an alarm is neither known nor tolerated.
+pub(super) fn outcome(report: &HuntReport, has_news: bool) -> DrillOutcome {
     let has_failed = has_news || !report.still_broken.is_empty();
-    Exit::of(if has_failed && report.is_of_programs() {
+    if has_failed && report.is_of_programs() {
         DrillOutcome::ExpectationMissed
     } else if has_failed {
         DrillOutcome::InvariantBroken
@@ -242,7 +241,7 @@ pub(super) fn exit(report: &HuntReport, has_news: bool) -> Exit {
         DrillOutcome::Pass
     } else {
         DrillOutcome::Inconclusive
-    })
+    }
 }
 
 /// Writes as many files as possible. Returns the errors.
@@ -297,147 +296,12 @@ fn name_known(
     news
 }
 
-fn summary(report: &HuntReport) -> String {
-    let HuntReport { hunted, took_s, .. } = report;
-    let runs = hunted.runs + report.released.runs;
-    let per_s = runs as f64 / took_s.max(0.001);
-    let mut text = format!(
-        "{} in {took_s:.0} s ({per_s:.1} per second)\n",
-        counted(runs, "random drill")
-    );
-    if report.released.runs > 0 {
-        let runs = grouped(report.released.runs);
-        let _ = writeln!(text, "{runs} of them in the servers as they were released");
-    }
-    if report.interrupted {
-        text.push_str("interrupted: these are the results of the drills that had finished\n");
-    }
-    for unknown in &report.unknown_servers {
-        let _ = writeln!(text, "{}", wrapped(&unknown.to_string(), TERMINAL_WIDTH));
-    }
-    let alarmed: usize = hunted.groups.iter().map(|group| group.seeds.len()).sum();
-    let _ = writeln!(
-        text,
-        "{} in {}, {} of runs inconclusive",
-        counted(alarmed as u64, "alarm"),
-        counted(hunted.groups.len() as u64, "group"),
-        percent(hunted.inconclusive as f64 / hunted.runs.max(1) as f64)
-    );
-    text.push_str(&real::summary(report));
-    if let Some(kept) = report.kept {
-        let _ = writeln!(text, "{} showed something new", counted(kept, "drill"));
-    }
-    let _ = writeln!(text, "digest of all event logs: {:016x}", hunted.digest);
-    for reason in main_reasons(hunted) {
-        let (drills, first) = (counted(reason.runs, "drill"), reason.first_seed);
-        let words = format!(
-            "  inconclusive: {drills}, the first in inconclusive-{first}.toml: {}",
-            reason.words
-        );
-        let _ = writeln!(text, "{}", wrapped(&words, TERMINAL_WIDTH));
-    }
-    for tolerated in &report.tolerated {
-        let _ = writeln!(
-            text,
-            "\n{}",
-            wrapped(&tolerated.to_string(), TERMINAL_WIDTH)
-        );
-    }
-    for problem in &report.still_broken {
-        let words = format!("still broken: {problem}");
-        let _ = writeln!(text, "\n{}", wrapped(&words, TERMINAL_WIDTH));
-    }
-    text
-}
-
-/// The most frequent reasons why runs proved nothing.
-fn main_reasons(hunted: &Hunted) -> impl Iterator<Item = &Reason> {
-    let mut reasons: Vec<&Reason> = hunted.reasons.iter().collect();
-    reasons.sort_by_key(|reason| Reverse(reason.runs));
-    reasons.into_iter().take(3)
-}
-
-/// Alarms that are caused by bugs that the servers are known to have.
-fn known_findings(report: &HuntReport) -> String {
-    let mut known: BTreeMap<Known, Vec<u64>> = BTreeMap::new();
-    for group in report.hunted.groups.iter().chain(&report.released.groups) {
-        if let Some(cause) = group.cause.as_deref().and_then(Known::named) {
-            known.entry(cause).or_default().extend(&group.seeds);
-        }
-    }
-    let mut text = String::new();
-    for (cause, mut seeds) in known {
-        seeds.sort_unstable();
-        seeds.dedup();
-        let drills = counted(seeds.len() as u64, "drill");
-        let Some(first) = seeds.first() else { continue };
-        let words = format!(
-            "known: {} in {drills}, the first with seed {first}. {}",
-            cause.name,
-            cause.words.trim()
-        );
-        let _ = writeln!(text, "\n{}", wrapped(&words, TERMINAL_WIDTH));
-    }
-    text
-}
-
-fn unseen(report: &HuntReport) -> String {
-    if report.is_of_programs() {
-        return report
-            .faults
-            .as_ref()
-            .map_or_else(String::new, |faults| format!("\n{faults}"));
-    }
-    let coverage = &report.hunted.coverage;
-    let (title, missing) = match report.servers {
-        // Most other situations are decisions that a real server does not show.
-        Some(_) => ("Faults that were not tried", coverage.missing_faults()),
-        None => ("Situations that never occurred", coverage.missing()),
-    };
-    if missing.is_empty() {
-        return String::new();
-    }
-    let text = format!("{title}: {}.", missing.join(", "));
-    format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
-}
-
 /// Writes `hunt.json`.
 pub(super) fn save_report(report: &HuntReport, folder: &Path) -> Result<(), String> {
     let path = folder.join("hunt.json");
     let text = serde_json::to_string_pretty(report);
     let text = text.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
     files::write_text(&path, &(text + "\n"))
-}
-
-/// The combined results of several machines. `parts` are their folders, which contain the drills.
-pub(super) fn merged_page(report: &HuntReport, parts: &[PathBuf]) -> String {
-    let hunted = &report.hunted;
-    let mut page = summary(report);
-    page.push_str(&known_findings(report));
-    // Another version of redrill may have known a cause that this one does not know.
-    let known = |group: &&Group| group.cause.as_deref().and_then(Known::named).is_some();
-    let groups = hunted.groups.iter().chain(&report.released.groups);
-    for group in groups.filter(|group| !known(group)) {
-        let first = group.seeds.first().copied().unwrap_or_default();
-        let drills = counted(group.seeds.len() as u64, "drill");
-        let _ = writeln!(
-            page,
-            "\n{}",
-            wrapped(&group.alarm.to_string(), TERMINAL_WIDTH)
-        );
-        let _ = writeln!(page, "  {drills}, the first with seed {first}");
-        let name = file_name(group.alarm.kind, first);
-        let file = parts
-            .iter()
-            .map(|part| part.join(&name))
-            .find(|file| file.exists());
-        if let Some(file) = file {
-            let seed = report.seed_of_drill(first);
-            let _ = writeln!(page, "  {}", repeat(&file, seed, &report.server_arguments));
-        }
-    }
-    page.push_str(&unseen(report));
-    page
 }
 
 fn file_name(kind: AlarmKind, seed: u64) -> String {

@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 use std::path::Path;
 use std::sync::Mutex;
-
 use std::time::Instant;
 
 use redrill::hunt::{self, AlarmKind, HuntReport, ProgramFailure, ProgramHunt, ProgramHunted};
@@ -11,7 +10,7 @@ use redrill::reports::summary::DrillOutcome;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::search::{Search, progress};
-use super::{file_name, how_to_accept, main_reasons, repeat, save_report};
+use super::{file_name, how_to_accept, main_reasons, repeat, save_report, verdict};
 use crate::exit::OrExit;
 use crate::{Exit, files, output};
 
@@ -63,14 +62,14 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
     page = format!("{}\n", page.trim_end());
     page += &basis(&report, &nodes);
     page += &inconclusive(&found, &report, &arguments.out, &mut errors);
-    output::result(&page);
-    errors.iter().for_each(|error| output::error(error));
-    let exit = Exit::of(match found.failures.first() {
+    let outcome = match found.failures.first() {
         Some(_) => DrillOutcome::ExpectationMissed,
         None if found.passed() && !report.interrupted => DrillOutcome::Pass,
         None => DrillOutcome::Inconclusive,
-    });
-    Ok(exit.max(errors.first().map_or(Exit::Pass, |_| Exit::Usage)))
+    };
+    output::result(&(verdict(outcome) + &page));
+    errors.iter().for_each(|error| output::error(error));
+    Ok(Exit::of(outcome).max(errors.first().map_or(Exit::Pass, |_| Exit::Usage)))
 }
 
 fn search_and_shrink(

@@ -1,0 +1,171 @@
+//! The result of a hunt as text for the terminal.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::path::PathBuf;
+
+use redrill::hunt::{Group, HuntReport, Hunted, Known, Reason};
+use redrill::reports::summary::DrillOutcome;
+use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
+
+use super::{HuntArguments, file_name, real, repeat};
+
+/// The first line.
+pub(super) fn verdict(outcome: DrillOutcome) -> String {
+    let line = match outcome {
+        DrillOutcome::Pass => "PASS  the hunt showed no new problem",
+        DrillOutcome::Inconclusive => {
+            "INCONCLUSIVE  the hunt is incomplete, or could judge no drill"
+        }
+        DrillOutcome::ExpectationMissed => "MISSED  your program failed",
+        DrillOutcome::InvariantBroken => {
+            "BROKEN  the hunt found a problem that is neither known nor accepted"
+        }
+    };
+    format!("{line}\n\n")
+}
+
+pub(super) fn how_to_accept(arguments: &HuntArguments) -> String {
+    let file = arguments.regressions.display();
+    let text = format!("To accept a problem, add accepted = \"REASON\" to its entry in {file}.");
+    format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
+}
+
+pub(super) fn summary(report: &HuntReport) -> String {
+    let HuntReport { hunted, took_s, .. } = report;
+    let runs = hunted.runs + report.released.runs;
+    let per_s = runs as f64 / took_s.max(0.001);
+    let mut text = format!(
+        "{} in {took_s:.0} s ({per_s:.1} per second)\n",
+        counted(runs, "random drill")
+    );
+    if report.released.runs > 0 {
+        let runs = grouped(report.released.runs);
+        let _ = writeln!(
+            text,
+            "{runs} of them looked for the known bugs of released servers"
+        );
+    }
+    if report.interrupted {
+        text.push_str("interrupted: these are the results of the drills that had finished\n");
+    }
+    for unknown in &report.unknown_servers {
+        let _ = writeln!(text, "{}", wrapped(&unknown.to_string(), TERMINAL_WIDTH));
+    }
+    let alarmed: usize = hunted.groups.iter().map(|group| group.seeds.len()).sum();
+    let _ = writeln!(
+        text,
+        "{} in {}, {} of runs inconclusive",
+        counted(alarmed as u64, "alarm"),
+        counted(hunted.groups.len() as u64, "group"),
+        percent(hunted.inconclusive as f64 / hunted.runs.max(1) as f64)
+    );
+    text.push_str(&real::summary(report));
+    if let Some(kept) = report.kept {
+        let _ = writeln!(text, "{} showed something new", counted(kept, "drill"));
+    }
+    let _ = writeln!(text, "digest of all event logs: {:016x}", hunted.digest);
+    for reason in main_reasons(hunted) {
+        let (drills, first) = (counted(reason.runs, "drill"), reason.first_seed);
+        let words = format!(
+            "  inconclusive: {drills}, the first in inconclusive-{first}.toml: {}",
+            reason.words
+        );
+        let _ = writeln!(text, "{}", wrapped(&words, TERMINAL_WIDTH));
+    }
+    for tolerated in &report.tolerated {
+        let _ = writeln!(
+            text,
+            "\n{}",
+            wrapped(&tolerated.to_string(), TERMINAL_WIDTH)
+        );
+    }
+    for problem in &report.still_broken {
+        let words = format!("still broken: {problem}");
+        let _ = writeln!(text, "\n{}", wrapped(&words, TERMINAL_WIDTH));
+    }
+    text
+}
+
+/// The most frequent reasons why runs proved nothing.
+pub(super) fn main_reasons(hunted: &Hunted) -> impl Iterator<Item = &Reason> {
+    let mut reasons: Vec<&Reason> = hunted.reasons.iter().collect();
+    reasons.sort_by_key(|reason| Reverse(reason.runs));
+    reasons.into_iter().take(3)
+}
+
+/// Alarms that are caused by bugs that the servers are known to have.
+pub(super) fn known_findings(report: &HuntReport) -> String {
+    let mut known: BTreeMap<Known, Vec<u64>> = BTreeMap::new();
+    for group in report.hunted.groups.iter().chain(&report.released.groups) {
+        if let Some(cause) = group.cause.as_deref().and_then(Known::named) {
+            known.entry(cause).or_default().extend(&group.seeds);
+        }
+    }
+    let mut text = String::new();
+    for (cause, mut seeds) in known {
+        seeds.sort_unstable();
+        seeds.dedup();
+        let drills = counted(seeds.len() as u64, "drill");
+        let Some(first) = seeds.first() else { continue };
+        let words = format!(
+            "known: {} in {drills}, the first with seed {first}. {}",
+            cause.name,
+            cause.words.trim()
+        );
+        let _ = writeln!(text, "\n{}", wrapped(&words, TERMINAL_WIDTH));
+    }
+    text
+}
+
+pub(super) fn unseen(report: &HuntReport) -> String {
+    if report.is_of_programs() {
+        return report
+            .faults
+            .as_ref()
+            .map_or_else(String::new, |faults| format!("\n{faults}"));
+    }
+    let coverage = &report.hunted.coverage;
+    let (title, missing) = match report.servers {
+        // Most other situations are decisions that a real server does not show.
+        Some(_) => ("Faults that were not tried", coverage.missing_faults()),
+        None => ("Situations that never occurred", coverage.missing()),
+    };
+    if missing.is_empty() {
+        return String::new();
+    }
+    let text = format!("{title}: {}.", missing.join(", "));
+    format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
+}
+
+/// The combined results of several machines. `parts` are their folders, which contain the drills.
+pub(crate) fn merged_page(report: &HuntReport, outcome: DrillOutcome, parts: &[PathBuf]) -> String {
+    let hunted = &report.hunted;
+    let mut page = verdict(outcome) + &summary(report);
+    page.push_str(&known_findings(report));
+    // Another version of redrill may have known a cause that this one does not know.
+    let known = |group: &&Group| group.cause.as_deref().and_then(Known::named).is_some();
+    let groups = hunted.groups.iter().chain(&report.released.groups);
+    for group in groups.filter(|group| !known(group)) {
+        let first = group.seeds.first().copied().unwrap_or_default();
+        let drills = counted(group.seeds.len() as u64, "drill");
+        let _ = writeln!(
+            page,
+            "\n{}",
+            wrapped(&group.alarm.to_string(), TERMINAL_WIDTH)
+        );
+        let _ = writeln!(page, "  {drills}, the first with seed {first}");
+        let name = file_name(group.alarm.kind, first);
+        let file = parts
+            .iter()
+            .map(|part| part.join(&name))
+            .find(|file| file.exists());
+        if let Some(file) = file {
+            let seed = report.seed_of_drill(first);
+            let _ = writeln!(page, "  {}", repeat(&file, seed, &report.server_arguments));
+        }
+    }
+    page.push_str(&unseen(report));
+    page
+}
