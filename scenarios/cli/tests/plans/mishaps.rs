@@ -76,7 +76,7 @@ impl Mishap {
                 );
                 first.assert(1, "To go on");
                 operator.sleep(10);
-                operator.cause(&format!("restart = '{node}'"));
+                operator.restart(node);
                 // It cannot reach the promise if a replica has taken over.
                 return operator.start("PATIENCE=60", "");
             }

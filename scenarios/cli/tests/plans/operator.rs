@@ -239,6 +239,13 @@ impl Operator {
         );
     }
 
+    /// We cannot wait until the cluster is healthy, because it may have been damaged before the plan.
+    pub(super) fn restart(&self, node: &str) {
+        let step = format!("restart = '{node}'");
+        assert_eq!(self.served.post("/steps", &step).0, 200);
+        self.sleep(15);
+    }
+
     /// Runs a step, and waits until the cluster is healthy again.
     pub(super) fn cause(&self, step: &str) {
         assert_eq!(self.served.post("/steps", step).0, 200);
