@@ -98,10 +98,10 @@ fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Result<Exi
         whole.parts.clear();
     }
     let has_news = whole.hunted.has_news() || whole.released.has_news();
-    let outcome = match hunt::outcome(&whole, has_news) {
-        DrillOutcome::Pass if missing.is_some() => DrillOutcome::Inconclusive,
-        outcome => outcome,
-    };
+    let mut outcome = hunt::outcome(&whole, has_news);
+    if outcome == DrillOutcome::Pass && missing.is_some() {
+        outcome = DrillOutcome::Inconclusive;
+    }
     output::result(&hunt::merged_page(&whole, outcome, &arguments.parts));
     let _lock = files::lock_folder(&arguments.out);
     Ok(Exit::of(outcome).max(end(hunt::save_report(&whole, &arguments.out), missing)))
