@@ -151,7 +151,7 @@ impl Tactic {
             LostWrite | LostReply | SplitBrain | ManualFailover => {
                 nodes().any(|it| it.replica_of.is_some())
             }
-            // Without a quorum, nobody would replace the master.
+            // A failover needs a replica, and the votes of a majority of the masters.
             GoneMaster | GoneHost | NewAddress => {
                 ManualFailover.fits(scenario)
                     && nodes().filter(|node| !node.slots.is_empty()).count() > 2
