@@ -40,10 +40,9 @@ pub use worlds::real::{Ask, interview};
 pub use worlds::real::{
     CERTIFICATE, ServerError, find_client, find_module, find_server, ignored_settings,
 };
-#[doc(hidden)]
-pub use worlds::run::{HAS_CIRCLE, SPINS};
+
 pub use worlds::run::{Run, RunError, in_parallel, run, run_programs, run_seeds};
 #[doc(hidden)]
 pub use worlds::run_folder::exit_during_runs;
 #[doc(hidden)]
-pub use worlds::{live, panics, program, run};
+pub use worlds::{failure, live, panics, program, run};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use redrill_node::NodeId;
-use redrill_sim::SPINS;
 use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
+use redrill_sim::failure::Halt;
 use redrill_sim::log::defect::DefectKind;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, Trace};
@@ -117,36 +117,26 @@ impl Alarm {
         )
     }
 
-    /// The crash or the endless loop with which the message of a failed world begins.
-    pub(super) fn of_failed_world(message: &str, scenario: &Scenario) -> Option<Self> {
-        let line = message.lines().next()?;
-        let looping = line.split_once(" (at ").map(|it| it.0);
-        let looping = looping.filter(|it| it.ends_with(SPINS));
-        let names = Vec::from_iter(scenario.cluster.nodes.iter().map(|it| it.name.as_str()));
-        if let Some(words) = looping {
-            return Some(Self {
-                shown: signs::behind_loop(message, scenario.engine),
-                ..Self::new(
-                    AlarmKind::Endless,
-                    Identity::EndlessLoop,
-                    words.to_owned(),
-                    &names,
-                )
-            });
+    pub(super) fn of_halt(halt: Halt, scenario: &Scenario) -> Self {
+        let names = Vec::from_iter(scenario.cluster.nodes.iter().map(|node| node.name.as_str()));
+        match halt {
+            Halt::EndlessLoop(endless) => {
+                let name = names[usize::from(endless.node)];
+                let words = format!("the server of {name} {}", endless.words());
+                Self {
+                    shown: signs::behind_loop(&endless, scenario.engine),
+                    ..Self::new(AlarmKind::Endless, Identity::EndlessLoop, words, &names)
+                }
+            }
+            Halt::Crash { node, report } => {
+                let words = format!("{} crashed: {report}", names[usize::from(node)]);
+                let crash = Identity::Crash {
+                    report,
+                    function: None,
+                };
+                Self::new(AlarmKind::Broken(Invariant::C), crash, words, &names)
+            }
         }
-        let (_, report) = line
-            .split_once(" crashed: ")
-            .filter(|(name, _)| names.contains(name))?;
-        let crash = Identity::Crash {
-            report: report.to_owned(),
-            function: None,
-        };
-        Some(Self::new(
-            AlarmKind::Broken(Invariant::C),
-            crash,
-            line.to_owned(),
-            &names,
-        ))
     }
 
     pub(super) fn panic(message: String) -> Self {

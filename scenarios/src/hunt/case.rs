@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use redrill_node::Bug;
 use redrill_sim::checkers::{Verdict, check};
+use redrill_sim::failure::Failure;
+use redrill_sim::run::try_run;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::Trace;
 use redrill_sim::{RunError, WorldKind, panics};
@@ -47,10 +49,10 @@ impl CaseResult {
         }
     }
 
-    fn of_error(error: RunError, scenario: &Scenario) -> Self {
+    pub(super) fn of_error(Failure { error, halt }: Failure, scenario: &Scenario) -> Self {
         let words = error.to_string();
-        if let RunError::World { why, .. } = &error {
-            return Self::unfinished(Alarm::of_failed_world(why, scenario), words, None);
+        if let Some(halt) = halt {
+            return Self::unfinished(Some(Alarm::of_halt(*halt, scenario)), words, None);
         }
         let RunError::NotFormed { trace, .. } = error else {
             return Self::unfinished(None, words, None);
@@ -176,7 +178,7 @@ impl Case {
                 return CaseResult::unfinished(None, why, None);
             }
         };
-        let run = match redrill_sim::run(&parsed.scenario, self.seed, world) {
+        let run = match try_run(&parsed.scenario, self.seed, world, &[]) {
             Ok(run) => run,
             Err(error) => return CaseResult::of_error(error, &parsed.scenario),
         };

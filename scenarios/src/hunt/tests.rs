@@ -1,5 +1,6 @@
 use redrill_node::Bug;
-use redrill_sim::WorldKind;
+use redrill_sim::failure::{EndlessLoop, Failure, Halt};
+use redrill_sim::{RunError, WorldKind};
 
 use super::*;
 use crate::drill;
@@ -124,17 +125,23 @@ fn a_second_hunt_changes_the_drills_of_its_corpus_and_repeats_none() {
 }
 
 #[test]
-fn an_endless_loop_of_a_server_is_an_alarm_and_an_unknown_call_is_not() {
+fn an_endless_loop_of_a_server_is_an_alarm_and_another_failure_of_the_world_is_not() {
     let scenario = drill::parse("d.toml", "d", "", &[]).unwrap().scenario;
-    let alarm = |what: &str| {
-        let message = format!("the server of m1 {what} (at 1.000 s). Its last line");
-        Alarm::of_failed_world(&message, &scenario).map(|it| it.kind)
+    let alarm = |halt| {
+        let error = RunError::World {
+            world: WorldKind::Real,
+            why: "m1 crashed: in any words".to_owned(),
+        };
+        let result = CaseResult::of_error(Failure { error, halt }, &scenario);
+        result.alarms.first().map(|alarm| alarm.kind)
     };
-    assert_eq!(alarm(redrill_sim::SPINS), Some(AlarmKind::Endless));
-    assert_eq!(
-        alarm("uses io_uring_setup, which redrill does not simulate"),
-        None
-    );
+    let endless = Halt::EndlessLoop(EndlessLoop {
+        node: 0,
+        has_circle: false,
+        last_line: String::new(),
+    });
+    assert_eq!(alarm(Some(Box::new(endless))), Some(AlarmKind::Endless));
+    assert_eq!(alarm(None), None);
 }
 
 #[test]

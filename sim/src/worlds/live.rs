@@ -114,6 +114,7 @@ pub fn run_live(
         programs,
         Some(conductor),
     )
+    .map_err(|failure| failure.error)
 }
 
 /// How long the cluster takes to form in [`run_live`], µs. `None` if it does not form.

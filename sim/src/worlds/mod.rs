@@ -3,6 +3,7 @@
 mod built_in;
 mod clients;
 pub(crate) mod event;
+pub mod failure;
 pub mod live;
 mod net;
 pub mod panics;

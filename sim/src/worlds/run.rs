@@ -17,6 +17,7 @@ use crate::scenario::limits::{CLIENTS, THREADS};
 use crate::scenario::weather::Weather;
 use crate::scenario::{Scenario, Trigger};
 use crate::worlds;
+use crate::worlds::failure::Failure;
 use crate::worlds::live::Conductor;
 use crate::worlds::program::{Program, passwords};
 
@@ -33,14 +34,6 @@ pub struct Run {
     #[doc(hidden)]
     pub reached: BTreeSet<u64>,
 }
-
-/// What [`RunError::World`] says about a real server in an endless loop.
-#[doc(hidden)]
-pub const SPINS: &str = "computes for seconds without a look at the clock";
-
-/// What it says before that if this may be the reason.
-#[doc(hidden)]
-pub const HAS_CIRCLE: &str = "has replicas that follow each other in its table";
 
 /// Why a run has no result.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
@@ -96,6 +89,20 @@ pub fn run_programs(
     world: WorldKind,
     programs: &[Program],
 ) -> Result<Run, RunError> {
+    try_run(scenario, seed, world, programs).map_err(|failure| failure.error)
+}
+
+/// [`run_programs`] for a caller that must know whether a server has caused an error.
+///
+/// # Errors
+/// As [`run_programs`].
+#[doc(hidden)]
+pub fn try_run(
+    scenario: &Scenario,
+    seed: u64,
+    world: WorldKind,
+    programs: &[Program],
+) -> Result<Run, Failure> {
     let mut run = run_conducted(scenario, seed, world, programs, None)?;
     if needs_comparison(&run.trace) {
         let calm = run_conducted(
@@ -138,10 +145,10 @@ pub(crate) fn run_conducted(
     world: WorldKind,
     programs: &[Program],
     mut conductor: Option<&mut dyn Conductor>,
-) -> Result<Run, RunError> {
+) -> Result<Run, Failure> {
     check_clients(scenario)?;
     check_code(scenario, programs)?;
-    let mut plan = Plan::new(scenario, seed)?;
+    let mut plan = Plan::new(scenario, seed).map_err(RunError::Plan)?;
     if let Some(conductor) = &mut conductor {
         plan.epoch_ms = conductor.epoch_ms(plan.epoch_ms);
     }
@@ -151,9 +158,11 @@ pub(crate) fn run_conducted(
     };
     let passwords = passwords::of(scenario, &plan);
     let ended = match world {
-        WorldKind::Event if !programs.is_empty() => return Err(RunError::NeedsSockets),
+        WorldKind::Event if !programs.is_empty() => return Err(RunError::NeedsSockets.into()),
         WorldKind::Event => Ok(worlds::event::run(scenario, &plan, hosts)),
-        WorldKind::Turmoil => worlds::turmoil::run(scenario, &plan, hosts, programs, conductor),
+        WorldKind::Turmoil => {
+            worlds::turmoil::run(scenario, &plan, hosts, programs, conductor).map_err(Failure::from)
+        }
         WorldKind::Real => {
             worlds::real::run(scenario, &plan, hosts, &passwords, programs, conductor)
         }
@@ -162,9 +171,10 @@ pub(crate) fn run_conducted(
         Some(_) => &passwords[..],
         None => &[],
     };
-    let mut ended = ended.map_err(|why| {
-        let why = passwords::hidden(&why, secret);
-        RunError::World { world, why }
+    let mut ended = ended.map_err(|Failure { error, halt }| {
+        let why = passwords::hidden(&error, secret);
+        let error = RunError::World { world, why };
+        Failure { error, halt }
     })?;
     passwords::hide_in_log(&mut ended.records, secret);
     let header = header(scenario, &plan, seed, world, &ended);
@@ -176,7 +186,8 @@ pub(crate) fn run_conducted(
         return Err(RunError::NotFormed {
             pending,
             trace: Box::new(trace),
-        });
+        }
+        .into());
     }
     let trace_hash = TraceHash::of(&trace);
     Ok(Run {

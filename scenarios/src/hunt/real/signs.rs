@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Bug, Engine, EpochChange, Fact, NodeId, RoleChange, SlotChange, SlotSet};
-use redrill_sim::HAS_CIRCLE;
 use redrill_sim::checkers::{Check, Violation};
+use redrill_sim::failure::EndlessLoop;
 
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
@@ -34,14 +34,17 @@ pub(in crate::hunt) fn bug_behind(violations: &[&Violation], trace: &Trace) -> O
     bugs.all(|it| it.is_some()).then_some(first)
 }
 
-/// The known bug behind the endless loop of a server. `message` ends with its last lines, and a way out.
-pub(in crate::hunt) fn behind_loop(message: &str, engine: Engine) -> Option<Known> {
+/// The known bug behind the endless loop of a server.
+pub(in crate::hunt) fn behind_loop(endless: &EndlessLoop, engine: Engine) -> Option<Known> {
     // The packet that closes the circle can start the loop, before we see the table.
-    let last_line = message.lines().nth_back(1).unwrap_or_default();
-    let has_circle = message.contains(HAS_CIRCLE);
+    let EndlessLoop {
+        has_circle,
+        last_line,
+        ..
+    } = endless;
     match engine.is_valkey() {
         true => {
-            (has_circle || last_line.contains("I'm a sub-replica!")).then_some(ENDLESS_SUB_REPLICA)
+            (*has_circle || last_line.contains("I'm a sub-replica!")).then_some(ENDLESS_SUB_REPLICA)
         }
         false => has_circle.then_some(ENDLESS_SHARDS),
     }
@@ -501,16 +504,23 @@ mod tests {
 
     #[test]
     fn an_endless_loop_is_known_only_with_a_circle_or_right_after_a_sub_replica_has_moved() {
-        let behind = |engine, message: &str| {
-            behind_loop(message, Engine::from_name(engine).unwrap()).map(|it| it.name)
+        let behind = |engine, has_circle, last_line: &str| {
+            let endless = EndlessLoop {
+                node: 0,
+                has_circle,
+                last_line: last_line.to_owned(),
+            };
+            behind_loop(&endless, Engine::from_name(engine).unwrap()).map(|known| known.name)
         };
-        let moved = "spins\nI'm a sub-replica!\nway out";
-        assert_eq!(behind("redis-8.8", HAS_CIRCLE), Some("endless-shards"));
-        assert_eq!(behind("redis-8.8", moved), None);
-        for message in [HAS_CIRCLE, moved] {
-            assert_eq!(behind("valkey-9.1", message), Some("endless-sub-replica"));
-        }
-        assert_eq!(behind("valkey-9.1", &format!("{moved}\nlater")), None);
+        let moved = "I'm a sub-replica!";
+        assert_eq!(behind("redis-8.8", true, ""), Some("endless-shards"));
+        assert_eq!(behind("redis-8.8", false, moved), None);
+        assert_eq!(behind("valkey-9.1", true, ""), Some("endless-sub-replica"));
+        assert_eq!(
+            behind("valkey-9.1", false, moved),
+            Some("endless-sub-replica")
+        );
+        assert_eq!(behind("valkey-9.1", false, "later"), None);
     }
 
     #[test]

@@ -41,6 +41,7 @@ use redrill_node::{Quirk, SavedState};
 use redrill_process::OneCore;
 
 use super::clients::{Caller, Clients};
+use super::failure::{Failure, Halt};
 use super::live::{Conductor, conduct};
 use super::net::{AddressBook, Net};
 use super::program::Program;
@@ -172,11 +173,11 @@ pub(crate) fn run(
     passwords: &[String],
     programs: &[Program],
     mut conductor: Option<&mut dyn Conductor>,
-) -> Result<Ended, String> {
+) -> Result<Ended, Failure<String>> {
     let servers = scenario
         .servers
         .as_deref()
-        .ok_or("it needs a server: add --server PATH")?;
+        .ok_or_else(|| "it needs a server: add --server PATH".to_owned())?;
     servers.check(scenario)?;
     let (_core, folder) = (OneCore::take(), RunFolder::new().map_err(folder_error)?);
     let recorder = Rc::new(RefCell::new(Recorder::new()));
@@ -231,9 +232,7 @@ pub(crate) fn run(
             director.wake(world.run.now_us, &mut world);
             world.plan_wakes();
         }
-        if let Some(why) = world.failure.take() {
-            return Err(world.crash_line().unwrap_or_default() + &why);
-        }
+        world.check_failure()?;
     }
     world.programs.finish(&world.run);
     let mut records = recorder.borrow_mut().take_records();
@@ -243,7 +242,7 @@ pub(crate) fn run(
         let (at_us, is_healthy) = (done.at_us, director.find_problem(&world).is_none());
         let found = world.inspect(is_healthy).into_iter();
         records.extend(found.map(|event| Record { at_us, event }).chain([done]));
-        world.failure.take().map_or(Ok(()), Err)?;
+        world.check_failure()?;
     }
     Ok(Ended {
         records,
@@ -387,20 +386,35 @@ impl<'a> RealWorld<'a> {
     }
 
     /// A run that fails has no event log. So its message begins with the first crash, in the words of the checker.
-    fn crash_line(&self) -> Option<String> {
+    fn check_failure(&mut self) -> Result<(), Failure<String>> {
+        let Some(mut error) = self.failure.take() else {
+            return Ok(());
+        };
+        let endless_loop = self.hosts.iter().find_map(|host| host.endless_loop.clone());
+        let halt = self.first_crash().or(endless_loop.map(Halt::EndlessLoop));
+        if let Some(Halt::Crash { node, report }) = &halt {
+            let name = &self.run.scenario.cluster.nodes[usize::from(*node)].name;
+            error = format!("{name} crashed: {report}\n{error}");
+        }
+        Err(Failure {
+            error,
+            halt: halt.map(Box::new),
+        })
+    }
+
+    fn first_crash(&self) -> Option<Halt> {
         let recorder = self.run.recorder.borrow();
         let recorded = recorder
             .records_from(0)
             .iter()
             .find_map(|it| match &it.event {
-                Event::Node { node, fact } => Some((usize::from(*node), fact.crash()?)),
+                Event::Node { node, fact } => Some((*node, fact.crash()?)),
                 _ => None,
             });
-        let mut hosts = self.hosts.iter().enumerate();
-        let (node, why) = recorded
+        let mut hosts = (0..).zip(&self.hosts);
+        let (node, report) = recorded
             .or_else(|| hosts.find_map(|(node, host)| Some((node, host.unrecorded_crash()?))))?;
-        let name = &self.run.scenario.cluster.nodes[node].name;
-        Some(format!("{name} crashed: {why}\n"))
+        Some(Halt::Crash { node, report })
     }
 
     fn plan_wakes(&mut self) {

@@ -92,12 +92,16 @@ impl ServerLog {
                 Some(Fact::crashed_in(&format!("the server (signal {signal})")))
             }
             (Ended::Exit(code), None) => {
-                let last = self.last.back().map_or("", |line| message(line));
+                let last = self.last_line();
                 Some(Fact::Fatal {
                     error: format!("exit code {code}: {last}").into(),
                 })
             }
         }
+    }
+
+    pub(super) fn last_line(&self) -> &str {
+        self.last.back().map_or("", |line| message(line))
     }
 
     pub(super) fn last_lines(&self) -> String {

@@ -19,6 +19,7 @@ use crate::machine::clock::HostClock;
 use crate::machine::processor::Processor;
 use crate::machine::tcp::NEVER;
 use crate::scenario::CrashKind;
+use crate::worlds::failure::EndlessLoop;
 
 pub(super) struct Host {
     node: NodeNumber,
@@ -28,6 +29,7 @@ pub(super) struct Host {
     pub(super) processor: Processor,
     pub(super) server: Option<Running>,
     starts: u32,
+    pub(super) endless_loop: Option<EndlessLoop>,
 }
 
 /// A process, and what we know about it.
@@ -73,6 +75,7 @@ impl Host {
             processor,
             server,
             starts,
+            endless_loop: None,
         }
     }
 

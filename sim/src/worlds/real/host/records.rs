@@ -9,11 +9,11 @@ use super::Host;
 use crate::log::recorder::MIN_PAUSE_US;
 use crate::log::trace::{Event, PauseKind, ProcessChange};
 use crate::scenario::CrashKind;
+use crate::worlds::failure::EndlessLoop;
 use crate::worlds::real::kernel::Activity;
 use crate::worlds::real::questions::NoStatus;
 use crate::worlds::real::server_log::message;
 use crate::worlds::real::{Shared, folder_error, views};
-use crate::worlds::run::{HAS_CIRCLE, SPINS};
 
 const SIGSYS: i32 = 31;
 
@@ -201,25 +201,26 @@ impl Host {
                 run,
             );
         }
-        let status = self.server.as_ref().and_then(|it| it.status.as_ref());
-        let (what, way_out) = match turn {
-            Turn::Spins if status.is_some_and(|it| views::has_circle(it.nodes())) => (
-                &*format!("{HAS_CIRCLE}, and {SPINS}"),
-                match self.config.engine.is_valkey() {
-                    true => "See docs/findings/endless-sub-replica.md.",
-                    false => "See docs/findings/endless-shards.md.",
-                },
-            ),
-            Turn::Spins => (
-                SPINS,
-                "Computing takes no simulated time, so the run cannot continue. Remove the command or the module that does this.",
-            ),
-            _ => (
-                "waits for something that redrill does not simulate",
-                TRY_UNCHANGED,
-            ),
+        let (Turn::Spins, Some(server)) = (turn, &self.server) else {
+            let what = "waits for something that redrill does not simulate";
+            return self.problem(what, TRY_UNCHANGED, run);
         };
-        self.problem(what, way_out, run)
+        let status = server.status.as_ref();
+        let endless_loop = EndlessLoop {
+            node: self.node,
+            has_circle: status.is_some_and(|status| views::has_circle(status.nodes())),
+            last_line: server.log.last_line().to_owned(),
+        };
+        let way_out = if !endless_loop.has_circle {
+            "Computing takes no simulated time, so the run cannot continue. Remove the command or the module that does this."
+        } else if self.config.engine.is_valkey() {
+            "See docs/findings/endless-sub-replica.md."
+        } else {
+            "See docs/findings/endless-shards.md."
+        };
+        let message = self.problem(&endless_loop.words(), way_out, run);
+        self.endless_loop = Some(endless_loop);
+        message
     }
 
     pub(super) fn problem(&self, what: &str, way_out: &str, run: &Shared<'_>) -> String {
