@@ -80,6 +80,11 @@ impl Identity {
         })
     }
 
+    /// The event log has the report of a crash as text, whose first word is its kind.
+    pub(super) fn is_signal(&self) -> bool {
+        matches!(self, Self::Crash { report, .. } if report.starts_with("signal "))
+    }
+
     /// `names` are those of the nodes and clients.
     pub(super) fn of_program(name: &str, problem: &Problem, names: &[&str]) -> Self {
         // Which of several commands stops first is a matter of chance.

@@ -17,6 +17,9 @@ pub struct Defect {
     /// For [`DefectKind::ForeignKeys`], the slots of these keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub slots: Vec<u16>,
+    /// For [`DefectKind::SecondMaster`], both masters.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub masters: Vec<NodeNumber>,
 }
 
 impl Defect {
@@ -27,6 +30,7 @@ impl Defect {
             words,
             since_us: None,
             slots: Vec::new(),
+            masters: Vec::new(),
         }
     }
 }
@@ -35,10 +39,16 @@ impl Defect {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum DefectKind {
-    /// `CLUSTER NODES`, `SLOTS` and `SHARDS` disagree about slots.
+    /// `CLUSTER NODES` and `SLOTS` disagree about slots or replicas. Logs of version 4 have it for the next two, too.
     Views,
-    /// `CLUSTER NODES` and `SHARDS` disagree about who belongs together.
+    /// `CLUSTER NODES` and `SHARDS` disagree about slots.
+    ShardSlots,
+    /// `CLUSTER SLOTS` and `SHARDS` disagree about an address.
+    Address,
+    /// `CLUSTER SHARDS` has a replica in another shard than its master. Logs of version 4 have it for the next one, too.
     Shards,
+    /// `CLUSTER SHARDS` has two masters in one shard.
+    SecondMaster,
     /// It has keys in a slot that it gives to another master.
     ForeignKeys,
     /// It has subscribers to a shard channel in a slot of another shard.

@@ -1,10 +1,12 @@
-//! The findings that the built-in nodes do not have, and the words by which a real run shows them.
+//! The findings that the built-in nodes do not have, and the messages by which a real server shows them.
 
 use redrill_node::Engine;
 use redrill_sim::checkers::{Check, Violation};
+use redrill_sim::log::defect::DefectKind;
 use redrill_sim::trace::{Event, Record};
 
 use crate::hunt::Known;
+use crate::hunt::identity::Identity;
 
 pub(super) const ENDLESS_SHARDS: Known = Known {
     name: "endless-shards",
@@ -31,12 +33,19 @@ pub(super) const DEMOTED_KEEPS_SLOTS: Known = Known {
     words: "A node that has missed one failover of a shard, and hears of the next from its loser, has a replica with slots.",
 };
 
-/// A finding that words are enough for. `signs` has those that need more.
+enum Symptom {
+    /// The crash report of the server has this text.
+    Crash(&'static str),
+    Defect(DefectKind),
+    Broken(Check),
+}
+
+/// A finding that a symptom and a line of the server's log are enough for. `signs` has those that need more.
 struct Worded {
     known: Known,
     is_in_valkey: bool,
-    /// The violation is of one of these checks, and has these words.
-    said: &'static [(Check, &'static str)],
+    /// The violation is one of these.
+    symptoms: &'static [Symptom],
     /// Shortly before, a server has logged one of these, or got it from an operator. For a crash, it is the server that has
     /// crashed. Empty if the violation is enough.
     logged: &'static [&'static str],
@@ -50,7 +59,7 @@ const WORDED: &[Worded] = &[
             words: "With `enable-debug-assert`, a new node crashes if it takes a failover for a move to another shard.",
         },
         is_in_valkey: true,
-        said: &[(Check::NoCrash, "'primary->replicaof == ")],
+        symptoms: &[Symptom::Crash("'primary->replicaof == ")],
         logged: &["is no longer primary of shard"],
         within_us: 1_000_000,
     },
@@ -60,7 +69,7 @@ const WORDED: &[Worded] = &[
             words: "A replica without save points crashes if it gets `CLUSTER RESET` while writes are paused.",
         },
         is_in_valkey: true,
-        said: &[(Check::NoCrash, "isPausedActions")],
+        symptoms: &[Symptom::Crash("isPausedActions")],
         logged: &[
             "Cluster reset (user request",
             "turning myself into empty primary",
@@ -73,8 +82,7 @@ const WORDED: &[Worded] = &[
             words: "A replica with an outdated table refuses the `CLUSTER SETSLOT` of its master. With `propagation-error-behavior`, it crashes.",
         },
         is_in_valkey: true,
-        said: &[(
-            Check::NoCrash,
+        symptoms: &[Symptom::Crash(
             "after processing the command 'cluster|setslot'",
         )],
         logged: &[],
@@ -86,7 +94,7 @@ const WORDED: &[Worded] = &[
             words: "A master with a replica crashes if it gets `CLUSTER SETSLOT` in a transaction.",
         },
         is_in_valkey: true,
-        said: &[(Check::NoCrash, "'c->flag.blocked == 0'")],
+        symptoms: &[Symptom::Crash("'c->flag.blocked == 0'")],
         logged: &["CLUSTER SETSLOT"],
         within_us: u64::MAX,
     },
@@ -96,9 +104,9 @@ const WORDED: &[Worded] = &[
             words: "If a node learns an address from gossip, its cached reply to `CLUSTER SLOTS` keeps the old one.",
         },
         is_in_valkey: true,
-        said: &[
-            (Check::NoCrash, "verifyCachedClusterSlotsResponse"),
-            (Check::Claim, "another address than CLUSTER SHARDS"),
+        symptoms: &[
+            Symptom::Crash("verifyCachedClusterSlotsResponse"),
+            Symptom::Defect(DefectKind::Address),
         ],
         logged: &["Address updated for node"],
         within_us: 10_000_000,
@@ -109,7 +117,7 @@ const WORDED: &[Worded] = &[
             words: "A master crashes if it loses a slot with keys while writes are paused.",
         },
         is_in_valkey: false,
-        said: &[(Check::NoCrash, "isPausedActions")],
+        symptoms: &[Symptom::Crash("isPausedActions")],
         logged: &["(clusterDelKeysInSlot+", "(delKeysInSlot+"],
         within_us: 200_000,
     },
@@ -119,9 +127,9 @@ const WORDED: &[Worded] = &[
             words: "A replica that gets a new master while it loads a copy starts a second copy inside the first, and crashes.",
         },
         is_in_valkey: false,
-        said: &[
-            (Check::NoCrash, "Duplicated key found in RDB file"),
-            (Check::NoCrash, "'buf->blocks == NULL'"),
+        symptoms: &[
+            Symptom::Crash("Duplicated key found in RDB file"),
+            Symptom::Crash("'buf->blocks == NULL'"),
         ],
         logged: &["Reconfiguring myself as a replica"],
         within_us: 60_000_000,
@@ -132,9 +140,9 @@ const WORDED: &[Worded] = &[
             words: "A master that refuses writes imports slots without their keys, and the source deletes them.",
         },
         is_in_valkey: false,
-        said: &[
-            (Check::LossCause, "without this key"),
-            (Check::SameKeys, "but has other data"),
+        symptoms: &[
+            Symptom::Broken(Check::LossCause),
+            Symptom::Broken(Check::SameKeys),
         ],
         logged: &["destination is sending an error to its source"],
         within_us: u64::MAX,
@@ -145,9 +153,9 @@ const WORDED: &[Worded] = &[
             words: "A master that hangs at the end of an import takes the slots although the source has given up.",
         },
         is_in_valkey: false,
-        said: &[
-            (Check::LossCause, "without this key"),
-            (Check::Claim, "CLUSTER SHARDS in one shard"),
+        symptoms: &[
+            Symptom::Broken(Check::LossCause),
+            Symptom::Defect(DefectKind::SecondMaster),
         ],
         logged: &["not in the correct state for config update"],
         within_us: u64::MAX,
@@ -158,8 +166,7 @@ const WORDED: &[Worded] = &[
             words: "A master crashes if `SHUTDOWN` waits for replicas on a connection that has blocked with a timeout before.",
         },
         is_in_valkey: false,
-        said: &[(
-            Check::NoCrash,
+        symptoms: &[Symptom::Crash(
             "Unknown btype in replyToBlockedClientTimedOut",
         )],
         logged: &["Waiting for replicas before shutting down"],
@@ -179,19 +186,27 @@ pub(in crate::hunt) fn all() -> impl Iterator<Item = Known> {
 }
 
 /// `before` has the records up to the violation.
-pub(super) fn shown_by(violation: &Violation, before: &[Record], engine: Engine) -> Option<Known> {
+pub(super) fn shown_by(
+    violation: &Violation,
+    identity: &Identity,
+    before: &[Record],
+    engine: Engine,
+) -> Option<Known> {
     let mut of_engine = WORDED
         .iter()
         .filter(|it| it.is_in_valkey == engine.is_valkey());
-    let shown = of_engine.find(|it| it.is_said_by(violation) && it.was_logged(violation, before));
+    let shown = of_engine.find(|it| it.has_symptom(identity) && it.was_logged(violation, before));
     shown.map(|it| it.known.clone())
 }
 
 impl Worded {
-    fn is_said_by(&self, violation: &Violation) -> bool {
-        let mut said = self.said.iter();
-        said.any(|(check, words)| {
-            violation.check == Some(*check) && violation.words.contains(words)
+    fn has_symptom(&self, identity: &Identity) -> bool {
+        self.symptoms.iter().any(|symptom| match *symptom {
+            Symptom::Crash(text) => {
+                matches!(identity, Identity::Crash { report, .. } if report.contains(text))
+            }
+            Symptom::Defect(kind) => *identity == Identity::Defect(kind),
+            Symptom::Broken(check) => *identity == Identity::Broken(check),
         })
     }
 

@@ -6,6 +6,7 @@
 mod baseline;
 pub(super) mod findings;
 pub(super) mod signs;
+mod tables;
 
 use redrill_node::Engine;
 use redrill_sim::WorldKind;
@@ -18,6 +19,7 @@ use super::abilities::{Abilities, Learned};
 use super::alarm::{Alarm, AlarmKind};
 use super::case::{Case, CaseResult};
 use super::generate::Shape;
+use super::identity::Identity;
 use super::known::Known;
 use super::shrink::{Shrunk, smallest};
 use super::{Hunt, Hunted, Servers};
@@ -126,7 +128,7 @@ impl Real {
     pub(super) fn name_causes(&self, case: &Case, hunted: &mut Hunted, unexplained: &[Alarm]) {
         for group in &mut hunted.groups {
             let known =
-                match self.names_causes && !unexplained.iter().any(|it| it.is_like(&group.alarm)) {
+                match self.names_causes && !unexplained.iter().any(|it| it.is_same(&group.alarm)) {
                     true => Known::behind_real(case, &group.alarm),
                     false => group.alarm.shown.clone(),
                 };
@@ -172,10 +174,7 @@ impl Real {
             if is_stopped() || costs.is_none_or(|(now, old)| now.0 > old.0 || now.1 > old.1) {
                 return false;
             }
-            // With another sentence, it could become a known problem.
-            let again = self
-                .again(smaller, &alarm)
-                .filter(|again| again.is_like(&alarm) && keeps(smaller));
+            let again = self.again(smaller, &alarm).filter(|_| keeps(smaller));
             again.map(|again| alarm = again).is_some()
         });
         Shrunk { case, alarm, tried }
@@ -204,15 +203,11 @@ impl Known {
 }
 
 impl Alarm {
-    /// Whether both kinds of node can have said it about the same problem. Only a built-in node knows where it got a
-    /// signal, and one lost write is the same problem as two. Violations of one check differ only in their
-    /// sentences, and a known bug must not explain all of them.
+    /// Whether a built-in node and a real one can have raised them for the same problem. After a signal, the crash report
+    /// of a real one names no function, or the one of which the faulty code has become a part.
     fn is_like(&self, other: &Self) -> bool {
-        let essence = |alarm: &Self| {
-            let start = alarm.pattern.split_inclusive("crashed: signal").next();
-            start.unwrap_or_default().replace("# writes", "# write")
-        };
-        self.kind == other.kind && essence(self) == essence(other)
+        let is_signal = |alarm: &Self| alarm.identity.as_ref().is_some_and(Identity::is_signal);
+        self.is_same(other) || is_signal(self) && is_signal(other)
     }
 }
 

@@ -5,18 +5,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{Bug, Engine, EpochChange, Fact, NodeId, RoleChange, SlotChange, SlotSet};
+use redrill_node::{Bug, Engine, Fact, NodeId, RoleChange, SlotChange, SlotSet};
 use redrill_sim::checkers::{Check, Violation};
 use redrill_sim::failure::EndlessLoop;
 
+use redrill_sim::exam::Task;
+use redrill_sim::log::defect::DefectKind;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
 
 use super::findings::{
     self, DEMOTED_KEEPS_SLOTS, EMPTY_MASTER, ENDLESS_SHARDS, ENDLESS_SUB_REPLICA, RESET_KEEPS_SHARD,
 };
+use super::tables::{has_chained_replica, has_unmarked_old_id, is_hard_reset};
 use crate::hunt::Known;
-use crate::hunt::identity::{Damage, last_state};
+use crate::hunt::identity::{Damage, Identity, last_state};
 
 /// `CLUSTER_WRITABLE_DELAY`: after its start, a master does not count the masters for this long.
 const UNCOUNTED_US: u64 = 2_000_000;
@@ -55,55 +58,67 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         trace.records.get(..=*violation.evidence.last()?)?,
         trace.header.engine,
     );
-    let is = |check, words| violation.check == Some(check) && violation.words.contains(words);
-    let breaks = |check| violation.check == Some(check);
-    let remains = |damage: Damage| {
-        breaks(Check::Recovery) && last_state(before).is_some_and(|state| damage.is_in(state))
-    };
+    let identity = Identity::of(violation, trace)?;
     let known = |bug: Bug, is_shown: bool| (is_shown && bug.is_in(engine)).then(|| Known::of(bug));
-    if let Some(known) = findings::shown_by(violation, before, engine) {
-        Some(known)
-    } else if breaks(Check::FailQuorum) {
-        known(Bug::QuorumOfOne, has_not_counted_masters(before))
-    } else if remains(Damage::DisputedSlots) && disputes_forgotten_slots(before) {
-        known(Bug::ForgetsUnsyncedSlots, true)
-    } else if is(Check::Recovery, " nodes of ") {
-        known(Bug::KeepsDeadLink, has_one_sided_meet(before))
-    } else if violation
-        .words
-        .ends_with("replicates a node that is no master")
-    {
-        known(Bug::StaysWithDemotedMaster, true)
-    } else if breaks(Check::SlotMove) {
-        known(Bug::GivesBackMovedSlot, has_just_got_slot(violation, trace))
-            .or_else(|| known(Bug::LoserWaits, was_outbid(violation, before)))
-    } else if violation.words.ends_with("which has left the cluster") {
-        known(Bug::KeepsMasterWithoutAddress, has_new_id(violation, trace))
-    } else if is(Check::NoCrash, "'cluster|reset'") || is(Check::StateFile, "'cluster|reset'") {
-        known(Bug::ReplicatesReset, true)
-    } else if breaks(Check::Invitation) {
-        known(Bug::MeetsUnheardNodes, was_called_unheard(violation, trace))
-    } else if is(Check::Claim, "CLUSTER SHARDS gives its shard slot") {
-        (engine.is_valkey() && follows_old_master(violation, before)).then_some(DEMOTED_KEEPS_SLOTS)
-    } else if breaks(Check::EpochIsSaved) {
-        known(
+    let remains = |damage: Damage| last_state(before).is_some_and(|state| damage.is_in(state));
+    if let Some(known) = findings::shown_by(violation, &identity, before, engine) {
+        return Some(known);
+    }
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "most alarms have no known cause"
+    )]
+    match identity {
+        Identity::NotRecovered(damage) => {
+            let forgot = remains(Damage::DisputedSlots) && disputes_forgotten_slots(before);
+            let missed_meet = damage == Damage::UnknownNode && has_one_sided_meet(before);
+            known(Bug::ForgetsUnsyncedSlots, forgot)
+                .or_else(|| known(Bug::KeepsDeadLink, missed_meet))
+                .or_else(|| {
+                    known(
+                        Bug::StaysWithDemotedMaster,
+                        damage == Damage::ChainedReplica,
+                    )
+                })
+                .or_else(|| {
+                    known(
+                        Bug::KeepsMasterWithoutAddress,
+                        has_unmarked_old_id(&trace.header, before),
+                    )
+                })
+        }
+        Identity::SlowExam(Task::Return | Task::Settling) => {
+            known(Bug::StaysWithDemotedMaster, has_chained_replica(before))
+        }
+        // Both quote the server.
+        Identity::Crash { .. } | Identity::Defect(DefectKind::Start) => known(
+            Bug::ReplicatesReset,
+            violation.words.contains("'cluster|reset'"),
+        ),
+        Identity::Defect(DefectKind::ShardSlots) => (engine.is_valkey()
+            && follows_old_master(violation, before))
+        .then_some(DEMOTED_KEEPS_SLOTS),
+        Identity::Defect(DefectKind::SecondMaster) => why_second_master(before.last()?, trace),
+        Identity::Broken(Check::FailQuorum) => {
+            known(Bug::QuorumOfOne, has_not_counted_masters(before))
+        }
+        Identity::Broken(Check::SlotMove) => {
+            known(Bug::GivesBackMovedSlot, has_just_got_slot(violation, trace))
+                .or_else(|| known(Bug::LoserWaits, was_outbid(violation, before)))
+        }
+        Identity::Broken(Check::Invitation) => {
+            known(Bug::MeetsUnheardNodes, was_called_unheard(violation, trace))
+        }
+        Identity::Broken(Check::EpochIsSaved) => known(
             Bug::VotesBeforeSaving,
             ended_while_asking(violation, before),
-        )
-    } else if is(Check::Claim, "CLUSTER SHARDS in one shard") {
-        why_second_master(&violation.words, trace)
-    } else if breaks(Check::WaitCount) {
-        known(
+        ),
+        Identity::Broken(Check::WaitCount) => known(
             Bug::PromotesItself,
             before.iter().any(|it| promotes_itself(&it.event).is_some()),
-        )
-    } else {
-        None
+        ),
+        _ => None,
     }
-}
-
-fn is_hard_reset(fact: &Fact) -> bool {
-    matches!(fact, Fact::ConfigEpoch { why, .. } if *why == EpochChange::Reset)
 }
 
 /// Whether a node has learned others after its last `CLUSTER MEET`, but no other node has learned anybody.
@@ -128,20 +143,6 @@ fn has_one_sided_meet(records: &[Record]) -> bool {
         }
     }
     false
-}
-
-/// Whether another id answers at the address of the node that has left.
-fn has_new_id(violation: &Violation, trace: &Trace) -> bool {
-    let is_named = |name: &str| violation.words.contains(&format!(" knows {name}, "));
-    trace.records.iter().any(|Record { event, .. }| {
-        let Event::Node { node, fact } = event else {
-            return false;
-        };
-        let first = &trace.header.nodes[usize::from(*node)];
-        let is_new =
-            matches!(fact, Fact::Started { id, .. } if *id != first.id) || is_hard_reset(fact);
-        is_new && is_named(&first.name)
-    })
 }
 
 /// Whether a replica has given back only slots that a `CLUSTER SETSLOT` of its master had just brought.
@@ -184,11 +185,12 @@ fn was_outbid(violation: &Violation, before: &[Record]) -> bool {
     false
 }
 
-/// What has happened to one of the two masters that a sentence names.
-fn why_second_master(words: &str, trace: &Trace) -> Option<Known> {
-    let named = Vec::from_iter(words.split_once(" has ")?.1.split([' ', ',']));
-    let is_named =
-        |node: &NodeNumber| named.contains(&&*trace.header.nodes[usize::from(*node)].name);
+/// What has happened to one of the two masters that a defect names.
+fn why_second_master(record: &Record, trace: &Trace) -> Option<Known> {
+    let Event::Defect(defect) = &record.event else {
+        return None;
+    };
+    let is_named = |node: &NodeNumber| defect.masters.contains(node);
     let (engine, bug) = (trace.header.engine, Bug::PromotesItself);
     let events = || trace.records.iter().map(|it| &it.event);
     let has = |is_wanted: fn(&Fact) -> bool| {
@@ -369,6 +371,7 @@ fn disputes_forgotten_slots(records: &[Record]) -> bool {
 mod tests {
     use redrill_sim::WorldKind;
     use redrill_sim::checkers::{Invariant, check};
+    use redrill_sim::exam::Examined;
 
     use super::*;
     use crate::LibraryDrill;
@@ -391,21 +394,35 @@ mod tests {
         bug_behind(&violations.collect::<Vec<_>>(), &trace)
     }
 
-    /// The bug that we see if `r1` has these facts, each at a time in ms, and the last one breaks a check with these words.
-    fn named(
-        engine: &str,
-        check: Check,
-        words: &str,
-        facts: Vec<(u64, Fact)>,
-    ) -> Option<&'static str> {
+    /// The bug that we see if `r1` has these facts, each at a time in ms, and the last one breaks a check.
+    fn named(engine: &str, check: Check, facts: Vec<(u64, Fact)>) -> Option<&'static str> {
         let events = (facts.into_iter()).map(|(ms, fact)| (ms, Event::Node { node: 3, fact }));
-        named_after(engine, check, words, events)
+        named_after(engine, check, events)
+    }
+
+    fn of_r1(fact: Fact) -> Event {
+        Event::Node { node: 3, fact }
+    }
+
+    fn defect(kind: DefectKind, masters: &[NodeNumber]) -> Event {
+        let defect =
+            serde_json::json!({ "node": 3, "kind": kind, "words": "", "masters": masters });
+        Event::Defect(serde_json::from_value(defect).unwrap())
+    }
+
+    fn failed(task: Task) -> Event {
+        let problem = Some(String::new());
+        Event::Examined(Box::new(Examined {
+            task,
+            node: None,
+            limit_us: 0,
+            problem,
+        }))
     }
 
     fn named_after(
         engine: &str,
         check: Check,
-        words: &str,
         events: impl IntoIterator<Item = (u64, Event)>,
     ) -> Option<&'static str> {
         let drill = format!("engine = '{engine}'\nduration = '1s'")
@@ -422,7 +439,7 @@ mod tests {
             check: Some(check),
             at_us: trace.records.last().unwrap().at_us,
             nodes: vec![3],
-            words: words.to_owned(),
+            words: String::new(),
             evidence: vec![trace.records.len() - 1],
         };
         bug_of(&violation, &trace).map(|it| it.name)
@@ -447,7 +464,7 @@ mod tests {
                 (0, owned(5, SlotChange::SetSlot)),
                 (at_ms, owned(slot, SlotChange::Claimed)),
             ];
-            named(engine, Check::SlotMove, "which is not higher", facts)
+            named(engine, Check::SlotMove, facts)
         };
         assert_eq!(back("valkey-9.1", 5, 100), Some("stranded-slot"));
         assert_eq!(back("valkey-9.1", 6, 100), None);
@@ -457,49 +474,46 @@ mod tests {
 
     #[test]
     fn a_second_master_of_a_shard_is_a_late_promotion_only_if_a_message_has_promoted_it() {
-        let second = |masters: &str, why| {
-            let words = format!(
-                "m3: CLUSTER NODES has {masters} as masters, but CLUSTER SHARDS in one shard"
-            );
-            named(
-                "redis-8.8",
-                Check::Claim,
-                &words,
-                vec![(
-                    0,
-                    Fact::Role {
-                        replica_of: None,
-                        why,
-                    },
-                )],
-            )
+        let (m1, m2, r1, r2) = (0, 1, 3, 4);
+        let second = |masters: [NodeNumber; 2], why| {
+            let role = of_r1(Fact::Role {
+                replica_of: None,
+                why,
+            });
+            let events = [(0, role), (0, defect(DefectKind::SecondMaster, &masters))];
+            named_after("redis-8.8", Check::Claim, events)
         };
         assert_eq!(
-            second("r1 and m1", RoleChange::Reported),
+            second([r1, m1], RoleChange::Reported),
             Some("late-promotion")
         );
         let other = Some("empty-master-keeps-shard");
-        assert_eq!(second("r2 and m2", RoleChange::Reported), other);
-        assert_eq!(second("r1 and m1", RoleChange::Promoted), other);
-        let reset = second("r1 and m1", RoleChange::Reset);
+        assert_eq!(second([r2, m2], RoleChange::Reported), other);
+        assert_eq!(second([r1, m1], RoleChange::Promoted), other);
+        let reset = second([r1, m1], RoleChange::Reset);
         assert_eq!(reset, Some("reset-keeps-shard"));
     }
 
     #[test]
     fn a_replica_of_a_replica_is_known_only_in_redis() {
-        let stays = |engine| {
-            let words = "m1 replicates a node that is no master";
-            named(
-                engine,
-                Check::Recovery,
-                words,
-                vec![(0, Fact::MasterLinkLost)],
-            )
+        let [master, other] = ["a", "b"].map(|digit| digit.repeat(40).parse().unwrap());
+        let stays = |engine, replica_of| {
+            let events = [
+                of_r1(Fact::Role {
+                    replica_of: Some(master),
+                    why: RoleChange::Start,
+                }),
+                of_r1(Fact::PeerRole {
+                    node: master,
+                    replica_of,
+                }),
+                failed(Task::Settling),
+            ];
+            named_after(engine, Check::Exam, events.map(|event| (0, event)))
         };
-        assert_eq!(
-            (stays("redis-8.8"), stays("valkey-9.1")),
-            (Some("redis-15472"), None)
-        );
+        assert_eq!(stays("redis-8.8", Some(other)), Some("redis-15472"));
+        assert_eq!(stays("redis-8.8", None), None);
+        assert_eq!(stays("valkey-9.1", Some(other)), None);
     }
 
     #[test]
@@ -524,8 +538,8 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_node_is_known_only_if_nobody_but_the_sender_has_learned_from_a_meet() {
-        let after_meet = |engine, learners: &[NodeNumber]| {
+    fn a_meet_is_one_sided_if_only_its_sender_has_learned_from_it() {
+        let after_meet = |learners: &[NodeNumber]| {
             let meet = Event::Operator {
                 node: 3,
                 command: "CLUSTER MEET 127.0.0.1 7000".into(),
@@ -543,13 +557,13 @@ mod tests {
                 node,
                 fact: fact.clone(),
             });
-            let events = [meet].into_iter().chain(learned).map(|it| (0, it));
-            named_after(engine, Check::Recovery, "m1 knows 1 nodes of 2", events)
+            let events = [meet].into_iter().chain(learned);
+            has_one_sided_meet(&Vec::from_iter(
+                events.map(|event| Record { at_us: 0, event }),
+            ))
         };
-        assert_eq!(after_meet("redis-8.8", &[3]), Some("valkey-1307"));
-        assert_eq!(after_meet("valkey-9.1", &[3]), None);
-        assert_eq!(after_meet("redis-8.8", &[3, 0]), None);
-        assert_eq!(after_meet("redis-8.8", &[]), None);
+        assert!(after_meet(&[3]));
+        assert!(!after_meet(&[3, 0]) && !after_meet(&[]));
     }
 
     #[test]
@@ -573,7 +587,7 @@ mod tests {
                 },
             )
         };
-        let known = |engine, facts| named(engine, Check::SlotMove, "which is not higher", facts);
+        let known = |engine, facts| named(engine, Check::SlotMove, facts);
         let during = || vec![asks.clone(), raised(6)];
         assert_eq!(known("redis-8.8", during()), Some("redis-3770"));
         assert_eq!(known("valkey-9.1", during()), None);
@@ -590,12 +604,7 @@ mod tests {
             };
             let other = Fact::MasterLinkLost;
             let facts = vec![(5, asks), (last_ms, other.clone()), (900, other)];
-            named(
-                "redis-8.8",
-                Check::EpochIsSaved,
-                "other nodes have seen",
-                facts,
-            )
+            named("redis-8.8", Check::EpochIsSaved, facts)
         };
         assert_eq!((forgot(5), forgot(6)), (Some("vote-before-save"), None));
     }
@@ -603,15 +612,15 @@ mod tests {
     #[test]
     fn a_replica_with_slots_is_known_only_if_its_master_was_a_master_before() {
         let [a, b, c] = ["a", "b", "c"].map(|it| it.repeat(40).parse().unwrap());
-        let role = |node, replica_of| Fact::PeerRole { node, replica_of };
+        let role = |node, replica_of| of_r1(Fact::PeerRole { node, replica_of });
         let promoted_at = |ms| {
-            let words = "no slots, but CLUSTER SHARDS gives its shard slots 0-9";
-            let facts = vec![
+            let events = [
                 (ms, role(a, None)),
                 (9, role(b, Some(a))),
                 (9, role(c, None)),
+                (9, defect(DefectKind::ShardSlots, &[])),
             ];
-            named("valkey-9.1", Check::Claim, words, facts)
+            named_after("valkey-9.1", Check::Claim, events)
         };
         assert_eq!(promoted_at(1), Some("demoted-keeps-slots"));
         assert_eq!(promoted_at(9), None);
@@ -619,21 +628,19 @@ mod tests {
 
     #[test]
     fn a_newcomer_and_a_stale_cache_are_not_known_without_their_lines() {
-        let alone =
-            |check, words| named("valkey-9.1", check, words, vec![(0, Fact::MasterLinkLost)]);
-        assert_eq!(alone(Check::Invitation, "r1 joined the cluster"), None);
-        assert_eq!(
-            alone(Check::NoCrash, "verifyCachedClusterSlotsResponse"),
-            None
-        );
+        let alone = |check, fact| named("valkey-9.1", check, vec![(0, fact)]);
+        assert_eq!(alone(Check::Invitation, Fact::MasterLinkLost), None);
+        let crash = Fact::assertion_failed("verifyCachedClusterSlotsResponse");
+        assert_eq!(alone(Check::NoCrash, crash), None);
     }
 
     #[test]
     fn a_crash_during_a_pause_is_known_only_after_a_reset_of_the_same_node() {
         let after_reset_of = |node, check| {
             let line = "Cluster reset (user request from a client)".into();
-            let events = [(0, Event::Logged { node, line })];
-            named_after("valkey-9.1", check, "isPausedActions", events)
+            let crash = of_r1(Fact::assertion_failed("isPausedActions"));
+            let events = [(0, Event::Logged { node, line }), (0, crash)];
+            named_after("valkey-9.1", check, events)
         };
         assert_eq!(after_reset_of(3, Check::NoCrash), Some("paused-reset"));
         assert_eq!(after_reset_of(2, Check::NoCrash), None);

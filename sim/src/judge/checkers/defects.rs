@@ -54,6 +54,9 @@ impl Checker for Defects {
             DefectKind::ForeignKeys if self.may_have_left_keys(cluster, defect) => return,
             DefectKind::SavedData if may_start_without_data(cluster, defect.node) => return,
             DefectKind::Views
+            | DefectKind::ShardSlots
+            | DefectKind::Address
+            | DefectKind::SecondMaster
             | DefectKind::ForeignChannels
             | DefectKind::Shards
             | DefectKind::ForeignKeys

@@ -23,8 +23,8 @@ impl RealWorld<'_> {
             let mut found = vec![(DefectKind::Redirect, self.missing_ask(node))];
             if is_healthy {
                 defects.extend(self.foreign_keys(node));
+                defects.extend(self.misplaced_node(node));
                 found.extend([
-                    (DefectKind::Shards, self.misplaced_node(node)),
                     (DefectKind::ReplicaData, self.difference_from_master(node)),
                     (DefectKind::ForeignChannels, self.foreign_channels(node)),
                     (DefectKind::Redirect, self.wrong_redirect(node)),
@@ -98,7 +98,7 @@ impl RealWorld<'_> {
         words.collect()
     }
 
-    fn misplaced_node(&mut self, node: NodeNumber) -> Option<String> {
+    fn misplaced_node(&mut self, node: NodeNumber) -> Option<Event> {
         self.table(node).filter(|it| views::are_safe(it))?;
         let shards = self.question(node, &["CLUSTER", "SHARDS"])?;
         let name = |id| {
@@ -106,7 +106,7 @@ impl RealWorld<'_> {
                 .map_or_else(|| id.to_string(), |it| it.1.to_owned())
         };
         let difference = views::misplaced_node(self.table(node)?, &shards, &name)?;
-        Some(format!("contradicts itself: {difference}"))
+        Some(difference.into_event(node, &self.run.history))
     }
 
     fn foreign_keys(&mut self, node: NodeNumber) -> Option<Event> {

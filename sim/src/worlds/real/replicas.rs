@@ -6,6 +6,7 @@
 use redrill_node::{Reply, Word};
 
 use super::RealWorld;
+use super::views::field;
 use crate::director::world::World;
 use crate::log::trace::NodeNumber;
 use crate::scenario::command_table::items;
@@ -141,14 +142,6 @@ fn groups(stream: &Reply) -> Option<Vec<&Reply>> {
         }
     }
     Some(parts)
-}
-
-/// In a list of names and values.
-fn field<'a>(reply: &'a Reply, wanted: &str) -> Option<&'a Reply> {
-    let (pairs, _) = items(reply).as_chunks();
-    pairs
-        .iter()
-        .find_map(|[name, value]| (bytes(name)? == wanted.as_bytes()).then_some(value))
 }
 
 fn bytes(reply: &Reply) -> Option<&[u8]> {

@@ -7,7 +7,10 @@ use std::collections::BTreeMap;
 
 use redrill_node::{NodeFlags, NodeId, Reply, SLOT_BYTES, SavedNode, SlotRange, SlotSet};
 
+use super::observer::History;
 use crate::judge::checkers::describe_slots;
+use crate::log::defect::{Defect, DefectKind};
+use crate::log::trace::{Event, NodeNumber};
 
 /// `CLUSTER NODES` comes last, because it frees the slot lists that `CLUSTER SHARDS` may have left behind.
 pub(super) const COMMANDS: [[&str; 2]; 3] = [
@@ -30,13 +33,42 @@ pub(super) fn has_circle(nodes: &[SavedNode]) -> bool {
     })
 }
 
-/// The first difference, as a sentence. A command that the server does not have is not compared.
+pub(super) struct Contradiction {
+    kind: DefectKind,
+    words: String,
+    /// See [`Defect::masters`].
+    masters: Vec<NodeId>,
+}
+
+impl Contradiction {
+    const fn new(kind: DefectKind, words: String) -> Self {
+        Self {
+            kind,
+            words,
+            masters: Vec::new(),
+        }
+    }
+
+    pub(super) fn into_event(self, node: NodeNumber, history: &History) -> Event {
+        let masters = self.masters.iter().filter_map(|id| history.numbers.get(id));
+        Event::Defect(Box::new(Defect {
+            masters: masters.copied().collect(),
+            ..Defect::new(
+                node,
+                self.kind,
+                format!("contradicts itself: {}", self.words),
+            )
+        }))
+    }
+}
+
+/// The first difference. A command that the server does not have is not compared.
 pub(super) fn difference(
     nodes: &[SavedNode],
     slots: &Reply,
     shards: &Reply,
     name: &dyn Fn(NodeId) -> String,
-) -> Option<String> {
+) -> Option<Contradiction> {
     let stale = stale_node(nodes, slots, shards, name);
     let (by_slots, shards) = (owners_in(slots), shards_in(shards).unwrap_or_default());
     let mut masters = nodes
@@ -48,15 +80,20 @@ pub(super) fn difference(
             .map(|it| it.get(&master.id).cloned().unwrap_or_default());
         let shard = shards.iter().find(|it| it.is_led_by(master, nodes));
         let views = [
-            ("SLOTS gives it", of_slots),
-            ("SHARDS gives its shard", shard.map(|it| it.slots.clone())),
+            (DefectKind::Views, "SLOTS gives it", of_slots),
+            (
+                DefectKind::ShardSlots,
+                "SHARDS gives its shard",
+                shard.map(|it| it.slots.clone()),
+            ),
         ];
-        let (command, other) = views.into_iter().find_map(|(command, slots)| {
-            Some((command, slots.filter(|it| *it != *master.slots)?))
+        let (kind, command, other) = views.into_iter().find_map(|(kind, command, slots)| {
+            Some((kind, command, slots.filter(|it| *it != *master.slots)?))
         })?;
         let (name, own, other) = (name(master.id), in_words(&master.slots), in_words(&other));
-        Some(format!(
-            "CLUSTER NODES gives {name} {own}, but CLUSTER {command} {other}"
+        Some(Contradiction::new(
+            kind,
+            format!("CLUSTER NODES gives {name} {own}, but CLUSTER {command} {other}"),
         ))
     });
     of_slots.or(stale)
@@ -68,7 +105,7 @@ fn stale_node(
     slots: &Reply,
     shards: &Reply,
     name: &dyn Fn(NodeId) -> String,
-) -> Option<String> {
+) -> Option<Contradiction> {
     let members = items(shards).unwrap_or_default().iter();
     let members = members
         .filter_map(|it| items(field(it, "nodes")?))
@@ -82,8 +119,11 @@ fn stale_node(
         let node = id(node)?;
         if node != master && masters.get(&node) != Some(&Some(master)) {
             let (node, master) = (name(node), name(master));
-            return Some(format!(
-                "CLUSTER SLOTS has {node} as a replica of {master}, but CLUSTER NODES does not"
+            return Some(Contradiction::new(
+                DefectKind::Views,
+                format!(
+                    "CLUSTER SLOTS has {node} as a replica of {master}, but CLUSTER NODES does not"
+                ),
             ));
         }
         let has = |key, value| field(members[&node], key) == Some(value);
@@ -93,8 +133,12 @@ fn stale_node(
             || (has("port", port) || has("tls-port", port))
                 && (has("endpoint", endpoint) || text(endpoint).is_none());
         let node = name(node);
-        (!is_same)
-            .then(|| format!("CLUSTER SLOTS gives {node} another address than CLUSTER SHARDS"))
+        (!is_same).then(|| {
+            Contradiction::new(
+                DefectKind::Address,
+                format!("CLUSTER SLOTS gives {node} another address than CLUSTER SHARDS"),
+            )
+        })
     };
     items(slots)?.iter().find_map(|range| {
         let listed = items(range)?.get(2..)?;
@@ -109,7 +153,7 @@ pub(super) fn misplaced_node(
     nodes: &[SavedNode],
     shards: &Reply,
     name: &dyn Fn(NodeId) -> String,
-) -> Option<String> {
+) -> Option<Contradiction> {
     let shards = shards_in(shards)?;
     let shard_of = |id| shards.iter().position(|it| it.members.contains(&id));
     let alive = nodes
@@ -120,16 +164,24 @@ pub(super) fn misplaced_node(
         let shard = shard_of(node.id)?;
         if let Some(master) = node.replica_of.filter(|it| shard_of(*it) != Some(shard)) {
             let (replica, master) = (name(node.id), name(master));
-            return Some(format!(
-                "CLUSTER NODES has {replica} as a replica of {master}, but CLUSTER SHARDS in another shard"
+            return Some(Contradiction::new(
+                DefectKind::Shards,
+                format!(
+                    "CLUSTER NODES has {replica} as a replica of {master}, but CLUSTER SHARDS in another shard"
+                ),
             ));
         } else if node.replica_of.is_none()
             && let Some(other) = masters.insert(shard, node.id)
         {
+            let masters = vec![node.id, other];
             let (one, other) = (name(node.id), name(other));
-            return Some(format!(
-                "CLUSTER NODES has {one} and {other} as masters, but CLUSTER SHARDS in one shard"
-            ));
+            return Some(Contradiction {
+                kind: DefectKind::SecondMaster,
+                words: format!(
+                    "CLUSTER NODES has {one} and {other} as masters, but CLUSTER SHARDS in one shard"
+                ),
+                masters,
+            });
         }
     }
     None
@@ -198,7 +250,7 @@ fn items(reply: &Reply) -> Option<&[Reply]> {
 }
 
 /// In RESP2, a map is an array of names and values.
-fn field<'r>(map: &'r Reply, name: &str) -> Option<&'r Reply> {
+pub(super) fn field<'r>(map: &'r Reply, name: &str) -> Option<&'r Reply> {
     let mut pairs = items(map)?.as_chunks().0.iter();
     pairs.find_map(|[key, value]| (text(key) == Some(name)).then_some(value))
 }
@@ -258,6 +310,7 @@ mod tests {
         ]);
         let nodes = parse_cluster_nodes(nodes.as_bytes()).unwrap();
         difference(&nodes, &slots, &list(vec![shard]), &|_| "r1".to_owned())
+            .map(|found| found.words)
     }
 
     #[test]
@@ -292,6 +345,7 @@ mod tests {
             stale_node(&nodes, &slots, &shards, &|it| {
                 it.to_string()[..1].to_owned()
             })
+            .map(|found| found.words)
         };
         assert_eq!(said(&format!("slave {a}"), "127.0.0.1"), None);
         assert_eq!(

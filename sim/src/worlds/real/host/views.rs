@@ -5,8 +5,6 @@ use redrill_node::{NodeFlags, NodeId, SavedNode};
 
 use super::Host;
 use crate::client::operator::show;
-use crate::log::defect::{Defect, DefectKind};
-use crate::log::trace::Event;
 use crate::worlds::real::{Shared, views};
 
 /// The table of a process at the last comparison. Each costs as much as two of our usual questions, so a moving slot does
@@ -72,9 +70,7 @@ impl Host {
         let nodes = parse_cluster_nodes(show(nodes).as_bytes()).unwrap_or_default();
         if let Some(difference) = views::difference(&nodes, slots, shards, &name_of) {
             server.compared.has_differed = true;
-            let (node, kind) = (self.node, DefectKind::Views);
-            let words = format!("contradicts itself: {difference}");
-            let defect = Event::Defect(Box::new(Defect::new(node, kind, words)));
+            let defect = difference.into_event(self.node, &run.history);
             run.recorder.borrow_mut().record(run.now_us, defect);
         }
         Ok(())

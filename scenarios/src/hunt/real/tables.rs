@@ -1,0 +1,110 @@
+//! What the node tables of real servers have at the end of an event log.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_node::{EpochChange, Fact, NodeId};
+use redrill_sim::trace::{Event, Header, NodeNumber, Record};
+
+fn facts(records: &[Record]) -> impl Iterator<Item = (NodeNumber, &Fact)> {
+    records.iter().filter_map(|record| {
+        let Event::Node { node, fact } = &record.event else {
+            return None;
+        };
+        Some((*node, fact))
+    })
+}
+
+pub(super) fn is_hard_reset(fact: &Fact) -> bool {
+    matches!(fact, Fact::ConfigEpoch { why, .. } if *why == EpochChange::Reset)
+}
+
+/// Whether a node replicates one that it knows to be a replica.
+pub(super) fn has_chained_replica(records: &[Record]) -> bool {
+    let mut masters = BTreeMap::new();
+    let mut is_replica = BTreeMap::new();
+    for (node, fact) in facts(records) {
+        if let Fact::Role { replica_of, .. } = fact {
+            masters.insert(node, *replica_of);
+        } else if let Fact::PeerRole {
+            node: peer,
+            replica_of,
+        } = fact
+        {
+            is_replica.insert((node, *peer), replica_of.is_some());
+        }
+    }
+    masters.into_iter().any(|(node, master)| {
+        master.is_some_and(|master| is_replica.get(&(node, master)) == Some(&true))
+    })
+}
+
+/// Whether a node has a new id, and another one has neither forgotten the old id nor marked it as FAIL.
+pub(super) fn has_unmarked_old_id(header: &Header, records: &[Record]) -> bool {
+    let mut renamed = facts(records).filter_map(|(node, fact)| {
+        let first = header.nodes[usize::from(node)].id;
+        let is_new =
+            matches!(fact, Fact::Started { id, .. } if *id != first) || is_hard_reset(fact);
+        is_new.then_some((node, first))
+    });
+    renamed.any(|(node, old)| {
+        trusting(old, header, records)
+            .iter()
+            .any(|other| *other != node)
+    })
+}
+
+/// The nodes that have this id in their table, without a FAIL mark.
+fn trusting(id: NodeId, header: &Header, records: &[Record]) -> BTreeSet<NodeNumber> {
+    let members = (0..).zip(&header.nodes).filter(|(_, info)| !info.is_spare);
+    let mut nodes: BTreeSet<NodeNumber> = members.map(|(node, _)| node).collect();
+    for (node, fact) in facts(records) {
+        if let Fact::NodeAdded {
+            node: peer,
+            failed: false,
+            ..
+        }
+        | Fact::FailCleared { node: peer, .. } = fact
+            && *peer == id
+        {
+            nodes.insert(node);
+        } else if let Fact::MarkedFailing { node: peer, .. }
+        | Fact::FailReceived { node: peer, .. }
+        | Fact::NodeRemoved { node: peer } = fact
+            && *peer == id
+        {
+            nodes.remove(&node);
+        } else if matches!(
+            fact,
+            Fact::Started {
+                restored: false,
+                ..
+            }
+        ) || is_hard_reset(fact)
+        {
+            nodes.remove(&node);
+        }
+    }
+    nodes
+}
+
+#[cfg(test)]
+mod tests {
+    use redrill_sim::WorldKind;
+
+    use super::*;
+    use crate::LibraryDrill;
+    use crate::hunt::Case;
+
+    #[test]
+    fn only_redis_keeps_the_id_of_a_master_without_files_unmarked() {
+        let keeps = |name, engine: &str| {
+            let mut drill: toml::Table = LibraryDrill::named(name).unwrap().text.parse().unwrap();
+            drill.insert("engine".into(), engine.into());
+            let trace = Case { drill, seed: 0 }.run(WorldKind::Event).trace.unwrap();
+            has_unmarked_old_id(&trace.header, &trace.records)
+        };
+        assert!(keeps("master-without-address", "redis-8.8"));
+        assert!(!keeps("master-without-address", "valkey-9.1"));
+        assert!(!keeps("kill-master", "redis-8.8"));
+    }
+}
