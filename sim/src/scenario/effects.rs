@@ -22,7 +22,7 @@ pub enum Effect {
         length_us: u64,
         only_writes: bool,
     },
-    /// It begins an atomic slot migration.
+    /// It begins an atomic slot migration at the target, which will pause the owner of the slots at that time.
     Migrates,
     /// None of these, or we do not know the command.
     Other,
@@ -54,14 +54,14 @@ impl Effect {
             ["CLUSTER", "FLUSHSLOTS", ..] => Self::Assigns(Slots::OfNode),
             ["CLUSTER", "RESET", ..] => Self::Resets,
             ["CLUSTER", "REPLICATE" | "FORGET", ..] => Self::Redirects,
-            ["CLUSTER", "MIGRATION" | "MIGRATESLOTS", ..] => Self::Migrates,
+            ["CLUSTER", "MIGRATION", "IMPORT", ..] => Self::Migrates,
             ["CLIENT", "PAUSE", ms, mode @ ..] => Self::Pauses {
                 length_us: ms
                     .parse()
                     .map_or(u64::MAX, |ms: u64| ms.saturating_mul(1000)),
                 only_writes: mode == ["WRITE"],
             },
-            ["SHUTDOWN", ..] => Self::Pauses {
+            ["SHUTDOWN", ..] | ["CLUSTER", "MIGRATESLOTS", ..] => Self::Pauses {
                 length_us: u64::MAX,
                 only_writes: false,
             },

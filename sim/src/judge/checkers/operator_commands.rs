@@ -171,6 +171,14 @@ mod tests {
     }
 
     #[test]
+    fn a_migration_that_begins_at_its_source_pauses_no_other_node() {
+        let exporting = after("CLUSTER MIGRATESLOTS SLOTSRANGE 0 9 NODE a");
+        assert!(exporting.may_have_paused(0, 20) && !exporting.may_have_paused(1, 20));
+        assert!(after("CLUSTER MIGRATION IMPORT 0 9").may_have_paused(1, 20));
+        assert!(!after("CLUSTER MIGRATION STATUS ALL").may_have_paused(0, 20));
+    }
+
+    #[test]
     fn a_pause_concerns_its_node_until_it_ends() {
         let paused = after("CLIENT PAUSE 2000 WRITE");
         assert!(paused.may_have_paused(0, 2_000_000));
