@@ -313,6 +313,7 @@ pub fn render(comparison: &Comparison) -> String {
         }
         text.push_str(&head(configuration));
         text.push_str(&broken(configuration));
+        text.push_str(&answer(configuration));
         text.push_str(&table(configuration));
     }
     for (labels, which) in comparison.left_out.iter().zip(["first", "second"]) {
@@ -361,6 +362,28 @@ fn broken(configuration: &ConfigurationComparison) -> String {
     let line =
         format!("  runs with a BROKEN invariant: {first} in the first, {second} in the second");
     wrapped(&line, TERMINAL_WIDTH) + "\n"
+}
+
+/// The measures with a clear difference. One can be better in its median, and worse in its tail.
+fn answer(configuration: &ConfigurationComparison) -> String {
+    let sentence = |verdict, word| {
+        let found = configuration
+            .measures
+            .iter()
+            .filter(|row| row.verdict == verdict);
+        let mut names: Vec<&str> = found.map(|row| row.measure.name()).collect();
+        names.dedup();
+        (!names.is_empty()).then(|| format!("  The second is {word} in {}.", names.join(", ")))
+    };
+    let mut sentences = Vec::from_iter(sentence(BetterOrWorse::Worse, "worse"));
+    sentences.extend(sentence(BetterOrWorse::Better, "better"));
+    if sentences.is_empty() {
+        sentences.push("  No compared measure shows a clear difference.".to_owned());
+    }
+    sentences
+        .iter()
+        .map(|text| wrapped(text, TERMINAL_WIDTH) + "\n")
+        .collect()
 }
 
 fn table(configuration: &ConfigurationComparison) -> String {
@@ -455,9 +478,14 @@ fn with_interval(difference: &Difference, unit: Unit) -> String {
         true => signed(it, unit),
         false => "?".to_owned(),
     });
-    match difference.estimate.is_finite() && difference.has_interval() {
-        true => format!("{estimate} [{}]", span(&low, ", ", &high)),
-        false => estimate,
+    if !difference.estimate.is_finite() || !difference.has_interval() {
+        return estimate;
+    }
+    // With its unit twice, a rate of bytes makes the table too wide for the terminal.
+    let unit = estimate.rfind(' ').map_or("", |space| &estimate[space..]);
+    match low.strip_suffix(unit).zip(high.strip_suffix(unit)) {
+        Some((low, high)) => format!("{estimate} [{low}, {high}]"),
+        None => format!("{estimate} [{}]", span(&low, ", ", &high)),
     }
 }
 

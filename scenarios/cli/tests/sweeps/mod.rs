@@ -519,7 +519,7 @@ fn two_sweeps_are_compared_by_configuration_and_seed() {
         assert!(section.starts_with(&begins), "{section}");
         let votes = section
             .lines()
-            .find(|line| line.contains("vote-time"))
+            .find(|line| line.starts_with("  vote-time  "))
             .unwrap();
         assert!(
             votes.contains("worse"),
