@@ -242,7 +242,14 @@ impl Page<'_> {
                 low = it.low_ms,
                 high = it.high_ms
             ),
-            (None, None) => "This sweep justifies no change yet.".to_owned(),
+            (None, None) => {
+                let candidate = advice.preferred.filter(|_| advice.not_tested.is_empty());
+                let open = candidate.map(|index| format!(" {}", self.open_objectives(index)));
+                format!(
+                    "This sweep justifies no change yet.{}",
+                    open.unwrap_or_default()
+                )
+            }
         };
         today.unwrap_or_default() + &action
     }

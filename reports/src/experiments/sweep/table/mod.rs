@@ -621,7 +621,12 @@ impl<'a> Page<'a> {
         if self.sweep.data.current.is_some() {
             self.line("*  current configuration, as written in the drill");
         }
-        if has_censored {
+        // Only the tables with details have such cells.
+        let has_details = self
+            .sections
+            .iter()
+            .any(|section| section.role == Role::Detail);
+        if has_censored && has_details {
             self.line(
                 "never: had not happened when the run ended; counts as longer than all other values",
             );

@@ -171,6 +171,24 @@ impl Page<'_> {
         }
     }
 
+    /// The objectives that a configuration neither meets nor misses, and what would decide them.
+    pub(super) fn open_objectives(&self, configuration: usize) -> String {
+        let goals = self
+            .sweep
+            .data
+            .goals
+            .iter()
+            .zip(&self.sweep.advice.judged[configuration]);
+        let open = goals.filter(|(_, judged)| judged.judgement == Judgement::Inconclusive);
+        let open: Vec<&str> = open.map(|(goal, _)| goal.text.as_str()).collect();
+        format!(
+            "Still open for {}: {}. {}",
+            self.names(&[configuration]),
+            open.join(", "),
+            self.lack(configuration).words()
+        )
+    }
+
     fn lack(&self, configuration: usize) -> Lack {
         let Sweep { data, advice, .. } = self.sweep;
         let statistics = &self.sweep.statistics[configuration];

@@ -173,13 +173,14 @@ fn an_undecided_sweep_recommends_nothing_in_any_chart() {
         "Undecided",
         "Writes stop with 1000 for",
         "unproven candidate: 1000",
+        "Still open for 1000: write-gap",
     ];
     let open = data(&[FAST, SLOW], &[gap_below(0.99, 60_000.0)]);
     assert_says(open, &said, &["recommended", "CONFIG SET"]);
     assert_says(
         lenient(&[FAST, SLOW]),
         &["recommended: 1000"],
-        &["candidate"],
+        &["candidate", "Still open", ">=: a lower bound"],
     );
 }
 
@@ -257,7 +258,7 @@ fn an_outage_without_an_end_is_a_lower_bound() {
     }
     assert_says(
         data,
-        &["Writes stop for >= "],
+        &["Writes stop for >= ", ">=: a lower bound"],
         &["cost least", "down least"],
     );
 }

@@ -132,6 +132,13 @@ impl Page<'_> {
         if amounts.any(|amount| amount.is_some_and(is_unseen)) {
             self.line("  none seen: not in these runs, which does not mean 0");
         }
+        let mut times = (0..data.configurations.len())
+            .flat_map(|index| [sweep.total(index), sweep.pauses(index)]);
+        if times.any(|time| time.is_some_and(|time| time.is_at_least)) {
+            self.line(
+                "  >=: a lower bound, because some run did not show when writes worked again",
+            );
+        }
         if !data.has_weather && sweep.advice.not_tested.is_empty() {
             self.line(
                 "  This drill has no weather, so it cannot show how often a healthy master is replaced. \
