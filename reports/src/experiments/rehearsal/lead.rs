@@ -24,6 +24,7 @@ fn verdict(all: &[(&str, Effect)]) -> String {
     let failures = counted(all.len() as u64, "usual failure");
     let loss = worst(all, |it| it.loss).map_or(Loss::Unknown, |it| it.1.loss);
     let times = count(&|it| std::mem::discriminant(&it.loss) == std::mem::discriminant(&loss));
+    let times = counted(times as u64, "failure");
     let outage = match (down, unknown) {
         (0, 0) => format!("the cluster recovers by itself from all {failures}"),
         (0, _) => format!("{unknown} of {failures} could not be measured"),

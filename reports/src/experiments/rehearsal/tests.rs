@@ -50,11 +50,27 @@ fn the_first_sentence_has_the_outages_and_the_greatest_loss() {
         headline(FINE),
         "The cluster recovers by itself from all 2 usual failures, and no run lost a write."
     );
-    assert!(headline((FINE.0, HOUR)).ends_with("failures, but it loses up to 1 h of writes in 1."));
+    assert!(
+        headline((FINE.0, HOUR))
+            .ends_with("failures, but it loses up to 1 h of writes in 1 failure.")
+    );
     assert_eq!(
         headline((Stop::UntilItReturns, Loss::Shard)),
-        "The cluster stays down in 1 of 2 usual failures, and it loses a whole shard in 1."
+        "The cluster stays down in 1 of 2 usual failures, and it loses a whole shard in 1 failure."
     );
+}
+
+#[test]
+fn the_terminal_explains_only_a_failure_after_which_the_cluster_stays_down() {
+    let explains = |effect| {
+        let mut rehearsal = rehearsal(&[effect]);
+        rehearsal.failures[0].result.explanation = Some("No quorum.".to_owned());
+        rehearsal
+            .text()
+            .contains("Why it stays down\n  If host 0 fails: No quorum.")
+    };
+    assert!(explains((Stop::UntilItReturns, Loss::Nothing)));
+    assert!(!explains(FINE));
 }
 
 #[test]
@@ -64,7 +80,7 @@ fn what_is_unknown_is_neither_a_recovery_nor_no_loss() {
         .headline;
     assert_eq!(
         headline,
-        "1 of 2 usual failures could not be measured; what it loses is unknown in 1."
+        "1 of 2 usual failures could not be measured; what it loses is unknown in 1 failure."
     );
 }
 

@@ -29,7 +29,7 @@ pub(super) fn sentences<'a>(
 /// The first few, and how many are left out.
 fn first_of(items: Vec<String>, most: usize) -> impl Iterator<Item = String> {
     let more = items.len().saturating_sub(most);
-    let note = (more > 0).then(|| format!("  The page has {more} more.\n"));
+    let note = (more > 0).then(|| format!("  The report has {more} more.\n"));
     items.into_iter().take(most).chain(note)
 }
 
@@ -58,6 +58,14 @@ impl Rehearsal {
         };
         let broken = problems(|runs| runs.broken.as_ref(), "");
         let unfinished = problems(|runs| runs.unfinished.as_ref(), ".");
+        let causes = problems(
+            |runs| {
+                runs.explanation
+                    .as_ref()
+                    .filter(|_| runs.effect.stop.stays_down())
+            },
+            "",
+        );
         let emergencies = self
             .on_the_day
             .iter()
@@ -70,6 +78,7 @@ impl Rehearsal {
                 table(&self.failures),
                 addresses(self)
             ),
+            section("Why it stays down", first_of(causes, 1)),
             section("What does not end", first_of(unfinished, MOST_ON_SCREEN)),
             section("Broken invariants", broken),
             section(

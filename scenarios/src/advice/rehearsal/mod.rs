@@ -230,8 +230,10 @@ fn assumed(layout: &Layout, results: &[Tested]) -> Vec<String> {
             "All nodes run with the settings of {source}. To check that, give --config the output of \
              `redis-cli --cluster call HOST:PORT CONFIG GET '*'`."));
     let restart = layout.has_unknown("next-start.appendonly").then(|| {
- "Apart from appendonly, a restart changes no setting. To check that, give redrill the redis.conf or ConfigMap.".to_owned()
-});
+        "Apart from appendonly, a restart changes no setting. To check that, give redrill the \
+         redis.conf or ConfigMap."
+            .to_owned()
+    });
     indexmap::IndexSet::<String>::from_iter(
         nodes
             .into_iter()
