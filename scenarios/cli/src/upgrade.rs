@@ -151,7 +151,7 @@ fn compare(
     }
     text += &this_drill(&summaries, [from, to], arguments.seeds.get());
     text += &paragraph("The upgrade", &rollouts.each_ref().map(sentence));
-    text += &paragraph("The way back", &[sentence(&way_back)]);
+    text += &paragraph("Rollback", &[sentence(&way_back)]);
     text += &known_bugs("Known bugs that end", &differences.fixed_bugs);
     text += &known_bugs("Known bugs that begin", &differences.new_bugs);
     let rules = differences.new_rules.len() + differences.old_rules.len();

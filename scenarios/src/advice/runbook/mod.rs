@@ -372,7 +372,7 @@ fn abort(course: &Course<'_>, runs: &[&Measures]) -> String {
     {
         let step = step + 1;
         text.extend(destroyed.map(|it| markdown(&it)).map(|data| match keeps_data {
-            true => format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {data}. The commands below kept that.\n"),
+            true => format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {data}. With the commands below, these keys survived.\n"),
             false => format!("\n**After step {step}, redrill found no way out that keeps all data.** Starting its nodes deleted {data}.\n"),
         }));
         text.extend(advice.map(|it| {

@@ -48,6 +48,9 @@ impl fmt::Display for TriedFaults {
                 text += &format!(" {title}: {}.", names.join(", "));
             }
         }
+        if tried < self.0.len() {
+            text += &format!(" A whole round takes --seeds {}.", ROUND.len());
+        }
         formatter.write_str(&line(&text))
     }
 }
