@@ -51,7 +51,9 @@ fn rehearse(folder: &Path, arguments: &[&str]) -> (Rehearsal, String) {
     // In a damaged cluster, the result of a failure can be unknown. It still gets a plan.
     // So does one that shows the known bug redis-15472.
     let text = done.out.split_whitespace().collect::<Vec<_>>().join(" ");
-    let is_known = done.code == 102 && text.contains("replicates a node that is no master");
+    let is_known = done.code == 102
+        && !text.contains(", valkey-")
+        && text.contains("replicates a node that is no master");
     assert!(
         [0, 103].contains(&done.code) || is_known,
         "{}{}",
