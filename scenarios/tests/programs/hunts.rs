@@ -181,6 +181,7 @@ fn a_program_that_needs_its_old_master_fails_and_the_result_lists_the_faults_tha
         });
     let (found, text) = hunt(&drill, 3);
     assert_eq!(found.failures.len(), 1, "{text}");
+    assert_eq!(found.hunted.coverage.count("kill"), 1);
     assert!(
         text.contains("never returns")
             && text.contains("Tried 3 of 13 kinds of fault. Not tried: moved-slot,"),

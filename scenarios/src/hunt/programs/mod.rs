@@ -18,6 +18,7 @@ use std::sync::OnceLock;
 use redrill_reports::measures::programs::{Problem, ProgramResult, worst};
 use redrill_reports::summary::{Issue, RunSummary};
 use redrill_sim::scenario::Scenario;
+use redrill_sim::trace::Trace;
 use toml::{Table, Value};
 
 pub use failure::ProgramFailure;
@@ -116,21 +117,25 @@ impl ProgramHunt {
 
     /// The error says why it could not run.
     fn run(&self, case: &Case) -> Result<RunSummary, String> {
-        Ok(self.run_and_watch(case)?.0)
+        Ok(self.run_and_watch(case, |_| ())?.0)
     }
 
-    fn run_and_watch(&self, case: &Case) -> Result<(RunSummary, Moments), String> {
+    fn run_and_watch<T: Default + Send + Sync>(
+        &self,
+        case: &Case,
+        watch: fn(&Trace) -> T,
+    ) -> Result<(RunSummary, T), String> {
         let drill = self.drill_of(case, Path::new("drill.toml"));
         let drill = drill.map_err(|invalid| format!("the drill is invalid: {invalid}"))?;
-        let moments = OnceLock::new();
+        let seen = OnceLock::new();
         let runs = drill.run_again(&[case.seed], |run| {
-            moments.get_or_init(|| run.trace.map(Moments::of).unwrap_or_default());
+            seen.get_or_init(|| run.trace.map(watch).unwrap_or_default());
         });
         let run = runs.map_err(|error| error.to_string())?.pop();
         let run = run.ok_or("the run did not begin")?;
         match run.error {
             Some(why) => Err(why),
-            None => Ok((run, moments.into_inner().unwrap_or_default())),
+            None => Ok((run, seen.into_inner().unwrap_or_default())),
         }
     }
 

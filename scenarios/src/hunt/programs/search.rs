@@ -11,9 +11,9 @@ use super::{
     ProgramFailure, ProgramHunt, ProgramHunted, doubt_of, problem_of, programs_of, seed_of_drill,
 };
 use crate::builder::Drill;
-use crate::hunt::Tolerated;
 use crate::hunt::case::Case;
 use crate::hunt::regressions::{self, Regression, RegressionsError};
+use crate::hunt::{Coverage, Tolerated};
 
 /// A program that was changed takes another path with the same seed, so a regression runs with this many.
 const REGRESSION_SEEDS: u64 = 3;
@@ -143,7 +143,7 @@ impl Search<'_> {
         };
         let (run, moments) = self
             .hunt
-            .run_and_watch(&case)
+            .run_and_watch(&case, Moments::of)
             .map_err(ProgramHuntError::Run)?;
         self.found.not_checked = programs_of(&run)
             .flat_map(|program| program.not_checked.clone())
@@ -165,10 +165,14 @@ impl Search<'_> {
             .map(|number| hunt.case(*number, moments))
             .collect();
         let runs = in_parallel(cases.len(), cases.len(), |index| {
-            hunt.run(&cases[index].case)
+            hunt.run_and_watch(&cases[index].case, Coverage::of)
         });
         let runs = runs.map_err(|error| ProgramHuntError::Run(error.to_string()))?;
         for (aimed, run) in cases.into_iter().zip(runs) {
+            if let Ok((_, coverage)) = &run {
+                self.found.hunted.coverage.merge(coverage);
+            }
+            let run = run.map(|(run, _)| run);
             let failure = run
                 .as_ref()
                 .ok()
