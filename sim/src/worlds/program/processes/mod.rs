@@ -136,7 +136,8 @@ impl<'a> Processes<'a> {
         tracer.kill(client, &mut self.connections.on(net));
         let mut recorder = self.connections.recorder.borrow_mut();
         process.record_output(tracer, true, (&mut recorder, net.now_us));
-        let what = format!("it did not end after SIGTERM; {waits}");
+        let seconds = super::RETURNS_WITHIN_US / 1_000_000;
+        let what = format!("it did not end after SIGTERM within {seconds} s; {waits}");
         Some((client, process.failure(&what, tracer)))
     }
 
