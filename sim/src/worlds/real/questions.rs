@@ -167,6 +167,16 @@ impl Questions<'_, '_> {
         Some(refusals)
     }
 
+    /// Whether the last write of [`Self::refusals`] still waits for the end of a pause.
+    pub(super) fn has_paused_write(&mut self) -> bool {
+        let connection = &mut self.connections.for_writes;
+        connection.open = connection
+            .open
+            .filter(|open| self.kernel.keep_private(*open, self.outside));
+        connection.skip_late(self.kernel);
+        connection.open.is_some() && connection.late > 0
+    }
+
     /// The start of `DEBUG DIGEST-VALUE` for each key, which is 0 if it does not exist. Unlike `GET`, it works in any role
     /// and cluster state.
     pub(super) fn value_digests<'k>(

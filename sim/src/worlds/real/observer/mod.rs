@@ -354,7 +354,11 @@ impl Observer {
             self.facts.push(Fact::ClusterState { ok, why });
         }
         let refusals = match table.myself().slots.is_empty() {
-            true => WriteRefusals::default(),
+            // It redirects new writes, but those from before it lost its slots may still wait.
+            true => WriteRefusals {
+                paused: self.refusals.paused && questions.has_paused_write(),
+                ..WriteRefusals::default()
+            },
             // The write got an answer, if only that the cluster is down. So writes are not paused.
             false => questions.refusals(table.myself()).unwrap_or(WriteRefusals {
                 paused: false,
