@@ -5,10 +5,11 @@
 
 use std::collections::VecDeque;
 
-use redrill_node::{Reply, Word};
+use redrill_node::{Reply, Slot, Word, key_slot, keys_of_command};
 
 use crate::log::defect::{Defect, DefectKind};
 use crate::log::trace::NodeNumber;
+use crate::scenario::command_table::blocking;
 use crate::scenario::commands::{has_one_reply, is_of_migration};
 
 #[derive(Debug)]
@@ -27,9 +28,27 @@ enum Sent {
     },
     Exec,
     OfMigration,
+    Blocking(Blocking),
     Other,
     /// From here on, replies no longer match commands.
     Last,
+}
+
+/// A command that may wait for a key.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Blocking {
+    pub(crate) command: &'static str,
+    pub(crate) slot: Slot,
+}
+
+impl Blocking {
+    fn of(words: &[Word]) -> Option<Self> {
+        let name = String::from_utf8_lossy(words.first()?).to_ascii_uppercase();
+        Some(Self {
+            command: blocking(&name)?,
+            slot: key_slot(keys_of_command(words)?.first()?),
+        })
+    }
 }
 
 impl Replies {
@@ -52,8 +71,16 @@ impl Replies {
             "EXEC" => Sent::Exec,
             start if !has_one_reply(start) => Sent::Last,
             start if is_of_migration(start) => Sent::OfMigration,
-            _ => Sent::Other,
+            _ => Blocking::of(command).map_or(Sent::Other, Sent::Blocking),
         });
+    }
+
+    /// The blocking command whose reply this node owes next.
+    pub(crate) fn blocked_on(&self, node: NodeNumber) -> Option<Blocking> {
+        let Some(Sent::Blocking(blocking)) = self.waiting.front() else {
+            return None;
+        };
+        (self.node == node).then_some(*blocking)
     }
 
     pub(crate) fn received(&mut self, reply: &Reply) -> Option<Defect> {
@@ -69,8 +96,11 @@ impl Replies {
         // A `MULTI` within a transaction is refused.
         let is_refused = matches!((sent, reply), (Sent::Multi { .. }, Reply::Error(_)));
         self.answered = [before[1], if is_refused { Sent::Other } else { sent }];
-        let ([Sent::Multi { at_us }, Sent::Other], Sent::Exec, Reply::Error(error)) =
-            (before, sent, reply)
+        let (
+            [Sent::Multi { at_us }, Sent::Other | Sent::Blocking(_)],
+            Sent::Exec,
+            Reply::Error(error),
+        ) = (before, sent, reply)
         else {
             return None;
         };
@@ -111,6 +141,20 @@ mod tests {
         assert_eq!(defects(">BLPOP a 0, >PING, -MOVED 1, -MOVED 1, +"), extra);
         assert_eq!(defects(">GET a, !, +, !"), []);
         assert_eq!(defects(">subscribe a b, +, +"), []);
+    }
+
+    #[test]
+    fn a_session_is_blocked_from_the_reply_before_its_blocking_command_to_the_next() {
+        let mut replies = Replies::from(0);
+        for line in ["GET b", "blpop b 0"] {
+            let words = line.split(' ').map(str::as_bytes);
+            replies.sent(&Vec::from_iter(words.map(Word::copy_from_slice)), 0);
+        }
+        for slot in [None, Some(3300), None] {
+            assert_eq!(replies.blocked_on(0).map(|blocked| blocked.slot), slot);
+            assert_eq!(replies.blocked_on(1), None);
+            replies.received(&Reply::Nil);
+        }
     }
 
     #[test]

@@ -53,6 +53,8 @@ pub enum DefectKind {
     ForeignKeys,
     /// It has subscribers to a shard channel in a slot of another shard.
     ForeignChannels,
+    /// It keeps a client blocked on a key in a slot of another shard.
+    ForeignWaiter,
     /// It does not send a client to the master that it names as the owner.
     Redirect,
     /// It does not start from its own files, or starts as another node.

@@ -19,13 +19,20 @@ pub(crate) struct Flags {
     pub(crate) may_block: bool,
 }
 
+static TABLE: LazyLock<BTreeMap<String, Flags>> = LazyLock::new(|| {
+    let table = ask_node();
+    table.iter().flat_map(items).filter_map(entry).collect()
+});
+
 /// `None` if the built-in nodes do not have this command. The name is in upper case.
 pub(crate) fn flags(name: &str) -> Option<Flags> {
-    static TABLE: LazyLock<BTreeMap<String, Flags>> = LazyLock::new(|| {
-        let table = ask_node();
-        table.iter().flat_map(items).filter_map(entry).collect()
-    });
     TABLE.get(name).copied()
+}
+
+/// The same name for keeping, if this command may block.
+pub(crate) fn blocking(name: &str) -> Option<&'static str> {
+    let (name, flags) = TABLE.get_key_value(name)?;
+    flags.may_block.then_some(name)
 }
 
 fn ask_node() -> Option<Reply> {

@@ -12,7 +12,7 @@ use std::task::Poll;
 use redrill_node::{CommandLine, Reply};
 
 use crate::client::operator::{self, CANNOT_CONNECT, CONNECTION_LOST, NO_ANSWER};
-use crate::client::session::Replies;
+use crate::client::session::{Blocking, Replies};
 use crate::client::{Client, ClientAction, ClientInput, ConnectionId, Logins, Setup, WrittenKey};
 use crate::director::plan::Plan;
 use crate::director::world::Hosts;
@@ -194,6 +194,15 @@ impl<C: Copy + PartialEq> Clients<C> {
         };
         self.requests.insert(id, request);
         net.set_timer(Timer::Operator(id), net.now_us().saturating_add(timeout_us));
+    }
+
+    pub(super) fn blocked_sessions(&self, node: NodeNumber) -> impl Iterator<Item = Blocking> {
+        self.requests
+            .values()
+            .filter_map(move |request| match &request.awaited {
+                Awaited::Session(replies) => replies.blocked_on(node),
+                Awaited::Last(_) => None,
+            })
     }
 
     /// Sends the next command of a session. Returns false if its connection has ended: on another one, the command would

@@ -53,7 +53,10 @@ impl Checker for Defects {
             _ if self.is_outdated(defect) => return,
             DefectKind::ForeignKeys if self.may_have_left_keys(cluster, defect) => return,
             DefectKind::SavedData if may_start_without_data(cluster, defect.node) => return,
+            // The server lists a paused client as blocked too.
+            DefectKind::ForeignWaiter if cluster.may_be_paused(defect.node, *at_us) => return,
             DefectKind::Views
+            | DefectKind::ForeignWaiter
             | DefectKind::ShardSlots
             | DefectKind::Address
             | DefectKind::SecondMaster

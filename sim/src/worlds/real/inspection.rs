@@ -23,6 +23,7 @@ impl RealWorld<'_> {
             let mut found = vec![(DefectKind::Redirect, self.missing_ask(node))];
             if is_healthy {
                 defects.extend(self.foreign_keys(node));
+                defects.extend(self.foreign_waiter(node));
                 defects.extend(self.misplaced_node(node));
                 found.extend([
                     (DefectKind::ReplicaData, self.difference_from_master(node)),
@@ -56,7 +57,7 @@ impl RealWorld<'_> {
         self.reached.extend(reached.into_iter().flatten());
     }
 
-    fn table(&self, node: NodeNumber) -> Option<&[SavedNode]> {
+    pub(super) fn table(&self, node: NodeNumber) -> Option<&[SavedNode]> {
         let server = self.hosts[usize::from(node)].server.as_ref()?;
         Some(server.status.as_ref()?.nodes())
     }

@@ -29,6 +29,7 @@ mod rewrite;
 mod server_log;
 mod starts;
 mod views;
+mod waiters;
 mod world;
 
 use std::cell::RefCell;
