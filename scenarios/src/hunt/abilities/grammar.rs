@@ -34,7 +34,7 @@ pub(super) struct Cast<'a> {
 
 impl Cast<'_> {
     /// The start of its keys and channels, with the hash tag of its slot.
-    fn prefix(&self) -> String {
+    pub(super) fn prefix(&self) -> String {
         format!("{SPARE_KEYS}{{{}}}", TAGS[self.tag])
     }
 }

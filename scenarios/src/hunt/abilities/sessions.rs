@@ -17,6 +17,9 @@ use crate::hunt::steps;
 /// After this many commands, a session takes new keys. Otherwise later writes would cover up what a replica got wrong.
 const SERIES: usize = 8;
 
+/// What a publisher sends in a drill.
+const MESSAGES: usize = 20;
+
 impl Writer<'_> {
     /// A key of each type, with an expiry where the type has one of its own. Half of these drills need a full copy of them.
     pub(super) fn add_all_types(&mut self, commands: &Commands) {
@@ -86,6 +89,35 @@ impl Writer<'_> {
                 }
             };
             self.add_session(lines, on, start, lasts_ms.unsigned_abs());
+        }
+    }
+
+    /// Workers, subscribers and publishers are there during all faults. Those of random sessions rarely meet one.
+    pub(super) fn add_lasting_clients(&mut self, duration_ms: u64) {
+        for (tag, slot) in BUSY_SLOTS.into_iter().enumerate() {
+            let cast = Cast {
+                tag,
+                key: "",
+                nodes: &[],
+                expires: false,
+            };
+            let name = cast.prefix() + "lasting";
+            let master = format!("master-of:slot:{slot}");
+            for (line, times, on) in [
+                (format!("BLPOP {name} 0"), 1, master.clone()),
+                (format!("SSUBSCRIBE {name}"), 1, master.clone()),
+                (
+                    format!("SSUBSCRIBE {name}"),
+                    1,
+                    self.shape.replicas_of(slot),
+                ),
+                (format!("SPUBLISH {name} news"), MESSAGES, master),
+            ] {
+                if self.dice.chance(0.7) {
+                    let lasts_ms = (times - 1) as u64 * duration_ms / MESSAGES as u64;
+                    self.add_session(vec![line; times], on, (Table::new(), 50), lasts_ms.max(1));
+                }
+            }
         }
     }
 

@@ -65,6 +65,9 @@ impl Abilities {
             _ => {}
         }
         let end_ms = steps::milliseconds(drill, "duration").unwrap_or(0);
+        if writer.dice.chance(0.5) {
+            writer.add_lasting_clients(end_ms);
+        }
         let is_in_time = |it: &Table| steps::milliseconds(it, "at").is_none_or(|ms| ms < end_ms);
         let own = writer.faults.len();
         let added = writer.steps.split_off(own);
