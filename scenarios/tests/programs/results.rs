@@ -29,6 +29,22 @@ fn a_program_whose_commands_are_all_refused_has_failed() {
 }
 
 #[test]
+fn a_command_that_works_again_after_the_drill_is_called_late_and_not_lost_for_ever() {
+    let late = |cluster: Cluster| async move {
+        count(cluster.clone(), 60_000).await;
+        Link::to(0, &cluster).send("INCR orders").await.unwrap();
+    };
+    let error = run(&drill(CUT).client("shop", late))
+        .0
+        .client_errors
+        .concat();
+    assert!(
+        error.contains("worked again only at") && !error.contains("never"),
+        "{error}"
+    );
+}
+
+#[test]
 fn an_idle_program_has_failed_only_if_its_last_attempt_did() {
     let (result, _) = run(&drill(CUT).client("shop", |it| count(it, 60_000)));
     let error = result.client_errors.concat();

@@ -1,7 +1,7 @@
 //! The problems of one program. Its own exit code comes first, and then what its commands show.
 
-use redrill_sim::judge::programs::{Life, Stop, Symptom};
-use redrill_sim::log::attempt::{Attempt, Purpose, WithoutFaults};
+use redrill_sim::judge::programs::{Life, Routes, Stop, Symptom};
+use redrill_sim::log::attempt::{Attempt, End, Purpose, WithoutFaults};
 use redrill_sim::log::output::{Excerpt, PANICKED, SEARCHED_LINES};
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, Phase, ProcessChange, Record};
@@ -121,13 +121,13 @@ impl Program<'_> {
         if standing.has_worked || standing.unread.is_some() || !standing.has_tried {
             return None;
         }
+        let words = self.too_late(|_| true).map_or_else(
+            || "none of its commands succeeded".to_owned(),
+            |late| format!("its commands worked {late}"),
+        );
         Some(Problem {
             details: Some(self.attempt_words(standing.last_failure?)),
-            ..self.failure(
-                ProblemKind::NeverWorked,
-                self.times.formed_us,
-                "none of its commands succeeded",
-            )
+            ..self.failure(ProblemKind::NeverWorked, self.times.formed_us, &words)
         })
     }
 
@@ -154,14 +154,7 @@ impl Program<'_> {
 
     fn stopped_kinds(&self, stops: &[&Stop<'_>]) -> Option<Problem> {
         let first = stops.first()?;
-        let mut words = format!(
-            "{} never worked again after {}",
-            self.kind_words(first),
-            self.time(first.since_us)
-        );
-        if first.last.attempt.without_faults == Some(WithoutFaults::GoesOn) {
-            words += ", although it goes on without faults";
-        }
+        let words = self.stop_words(first);
         let mut details = match first.failure {
             Some(failure) => self.attempt_words(failure.attempt),
             None => "the program no longer sent it".to_owned(),
@@ -178,6 +171,36 @@ impl Program<'_> {
             subject: Some(first.kind.command.to_owned()),
             ..self.failure(ProblemKind::Stopped, first.since_us, &words)
         })
+    }
+
+    fn stop_words(&self, stop: &Stop<'_>) -> String {
+        let (kind, since) = (self.kind_words(stop), self.time(stop.since_us));
+        let routes = Routes::new(self.trace.header.nodes.iter().map(|node| &node.slots));
+        let is_of_kind = |attempt: &Attempt| {
+            *attempt.command == *stop.kind.command
+                && attempt.slot.and_then(|slot| routes.shard(slot)) == stop.kind.shard
+        };
+        if let Some(late) = self.too_late(is_of_kind) {
+            format!("{kind} stopped after {since}, and worked again {late}")
+        } else if stop.last.attempt.without_faults == Some(WithoutFaults::GoesOn) {
+            format!("{kind} never worked again after {since}, although it goes on without faults")
+        } else {
+            format!("{kind} never worked again after {since}")
+        }
+    }
+
+    /// The end of a sentence, if such a command succeeded after the drill had stopped waiting for it.
+    fn too_late(&self, is_wanted: impl Fn(&Attempt) -> bool) -> Option<String> {
+        let first = self.fates.iter().find(|fate| {
+            fate.sent_us >= self.times.load_end_us()
+                && fate.attempt.purpose == Purpose::Work
+                && fate.attempt.end == End::Succeeded
+                && is_wanted(fate.attempt)
+        })?;
+        let at = rough_time(self.times.drill_ms(first.sent_us));
+        Some(format!(
+            "only at {at}, when the drill was over (converge-within)"
+        ))
     }
 
     /// `SET with the slots of m1`
