@@ -97,6 +97,7 @@ impl Finding {
     pub(super) fn text(&self, folder: &Path) -> String {
         let Shrunk { case, alarm, .. } = &self.shrunk;
         let rule = match alarm.kind {
+            AlarmKind::Broken(_) if alarm.is_crash() => "no server crashes",
             AlarmKind::Broken(invariant) => invariant.rule(),
             AlarmKind::Panic => "redrill must not panic",
             AlarmKind::Program => "no program fails",
