@@ -27,7 +27,7 @@ KEYS = [f"{{{tag}}}{NAME}" for tag in "bca"]
 KEY = KEYS[0]
 PAUSE_S = 0.25
 PATIENCE_S = 25
-# A tuned subscriber subscribes again after this long without a message. Quiet channels need a heartbeat for that.
+# A tuned subscriber starts again after this long without a message. Quiet channels need a heartbeat for that.
 SILENCE_S = 5
 
 library = import_module(LIBRARY)
@@ -57,7 +57,13 @@ class Client:
                 with self.cluster.pipeline() as pipeline:
                     for key in KEYS:
                         pipeline.set(key, "x")
-                    return pipeline.execute()
+                    try:
+                        return pipeline.execute()
+                    except library.TimeoutError:
+                        # A pipeline of valkey-py keeps its slot map if a connect times out.
+                        if TUNED:
+                            self.cluster.nodes_manager.initialize()
+                        raise
             case "transaction":
                 with self.cluster.pipeline(transaction=True) as transaction:
                     return transaction.set(KEY, "x").get(KEY).execute()
