@@ -200,12 +200,15 @@ fn refused_connections_count_as_failures_and_as_unavailable() {
 
 #[test]
 fn a_subscription_is_not_checked() {
-    let drill = drill("").client("shop", |cluster| async move {
-        Link::to(0, &cluster).send("SUBSCRIBE news").await.map(drop)
-    });
-    let (result, page) = run(&drill);
-    assert_eq!(result.outcome(), Pass);
-    assert!(page.contains("Not checked: whether shop receives its Pub/Sub messages."));
+    // Neither has exactly one reply.
+    for command in ["SUBSCRIBE news", "UNSUBSCRIBE news"] {
+        let drill = drill("").client("shop", move |cluster| async move {
+            Link::to(0, &cluster).send(command).await.map(drop)
+        });
+        let (result, page) = run(&drill);
+        assert_eq!(result.outcome(), Pass);
+        assert!(page.contains("Not checked: whether shop receives its Pub/Sub messages."));
+    }
 }
 
 #[test]

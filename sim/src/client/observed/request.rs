@@ -78,9 +78,11 @@ impl Request {
         let text = |index: usize| upper_case(command, index);
         let (name, key) = (text(0), key_of_command(command));
         let kind = match (name.as_str(), key) {
-            ("SUBSCRIBE" | "PSUBSCRIBE" | "SSUBSCRIBE" | "MONITOR", _) => {
-                RequestKind::ChangesProtocol
-            }
+            (
+                "SUBSCRIBE" | "PSUBSCRIBE" | "SSUBSCRIBE" | "UNSUBSCRIBE" | "PUNSUBSCRIBE"
+                | "SUNSUBSCRIBE" | "MONITOR",
+                _,
+            ) => RequestKind::ChangesProtocol,
             ("CLIENT", _) if text(1) == "REPLY" && text(2) != "ON" => RequestKind::ChangesProtocol,
             ("EXEC", _) => RequestKind::Execute,
             ("DISCARD" | "RESET", _) => RequestKind::Discard,
