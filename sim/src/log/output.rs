@@ -23,7 +23,11 @@ impl Excerpt {
     /// Python prints an error after its stack, so the last lines have it. Most other languages print it first.
     #[must_use]
     pub fn of(lines: &[impl AsRef<str>]) -> Self {
-        let lines: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
+        let plain: Vec<_> = lines
+            .iter()
+            .map(|line| console::strip_ansi_codes(line.as_ref()))
+            .collect();
+        let lines: Vec<&str> = plain.iter().map(AsRef::as_ref).collect();
         let above_stack = (0..lines.len())
             .rfind(|index| is_error(&lines[*index..]))
             .filter(|index| is_stack(&lines[index + 1..]));
@@ -115,6 +119,15 @@ mod tests {
         assert_eq!(
             error("Traceback:", "  File a.py\n", "shop.Late: no"),
             "shop.Late: no"
+        );
+    }
+
+    #[test]
+    fn colours_hide_no_stack_and_leave_no_trace() {
+        let frame = "\x1b[2m    at pay (a.js:1)\x1b[0m\n";
+        assert_eq!(
+            error("\x1b[31mError\x1b[0m: late", frame, ""),
+            "Error: late"
         );
     }
 
