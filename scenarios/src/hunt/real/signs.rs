@@ -17,7 +17,7 @@ use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Tr
 use super::findings::{
     self, DEMOTED_KEEPS_SLOTS, EMPTY_MASTER, ENDLESS_SHARDS, ENDLESS_SUB_REPLICA, RESET_KEEPS_SHARD,
 };
-use super::tables::{has_chained_replica, has_unmarked_old_id, is_hard_reset};
+use super::tables::{has_chained_replica, has_unmarked_old_id, is_hard_reset, promoted_by_report};
 use crate::hunt::Known;
 use crate::hunt::identity::{Damage, Identity, last_state};
 
@@ -113,10 +113,9 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
             Bug::VotesBeforeSaving,
             ended_while_asking(violation, before),
         ),
-        Identity::Broken(Check::WaitCount) => known(
-            Bug::PromotesItself,
-            before.iter().any(|it| promotes_itself(&it.event).is_some()),
-        ),
+        Identity::Broken(Check::WaitCount) => {
+            known(Bug::PromotesItself, !promoted_by_report(before).is_empty())
+        }
         _ => None,
     }
 }
@@ -202,7 +201,7 @@ fn why_second_master(record: &Record, trace: &Trace) -> Option<Known> {
         && !has(is_hard_reset);
     if was_reset {
         (!engine.is_valkey()).then_some(RESET_KEEPS_SHARD)
-    } else if bug.is_in(engine) && events().filter_map(promotes_itself).any(is_named) {
+    } else if bug.is_in(engine) && promoted_by_report(&trace.records).iter().any(is_named) {
         Some(Known::of(bug))
     } else {
         // Released servers get there in too many ways to tell them from a new one.
@@ -254,22 +253,6 @@ fn ended_while_asking(violation: &Violation, before: &[Record]) -> bool {
     let last_us = earlier.peek().map(|it| it.0);
     let mut last = earlier.take_while(|it| Some(it.0) == last_us);
     last.any(|it| matches!(it.1, Fact::ElectionStarted { .. }))
-}
-
-/// The replica that becomes a master because another node says so.
-const fn promotes_itself(event: &Event) -> Option<&NodeNumber> {
-    let Event::Node {
-        node,
-        fact:
-            Fact::Role {
-                replica_of: None,
-                why: RoleChange::Reported,
-            },
-    } = event
-    else {
-        return None;
-    };
-    Some(node)
 }
 
 /// Whether the last record is the FAIL mark of a master that has just started.

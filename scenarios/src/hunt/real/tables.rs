@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{EpochChange, Fact, NodeId};
+use redrill_node::{EpochChange, Fact, NodeId, RoleChange};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
 
 fn facts(records: &[Record]) -> impl Iterator<Item = (NodeNumber, &Fact)> {
@@ -16,6 +16,28 @@ fn facts(records: &[Record]) -> impl Iterator<Item = (NodeNumber, &Fact)> {
 
 pub(super) fn is_hard_reset(fact: &Fact) -> bool {
     matches!(fact, Fact::ConfigEpoch { why, .. } if *why == EpochChange::Reset)
+}
+
+/// The replicas that became masters because another node said so. They go on replicating. That shows it also if they were
+/// replicas for too short a time to be seen.
+pub(super) fn promoted_by_report(records: &[Record]) -> BTreeSet<NodeNumber> {
+    let mut is_master = BTreeMap::new();
+    let mut promoted = BTreeSet::new();
+    for (node, fact) in facts(records) {
+        if let Fact::Role { replica_of, why } = fact {
+            is_master.insert(node, replica_of.is_none());
+            if replica_of.is_none() && *why == RoleChange::Reported {
+                promoted.insert(node);
+            }
+        } else if matches!(
+            fact,
+            Fact::FullResyncDone { .. } | Fact::PartialResyncDone { .. }
+        ) && is_master.get(&node) == Some(&true)
+        {
+            promoted.insert(node);
+        }
+    }
+    promoted
 }
 
 /// Whether a node replicates one that it knows to be a replica.
@@ -94,6 +116,34 @@ mod tests {
     use super::*;
     use crate::LibraryDrill;
     use crate::hunt::Case;
+
+    #[test]
+    fn a_master_that_syncs_was_promoted_by_a_report_and_a_replica_was_not() {
+        let drill = LibraryDrill::named("kill-master")
+            .unwrap()
+            .text
+            .parse()
+            .unwrap();
+        let mut records = Case { drill, seed: 0 }
+            .run(WorldKind::Event)
+            .trace
+            .unwrap()
+            .records;
+        assert_eq!(promoted_by_report(&records), BTreeSet::new());
+        records.retain(|record| {
+            !matches!(
+                record.event,
+                Event::Node {
+                    fact: Fact::Role {
+                        replica_of: Some(_),
+                        ..
+                    },
+                    ..
+                }
+            )
+        });
+        assert_eq!(promoted_by_report(&records).len(), 1);
+    }
 
     #[test]
     fn only_redis_keeps_the_id_of_a_master_without_files_unmarked() {
