@@ -220,7 +220,14 @@ impl Page<'_> {
         let today = data.current.and_then(|index| {
             let name = self.values(index).join(", ");
             match advice.judgement(index)? {
-                Judgement::Missed => Some(format!("Today's {name} misses an objective. ")),
+                Judgement::Missed => {
+                    // Without one, its cluster did not recover, or a program failed.
+                    let missed = self.objectives(index, Judgement::Missed);
+                    let colon = if missed.is_empty() { "" } else { ": " };
+                    Some(format!(
+                        "Today's {name} misses an objective{colon}{missed}. "
+                    ))
+                }
                 Judgement::Met if self.as_good_as(advice.chosen?).contains(&index) => {
                     Some(format!(
                         "Today's {name} meets every objective too, so the change is optional. "

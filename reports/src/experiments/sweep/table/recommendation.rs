@@ -171,20 +171,19 @@ impl Page<'_> {
         }
     }
 
+    pub(super) fn objectives(&self, configuration: usize, wanted: Judgement) -> String {
+        let Sweep { data, advice, .. } = self.sweep;
+        let goals = data.goals.iter().zip(&advice.judged[configuration]);
+        let goals = goals.filter(|(_, judged)| judged.judgement == wanted);
+        Vec::from_iter(goals.map(|(goal, _)| goal.text.as_str())).join(", ")
+    }
+
     /// The objectives that a configuration neither meets nor misses, and what would decide them.
     pub(super) fn open_objectives(&self, configuration: usize) -> String {
-        let goals = self
-            .sweep
-            .data
-            .goals
-            .iter()
-            .zip(&self.sweep.advice.judged[configuration]);
-        let open = goals.filter(|(_, judged)| judged.judgement == Judgement::Inconclusive);
-        let open: Vec<&str> = open.map(|(goal, _)| goal.text.as_str()).collect();
         format!(
             "Still open for {}: {}. {}",
             self.names(&[configuration]),
-            open.join(", "),
+            self.objectives(configuration, Judgement::Inconclusive),
             self.lack(configuration).words()
         )
     }
