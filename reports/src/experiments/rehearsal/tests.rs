@@ -74,6 +74,21 @@ fn the_terminal_explains_only_a_failure_after_which_the_cluster_stays_down() {
 }
 
 #[test]
+fn more_masters_are_advised_only_to_fewer_than_three_that_stay_down() {
+    let advises = |shards, stop| {
+        let mut rehearsal = rehearsal(&[(stop, Loss::Nothing)]);
+        let master = |shard| PlacedNode {
+            shard: Some(shard),
+            ..PlacedNode::default()
+        };
+        rehearsal.nodes = (1..=shards).map(master).collect();
+        rehearsal.too_few_masters().is_some()
+    };
+    assert!(advises(2, Stop::UntilItReturns));
+    assert!(!advises(3, Stop::UntilItReturns) && !advises(2, FINE.0));
+}
+
+#[test]
 fn what_is_unknown_is_neither_a_recovery_nor_no_loss() {
     let headline = rehearsal(&[FINE, (Stop::Unknown, Loss::Unknown)])
         .lead()

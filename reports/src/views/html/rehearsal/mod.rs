@@ -29,6 +29,7 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
         main {
             (lead(&rehearsal.lead()))
             @if let Some(promise) = rehearsal.promise() { p.promise { (promise) } }
+            @if let Some(cause) = rehearsal.too_few_masters() { p { (cause) } }
             (list("Also wrong now", rehearsal.also_wrong().cloned()))
             (list("Limits", rehearsal.limits.iter().map(|it| it.words())))
             (questions(rehearsal))
