@@ -359,20 +359,26 @@ fn abort(course: &Course<'_>, runs: &[&Measures]) -> String {
         }
         Some(_) | None => "- Writes stop for longer than you can afford: in the simulation, they did not always return.\n".to_owned(),
     };
+    let ways_out = course.ways_out();
+    let exception = if ways_out.iter().any(|way| way.destroyed.is_some()) {
+        ", but **first read the warning below**"
+    } else {
+        ""
+    };
     let mut text = format!(
         "## When to abort\n\n{limit}- `CLUSTER NODES` shows `fail` for a node that no step has touched.\n\n\
-         Then begin no further step, and end the steps that have begun.\n"
+         Then begin no further step, and end the steps that have begun{exception}.\n"
     );
     for WayOut {
         step,
         destroyed,
         advice,
         keeps_data,
-    } in course.ways_out()
+    } in ways_out
     {
         let step = step + 1;
         text.extend(destroyed.map(|it| markdown(&it)).map(|data| match keeps_data {
-            true => format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {data}. With the commands below, these keys survived.\n"),
+            true => format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {data}. Run the commands below first: with them, these keys survived.\n"),
             false => format!("\n**After step {step}, redrill found no way out that keeps all data.** Starting its nodes deleted {data}.\n"),
         }));
         text.extend(advice.map(|it| {
