@@ -339,7 +339,9 @@ impl Writer<'_> {
             return self.any_time();
         };
         let early = all.partition_point(|it| self.varies || it.at_ms <= duration_ms / 10);
-        self.dice.one_of(&all[..early.max(1)]).clone()
+        // A route that changes under a working program shows more than one that never worked.
+        let first = usize::from(tactic.changes_routes() && !self.varies && early > 1);
+        self.dice.one_of(&all[first..early.max(1)]).clone()
     }
 
     /// For programs whose keys we cannot see, as with TLS.
