@@ -232,3 +232,36 @@ fn a_setslot_in_the_stream_of_a_replica_is_no_claim_of_the_new_owner() {
     let done = drill.run(&server, &["--set", "duration=3s", "--seed", "2"]);
     assert_eq!(done.code, 0, "{}{}", done.out, done.err);
 }
+
+const SNAPSHOT_DURING_IMPORT: &str = "
+rdb-key-save-delay = 50000
+[cluster]
+masters = 2
+replicas-per-master = 0
+[[step]]
+at = '2s'
+load = { factor = 0 }
+[[step]]
+at = '2.1s'
+run = 'CLUSTER MIGRATION IMPORT 8192 16000'
+on = 'm1'
+[[step]]
+at = '2.6s'
+run = 'BGSAVE'
+on = 'm1'
+[[step]]
+at = '6s'
+crash = 'm1'
+restart-after = '100ms'
+expect = 'no-failover'
+";
+
+#[test]
+fn a_snapshot_with_a_part_of_an_import_explains_the_loss_of_the_rest() {
+    let Some(server) = other_server("v=8.8") else {
+        return;
+    };
+    let done = Drill::new(SNAPSHOT_DURING_IMPORT).run(&server, &[]);
+    assert!(done.out.contains("yes: 10 acknowledged"), "{}", done.out);
+    assert_eq!(done.code, 0, "{}", done.out);
+}

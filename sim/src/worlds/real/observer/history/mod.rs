@@ -9,6 +9,7 @@
 mod lines;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use redrill_node::{Fact, NodeId, SlotSet, Word, key_digest, key_slot, write_digest};
 use rustc_hash::FxHashMap;
@@ -21,6 +22,8 @@ use crate::worlds::real::questions::Questions;
 pub(in crate::worlds::real) struct History {
     /// The version after each is its index plus one.
     executions: Vec<Execution>,
+    /// The executions of each atomic import. We do not know in which order its keys arrived.
+    imports: Vec<Range<usize>>,
     /// The digests of writes, by those of their key and their value.
     writes: FxHashMap<(u64, u64), u64>,
     /// The same number for nodes that have ever replicated from each other.
@@ -54,6 +57,7 @@ impl History {
         let numbers: BTreeMap<NodeId, NodeNumber> = ids.zip(0..).collect();
         Self {
             executions: Vec::new(),
+            imports: Vec::new(),
             writes: FxHashMap::default(),
             lines: Lines::new(numbers.len()),
             misses_writes: false,
@@ -115,8 +119,11 @@ impl History {
         let written = written.filter(|it| slots.contains(key_slot(&it.key)));
         let keys: BTreeSet<Word> = written.map(|it| it.key.clone()).collect();
         let digests = questions.value_digests(keys.iter()).unwrap_or_default();
+        let first = self.executions.len();
         let restored = |(key, digest)| self.restored(node, key, digest);
-        keys.iter().zip(digests).filter_map(restored).collect()
+        let facts = keys.iter().zip(digests).filter_map(restored).collect();
+        self.imports.push(first..self.executions.len());
+        facts
     }
 
     pub(super) fn flushed(&mut self, node: NodeNumber) -> Fact {
@@ -144,6 +151,14 @@ impl History {
         }
     }
 
+    fn has_all(&self, executions: Range<usize>, questions: &mut Questions<'_, '_>) -> Option<bool> {
+        let states = self.executions[executions]
+            .iter()
+            .flat_map(|execution| &execution.keys);
+        let found = questions.value_digests(states.clone().map(|state| &state.key))?;
+        Some(states.map(|state| state.digest).eq(found))
+    }
+
     /// The version of the data of a node; `None` if it does not answer.
     fn version_of(&self, node: NodeNumber, questions: &mut Questions<'_, '_>) -> Option<u64> {
         let shard = |node: NodeNumber| self.shards[usize::from(node)];
@@ -153,6 +168,7 @@ impl History {
         };
         let mut sets = of_shard().filter_map(|(index, it)| Some((index, it.keys.first()?)));
         let mut count = 8;
+        let mut partial = 0..0;
         loop {
             let asked: Vec<_> = sets.by_ref().take(count).collect();
             if asked.is_empty() {
@@ -160,9 +176,17 @@ impl History {
                 return Some(flush.map_or(0, |(index, _)| index as u64 + 1));
             }
             let found = questions.value_digests(asked.iter().map(|(_, it)| &it.key))?;
-            let mut asked = asked.iter().zip(found);
-            if let Some(((index, _), _)) = asked.find(|((_, it), found)| it.digest == *found) {
-                return Some(*index as u64 + 1);
+            for ((index, state), digest) in asked.into_iter().zip(found) {
+                if state.digest != digest || partial.contains(&index) {
+                    continue;
+                }
+                // A snapshot from the middle of an import has any part of its keys.
+                match self.imports.iter().find(|import| import.contains(&index)) {
+                    Some(import) if !self.has_all(import.clone(), questions)? => {
+                        partial = import.clone()
+                    }
+                    Some(_) | None => return Some(index as u64 + 1),
+                }
             }
             count = (4 * count).min(2048);
         }
