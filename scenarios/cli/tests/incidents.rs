@@ -238,3 +238,17 @@ fn a_replica_that_migrates_has_not_lost_its_new_master() {
     assert!(explained(&[fails.clone() + &lost]).contains("lost the connection"));
     assert!(!explained(&[fails + &migrates + &lost]).contains("lost the connection"));
 }
+
+#[test]
+fn refusals_in_the_last_second_of_the_logs_are_an_open_question() {
+    let asks = |folder: TempDir| {
+        let done = redrill(folder.path(), &["incident", "logs"]);
+        done.out.contains("Whether another outage began: n0 and n2")
+    };
+    let earlier = |log: String| {
+        let lines = log.split_inclusive('\n');
+        lines.filter(|line| !line.contains("05:00:40")).collect()
+    };
+    assert!(asks(with_logs(KILLED, |log| log)));
+    assert!(!asks(with_logs(KILLED, earlier)));
+}

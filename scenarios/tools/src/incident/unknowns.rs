@@ -8,7 +8,7 @@ use super::analysis::Analysis;
 use super::clues::Clue;
 use super::deeds::length;
 use super::input::{Line, Naming, dates};
-use super::outages::{APART_MS, Down, Episode};
+use super::outages::{APART_MS, Down, Episode, SHORTEST_MS};
 
 /// Of more things of one kind, only the first are named.
 const MOST: usize = 3;
@@ -148,6 +148,28 @@ impl Analysis {
         unknown
     }
 
+    /// They are too short to count as an outage, but may be the start of one.
+    fn refusals_at_end(&self, episode: &Episode) -> Option<String> {
+        let last = self
+            .episodes
+            .last()
+            .filter(|last| last.from_ms == episode.from_ms)?;
+        let since_ms = last.to_ms.max(self.span_ms().1 - SHORTEST_MS);
+        let refusing = self.absences.iter().filter(|absence| {
+            absence.end.is_none()
+                && absence.first().at_ms() > since_ms
+                && absence
+                    .find(|clue| matches!(clue, Clue::Refuses { .. }))
+                    .is_some()
+        });
+        let mut nodes = refusing.map(|absence| absence.who).peekable();
+        nodes.peek()?;
+        Some(format!(
+            "Whether another outage began: {} refused connections in the last second of the logs. Later lines would show it.",
+            self.names(nodes)
+        ))
+    }
+
     pub(super) fn unknown(&self, episode: &Episode) -> Vec<String> {
         let mut unknown = self.unknown_everywhere();
         let downs = episode.longest_downs();
@@ -166,6 +188,7 @@ impl Analysis {
                      majority of the masters, or if a slot has no owner. The logs of all masters would show more.",
         }.into());
         unknown.extend(self.unknown_clocks(episode));
+        unknown.extend(self.refusals_at_end(episode));
         unknown.dedup();
         unknown
     }
