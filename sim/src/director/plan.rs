@@ -14,7 +14,7 @@ use crate::director::weather::{self, TooManyWeatherFaults, WeatherFault};
 use crate::log::trace::NodeNumber;
 use crate::machine::addresses::Addresses;
 use crate::machine::rng::{Purpose, Streams};
-use crate::scenario::addressing::{Announcement, BUS_PORT_ABOVE};
+use crate::scenario::addressing::{Announcement, BUS_PORT_ABOVE, with_bus};
 use crate::scenario::limits::NODES;
 use crate::scenario::{Formation, NodeSpec, Scenario, Trigger};
 
@@ -80,7 +80,9 @@ pub enum PlanError {
         "node {name} has port {port}, its bus port would be above 65535: use a port below 55536"
     )]
     Port { name: String, port: u16 },
-    #[error("nodes {first} and {second} both have the address {address}")]
+    #[error(
+        "nodes {first} and {second} both have the address {address}; each needs its port, and for the bus that port plus 10000"
+    )]
     SameAddress {
         first: String,
         second: String,
@@ -241,8 +243,10 @@ fn check_count(specs: &[NodeSpec]) -> Result<(), PlanError> {
 /// Uses the given addresses. The other nodes are on one host if all ports differ, and otherwise
 /// each on its own host.
 fn addresses(specs: &[NodeSpec]) -> Result<Vec<SocketAddr>, PlanError> {
-    let ports: BTreeSet<u16> = specs.iter().map(|spec| spec.port).collect();
-    let one_host = ports.len() == specs.len();
+    let ports = specs
+        .iter()
+        .flat_map(|spec| [spec.port, spec.port.saturating_add(BUS_PORT_ABOVE)]);
+    let one_host = ports.collect::<BTreeSet<_>>().len() == 2 * specs.len();
     let mut addresses: Vec<SocketAddr> = Vec::with_capacity(specs.len());
     for (spec, index) in specs.iter().zip(1_u16..) {
         if spec.port > u16::MAX - BUS_PORT_ABOVE {
@@ -262,11 +266,12 @@ fn addresses(specs: &[NodeSpec]) -> Result<Vec<SocketAddr>, PlanError> {
             spec.port,
         ));
     }
-    match first_duplicate(&addresses) {
+    let listening: Vec<SocketAddr> = addresses.iter().copied().flat_map(with_bus).collect();
+    match first_duplicate(&listening) {
         Some((first, second)) => Err(PlanError::SameAddress {
-            first: specs[first].name.clone(),
-            second: specs[second].name.clone(),
-            address: addresses[first],
+            first: specs[first / 2].name.clone(),
+            second: specs[second / 2].name.clone(),
+            address: listening[first],
         }),
         None => Ok(addresses),
     }

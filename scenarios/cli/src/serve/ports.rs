@@ -4,8 +4,10 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 
 use super::ServeArguments;
 
-/// The bus port of a node is its client port plus 10000, so the client port cannot be higher than this.
-const HIGHEST_PORT: u16 = 55_535;
+/// The bus port of a node is its client port plus this. It exists only in the simulation.
+const BUS_PORT_ABOVE: u16 = 10_000;
+
+const HIGHEST_PORT: u16 = u16::MAX - BUS_PORT_ABOVE;
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
@@ -69,6 +71,7 @@ impl ServeArguments {
 /// One free port for each node, from `first` on. 0: any free ports.
 fn free_ports(ip: IpAddr, first: u16, nodes: usize) -> Result<Vec<u16>, String> {
     let mut reserved: Vec<TcpListener> = Vec::new();
+    let mut ports: Vec<u16> = Vec::new();
     let mut port = first;
     while reserved.len() < nodes {
         let listener = TcpListener::bind((ip, port)).map_err(|error| {
@@ -78,8 +81,12 @@ fn free_ports(ip: IpAddr, first: u16, nodes: usize) -> Result<Vec<u16>, String> 
             .local_addr()
             .map_err(|error| error.to_string())?
             .port();
-        if bound <= HIGHEST_PORT {
+        let meets_bus = ports
+            .iter()
+            .any(|other| other.abs_diff(bound) == BUS_PORT_ABOVE);
+        if bound <= HIGHEST_PORT && !meets_bus {
             reserved.push(listener);
+            ports.push(bound);
         } else if first != 0 {
             return Err(format!(
                 "port {bound} is too high: use one below {}",
@@ -90,10 +97,20 @@ fn free_ports(ip: IpAddr, first: u16, nodes: usize) -> Result<Vec<u16>, String> 
             port += 1;
         }
     }
-    let bound = reserved
-        .iter()
-        .map(|it| it.local_addr().map(|it| it.port()));
-    bound
-        .collect::<Result<_, _>>()
-        .map_err(|error| error.to_string())
+    Ok(ports)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_free_port_is_the_bus_port_of_another_node() {
+        // Among 200 random ports, Linux has about two such pairs.
+        for _ in 0..5 {
+            let ports = free_ports(LOCALHOST, 0, 200).unwrap();
+            let twice = ports.iter().find(|port| ports.contains(&(**port + 10_000)));
+            assert_eq!(twice, None);
+        }
+    }
 }
