@@ -23,6 +23,16 @@ pub enum Halt {
     EndlessLoop(EndlessLoop),
 }
 
+impl Halt {
+    /// What it quotes from the log of the server. That can have a password.
+    pub(super) const fn server_text(&mut self) -> &mut String {
+        match self {
+            Self::Crash { report, .. } => report,
+            Self::EndlessLoop(endless) => &mut endless.last_line,
+        }
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndlessLoop {
     pub node: NodeNumber,

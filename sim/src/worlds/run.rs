@@ -17,7 +17,7 @@ use crate::scenario::limits::{CLIENTS, THREADS};
 use crate::scenario::weather::Weather;
 use crate::scenario::{Scenario, Trigger};
 use crate::worlds;
-use crate::worlds::failure::Failure;
+use crate::worlds::failure::{Failure, Halt};
 use crate::worlds::live::Conductor;
 use crate::worlds::program::{Program, passwords};
 
@@ -171,7 +171,10 @@ pub(crate) fn run_conducted(
         Some(_) => &passwords[..],
         None => &[],
     };
-    let mut ended = ended.map_err(|Failure { error, halt }| {
+    let mut ended = ended.map_err(|Failure { error, mut halt }| {
+        if let Some(text) = halt.as_deref_mut().map(Halt::server_text) {
+            *text = passwords::hidden(text, secret);
+        }
         let why = passwords::hidden(&error, secret);
         let error = RunError::World { world, why };
         Failure { error, halt }
