@@ -39,10 +39,12 @@ impl Defect {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum DefectKind {
-    /// `CLUSTER NODES` and `SLOTS` disagree about slots or replicas. Logs of version 4 have it for the next two, too.
+    /// `CLUSTER NODES` and `SLOTS` disagree about slots or replicas. Logs of version 4 have it for the next three, too.
     Views,
     /// `CLUSTER NODES` and `SHARDS` disagree about slots.
     ShardSlots,
+    /// `CLUSTER SHARDS` gives no slots at all to a shard that has some.
+    EmptyShard,
     /// `CLUSTER SLOTS` and `SHARDS` disagree about an address.
     Address,
     /// `CLUSTER SHARDS` has a replica in another shard than its master. Logs of version 4 have it for the next one, too.

@@ -58,6 +58,7 @@ impl Checker for Defects {
             DefectKind::Views
             | DefectKind::ForeignWaiter
             | DefectKind::ShardSlots
+            | DefectKind::EmptyShard
             | DefectKind::Address
             | DefectKind::SecondMaster
             | DefectKind::ForeignChannels

@@ -79,10 +79,15 @@ pub(super) fn difference(
             .as_ref()
             .map(|it| it.get(&master.id).cloned().unwrap_or_default());
         let shard = shards.iter().find(|it| it.is_led_by(master, nodes));
+        let of_shard = if shard.is_some_and(|shard| shard.slots.is_empty()) {
+            DefectKind::EmptyShard
+        } else {
+            DefectKind::ShardSlots
+        };
         let views = [
             (DefectKind::Views, "SLOTS gives it", of_slots),
             (
-                DefectKind::ShardSlots,
+                of_shard,
                 "SHARDS gives its shard",
                 shard.map(|it| it.slots.clone()),
             ),
@@ -292,7 +297,7 @@ mod tests {
     }
 
     /// `a` has replaced `b`, which has these flags, and owns slots 0 to 9. The other commands give it slots up to these.
-    fn said(flags: &str, by_slots: i64, by_shards: Option<i64>) -> Option<String> {
+    fn found(flags: &str, by_slots: i64, by_shards: Option<i64>) -> Option<Contradiction> {
         let (list, [a, b]) = (Reply::Array, ["a", "b"].map(|it| it.repeat(40)));
         let nodes = format!(
             "{a} 127.0.0.1:1@2 myself,master - 0 0 2 connected 0-9\n{b} 127.0.0.1:3@4 {flags} - 0 0 1 connected\n"
@@ -310,7 +315,16 @@ mod tests {
         ]);
         let nodes = parse_cluster_nodes(nodes.as_bytes()).unwrap();
         difference(&nodes, &slots, &list(vec![shard]), &|_| "r1".to_owned())
-            .map(|found| found.words)
+    }
+
+    fn said(flags: &str, by_slots: i64, by_shards: Option<i64>) -> Option<String> {
+        found(flags, by_slots, by_shards).map(|found| found.words)
+    }
+
+    #[test]
+    fn a_shard_without_slots_is_another_defect_than_one_with_wrong_slots() {
+        let kinds = [None, Some(8)].map(|last| found("master,fail", 9, last).unwrap().kind);
+        assert_eq!(kinds, [DefectKind::EmptyShard, DefectKind::ShardSlots]);
     }
 
     #[test]
