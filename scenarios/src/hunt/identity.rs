@@ -29,6 +29,8 @@ pub(super) enum Identity {
     SlowExam(Task),
     /// Two winners of one epoch without a common voter.
     TwoMajorities,
+    /// An acknowledged write is lost without an allowed cause.
+    Loss(Occasion),
     Broken(Check),
     Panic(String),
     EndlessLoop,
@@ -56,6 +58,52 @@ pub(super) enum Damage {
     Other,
 }
 
+/// The event at which a write was lost.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Occasion {
+    SlotMove,
+    Failover,
+    Restart,
+    Other,
+}
+
+impl Occasion {
+    fn of(violation: &Violation, trace: &Trace) -> Self {
+        let records = violation
+            .evidence
+            .iter()
+            .filter_map(|index| trace.records.get(*index));
+        let has =
+            |is_wanted: fn(&Event) -> bool| records.clone().any(|record| is_wanted(&record.event));
+        if has(|event| {
+            matches!(
+                event,
+                Event::Node {
+                    fact: Fact::SlotsOwned { .. },
+                    ..
+                }
+            )
+        }) {
+            Self::SlotMove
+        } else if has(|event| {
+            matches!(
+                event,
+                Event::Node {
+                    fact: Fact::ElectionWon { .. },
+                    ..
+                }
+            )
+        }) {
+            Self::Failover
+        } else if has(|event| matches!(event, Event::Process { .. })) {
+            Self::Restart
+        } else {
+            Self::Other
+        }
+    }
+}
+
 impl Identity {
     /// `None` for a violation from before version 0.4.
     pub(super) fn of(violation: &Violation, trace: &Trace) -> Option<Self> {
@@ -76,6 +124,7 @@ impl Identity {
             }
             (_, Some(Event::Examined(examined))) => Self::SlowExam(examined.task),
             (Check::Election, _) if has_two_majorities(violation, before) => Self::TwoMajorities,
+            (Check::LossCause, _) => Self::Loss(Occasion::of(violation, trace)),
             _ => Self::Broken(check),
         })
     }
@@ -124,6 +173,7 @@ impl fmt::Display for Identity {
             Self::NotRecovered(damage) => format!("recovery {}", name_of(damage)),
             Self::SlowExam(task) => format!("exam {}", name_of(task)),
             Self::TwoMajorities => "two-majorities".to_owned(),
+            Self::Loss(occasion) => format!("loss-cause {}", name_of(occasion)),
             Self::Broken(check) => name_of(check),
             Self::Panic(message) => format!("panic {}", without_names(message, &[])),
             Self::EndlessLoop => "endless-loop".to_owned(),

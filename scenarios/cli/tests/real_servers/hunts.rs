@@ -168,7 +168,8 @@ fn an_alarm_is_known_only_if_the_built_in_nodes_raise_the_same_one() {
     let mut alarm = alarm.unwrap();
     let known = Known::behind_real(&case, &alarm);
     assert_eq!(known.unwrap().name, "failover-before-sync");
-    alarm.id = "lineage".to_owned();
+    assert_eq!(alarm.id, "loss-cause failover");
+    alarm.id = "loss-cause slot-move".to_owned();
     assert_eq!(Known::behind_real(&case, &alarm), None);
 }
 

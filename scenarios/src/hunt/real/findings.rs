@@ -6,7 +6,7 @@ use redrill_sim::log::defect::DefectKind;
 use redrill_sim::trace::{Event, Record};
 
 use crate::hunt::Known;
-use crate::hunt::identity::Identity;
+use crate::hunt::identity::{Identity, Occasion};
 
 pub(super) const ENDLESS_SHARDS: Known = Known {
     name: "endless-shards",
@@ -36,8 +36,7 @@ pub(super) const DEMOTED_KEEPS_SLOTS: Known = Known {
 enum Symptom {
     /// The crash report of the server has this text.
     Crash(&'static str),
-    Defect(DefectKind),
-    Broken(Check),
+    Is(Identity),
 }
 
 /// A finding that a symptom and a line of the server's log are enough for. `signs` has those that need more.
@@ -106,7 +105,7 @@ const WORDED: &[Worded] = &[
         is_in_valkey: true,
         symptoms: &[
             Symptom::Crash("verifyCachedClusterSlotsResponse"),
-            Symptom::Defect(DefectKind::Address),
+            Symptom::Is(Identity::Defect(DefectKind::Address)),
         ],
         logged: &["Address updated for node"],
         within_us: 10_000_000,
@@ -141,8 +140,8 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: false,
         symptoms: &[
-            Symptom::Broken(Check::LossCause),
-            Symptom::Broken(Check::SameKeys),
+            Symptom::Is(Identity::Loss(Occasion::SlotMove)),
+            Symptom::Is(Identity::Broken(Check::SameKeys)),
         ],
         logged: &["destination is sending an error to its source"],
         within_us: u64::MAX,
@@ -154,8 +153,8 @@ const WORDED: &[Worded] = &[
         },
         is_in_valkey: false,
         symptoms: &[
-            Symptom::Broken(Check::LossCause),
-            Symptom::Defect(DefectKind::SecondMaster),
+            Symptom::Is(Identity::Loss(Occasion::SlotMove)),
+            Symptom::Is(Identity::Defect(DefectKind::SecondMaster)),
         ],
         logged: &["not in the correct state for config update"],
         within_us: u64::MAX,
@@ -201,12 +200,11 @@ pub(super) fn shown_by(
 
 impl Worded {
     fn has_symptom(&self, identity: &Identity) -> bool {
-        self.symptoms.iter().any(|symptom| match *symptom {
+        self.symptoms.iter().any(|symptom| match symptom {
             Symptom::Crash(text) => {
                 matches!(identity, Identity::Crash { report, .. } if report.contains(text))
             }
-            Symptom::Defect(kind) => *identity == Identity::Defect(kind),
-            Symptom::Broken(check) => *identity == Identity::Broken(check),
+            Symptom::Is(wanted) => identity == wanted,
         })
     }
 
