@@ -12,14 +12,14 @@ use redrill_sim::failure::EndlessLoop;
 use redrill_sim::exam::Task;
 use redrill_sim::log::defect::DefectKind;
 use redrill_sim::scenario::CrashKind;
-use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record, Trace};
+use redrill_sim::trace::{Event, Header, NodeNumber, PauseKind, ProcessChange, Record, Trace};
 
 use super::findings::{
     self, DEMOTED_KEEPS_SLOTS, EMPTY_MASTER, ENDLESS_SHARDS, ENDLESS_SUB_REPLICA, RESET_KEEPS_SHARD,
 };
 use super::tables::{has_chained_replica, has_unmarked_old_id, is_hard_reset, promoted_by_report};
 use crate::hunt::Known;
-use crate::hunt::identity::{Damage, Identity, last_state};
+use crate::hunt::identity::{Damage, Identity};
 
 /// `CLUSTER_WRITABLE_DELAY`: after its start, a master does not count the masters for this long.
 const UNCOUNTED_US: u64 = 2_000_000;
@@ -60,7 +60,7 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
     );
     let identity = Identity::of(violation, trace)?;
     let known = |bug: Bug, is_shown: bool| (is_shown && bug.is_in(engine)).then(|| Known::of(bug));
-    let remains = |damage: Damage| last_state(before).is_some_and(|state| damage.is_in(state));
+
     if let Some(known) = findings::shown_by(violation, &identity, before, engine) {
         return Some(known);
     }
@@ -70,22 +70,7 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
     )]
     match identity {
         Identity::NotRecovered(damage) => {
-            let forgot = remains(Damage::DisputedSlots) && disputes_forgotten_slots(before);
-            let missed_meet = damage == Damage::UnknownNode && has_one_sided_meet(before);
-            known(Bug::ForgetsUnsyncedSlots, forgot)
-                .or_else(|| known(Bug::KeepsDeadLink, missed_meet))
-                .or_else(|| {
-                    known(
-                        Bug::StaysWithDemotedMaster,
-                        damage == Damage::ChainedReplica,
-                    )
-                })
-                .or_else(|| {
-                    known(
-                        Bug::KeepsMasterWithoutAddress,
-                        has_unmarked_old_id(&trace.header, before),
-                    )
-                })
+            known(why_not_recovered(damage, &trace.header, before)?, true)
         }
         Identity::SlowExam(Task::Return | Task::Settling) => {
             known(Bug::StaysWithDemotedMaster, has_chained_replica(before))
@@ -117,6 +102,21 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
             known(Bug::PromotesItself, !promoted_by_report(before).is_empty())
         }
         _ => None,
+    }
+}
+
+/// Each bug explains only the damage that it causes.
+fn why_not_recovered(damage: Damage, header: &Header, before: &[Record]) -> Option<Bug> {
+    if disputes_forgotten_slots(before) && Bug::ForgetsUnsyncedSlots.is_in(header.engine) {
+        return Some(Bug::ForgetsUnsyncedSlots);
+    }
+    match damage {
+        Damage::UnknownNode => has_one_sided_meet(before).then_some(Bug::KeepsDeadLink),
+        Damage::ChainedReplica => Some(Bug::StaysWithDemotedMaster),
+        Damage::SilentMaster | Damage::OutOfSync | Damage::StaleNode => {
+            has_unmarked_old_id(header, before).then_some(Bug::KeepsMasterWithoutAddress)
+        }
+        Damage::DisputedSlots | Damage::StateFail | Damage::NodeDown | Damage::Other => None,
     }
 }
 
@@ -352,13 +352,16 @@ fn disputes_forgotten_slots(records: &[Record]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use redrill_node::EpochChange;
     use redrill_sim::WorldKind;
     use redrill_sim::checkers::{Invariant, check};
     use redrill_sim::exam::Examined;
+    use redrill_sim::state::NodeState;
 
     use super::*;
     use crate::LibraryDrill;
     use crate::hunt::Case;
+    use crate::hunt::identity::last_state;
 
     /// The bug that we see in the first run of a finding that breaks the invariant, after a change of its event log.
     fn seen(name: &str, code: Invariant, change: impl Fn(&mut Record)) -> Option<Known> {
@@ -403,15 +406,19 @@ mod tests {
         }))
     }
 
+    fn calm_run(engine: &str) -> Trace {
+        let drill = format!("engine = '{engine}'\nduration = '1s'")
+            .parse()
+            .unwrap();
+        Case { drill, seed: 0 }.run(WorldKind::Event).trace.unwrap()
+    }
+
     fn named_after(
         engine: &str,
         check: Check,
         events: impl IntoIterator<Item = (u64, Event)>,
     ) -> Option<&'static str> {
-        let drill = format!("engine = '{engine}'\nduration = '1s'")
-            .parse()
-            .unwrap();
-        let mut trace = Case { drill, seed: 0 }.run(WorldKind::Event).trace.unwrap();
+        let mut trace = calm_run(engine);
         let record = |(ms, event)| Record {
             at_us: ms * 1_000,
             event,
@@ -521,8 +528,8 @@ mod tests {
     }
 
     #[test]
-    fn a_meet_is_one_sided_if_only_its_sender_has_learned_from_it() {
-        let after_meet = |learners: &[NodeNumber]| {
+    fn an_unknown_node_is_known_only_if_just_the_sender_has_learned_from_a_meet() {
+        let after_meet = |engine, learners: &[NodeNumber]| {
             let meet = Event::Operator {
                 node: 3,
                 command: "CLUSTER MEET 127.0.0.1 7000".into(),
@@ -541,12 +548,53 @@ mod tests {
                 fact: fact.clone(),
             });
             let events = [meet].into_iter().chain(learned);
-            has_one_sided_meet(&Vec::from_iter(
-                events.map(|event| Record { at_us: 0, event }),
-            ))
+            not_recovered(engine, events, |node| node.knows -= 1)
         };
-        assert!(after_meet(&[3]));
-        assert!(!after_meet(&[3, 0]) && !after_meet(&[]));
+        assert_eq!(after_meet("redis-8.8", &[3]), Some("valkey-1307"));
+        assert_eq!(after_meet("valkey-9.1", &[3]), None);
+        assert_eq!(after_meet("redis-8.8", &[3, 0]), None);
+        assert_eq!(after_meet("redis-8.8", &[]), None);
+    }
+
+    /// The bug that we see if these events leave a healthy cluster with this damage in `r1`.
+    fn not_recovered(
+        engine: &str,
+        events: impl IntoIterator<Item = Event>,
+        damage: fn(&mut NodeState),
+    ) -> Option<&'static str> {
+        let mut state = last_state(&calm_run(engine).records).unwrap().clone();
+        damage(state.nodes[3].as_mut().unwrap());
+        let events = events
+            .into_iter()
+            .chain([Event::State(Box::new(state)), failed(Task::Recovery)]);
+        named_after(engine, Check::Recovery, events.map(|event| (0, event)))
+    }
+
+    #[test]
+    fn a_chained_replica_explains_a_failed_recovery_only_in_redis() {
+        let chained = |engine| not_recovered(engine, [], |node| node.replica_of = Some(node.id));
+        assert_eq!(chained("redis-8.8"), Some("redis-15472"));
+        assert_eq!(chained("valkey-9.1"), None);
+    }
+
+    #[test]
+    fn an_old_id_explains_a_replica_out_of_sync_but_no_state_fail() {
+        let reset = || {
+            [of_r1(Fact::ConfigEpoch {
+                epoch: 0,
+                why: EpochChange::Reset,
+            })]
+        };
+        let out_of_sync = |node: &mut NodeState| node.in_sync = false;
+        assert_eq!(
+            not_recovered("redis-8.8", reset(), out_of_sync),
+            Some(Known::of(Bug::KeepsMasterWithoutAddress).name)
+        );
+        assert_eq!(not_recovered("redis-8.8", [], out_of_sync), None);
+        assert_eq!(
+            not_recovered("redis-8.8", reset(), |node| node.state_ok = false),
+            None
+        );
     }
 
     #[test]
