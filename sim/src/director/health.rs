@@ -169,7 +169,11 @@ fn problem_of_node(
             let address = peer.address;
             return Some(format!("{} is in handshake with {address:?}", name()));
         } else if peer.is_failing() {
-            return Some(format!("{} holds {} for failing", name(), peer_name()));
+            return Some(format!(
+                "{} has marked {} as PFAIL or FAIL",
+                name(),
+                peer_name()
+            ));
         } else if known.is_none() && !ids.contains(&peer.id) {
             let (name, peer) = (name(), peer_name());
             return Some(format!("{name} knows {peer}, which has left the cluster"));

@@ -413,7 +413,7 @@ impl Director<'_> {
                 self.disturb(now_us, world);
             }
         } else if now_us >= self.phase_until_us {
-            let pending = pending.unwrap_or_else(|| "it is whole only now and then".to_owned());
+            let pending = pending.unwrap_or_else(|| "it does not stay healthy".to_owned());
             let why = format!("the cluster did not form: {pending}");
             self.record(now_us, Event::Stopped { why });
             self.not_formed = Some(pending);
@@ -613,7 +613,7 @@ impl Director<'_> {
             self.exam = pending
                 .as_ref()
                 .and_then(|_| self.last_chance(now_us, world));
-            let pending = pending.unwrap_or_else(|| "it was whole only at last".to_owned());
+            let pending = pending.unwrap_or_else(|| "it became healthy only at the end".to_owned());
             self.remark(now_us, format!("not converged in time: {pending}"));
         }
         if self.exam.is_some() {
