@@ -127,7 +127,7 @@ fn assert_advice(swept: &SweepResult, timeout: Option<&str>, sentences: &[&str])
         assert!(said.contains(sentence), "{sentence}\n{text}");
     }
     assert!(!said.contains("The lowest"), "{text}");
-    assert!(!said.contains("more seeds would probably"), "{text}");
+    assert!(!said.contains("would probably decide"), "{text}");
 }
 
 #[test]

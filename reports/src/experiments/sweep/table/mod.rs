@@ -841,16 +841,7 @@ fn difference(color: bool, it: &Difference, unit: Unit) -> String {
 }
 
 fn judgement(color: bool, judged: &Judged, goal: &Goal) -> String {
-    let (period, days) = goal.period();
-    let value = |value: f64| match goal.statistic {
-        GoalStatistic::PerDay => match goal.measure.unit() {
-            Unit::Time => format!("{}/{period}", time(value * days)),
-            Unit::Number | Unit::Share | Unit::ByteRate => {
-                format!("{}/{period}", rate_number(value * days))
-            }
-        },
-        GoalStatistic::Quantile(_) | GoalStatistic::Max => in_unit(value, goal.measure.unit()),
-    };
+    let value = |value| in_unit_of(goal, value);
     if !judged.is_tested {
         return paint(color, YELLOW, "not tested");
     }
@@ -867,5 +858,18 @@ fn judgement(color: bool, judged: &Judged, goal: &Goal) -> String {
             format!("{} ({low})", paint(color, RED, "missed"))
         }
         Judgement::Inconclusive => format!("{} ({high})", paint(color, YELLOW, "open")),
+    }
+}
+
+fn in_unit_of(goal: &Goal, value: f64) -> String {
+    let (period, days) = goal.period();
+    match goal.statistic {
+        GoalStatistic::PerDay => match goal.measure.unit() {
+            Unit::Time => format!("{}/{period}", time(value * days)),
+            Unit::Number | Unit::Share | Unit::ByteRate => {
+                format!("{}/{period}", rate_number(value * days))
+            }
+        },
+        GoalStatistic::Quantile(_) | GoalStatistic::Max => in_unit(value, goal.measure.unit()),
     }
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use redrill_sim::scenario::{Measure, Per};
 
-use super::{Page, Role};
+use super::{Page, Role, in_unit_of};
 use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::record::{
     is_too_short, limits_false_failovers, needed_ms, node_timeouts,
 };
 use crate::experiments::sweep::{Configuration, DAYS_PER_YEAR, Faults, GoalStatistic, Sweep};
 use crate::statistics::Bound;
-use crate::text::{counted, grouped, time};
+use crate::text::{grouped, time};
 
 /// Weather as an example.
 pub(super) const PAUSES: [&str; 5] = [
@@ -30,6 +30,7 @@ enum Lack {
     CompleteRuns(Measure),
     Events(Measure),
     Distance,
+    /// How many in all.
     Seeds(u64),
 }
 
@@ -49,7 +50,7 @@ impl Lack {
             Self::Distance => "More seeds would not decide this in practice: a result is too close to its limit, or a limit \
                                is too low to measure."
                 .to_owned(),
-            Self::Seeds(more) => format!("About {} would probably decide.", counted(more, "more seed")),
+            Self::Seeds(all) => format!("Sweep again with --seeds {all}, which would probably decide."),
         }
     }
 }
@@ -175,7 +176,18 @@ impl Page<'_> {
         let Sweep { data, advice, .. } = self.sweep;
         let goals = data.goals.iter().zip(&advice.judged[configuration]);
         let goals = goals.filter(|(_, judged)| judged.judgement == wanted);
-        Vec::from_iter(goals.map(|(goal, _)| goal.text.as_str())).join(", ")
+        let each = goals.map(|(goal, judged)| {
+            let values = self.sweep.statistics[configuration].measure(goal.measure);
+            let is_exact =
+                judged.values > 0 && values.is_some_and(|values| values.lower_bounds == 0);
+            match judged.estimate.filter(|_| is_exact) {
+                Some(estimate) => {
+                    format!("{} (estimate: {})", goal.text, in_unit_of(goal, estimate))
+                }
+                None => goal.text.clone(),
+            }
+        });
+        each.collect::<Vec<_>>().join(", ")
     }
 
     /// The objectives that a configuration neither meets nor misses, and what would decide them.
@@ -202,7 +214,9 @@ impl Page<'_> {
         match (of_measure, advice.more_runs(configuration)) {
             _ if self.needs_longer_record(configuration) => Lack::Record,
             (Some(lack), _) => lack,
-            (None, Some(more)) => Lack::Seeds(more),
+            (None, Some(more)) => {
+                Lack::Seeds(more + data.configurations[configuration].runs.len() as u64)
+            }
             (None, None) => Lack::Distance,
         }
     }

@@ -174,13 +174,15 @@ fn an_undecided_sweep_recommends_nothing_in_any_chart() {
         "Writes stop with 1000 for",
         "unproven candidate: 1000",
         "Still open for 1000: write-gap",
+        "(estimate: ",
+        "Sweep again with --seeds ",
     ];
     let open = data(&[FAST, SLOW], &[gap_below(0.99, 60_000.0)]);
     assert_says(open, &said, &["recommended", "CONFIG SET"]);
     assert_says(
         lenient(&[FAST, SLOW]),
         &["recommended: 1000"],
-        &["candidate", "Still open", ">=: a lower bound"],
+        &["candidate", "Still open", "--seeds", ">=: a lower bound"],
     );
 }
 

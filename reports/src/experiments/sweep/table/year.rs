@@ -56,7 +56,9 @@ impl Page<'_> {
                     ". With {name}, failovers take {} minutes, and the sum is not clearly different",
                     words(failovers)
                 ),
-                (None, None) => format!(". The runs show no clear difference from {name}"),
+                (None, None) => {
+                    format!(". In this yearly sum, the runs show no clear difference from {name}")
+                }
             },
         )
     }
@@ -67,11 +69,9 @@ impl Page<'_> {
         let text = match (own.estimate > 0.0, own.is_at_least, own.high) {
             (true, ..) => format!("{} writes per year, at the load of the drill", words(own)),
             (false, true, _) => return "unknown".to_owned(),
-            // Nothing says how many writes a loss would take, so this bounds only how often it happens.
-            (false, false, Some(high)) if high > 0.0 => format!(
-                "no write in these runs, which cannot exclude {} losses per year",
-                number(high)
-            ),
+            (false, false, Some(high)) if high > 0.0 => {
+                "no write in these runs, but they are too short to give a yearly rate".to_owned()
+            }
             (false, false, _) => "no write in these runs".to_owned(),
         };
         let Some((today, name)) = self.today(advised) else {
