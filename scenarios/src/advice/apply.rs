@@ -386,7 +386,7 @@ impl Cost {
             )
         });
         format!(
-            "In the simulation, under load, it {}.{unknown}{}",
+            "In the simulation, under load, applying this {}.{unknown}{}",
             self.in_words(),
             exposed.unwrap_or_default()
         )

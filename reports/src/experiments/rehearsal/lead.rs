@@ -69,11 +69,15 @@ impl Rehearsal {
             .map(|failure| (failure.name.as_str(), &failure.result))
     }
 
+    /// Whether it does after any failure.
+    pub(super) fn stays_down(&self) -> bool {
+        self.results()
+            .any(|(_, runs)| runs.effect.stop.stays_down())
+    }
+
     fn headline(&self) -> String {
         let verdict = verdict(&effects(self.results()));
-        let stays_down = self
-            .results()
-            .any(|(_, runs)| runs.effect.stop.stays_down());
+        let stays_down = self.stays_down();
         let broken = self.failures.iter().find(|it| it.result.broken.is_some());
         let of_failures = match (broken, self.failures.is_empty()) {
             // "Recovers by itself" could contradict it.

@@ -177,17 +177,14 @@ impl Rehearsal {
     /// No plan adds a shard, so it cannot remove this cause of an outage.
     pub(crate) fn too_few_masters(&self) -> Option<String> {
         let shards = self.nodes.iter().filter_map(|node| node.shard).max()?;
-        let stays_down = self
-            .results()
-            .any(|(_, runs)| runs.effect.stop.stays_down());
-        (shards < 3 && stays_down).then(|| format!("An automatic failover needs three masters with slots, and this cluster has {shards}. A plan adds no shard: \
+
+        (shards < 3 && self.stays_down()).then(|| format!("An automatic failover needs three masters with slots, and this cluster has {shards}. A plan adds no shard: \
              add masters and their replicas with redis-cli --cluster, and rehearse again."))
     }
 
     pub(super) fn plan_text(&self, plan: &Plan) -> String {
         let rejected = section("Tried, and not recommended", sentences(&plan.rejected));
-        let mut limits = self.limits_of_plan(plan);
-        limits.extend(self.too_few_masters());
+        let limits = self.limits_of_plan(plan);
         let Some(promise) = self.promise() else {
             return section(
                 "Plan",

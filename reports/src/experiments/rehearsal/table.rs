@@ -1,7 +1,7 @@
 //! The table of the failures in the terminal, with its footnotes.
 
 use super::text::line;
-use super::{PlacedNode, Rehearsal, Rehearsed};
+use super::{PlacedNode, Rehearsal, Rehearsed, Stop};
 use crate::text::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, wrapped};
 
@@ -44,6 +44,23 @@ pub(super) fn table(failures: &[Rehearsed]) -> String {
         }
     }
     let mut text = table.render_within(TERMINAL_WIDTH, "  ", 1);
+    for (stop, meaning) in [
+        (
+            Stop::UntilItReturns,
+            "  until back: writes stop until the failed nodes return.\n",
+        ),
+        (
+            Stop::UntilRepaired,
+            "  until repair: writes stop until an operator repairs the cluster.\n",
+        ),
+    ] {
+        if failures
+            .iter()
+            .any(|failure| failure.result.effect.stop == stop)
+        {
+            text += meaning;
+        }
+    }
     if failures.iter().any(|failure| !failure.otherwise.is_empty()) {
         text += "  ? depends on an unknown fact, see below.\n";
     }

@@ -71,7 +71,12 @@ impl Rehearsal {
             .iter()
             .map(|it| it.advice.text(&format!("If {}: ", it.when)));
         [
-            line(&lead.headline) + &line(&lead.basis),
+            line(&lead.headline),
+            self.too_few_masters()
+                .as_deref()
+                .map(line)
+                .unwrap_or_default(),
+            line(&lead.basis),
             section("Also wrong now", sentences(self.also_wrong())),
             format!(
                 "\n{}  Lost: a time means all writes that one shard received during that time.\n{}",
