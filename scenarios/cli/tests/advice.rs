@@ -456,7 +456,7 @@ fn the_way_out_of_a_runbook_is_force_only_with_a_majority_and_never_a_start_that
     let slow = with_step("save = ''\n", "crash = 'm1'")
         .says("runbook mine.toml --seeds 1 --set config.cluster-node-timeout=3000");
     assert!(
-        slow.contains("Do not start the nodes of step 1 at once"),
+        slow.contains("Do not start the nodes of step 1 before a replica has taken over"),
         "{slow}"
     );
     let two = runbook(AOF, "crash = 'm1,m2'");
@@ -464,6 +464,17 @@ fn the_way_out_of_a_runbook_is_force_only_with_a_majority_and_never_a_start_that
         two.contains("TAKEOVER") && !two.contains("FORCE") && !two.contains("Do not start"),
         "{two}"
     );
+}
+
+#[test]
+fn a_runbook_asks_for_a_look_before_a_restart_only_if_an_early_one_deletes_data() {
+    let asks = |config| {
+        with_step(config, "crash = 'm1'\nrestart-after = '15s'")
+            .says("runbook mine.toml --seeds 1 --set config.cluster-node-timeout=3000")
+            .contains("First look at")
+    };
+    assert!(asks("save = ''\n"));
+    assert!(!asks(AOF));
 }
 
 #[test]

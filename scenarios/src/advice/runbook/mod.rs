@@ -30,6 +30,9 @@ use crate::advice::trial::Trial;
 use commands::{Action, code};
 use hazards::{Course, WayOut, with_old_data};
 
+const EARLY_START: &str = "**First look at `CLUSTER NODES`.** If a stopped node still has slots there, starting it can delete \
+    data: read \"When to abort\". Otherwise:\n\n";
+
 /// A step that began or ended in a run.
 struct Moment {
     /// Since the drill began.
@@ -70,6 +73,7 @@ pub(crate) fn write(
     let (warning, destructive) = destruction(&course, &trials, &moments).unzip();
     let mut shell = layout.shell();
     shell.take_commands_of(&scenario);
+    let ways_out = course.ways_out();
     let parts = [
         head(&scenario, &trials, &runs, warning.as_deref()) + &left_out(seeds.len() - trials.len()),
         before(layout, &shell),
@@ -78,8 +82,9 @@ pub(crate) fn write(
             &shell,
             &runs,
             warning.as_deref().zip(destructive.flatten()),
+            &ways_out,
         ),
-        abort(&course, &runs),
+        abort(ways_out, &runs),
         fail_back(&course),
         afterwards(invocation),
     ];
@@ -284,6 +289,7 @@ fn steps(
     shell: &Shell<'_>,
     runs: &[&Measures],
     warning: Option<(&str, u16)>,
+    ways_out: &[WayOut],
 ) -> String {
     let (mut text, scenario) = (String::from("## Steps\n"), course.scenario);
     let Some(start_us) = course.moments.first().map(|it| it.at_us) else {
@@ -311,7 +317,16 @@ fn steps(
                     "\n### At {seconds} s, step {number}: {words}\n\n{warning}{begin}\n{expected}{waits}"
                 )
             }
-            (true, Some(end)) => write!(text, "\n### At {seconds} s: end step {number}\n\n{end}"),
+            (true, Some(end)) => {
+                let is_risky = ways_out
+                    .iter()
+                    .any(|way| way.step == moment.step && way.destroyed.is_some());
+                let caution = if is_risky { EARLY_START } else { "" };
+                write!(
+                    text,
+                    "\n### At {seconds} s: end step {number}\n\n{caution}{end}"
+                )
+            }
             (true, None) => Ok(()),
         };
     }
@@ -351,7 +366,7 @@ fn waits_after(scenario: &Scenario, shell: &Shell<'_>, step: u16) -> String {
     waits.collect()
 }
 
-fn abort(course: &Course<'_>, runs: &[&Measures]) -> String {
+fn abort(ways_out: Vec<WayOut>, runs: &[&Measures]) -> String {
     let limit = match Spread::of_stops(runs) {
         Some(stops) if !stops.worst.at_least => {
             let limit = rough_time((stops.worst.value * 1.5).max(stops.worst.value + 2000.0));
@@ -359,7 +374,7 @@ fn abort(course: &Course<'_>, runs: &[&Measures]) -> String {
         }
         Some(_) | None => "- Writes stop for longer than you can afford: in the simulation, they did not always return.\n".to_owned(),
     };
-    let ways_out = course.ways_out();
+
     let exception = if ways_out.iter().any(|way| way.destroyed.is_some()) {
         ", but **first read the warning below**"
     } else {
@@ -378,7 +393,7 @@ fn abort(course: &Course<'_>, runs: &[&Measures]) -> String {
     {
         let step = step + 1;
         text.extend(destroyed.map(|it| markdown(&it)).map(|data| match keeps_data {
-            true => format!("\n**Do not start the nodes of step {step} at once.** In the simulation, that deleted {data}. Run the commands below first: with them, these keys survived.\n"),
+            true => format!("\n**Do not start the nodes of step {step} before a replica has taken over.** In the simulation, that deleted {data}. Run the commands below first: with them, these keys survived.\n"),
             false => format!("\n**After step {step}, redrill found no way out that keeps all data.** Starting its nodes deleted {data}.\n"),
         }));
         text.extend(advice.map(|it| {
