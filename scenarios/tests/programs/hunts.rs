@@ -48,7 +48,7 @@ fn a_write_that_is_repeated_is_found_and_stays_a_regression_until_it_is_fixed() 
         "booked twice",
         "but was executed",
         "has 1 step",
-        "Right after shop writes orders, for 1",
+        "Right after shop sends a write to orders, for 1",
     ] {
         assert!(found.contains(part), "{found}");
     }

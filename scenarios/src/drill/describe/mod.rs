@@ -219,7 +219,12 @@ pub(crate) fn step_text(step: &Step, zones: &[String]) -> String {
             delay_us,
         } => {
             let event = match text.split(' ').nth(1).is_some_and(|it| VERBS.contains(&it)) {
-                true => text.clone(),
+                // The command need not succeed.
+                true => text.replacen(" writes ", " sends a write to ", 1).replacen(
+                    " reads ",
+                    " sends a read of ",
+                    1,
+                ),
                 false => format!("a node logs \"{text}\""),
             };
             let mut when = match delay_us {
@@ -257,7 +262,10 @@ fn expected(scenario: &Scenario) -> String {
         let _ = writeln!(text, "  {}", expectation.text);
     }
     if scenario.expectations.is_empty() {
-        let _ = writeln!(text, "  None. The invariants are always checked.");
+        let _ = writeln!(
+            text,
+            "  No limits in [expect]. The invariants are always checked."
+        );
     }
     if !allows_failovers(scenario) {
         text.push_str("  (No automatic failover is possible in this cluster.)\n");
