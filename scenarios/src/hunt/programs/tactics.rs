@@ -340,8 +340,8 @@ impl Writer<'_> {
         };
         let early = all.partition_point(|it| self.varies || it.at_ms <= duration_ms / 10);
         // A route that changes under a working program shows more than one that never worked.
-        let first = usize::from(tactic.changes_routes() && !self.varies && early > 1);
-        self.dice.one_of(&all[first..early.max(1)]).clone()
+        let first = usize::from(tactic.changes_routes() && !self.varies && all.len() > 1);
+        self.dice.one_of(&all[first..early.max(first + 1)]).clone()
     }
 
     /// For programs whose keys we cannot see, as with TLS.
