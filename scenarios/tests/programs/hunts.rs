@@ -184,6 +184,7 @@ fn a_program_that_needs_its_old_master_fails_and_the_result_lists_the_faults_tha
     assert_eq!(found.hunted.coverage.count("kill"), 1);
     assert!(
         text.contains("never returns")
+            && text.contains("(occurrence 2)")
             && text.contains("Tried 3 of 13 kinds of fault. Not tried: moved-slot,"),
         "{text}"
     );
