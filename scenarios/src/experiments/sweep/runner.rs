@@ -207,6 +207,12 @@ impl Sweep {
     /// What no number of runs can decide, if there is such a thing.
     #[must_use]
     pub fn forewarning(&self) -> Option<String> {
+        if self.goals.is_empty() && !self.base.expectations.is_empty() {
+            return Some(
+                "note: a sweep passes even if it misses [expect]. Give your limits with --slo."
+                    .to_owned(),
+            );
+        }
         let runs = vec![Vec::new(); self.configurations.len()];
         table::forewarning(&self.data(Vec::new(), runs))
     }
