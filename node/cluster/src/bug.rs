@@ -305,7 +305,9 @@ impl Engine {
         let adds = |bug: &Bug| bug.adds().contains(&quirk);
         let is_given = fixed.iter().any(removes) || planted.iter().any(adds);
         let is_taken = || planted.iter().any(removes) || fixed.iter().any(adds);
-        is_given || self.has(quirk) && !is_taken()
+        // This fix asks which nodes share a shard, which servers before 7.2 do not know.
+        let is_needed = quirk == Quirk::ShardIds && fixed.contains(&Bug::ForgetsOpenSlots);
+        is_given || is_needed || self.has(quirk) && !is_taken()
     }
 }
 

@@ -217,13 +217,12 @@ impl Cluster {
         if !self.nodes[my_shard].slots.is_empty() {
             return false;
         }
-        let is_failover =
-            if self.has_quirk(Quirk::MendsOpenSlots) && self.has_quirk(Quirk::ShardIds) {
-                self.share_shard(claim.claimant, MYSELF)
-            } else {
-                // Older engines know no shards: a failover takes all slots and nothing else.
-                claim.slots.len() == taken_from_my_shard
-            };
+        let is_failover = if self.has_quirk(Quirk::MendsOpenSlots) {
+            self.share_shard(claim.claimant, MYSELF)
+        } else {
+            // Older engines know no shards: a failover takes all slots and nothing else.
+            claim.slots.len() == taken_from_my_shard
+        };
         let may_follow = is_failover || self.settings.allow_replica_migration;
         (taken_from_my_shard > 0 && may_follow) || self.is_replaced_without_slots(claim, my_shard)
     }
