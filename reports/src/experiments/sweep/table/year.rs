@@ -70,7 +70,7 @@ impl Page<'_> {
             (true, ..) => format!("{} writes per year, at the load of the drill", words(own)),
             (false, true, _) => return "unknown".to_owned(),
             (false, false, Some(high)) if high > 0.0 => {
-                "no write in these runs, but they are too short to give a yearly rate".to_owned()
+                "no write in these runs, which does not prove that none can be lost".to_owned()
             }
             (false, false, _) => "no write in these runs".to_owned(),
         };
