@@ -52,6 +52,7 @@ fn a_write_that_is_repeated_is_found_and_stays_a_regression_until_it_is_fixed() 
     ] {
         assert!(found.contains(part), "{found}");
     }
+    assert!(!found.contains("as master"), "{found}");
     assert!(text(0).contains("A regression still fails"));
     is_fixed.store(true, Ordering::Relaxed);
     assert!(text(1).starts_with("No program failed in 1 drill and 1 regression."));
@@ -185,6 +186,7 @@ fn a_program_that_needs_its_old_master_fails_and_the_result_lists_the_faults_tha
     assert!(
         text.contains("never returns")
             && text.contains("(occurrence 2)")
+            && text.contains("r1 replaced m1 as master.")
             && text.contains("Tried 3 of 13 kinds of fault. Not tried: moved-slot,"),
         "{text}"
     );

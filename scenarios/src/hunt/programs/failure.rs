@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use redrill_reports::measures::programs::worst;
+use redrill_reports::measures::programs::{ProblemKind, worst};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::counted;
 
@@ -31,6 +31,9 @@ pub struct ProgramFailure {
     steps: Vec<String>,
     /// What happened to its commands.
     notes: Vec<String>,
+    kind: ProblemKind,
+    /// Such as `r1 replaced m1`.
+    failovers: Vec<String>,
 }
 
 impl ProgramHunt {
@@ -56,6 +59,7 @@ impl ProgramHunt {
             .map(|it| step_text(it, &scenario.cluster.zones));
         let weather = (!scenario.weather.is_calm()).then(|| "The weather of the drill.".to_owned());
         let programs = run.measures.iter().flat_map(|it| &it.programs);
+        let failovers = run.measures.iter().flat_map(|measures| &measures.failovers);
         Some(ProgramFailure {
             shrunk: Shrunk {
                 case: case.clone(),
@@ -67,6 +71,10 @@ impl ProgramHunt {
             output: problem.output.clone(),
             steps: steps.chain(weather).collect(),
             notes: programs.flat_map(|it| it.notes.clone()).collect(),
+            kind: problem.kind,
+            failovers: failovers
+                .map(|failover| format!("{} replaced {}", failover.promoted, failover.node))
+                .collect(),
         })
     }
 
@@ -81,7 +89,10 @@ impl ProgramHunt {
         let tried = fewest_faults(case, SHRINK_TRIES, |smaller| {
             let run = (!is_stopped()).then(|| self.run(smaller).ok()).flatten();
             let again = run.and_then(|run| self.failure(smaller, &run));
-            let again = again.filter(|it| it.shrunk.alarm.is_same(&best.shrunk.alarm));
+            // A program that never worked has the same alarm as one that stopped, but seems broken from the start.
+            let again = again.filter(|again| {
+                again.shrunk.alarm.is_same(&best.shrunk.alarm) && again.kind == best.kind
+            });
             again
                 .map(|again| {
                     *best = ProgramFailure {
@@ -127,6 +138,12 @@ impl ProgramFailure {
         };
         let mut text = format!("\n{}", line(&title));
         text.extend(self.steps.iter().map(|step| line(&format!("  {step}"))));
+        if !self.failovers.is_empty() {
+            text += &line(&format!(
+                "  In this run, {} as master.",
+                self.failovers.join(", ")
+            ));
+        }
         text
     }
 }
