@@ -149,11 +149,12 @@ fn compare(
     for unknown in &before.scenario().unknown_servers {
         let _ = writeln!(text, "{}\n", wrapped(&unknown.to_string(), TERMINAL_WIDTH));
     }
-    text += &this_drill(&summaries, [from, to], arguments.seeds.get());
+
     text += &paragraph("The upgrade", &rollouts.each_ref().map(sentence));
-    text += &paragraph("Rollback", &[sentence(&way_back)]);
-    text += &known_bugs("Known bugs that end", &differences.fixed_bugs);
-    text += &known_bugs("Known bugs that begin", &differences.new_bugs);
+    text += &paragraph("Rollback", &rollback(&way_back));
+    text += &this_drill(&summaries, [from, to], arguments.seeds.get());
+    text += &known_bugs("Known bugs that the upgrade fixes", &differences.fixed_bugs);
+    text += &known_bugs("Known bugs that the upgrade adds", &differences.new_bugs);
     let rules = differences.new_rules.len() + differences.old_rules.len();
     let _ = writeln!(
         text,
@@ -287,6 +288,14 @@ fn sentence(rollout: &Rollout) -> String {
         ),
         _ => format!("{order}: not safe. {}.", problems.join("; ")),
     }
+}
+
+fn rollback(way_back: &Rollout) -> Vec<String> {
+    let mut sentences = vec![sentence(way_back)];
+    if !way_back.not_started.is_empty() {
+        sentences.push(format!("Another order does not make these files readable. To be able to go back, keep a backup that {} has written.", way_back.to));
+    }
+    sentences
 }
 
 fn paragraph(title: &str, sentences: &[String]) -> String {

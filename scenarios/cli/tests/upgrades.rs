@@ -37,7 +37,8 @@ fn from_redis_7_4_to_8_8_the_order_matters_and_there_is_no_way_back() {
         "The upgrade Replicas first: safe.",
         "Masters first: not safe. r1, r2, r3 could not load the snapshot of their master.",
         "r1, m1, r2, m2, r3, m3 did not start, because redis-7.4 cannot read the files of redis-8.8; some acknowledged writes could not be checked",
-        "Known bugs that end pause-after-promotion:",
+        "keep a backup that redis-7.4 has written",
+        "Known bugs that the upgrade fixes pause-after-promotion:",
     ] {
         assert!(said.contains(sentence), "{sentence}\n{}", done.out);
     }
@@ -73,6 +74,15 @@ fn from_redis_7_2_to_valkey_9_the_report_has_the_same_facts_as_json() {
     );
     let begins = report["differences"]["new_bugs"].as_array().unwrap();
     assert!(begins.contains(&"valkey-2154".into()), "{begins:?}");
+}
+
+#[test]
+fn versions_with_the_same_files_need_no_backup_for_a_rollback() {
+    let said = words(&upgrade(DRILL, &["--from", "redis-7.2", "--to", "valkey-7.2"]).out);
+    assert!(
+        said.contains("Rollback Replicas first: safe.") && !said.contains("backup"),
+        "{said}"
+    );
 }
 
 #[test]
