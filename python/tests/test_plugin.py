@@ -113,7 +113,7 @@ def test_a_hunt_shows_the_traceback_and_the_fault_and_keeps_a_regression(pyteste
     pytester.makepyfile(test_it=HUNTED)
     result = pytester.runpytest()
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["E * TimeoutError*", "The smallest drill has 1 step:", "*writes orders*"])
+    result.stdout.fnmatch_lines(["E * TimeoutError*", "The smallest drill has 1 step:", "*write to orders*"])
     assert "test_counts" in (pytester.path / "redrill-regressions.toml").read_text()
 
 
