@@ -64,7 +64,7 @@ fn passes_with_later_engines(path: &Path) {
         let failures = &outcome.summary.failures;
         // In Valkey 9.1, some failovers wait for the retry time (docs/reference/engines.md).
         let passed = match engine {
-            "valkey-9.1" => outcome.summary.verdict == Verdict::Valid,
+            "valkey-9.1" if engine != own.name() => outcome.summary.verdict == Verdict::Valid,
             _ => outcome.passed(),
         };
         // Before Valkey 9, a replica can stay behind another replica for good.

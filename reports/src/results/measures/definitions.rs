@@ -161,9 +161,11 @@ fn caused(run: &Measures) -> impl Iterator<Item = &Failover> {
 fn failover_times(run: &Measures) -> Vec<Value> {
     let won = timed(run).filter_map(|failover| {
         let origin_ms = failover.fault_at_ms?;
-        // If an operator forces the failover of a lost master, the time before the command counts too.
+        // If an operator forces the failover of a lost master, the time before the command counts too. A master
+        // that hands over in its own shutdown was not lost before.
         let lost = run.outages.iter().find(|outage| {
             failover.how != FailoverHow::Automatic
+                && (outage.step, outage.weather) != (failover.step, failover.weather)
                 && outage.reason == OutageReason::MasterLost
                 && outage.successor.as_ref() == Some(&failover.promoted)
                 && (0.0..=outage.lasted_ms).contains(&rounded_to_us(origin_ms - outage.from_ms))
