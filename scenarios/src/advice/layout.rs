@@ -111,6 +111,11 @@ impl Layout {
         keys.to_string()
     }
 
+    /// A drill as a file that goes with [`Self::text`], also without the passwords.
+    pub(crate) fn text_of(&self, drill: NewDrill) -> String {
+        drill.with_stand_ins(self.keys.clone()).text()
+    }
+
     /// A drill on this cluster.
     ///
     /// # Errors

@@ -9,15 +9,23 @@ pub(crate) const SECOND: &str = "password-2";
 /// Replaces the passwords of a drill by `password-1`, `password-2` and so on. Equal ones stay equal, so the same nodes
 /// and clients can authenticate as before.
 pub fn replace_passwords(drill: &mut Table) {
+    replace_in_all([drill]);
+}
+
+/// The same for parts that run together, such as a cluster and steps.
+pub(crate) fn replace_in_all<'a>(tables: impl IntoIterator<Item = &'a mut Table>) {
     let mut known: Vec<String> = Vec::new();
-    replace_in_table(drill, &mut |password| {
+    let mut stand_in = |password: &str| {
         let index = known.iter().position(|it| it == password);
         let index = index.unwrap_or_else(|| {
             known.push(password.to_owned());
             known.len() - 1
         });
         format!("password-{}", index + 1)
-    });
+    };
+    for table in tables {
+        replace_in_table(table, &mut stand_in);
+    }
 }
 
 fn replace_in_table(table: &mut Table, stand_in: &mut dyn FnMut(&str) -> String) {

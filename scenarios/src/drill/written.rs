@@ -61,6 +61,13 @@ impl NewDrill {
         self
     }
 
+    /// Its passwords get the same stand-ins as those of the cluster.
+    pub(crate) fn with_stand_ins(mut self, mut cluster: Table) -> Self {
+        let keys = [&mut cluster, &mut self.table];
+        super::stand_ins::replace_in_all(keys.into_iter().chain(&mut self.steps));
+        self
+    }
+
     /// Adds a step.
     #[must_use]
     pub fn step(mut self, step: NewStep) -> Self {

@@ -106,6 +106,7 @@ fn an_import_gives_the_plan_its_options_and_bus_ports_but_no_secret() {
     );
 }
 
+#[test]
 fn the_next_start_gets_the_settings_that_run_and_no_file_gets_the_password() {
     let passwords = "requirepass = 'hunter-two'\nmasterauth = 'hunter-two'";
     let plan = plan(&format!(
@@ -116,6 +117,7 @@ fn the_next_start_gets_the_settings_that_run_and_no_file_gets_the_password() {
         &[
             "1. Set masterauth on all nodes",
             "takes_password",
+            "CONFIG SET masterauth password-1",
             "2. Keep the running appendonly",
             "up to 1 h",
             "send CONFIG REWRITE",
@@ -127,14 +129,13 @@ fn the_next_start_gets_the_settings_that_run_and_no_file_gets_the_password() {
 
 #[test]
 fn a_sample_of_clusters_gets_a_plan_that_fits() {
-    let all: [fn(); 5] = [
+    let all: [fn(); 4] = [
         files_come_before_a_move_unless_the_limits_allow_the_loss,
         without_config_a_setting_needs_restarts_and_a_move_risks_a_shard,
         a_setting_that_is_an_argument_is_not_left_to_config_rewrite,
         an_import_gives_the_plan_its_options_and_bus_ports_but_no_secret,
-        the_next_start_gets_the_settings_that_run_and_no_file_gets_the_password,
     ];
-    sample(all, 5).for_each(|test| test());
+    sample(all, 4).for_each(|test| test());
 }
 
 #[test]

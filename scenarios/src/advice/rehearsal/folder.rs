@@ -28,7 +28,7 @@ impl Folder<'_> {
     ) -> Invocation {
         self.files.push((
             file.to_owned(),
-            drill.clone().set(ON_CLUSTER, cluster).text(),
+            layout.text_of(drill.clone().set(ON_CLUSTER, cluster)),
         ));
         Invocation {
             drill: self.path.join(file).display().to_string(),

@@ -303,7 +303,7 @@ fn add_plan(
         ("after/cluster.toml".to_owned(), after.text()),
     ]);
     let invocation = folder.add_drill(
-        &after,
+        &application.layout,
         ("plan/apply.toml", "cluster.toml"),
         &application.drill,
     );
