@@ -1,6 +1,7 @@
 # A sweep in four parallel jobs. GitLab tells each job its part. No job compiles: build the image once with
 # release.Dockerfile, push it to your registry, and put its name here.
-# The drill needs `slo` in its [sweep]: the limits of [expect] do not fail a sweep.
+# The drill needs `slo` in its [sweep]: the limits of [expect] do not fail a sweep. A sweep of the node-timeout also
+# needs [weather], or it exits with 103.
 stages: [sweep, merge]
 
 sweep:
