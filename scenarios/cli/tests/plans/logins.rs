@@ -1,6 +1,7 @@
 //! After `plan.sh`, each real server can log in to its master, whatever the rehearsal knew about passwords.
 
 use super::{Operator, operator, planned, script, server};
+use crate::support::installed::needs;
 
 /// Keys of `[config]` can follow.
 const TWO_MASTERS_ON_A_HOST: &str = "cluster.node = [
@@ -18,6 +19,7 @@ appendonly = 'yes'
 
 #[test]
 fn no_failover_begins_while_a_master_lacks_the_password_of_its_replica() {
+    needs!(RedisServer, RedisCli);
     let operator = operator(&planned(TWO_MASTERS_ON_A_HOST).2);
     operator.ask("r1", "CONFIG SET masterauth hunter2");
     let refused = operator.start("", "");
@@ -31,6 +33,7 @@ fn no_failover_begins_while_a_master_lacks_the_password_of_its_replica() {
 
 #[test]
 fn the_masters_get_the_user_of_the_replicas_and_only_its_password() {
+    needs!(RedisServer, RedisCli);
     let passwords = "requirepass = 'a'\nmasterauth = 'a'\nm1.masterauth = ''";
     let (_, _, folder) = planned(&format!("{TWO_MASTERS_ON_A_HOST}{passwords}"));
     let script = format!("PASSWORD_1=wrong\n{}", script(&folder));
