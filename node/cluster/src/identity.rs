@@ -48,6 +48,9 @@ pub struct Address {
 }
 
 impl Address {
+    /// By default, the bus port is the client port plus this (`CLUSTER_PORT_INCR`).
+    pub const BUS_PORT_OFFSET: u16 = 10_000;
+
     /// The address of a node that cannot be reached until somebody announces where it is.
     pub(crate) const UNKNOWN: Self = Self {
         ip: None,

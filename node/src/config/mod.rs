@@ -31,12 +31,9 @@ pub use events::KeyEvents;
 pub use file::{ConfigFileError, IncludedFile, Warning, WarningKind};
 pub use host::Host;
 pub use output_limits::{ClientClass, OutputLimit, OutputLimits};
-use redrill_cluster::{Bug, Engine, LogLevel, Quirk};
+use redrill_cluster::{Address, Bug, Engine, LogLevel, Quirk};
 pub use renames::Renames;
 pub use rewrite::quoted;
-
-/// Difference between the bus port and the client port (`CLUSTER_PORT_INCR`).
-const BUS_PORT_OFFSET: u16 = 10_000;
 
 /// The configuration of a node. Each field is named after its directive, with the unit at the end.
 #[derive(Clone, PartialEq, Debug)]
@@ -525,14 +522,14 @@ impl Config {
     /// Computes the bus port from `port` and `cluster-port`.
     fn derive_bus_port(&mut self) {
         self.bus_port = match self.cluster_port {
-            0 => self.port.saturating_add(BUS_PORT_OFFSET),
+            0 => self.port.saturating_add(Address::BUS_PORT_OFFSET),
             port => port,
         };
     }
 
     /// Checks that the client port leaves room for the bus port (`clusterInit`).
     fn check_ports(&self) -> Result<(), &'static str> {
-        if self.cluster_port == 0 && self.port > u16::MAX - BUS_PORT_OFFSET {
+        if self.cluster_port == 0 && self.port > u16::MAX - Address::BUS_PORT_OFFSET {
             return Err(
                 "Redis port number too high. Cluster communication port is 10,000 port \
                  numbers higher than your Redis port. Your Redis port number must be 55535 or \

@@ -14,7 +14,7 @@ use crate::director::weather::{self, TooManyWeatherFaults, WeatherFault};
 use crate::log::trace::NodeNumber;
 use crate::machine::addresses::Addresses;
 use crate::machine::rng::{Purpose, Streams};
-use crate::scenario::addressing::{Announcement, BUS_PORT_ABOVE, with_bus};
+use crate::scenario::addressing::{Announcement, with_bus};
 use crate::scenario::limits::NODES;
 use crate::scenario::{Formation, NodeSpec, Scenario, Trigger};
 
@@ -243,13 +243,16 @@ fn check_count(specs: &[NodeSpec]) -> Result<(), PlanError> {
 /// Uses the given addresses. The other nodes are on one host if all ports differ, and otherwise
 /// each on its own host.
 fn addresses(specs: &[NodeSpec]) -> Result<Vec<SocketAddr>, PlanError> {
-    let ports = specs
-        .iter()
-        .flat_map(|spec| [spec.port, spec.port.saturating_add(BUS_PORT_ABOVE)]);
+    let ports = specs.iter().flat_map(|spec| {
+        [
+            spec.port,
+            spec.port.saturating_add(Address::BUS_PORT_OFFSET),
+        ]
+    });
     let one_host = ports.collect::<BTreeSet<_>>().len() == 2 * specs.len();
     let mut addresses: Vec<SocketAddr> = Vec::with_capacity(specs.len());
     for (spec, index) in specs.iter().zip(1_u16..) {
-        if spec.port > u16::MAX - BUS_PORT_ABOVE {
+        if spec.port > u16::MAX - Address::BUS_PORT_OFFSET {
             return Err(PlanError::Port {
                 name: spec.name.clone(),
                 port: spec.port,

@@ -2,12 +2,9 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use redrill_node::Config;
+use redrill_node::{Address, Config};
 
 use super::Scenario;
-
-/// Distance between the client port and the bus port (`CLUSTER_PORT_INCR`).
-pub(crate) const BUS_PORT_ABOVE: u16 = 10_000;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Addressing {
@@ -90,7 +87,7 @@ impl Announcement {
 
 /// A client address, and that of the bus beside it.
 pub(crate) fn with_bus(client: SocketAddr) -> [SocketAddr; 2] {
-    let bus = SocketAddr::new(client.ip(), client.port() + BUS_PORT_ABOVE);
+    let bus = SocketAddr::new(client.ip(), client.port() + Address::BUS_PORT_OFFSET);
     [client, bus]
 }
 

@@ -3,7 +3,8 @@
 use std::net::IpAddr;
 
 use redrill_cluster::{
-    Bug, EpochChange, FailoverKind, MYSELF, NodeId, PeerIndex, Quirk, SLOT_COUNT, Slot, key_slot,
+    Address, Bug, EpochChange, FailoverKind, MYSELF, NodeId, PeerIndex, Quirk, SLOT_COUNT, Slot,
+    key_slot,
 };
 
 use super::call::Call;
@@ -24,9 +25,6 @@ use crate::word::Word;
 const ANYONE: Flags = Flags::STALE;
 const READER: Flags = Flags::STALE.union(Flags::ADMIN);
 const OPERATOR: Flags = READER.union(Flags::NO_ASYNC_LOADING);
-
-/// The default bus port is the client port plus this (`CLUSTER_PORT_INCR`).
-const BUS_PORT_OFFSET: i64 = 10_000;
 
 pub(super) const COMMANDS: &[Spec] = &[container("cluster", SUBCOMMANDS)
     .about("3.0.0", "Holds the commands about the cluster.")
@@ -285,7 +283,7 @@ fn meet(call: &mut Call<'_>) -> Outcome {
     let port = port_at(call, 3, "base")?;
     let bus_port = match call.words.len() {
         5 => port_at(call, 4, "bus")?,
-        _ => port.saturating_add(BUS_PORT_OFFSET),
+        _ => port.saturating_add(Address::BUS_PORT_OFFSET.into()),
     };
     let host = text(call.word(2));
     let met = match (

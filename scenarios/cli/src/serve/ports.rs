@@ -2,12 +2,12 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 
+use redrill_node::Address;
+
 use super::ServeArguments;
 
-/// The bus port of a node is its client port plus this. It exists only in the simulation.
-const BUS_PORT_ABOVE: u16 = 10_000;
-
-const HIGHEST_PORT: u16 = u16::MAX - BUS_PORT_ABOVE;
+/// A node also needs a bus port, which exists only in the simulation.
+const HIGHEST_PORT: u16 = u16::MAX - Address::BUS_PORT_OFFSET;
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
@@ -83,7 +83,7 @@ fn free_ports(ip: IpAddr, first: u16, nodes: usize) -> Result<Vec<u16>, String> 
             .port();
         let meets_bus = ports
             .iter()
-            .any(|other| other.abs_diff(bound) == BUS_PORT_ABOVE);
+            .any(|other| other.abs_diff(bound) == Address::BUS_PORT_OFFSET);
         if bound <= HIGHEST_PORT && !meets_bus {
             reserved.push(listener);
             ports.push(bound);

@@ -11,10 +11,6 @@ use crate::identity::{Address, NodeFlags};
 use crate::ids::NodeId;
 use crate::slot::{SLOT_COUNT, Slot, SlotRange, SlotSet};
 
-/// Difference between the bus port and the client port, for lines without a bus port
-/// (`CLUSTER_PORT_INCR`).
-const BUS_PORT_OFFSET: u16 = 10_000;
-
 /// The fields that the line of each node has, before the slots.
 const FIELDS: [&str; 8] = [
     "id",
@@ -364,7 +360,7 @@ fn address(word: Word<'_>) -> Result<AddressField, NodesConfError> {
     let bus_port = match bus_port {
         Some(bus_port) => bus_port.parsed("bus-port", "a port from 0 to 65535")?,
         None => port_number
-            .checked_add(BUS_PORT_OFFSET)
+            .checked_add(Address::BUS_PORT_OFFSET)
             .ok_or_else(|| port.wrong("port", "a bus port after it, or a port up to 55535"))?,
     };
     let address = Address {
