@@ -10,8 +10,8 @@ use crate::engine::Engine;
 use crate::quirk::Quirk;
 
 /// Defines the bugs: documentation, name, the invariants that it breaks, and optionally the quirks that a node with
-/// the bug lacks (a later release corrected it), the quirks that are the bug (a release brought it), the engine that
-/// shows it best, and the engines that really have it.
+/// the bug lacks (a later release corrected it), other quirks on which that fix builds, the quirks that are the bug (a
+/// release brought it), the engine that shows it best, and the engines that really have it.
 macro_rules! bugs {
     (@shown) => { None };
     (@shown $engine:ident) => { Some(Engine::$engine) };
@@ -21,6 +21,7 @@ macro_rules! bugs {
         $(#[doc = $doc:literal])*
         $bug:ident = $name:literal, breaks $breaks:literal
         $(, without $($quirk:ident)and+)?
+        $(, fix needs $($needed:ident)and+)?
         $(, is $($added:ident)and+)?
         $(, shown by $shown:ident)?
         $(, in $engines:expr)?;
@@ -58,6 +59,11 @@ macro_rules! bugs {
             #[must_use]
             pub const fn removes(self) -> &'static [Quirk] {
                 match self { $(Self::$bug => &[$($(Quirk::$quirk),+)?],)* }
+            }
+
+            /// The quirks that an old engine gets together with the fix.
+            const fn fix_needs(self) -> &'static [Quirk] {
+                match self { $(Self::$bug => &[$($(Quirk::$needed),+)?],)* }
             }
 
             /// The quirks that are this bug: a release added them by mistake.
@@ -148,7 +154,7 @@ bugs! {
     KeepsLostKeys = "redis-11084", breaks "D", without ReplicatesLostSlots;
     /// Only the master knows that a slot is moving, so a failover forgets it.
     ForgetsOpenSlots = "redis-6339", breaks "S",
-        without ReplicatesSetSlot and SyncsOpenSlots and MendsOpenSlots;
+        without ReplicatesSetSlot and SyncsOpenSlots and MendsOpenSlots, fix needs ShardIds;
     /// An earlier election blocks a manual failover until its retry time is over.
     ManualFailoverWaits = "valkey-1274", breaks "L", without ManualFailoverResetsElection;
     /// A replica stays with its master when that becomes a replica.
@@ -305,8 +311,7 @@ impl Engine {
         let adds = |bug: &Bug| bug.adds().contains(&quirk);
         let is_given = fixed.iter().any(removes) || planted.iter().any(adds);
         let is_taken = || planted.iter().any(removes) || fixed.iter().any(adds);
-        // This fix asks which nodes share a shard, which servers before 7.2 do not know.
-        let is_needed = quirk == Quirk::ShardIds && fixed.contains(&Bug::ForgetsOpenSlots);
+        let is_needed = fixed.iter().any(|bug| bug.fix_needs().contains(&quirk));
         is_given || is_needed || self.has(quirk) && !is_taken()
     }
 }

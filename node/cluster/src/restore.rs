@@ -108,7 +108,7 @@ fn only_myself(
     let flags = NodeFlags::MYSELF | NodeFlags::MASTER;
     let myself = Peer::new(names.node_id(), flags, settings.address(None), now);
     let mut nodes = NodeTable::new(myself, names.number(), directory, now);
-    if settings.engine.has(Quirk::ShardIds) {
+    if settings.has_quirk(Quirk::ShardIds) {
         nodes.myself_mut().shard_id = names.node_id();
     }
     nodes
