@@ -243,6 +243,25 @@ fn mistakes_in_addresses_are_reported() {
     }
 }
 
+#[test]
+fn the_port_of_a_node_may_be_the_bus_port_of_another_only_on_another_host() {
+    let with_replica_at = |address: &str| {
+        let master = "{ name = 'm1', address = '10.0.0.1:7000', slots = ['0-16383'] }";
+        let replica = format!("{{ name = 'r1', address = '{address}', replica-of = 'm1' }}");
+        Drill::parse(&text(
+            1,
+            &[&format!("cluster.node = [{master}, {replica}]")],
+        ))
+    };
+    let error = with_replica_at("10.0.0.1:17000").unwrap_err().to_string();
+    assert!(error.contains("m1 and r1 both have"), "{error}");
+    with_replica_at("10.0.0.2:17000")
+        .unwrap()
+        .run()
+        .unwrap()
+        .assert_valid();
+}
+
 /// Real Valkey 9.1.0 did so in 16 of 16 runs.
 #[test]
 fn two_nodes_that_move_together_find_each_other_although_valkey_seldom_reconnects() {
