@@ -199,6 +199,7 @@ fn a_dead_replica_comes_first_and_is_started_unless_it_is_gone() {
         Stop::UntilItReturns
     );
     assert_eq!(titles(&down), ["Start r1"]);
+    assert!(!down.text().contains("Do this only if"));
     assert_eq!(titles(&with("out-of-sync")), ["Let r1 sync again"]);
     assert_eq!(
         titles(&with("gone")),
@@ -233,6 +234,26 @@ fn a_master_without_all_its_data_is_not_started_before_its_replica_has_taken_ove
     let with_log = down(AOF);
     assert_eq!(titles(&with_log), ["Start m1"]);
     assert!(!with_log.text().contains("Do not start"));
+}
+
+#[test]
+fn a_master_without_address_gets_no_guessed_cause_and_its_plan_says_when_it_fits() {
+    let replicas = [
+        "replica-of = 'm1'; state = 'stuck'",
+        ONE_EACH[1],
+        ONE_EACH[2],
+    ];
+    let text = cluster(AOF, &APART, &replicas)
+        .replace("slots = '0-5460'", "slots = '0-5460'\nstate = 'replaced'");
+    let rehearsal = Place::with(&text).rehearse("");
+    assert_eq!(rehearsal.wrong_now[0], "The cluster is down now.");
+    let printed = rehearsal.text();
+    for wanted in [
+        "Do this only if m1 runs at another address",
+        "If m1 came back without its nodes.conf: Promote r1",
+    ] {
+        assert!(printed.contains(wanted), "{wanted}: {printed}");
+    }
 }
 
 #[test]

@@ -120,13 +120,20 @@ impl AsItIs {
             .is_some_and(|it| !unwritable(&it.at_end, &it.nodes).is_empty())
     }
 
-    /// Why it is down, as a sentence.
+    /// Whether another node answers at the address of one, which has either moved or lost its files.
+    fn has_stranger(&self) -> bool {
+        let mut troubles = self.idle.layout.troubles.iter();
+        troubles.any(|trouble| trouble.condition == Some(Condition::Replaced))
+    }
+
+    /// That it is down, as a sentence. It names no cause that the simulation has only assumed.
     pub(crate) fn outage(&self) -> Option<String> {
         let why = self
             .trial
             .aftermath()?
             .at_end
             .first()
+            .filter(|_| !self.has_stranger())
             .map(|it| format!(": {}", it.problem));
         self.is_down()
             .then(|| format!("The cluster is down now{}.", why.unwrap_or_default()))
@@ -166,10 +173,7 @@ impl AsItIs {
             seed: 0,
             after_healing,
         };
-        let has_stranger = layout
-            .troubles
-            .iter()
-            .any(|it| it.condition == Some(Condition::Replaced));
+        let has_stranger = self.has_stranger();
         let mut without = self
             .is_down()
             .then(|| patient(has_stranger).repair(&self.trial))

@@ -132,7 +132,15 @@ impl<'a> Search<'a> {
     fn repair(&mut self, as_it_is: &AsItIs) -> bool {
         let mut remedies = as_it_is.remedies().into_iter();
         match (remedies.next(), as_it_is.settled()) {
-            (Some(first), _) => self.accept(first, Vec::new(), None),
+            (Some(mut first), _) => {
+                if let Some(when) = &first.when
+                    && !remedies.as_slice().is_empty()
+                {
+                    let caution = format!("Do this only if {when}. Otherwise see \"On the day\".");
+                    first.change.cautions.insert(0, caution);
+                }
+                self.accept(first, Vec::new(), None);
+            }
             (None, Ok(settled)) => self.layout = settled,
             (None, Err(why)) => {
                 self.reject(&Change::new("Wait until the cluster has settled"), &why);
