@@ -704,6 +704,14 @@ fn steps_can_name_nodes_by_address_or_host_name() {
 }
 
 #[test]
+fn a_node_without_address_gets_the_port_of_all_others() {
+    let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
+    let done = import(&text.replace(":6379@16379", ":7000@17000"), &[]);
+    assert!(done.out.contains("10.1.0.3:7000"), "{}", done.out);
+    assert!(!done.err.contains("6379"), "{}", done.err);
+}
+
+#[test]
 fn a_broken_cluster_gets_the_steps_that_lead_there_and_out() {
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let done = import(&text, &[]);

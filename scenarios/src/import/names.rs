@@ -9,7 +9,7 @@ use super::{ImportError, NamedNode, RealCluster};
 
 /// Gives a free address to each node without one: the next addresses after the lowest one.
 pub(super) fn assign_addresses(nodes: &mut [NamedNode]) {
-    const DEFAULT_PORT: u16 = 6379;
+    let port = likely_port(nodes);
     let mut used: BTreeSet<IpAddr> = (nodes.iter())
         .filter_map(|named| named.node.address.ip)
         .collect();
@@ -17,7 +17,7 @@ pub(super) fn assign_addresses(nodes: &mut [NamedNode]) {
     for named in nodes {
         let address = &mut named.node.address;
         if address.port == 0 {
-            address.port = DEFAULT_PORT;
+            address.port = port;
         }
         if address.ip.is_none() {
             while !used.insert(next) {
@@ -25,6 +25,21 @@ pub(super) fn assign_addresses(nodes: &mut [NamedNode]) {
             }
             address.ip = Some(next);
         }
+    }
+}
+
+/// The port of all nodes that have one, or the default of Redis if they differ.
+fn likely_port(nodes: &[NamedNode]) -> u16 {
+    const DEFAULT_PORT: u16 = 6379;
+    let mut ports = nodes
+        .iter()
+        .map(|named| named.node.address.port)
+        .filter(|port| *port != 0);
+    let first = ports.next().unwrap_or(DEFAULT_PORT);
+    if ports.all(|port| port == first) {
+        first
+    } else {
+        DEFAULT_PORT
     }
 }
 
