@@ -200,7 +200,7 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2], seeds: u64) -> Str
     }
     let summary = match &changes[..] {
         [] => format!(
-            "This drill gives almost the same results with {}.",
+            "The faults of your drill give almost the same results with {}.",
             engines[1].name()
         ),
         [only] => format!("With {}, {only}.", engines[1].name()),
@@ -284,7 +284,8 @@ fn sentence(rollout: &Rollout) -> String {
     let gap = time(rollout.coverage_gap_ms);
     match problems[..] {
         [] => format!(
-            "{order}: safe. No write is lost, also if a master is killed afterwards. The longest outage of a slot is {gap}."
+            "{order}: safe. No write is lost in the restarts, or when a master is killed afterwards. \
+             With that kill, the longest outage of a slot is {gap}."
         ),
         _ => format!("{order}: not safe. {}.", problems.join("; ")),
     }
