@@ -62,24 +62,17 @@ impl Situation<'_> {
         &self.infos[usize::from(node)].name
     }
 
-    /// The nodes that run and know others.
-    fn members(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
-        self.state
-            .running()
-            .filter(|it| it.1.knows > 1 || !it.1.slots.is_empty())
-    }
-
     fn masters(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
-        self.members().filter(|it| !it.1.slots.is_empty())
+        self.state.members().filter(|it| !it.1.slots.is_empty())
     }
 
     fn member_names(&self) -> Vec<&str> {
-        self.members().map(|it| self.name(it.0)).collect()
+        self.state.members().map(|it| self.name(it.0)).collect()
     }
 
     /// The masters of whose ids no process runs, with their slots. The others may not have noticed that yet.
     fn lost_masters(&self) -> BTreeMap<NodeId, &[SlotRange]> {
-        let silent = self.members().flat_map(|it| &it.1.silent);
+        let silent = self.state.members().flat_map(|it| &it.1.silent);
         silent
             .filter(|it| !it.slots.is_empty() && self.state.find(it.id).is_none())
             .map(|it| (it.id, &it.slots[..]))
@@ -96,6 +89,7 @@ impl Situation<'_> {
 
     fn meet_moved(&self) -> Option<Change> {
         let silent = self
+            .state
             .members()
             .flat_map(|it| &it.1.silent)
             .filter(|it| it.has_moved);
@@ -107,7 +101,11 @@ impl Situation<'_> {
             .min_by_key(|it| moved.contains(it))
             .filter(|_| !moved.is_empty())?;
         let mut change = Change::new(format!("Tell {} the new addresses", self.name(first)));
-        let others = self.members().map(|it| it.0).filter(|it| *it != first);
+        let others = self
+            .state
+            .members()
+            .map(|it| it.0)
+            .filter(|it| *it != first);
         let has_moved = |node: &u16| moved.contains(node) || moved.contains(&first);
         change.on(
             self.name(first),
@@ -124,7 +122,10 @@ impl Situation<'_> {
         let lost = self.lost_masters();
         let has_majority = self.masters().count() >= quorum(self.masters().count() + lost.len());
         let heir = |master: &NodeId| {
-            let replicas = self.members().filter(|it| it.1.replica_of == Some(*master));
+            let replicas = self
+                .state
+                .members()
+                .filter(|it| it.1.replica_of == Some(*master));
             replicas
                 .filter(|(replica, _)| !self.layout.lacks_data((*replica).into()))
                 .min_by_key(|it| (!self.layout.is_well(it.0.into()), !it.1.may_stand))
@@ -202,6 +203,7 @@ impl Situation<'_> {
     fn replicate_again(&self, restores_replicas: bool) -> Option<Change> {
         let mut change = Change::new("Tell the replicas that are not in sync their master again");
         for (replica, node) in self
+            .state
             .members()
             .filter(|it| restores_replicas && !it.1.in_sync)
         {
@@ -226,7 +228,7 @@ impl Situation<'_> {
     /// The last resort: slots without any copy of their data get another master.
     fn give_away_slots(&self) -> Option<Change> {
         let mut lost = self.lost_masters();
-        lost.retain(|id, _| self.members().all(|it| it.1.replica_of != Some(*id)));
+        lost.retain(|id, _| self.state.members().all(|it| it.1.replica_of != Some(*id)));
         let mut slots: SlotSet = self.infos.iter().flat_map(|it| &it.slots).collect();
         let waiting = self
             .lost_masters()
@@ -247,6 +249,7 @@ impl Situation<'_> {
             )
         };
         let heir = self
+            .state
             .members()
             .filter(|it| it.1.replica_of.is_none() && !slots.is_empty())
             .min_by_key(size)?
@@ -417,7 +420,8 @@ impl Situation<'_> {
 
     fn let_copies_end(&self) -> Option<Change> {
         let failing = Vec::from_iter(
-            self.members()
+            self.state
+                .members()
                 .filter(|it| it.1.unfinished_copies > 1)
                 .map(|it| self.name(it.0)),
         );
@@ -490,7 +494,8 @@ impl Situation<'_> {
         const NAME: &str = "min-replicas-to-write";
         let masters = self.lacking(|it| matches!(it, Shortage::Replicas(_)))?;
         let in_sync = |master: &NodeState| {
-            self.members()
+            self.state
+                .members()
                 .filter(|it| it.1.replica_of == Some(master.id) && it.1.in_sync)
                 .count()
         };

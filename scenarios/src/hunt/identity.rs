@@ -230,12 +230,13 @@ impl Damage {
     }
 
     fn is_in(self, state: &ClusterState) -> bool {
-        let count = members(state).count();
+        let count = state.members().count();
         let follows_replica = |node: &NodeState| {
-            members(state)
-                .any(|master| Some(master.id) == node.replica_of && master.replica_of.is_some())
+            state.members().any(|(_, master)| {
+                Some(master.id) == node.replica_of && master.replica_of.is_some()
+            })
         };
-        members(state).any(|node| match self {
+        state.members().any(|(_, node)| match self {
             Self::UnknownNode => usize::from(node.knows) < count,
             Self::DisputedSlots => !node.misplaced.is_empty(),
             Self::ChainedReplica => follows_replica(node),
@@ -247,12 +248,6 @@ impl Damage {
             Self::Other => false,
         })
     }
-}
-
-/// A node that was reset is no member until another one meets it.
-pub(super) fn members(state: &ClusterState) -> impl Iterator<Item = &NodeState> {
-    let running = state.running().map(|(_, node)| node);
-    running.filter(|node| node.knows > 1 || !node.slots.is_empty())
 }
 
 pub(super) fn last_state(records: &[Record]) -> Option<&ClusterState> {

@@ -107,6 +107,13 @@ impl ClusterState {
         running.filter(|(_, node)| !node.is_outside)
     }
 
+    /// The running nodes, without those that were reset and that no other node has met since.
+    #[doc(hidden)]
+    pub fn members(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
+        self.running()
+            .filter(|(_, node)| node.knows > 1 || !node.slots.is_empty())
+    }
+
     /// The node that runs with this id.
     #[must_use]
     pub fn find(&self, id: NodeId) -> Option<u16> {

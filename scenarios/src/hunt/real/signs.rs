@@ -19,7 +19,7 @@ use super::findings::{
 };
 use super::tables::{has_chained_replica, has_unmarked_old_id, is_hard_reset, promoted_by_report};
 use crate::hunt::Known;
-use crate::hunt::identity::{Damage, Identity, members};
+use crate::hunt::identity::{Damage, Identity};
 
 /// `CLUSTER_WRITABLE_DELAY`: after its start, a master does not count the masters for this long.
 const UNCOUNTED_US: u64 = 2_000_000;
@@ -340,7 +340,10 @@ fn disputes_forgotten_slots(records: &[Record]) -> bool {
         {
             forgotten.entry(*node).or_default().insert_all(&own.slots);
         } else if let Event::State(state) = event {
-            disputed = members(state).flat_map(|node| &node.misplaced).collect();
+            disputed = state
+                .members()
+                .flat_map(|(_, node)| &node.misplaced)
+                .collect();
         }
     }
     let is_forgotten = |slot| forgotten.values().any(|it| it.contains(slot));
