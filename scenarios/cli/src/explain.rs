@@ -15,12 +15,14 @@ use super::{Exit, files, markdown, output};
 #[derive(Debug, clap::Args)]
 pub(crate) struct ExplainArguments {
     /// A measure (write-gap), an invariant (one-vote), a cause of lost writes (split-brain), a check (no-crash), an engine, a
-    /// bug or a finding. Without it, the main names are listed.
+    /// bug, a finding, or a word of the glossary (outage). Without it, the main names are listed.
     name: Option<String>,
 }
 
 /// The page of the manual about the rules and the causes of lost writes.
 const INVARIANTS: &str = include_str!("invariants.md");
+
+const GLOSSARY: &str = include_str!("glossary.md");
 
 pub(crate) fn explain(arguments: &ExplainArguments) -> Exit {
     let Some(name) = &arguments.name else {
@@ -36,6 +38,10 @@ pub(crate) fn explain(arguments: &ExplainArguments) -> Exit {
         .find_map(|of| of(name))
     {
         output::result(&format!("{name}\n\n{}\n", wrapped(&text, TERMINAL_WIDTH)));
+        return Exit::Pass;
+    }
+    if let Some(meaning) = word(name) {
+        output::result(&format!("{name}\n\n{}\n", markdown::for_terminal(meaning)));
         return Exit::Pass;
     }
     let Some(bug) = Bug::from_name(name) else {
@@ -70,6 +76,22 @@ fn section(name: &str) -> Option<&'static str> {
         it.lines()
             .next()
             .is_some_and(|it| it.eq_ignore_ascii_case(label))
+    })
+}
+
+/// What the glossary says about a word. Hyphens may replace its spaces, so that it needs no quotes.
+fn word(name: &str) -> Option<&'static str> {
+    let plain = |word: &str| word.to_lowercase().replace('-', " ");
+    let mut rows = GLOSSARY
+        .lines()
+        .skip_while(|line| !line.starts_with("| ---"));
+    rows.next();
+    rows.find_map(|row| {
+        let (words, meaning) = row.trim_matches(['|', ' ']).split_once(" | ")?;
+        let mut words = words.split(", ");
+        words
+            .any(|word| plain(word) == plain(name))
+            .then_some(meaning)
     })
 }
 

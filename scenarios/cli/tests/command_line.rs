@@ -291,6 +291,20 @@ fn explain_knows_the_names_that_a_hunt_prints() {
 }
 
 #[test]
+fn explain_knows_the_words_of_the_glossary() {
+    for (word, wanted) in [
+        ("outage", "a slot is not served (docs/reference/results.md)"),
+        ("pfail", "one node suspects another"),
+        ("full-sync", "a replica loads all data"),
+    ] {
+        let done = redrill(folder().path(), &["explain", word]);
+        let printed = done.out.replace('\n', " ");
+        assert!(done.code == 0 && printed.contains(wanted), "{printed}");
+    }
+    assert_eq!(redrill(folder().path(), &["explain", "word"]).code, 2);
+}
+
+#[test]
 fn explain_knows_the_rules_of_an_engine_and_every_measure() {
     let folder = folder();
     write(
