@@ -48,7 +48,7 @@ pub(crate) fn compare(arguments: &CompareArguments) -> Result<Exit, Exit> {
         [&arguments.first, &arguments.second].map(|it| read(it).or_exit(Exit::InvalidDrill));
     let comparison = Comparison::of(&first?, &second?).or_exit(Exit::Usage)?;
     Ok(output::print_result(
-        printed(arguments.format, &comparison),
+        printed(arguments, &comparison),
         Exit::Usage,
     ))
 }
@@ -75,7 +75,17 @@ fn read(path: &Path) -> Result<Results, String> {
     results.map_err(|error| format!("cannot read {}: {error}", path.display()))
 }
 
-fn printed(format: Format, comparison: &Comparison) -> Result<String, serde_json::Error> {
+fn printed(
+    arguments: &CompareArguments,
+    comparison: &Comparison,
+) -> Result<String, serde_json::Error> {
+    let (first, second) = (arguments.first.display(), arguments.second.display());
+    let text = || {
+        format!(
+            "first   {first}\nsecond  {second}\n\n{}",
+            render(comparison)
+        )
+    };
     let lines = || output::json_lines(&comparison.configurations);
-    output::formatted(format, comparison, lines, || render(comparison))
+    output::formatted(arguments.format, comparison, lines, text)
 }

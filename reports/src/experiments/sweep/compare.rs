@@ -337,7 +337,7 @@ fn head(configuration: &ConfigurationComparison) -> String {
     let (one, other) = (counted(one, "run"), grouped(other));
     let seeds = counted(configuration.common_seeds as u64, "common seed");
     match configuration.not_paired {
-        None => format!("{name}paired by {seeds}, with the same weather\n"),
+        None => format!("{name}paired by {seeds}\n"),
         Some(why) => {
             let why = match why {
                 NotPaired::OtherDrill => "the drills are different",
@@ -439,14 +439,6 @@ fn table(configuration: &ConfigurationComparison) -> String {
     if differing && runs < FEWEST_RUNS {
         notes.push(format!(
             "  Too few runs to tell a difference from chance. Use --seeds {FEWEST_RUNS} or more."
-        ));
-    }
-    let unpaired = configuration.measures.iter().filter(|it| !is_same(it));
-    let unpaired = unpaired.filter_map(|it| it.difference.unpaired_runs_as_sure);
-    if let (true, Some(seeds)) = (configuration.paired, unpaired.max()) {
-        notes.push(format!(
-            "  Without pairing, it would take up to {} seeds to be as precise.",
-            grouped(seeds)
         ));
     }
     let table = differing.then(|| table.render_within(TERMINAL_WIDTH, "  ", 2));

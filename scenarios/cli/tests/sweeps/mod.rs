@@ -514,8 +514,9 @@ fn two_sweeps_are_compared_by_configuration_and_seed() {
     let done = compare("a/sweep.json", "b/sweep.json");
     assert_eq!((done.code, done.err.as_str()), (0, ""));
     let sections: Vec<&str> = done.out.split("\n\n").collect();
-    for (section, timeout) in sections.iter().zip(["1000", "2000", "4000"]) {
-        let begins = format!("{timeout}: paired by 12 common seeds, with the same weather\n");
+    assert_eq!(sections[0], "first   a/sweep.json\nsecond  b/sweep.json");
+    for (section, timeout) in sections[1..].iter().zip(["1000", "2000", "4000"]) {
+        let begins = format!("{timeout}: paired by 12 common seeds\n");
         assert!(section.starts_with(&begins), "{section}");
         let votes = section
             .lines()
@@ -569,7 +570,7 @@ fn two_runs_of_a_drill_are_compared_and_nothing_else_is() {
     let done = compare("a.json", "b.json");
     assert_eq!((done.code, done.err.as_str()), (0, ""));
     assert!(
-        done.out.starts_with("paired by 8 common seeds"),
+        done.out.contains("\n\npaired by 8 common seeds"),
         "{}",
         done.out
     );
