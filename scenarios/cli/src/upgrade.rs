@@ -150,7 +150,7 @@ fn compare(
         let _ = writeln!(text, "{}\n", wrapped(&unknown.to_string(), TERMINAL_WIDTH));
     }
 
-    text += &paragraph("The upgrade", &rollouts.each_ref().map(sentence));
+    text += &paragraph("The upgrade", &forward(&rollouts));
     text += &paragraph("Rollback", &rollback(&way_back));
     text += &this_drill(&summaries, [from, to], arguments.seeds.get());
     text += &known_bugs("Known bugs that the upgrade fixes", &differences.fixed_bugs);
@@ -294,6 +294,19 @@ fn sentence(rollout: &Rollout) -> String {
         ),
         _ => format!("{order}: not safe. {}.", problems.join("; ")),
     }
+}
+
+fn forward(rollouts: &[Rollout; 2]) -> Vec<String> {
+    let mut sentences = rollouts.each_ref().map(sentence).to_vec();
+    let [replicas_first, masters_first] = rollouts;
+    if !replicas_first.not_started.is_empty() && !masters_first.is_safe() {
+        sentences.push(format!(
+            "Do not upgrade this cluster in place. Choose a version that reads the files of {}, or let a program copy the \
+             keys to a new cluster. redrill has not tried these.",
+            replicas_first.from
+        ));
+    }
+    sentences
 }
 
 fn rollback(way_back: &Rollout) -> Vec<String> {

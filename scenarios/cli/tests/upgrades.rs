@@ -42,9 +42,18 @@ fn from_redis_7_4_to_8_8_the_order_matters_and_there_is_no_way_back() {
     ] {
         assert!(said.contains(sentence), "{sentence}\n{}", done.out);
     }
+    assert!(!said.contains("Do not upgrade"), "{said}");
     for line in done.out.lines() {
         assert!(line.chars().count() <= 80, "{line}");
     }
+}
+
+#[test]
+fn if_the_new_version_cannot_read_the_old_files_the_report_names_other_ways() {
+    let said = words(&upgrade(DRILL, &["--from", "redis-7.4", "--to", "valkey-8.0"]).out);
+    let advice =
+        "Do not upgrade this cluster in place. Choose a version that reads the files of redis-7.4";
+    assert!(said.contains(advice), "{said}");
 }
 
 #[test]
