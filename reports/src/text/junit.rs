@@ -42,6 +42,20 @@ pub struct JunitError(#[from] quick_junit::SerializeError);
 /// # Errors
 /// [`JunitError`] if the XML cannot be written.
 pub fn report(suite: &str, cases: &[Case]) -> Result<String, JunitError> {
+    report_with_skipped(suite, cases, &[])
+}
+
+/// A check that did not take place, although the verdict is not affected.
+pub(crate) struct Skipped {
+    pub(crate) name: String,
+    pub(crate) why: String,
+}
+
+pub(crate) fn report_with_skipped(
+    suite: &str,
+    cases: &[Case],
+    skipped: &[Skipped],
+) -> Result<String, JunitError> {
     let mut tests = TestSuite::new(suite);
     for case in cases {
         let status = match &case.outcome {
@@ -65,6 +79,13 @@ pub fn report(suite: &str, cases: &[Case]) -> Result<String, JunitError> {
         if let Some(wall_time) = case.wall_time {
             test.set_time(wall_time);
         }
+        tests.add_test_case(test);
+    }
+    for Skipped { name, why } in skipped {
+        let mut status = TestCaseStatus::skipped();
+        status.set_message(why.as_str());
+        let mut test = TestCase::new(name.as_str(), status);
+        test.set_classname(suite);
         tests.add_test_case(test);
     }
     let mut report = Report::new("redrill");

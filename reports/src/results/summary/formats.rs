@@ -11,7 +11,7 @@ use super::{DrillOutcome, Failure, Issue, Summary, by_result, measure_key};
 use crate::results::expectations::EvaluatedExpectation;
 use crate::text::counted;
 use crate::text::escape::{markdown, markdown_code};
-use crate::text::junit::{self, Case, JunitError, Outcome};
+use crate::text::junit::{self, Case, JunitError, Outcome, Skipped};
 
 /// The measures that the Markdown summary shows, if there are any values.
 const SHOWN: [Measure; 4] = [
@@ -26,7 +26,7 @@ const MAX_FAILURES: usize = 10;
 
 impl Summary {
     /// The results as a JUnit file: one test case for each seed, and one for each expectation over all seeds. An
-    /// interrupt is one more, with an error.
+    /// interrupt is one more, with an error. A program that gave no verdict is a skipped one.
     ///
     /// # Errors
     /// [`JunitError`] if the XML cannot be written.
@@ -50,7 +50,24 @@ impl Summary {
             outcome: Outcome::Inconclusive { message },
         });
         let cases: Vec<Case> = seeds.chain(expectations).chain(interruption).collect();
-        junit::report(&self.drill, &cases)
+        junit::report_with_skipped(&self.drill, &cases, &self.missing_verdicts())
+    }
+
+    fn missing_verdicts(&self) -> Vec<Skipped> {
+        let measures = self.runs.iter().flat_map(|run| &run.measures);
+        let programs = measures.flat_map(|measures| &measures.programs);
+        let mut runs = BTreeMap::new();
+        for program in programs.filter(|program| program.cut_short) {
+            *runs.entry(&program.name).or_insert(0) += 1;
+        }
+        let skipped = runs.into_iter().map(|(name, runs)| Skipped {
+            name: format!("own checks of {name}"),
+            why: format!(
+                "SIGTERM ended it before its verdict, in {}. Raise the duration, or handle SIGTERM.",
+                counted(runs, "run")
+            ),
+        });
+        skipped.collect()
     }
 
     fn outcome_of_expectation(&self, expectation: &EvaluatedExpectation) -> Outcome {

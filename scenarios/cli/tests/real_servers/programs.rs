@@ -413,7 +413,14 @@ fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
     let works = format!("import signal, time\n{COUNTS_TWICE}\n");
     let printed =
         |rest: &str| Drill::new("").with_program(0, "run", &format!("{works}{rest}time.sleep(99)"));
-    assert!(printed("").contains("its own checks gave no verdict. To let it finish"));
+    let drill = Drill::new("");
+    let cut_short = drill.with_program(0, "run --junit j.xml", &format!("{works}time.sleep(99)"));
+    assert!(cut_short.contains("its own checks gave no verdict. To let it finish"));
+    assert!(
+        drill
+            .read("j.xml")
+            .contains("<skipped message=\"SIGTERM ended it")
+    );
     assert!(
         !printed("signal.signal(signal.SIGTERM, lambda *_: os._exit(0))\n").contains("no verdict")
     );
