@@ -219,18 +219,29 @@ fn was_called_unheard(violation: &Violation, trace: &Trace) -> bool {
     })
 }
 
-/// Whether the last roles that a node has heard of include a new replica whose master has no new role with it.
+/// Whether the last master that told a node of its demotion named a successor whose role has not changed since then.
+///
+/// We read packets, because a table that we see only now and then can miss a promotion that is undone at once.
 fn follows_old_master(violation: &Violation, before: &[Record]) -> bool {
-    let roles = facts_from_last(violation, before).filter_map(|(at_us, fact)| {
-        let Fact::PeerRole { node, replica_of } = fact else {
-            return None;
+    let facts = Vec::from_iter(facts_from_last(violation, before));
+    let mut masters = BTreeSet::new();
+    let mut demotion = None;
+    for (at_us, fact) in facts.iter().rev() {
+        let Fact::PacketRead { packet } = fact else {
+            continue;
         };
-        Some((at_us, *node, *replica_of))
-    });
-    let roles = Vec::from_iter(roles);
-    let last = roles.chunk_by(|a, b| a.0 == b.0).next().unwrap_or_default();
-    let mut masters = last.iter().filter_map(|it| it.2);
-    masters.any(|master| last.iter().all(|it| it.1 != master))
+        if let Some(successor) = packet.replica_of {
+            if masters.remove(&packet.sender) {
+                demotion = Some((*at_us, successor));
+            }
+        } else {
+            masters.insert(packet.sender);
+        }
+    }
+    demotion.is_some_and(|(demoted_us, successor)| {
+        let mut since = facts.iter().take_while(|(at_us, _)| *at_us >= demoted_us);
+        !since.any(|(_, fact)| matches!(fact, Fact::PeerRole { node, .. } if *node == successor))
+    })
 }
 
 /// The facts of the nodes of a violation with their times, the last one first.
@@ -642,12 +653,21 @@ mod tests {
 
     #[test]
     fn a_replica_with_slots_is_known_only_if_its_master_was_a_master_before() {
-        let [a, b, c] = ["a", "b", "c"].map(|it| it.repeat(40).parse().unwrap());
+        let [a, b, c]: [NodeId; 3] = ["a", "b", "c"].map(|it| it.repeat(40).parse().unwrap());
         let role = |node, replica_of| of_r1(Fact::PeerRole { node, replica_of });
+        let pong_of_b = |master: Option<NodeId>| {
+            let packet = serde_json::json!({
+                "kind": "pong", "sender": b, "replica-of": master, "current-epoch": 1, "config-epoch": 1, "offset": 0,
+            });
+            let packet = serde_json::from_value(packet).unwrap();
+            of_r1(Fact::PacketRead { packet })
+        };
         let promoted_at = |ms| {
+            // The table never shows b as a master.
             let events = [
                 (ms, role(a, None)),
-                (9, role(b, Some(a))),
+                (9, pong_of_b(None)),
+                (9, pong_of_b(Some(a))),
                 (9, role(c, None)),
                 (9, defect(DefectKind::ShardSlots, &[])),
             ];
