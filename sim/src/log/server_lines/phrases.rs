@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use indexmap::IndexSet;
 use memchr::memmem::find;
-use redrill_node::{FailCleared, FailoverKind, FailoverObstacle, NodeId};
+use redrill_node::{FailCleared, FailoverKind, FailoverObstacle, NodeId, VoteRefusal};
 use rustc_hash::FxBuildHasher;
 
 use super::remarks::Remark;
@@ -257,6 +257,18 @@ fn refusal(line: &[u8]) -> Option<Refusal> {
     found.next_back().map(|(_, why)| *why)
 }
 
+/// The numbers in `slot 5 epoch (3) > reqEpoch (2)`, for which [`Refusal`] has no room.
+pub(crate) fn stale_slot(line: &[u8]) -> Option<VoteRefusal> {
+    let slot = between(line, b": slot ")?;
+    let slot_epoch = between(slot, b"epoch (")?;
+    Some(VoteRefusal::StaleSlotEpoch {
+        slot: u16::try_from(number(slot)?).ok()?,
+        slot_epoch: number(slot_epoch)?,
+        request_epoch: number(between(slot_epoch, b"Epoch (")?)?,
+        explained: false,
+    })
+}
+
 pub(super) fn epoch_of(text: &[u8]) -> Option<u32> {
     u32::try_from(number(text)?).ok()
 }
@@ -302,4 +314,24 @@ pub fn between<'a>(line: &'a [u8], mark: &[u8]) -> Option<&'a [u8]> {
 pub fn number(text: &[u8]) -> Option<u64> {
     let length = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
     std::str::from_utf8(&text[..length]).ok()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_because_of_a_slot_keeps_its_numbers_in_both_wordings() {
+        let wanted = VoteRefusal::StaleSlotEpoch {
+            slot: 5461,
+            slot_epoch: 13,
+            request_epoch: 12,
+            explained: false,
+        };
+        for name in ["reqEpoch", "reqConfigEpoch"] {
+            let line =
+                format!("Failover auth denied to a (b:1): slot 5461 epoch (13) > {name} (12)");
+            assert_eq!(stale_slot(line.as_bytes()).as_ref(), Some(&wanted));
+        }
+    }
 }

@@ -3,6 +3,7 @@
 use redrill_node::Fact;
 
 use super::Observer;
+use crate::log::server_lines::phrases::stale_slot;
 use crate::log::server_lines::words::Said;
 
 /// What a server has logged since its last answer, and its next answer may not show.
@@ -47,7 +48,7 @@ impl Observer {
                     .map(|to| Fact::VoteRefused {
                         to: *to,
                         epoch: epoch.into(),
-                        why: Box::new(why.into()),
+                        why: Box::new(stale_slot(message.as_bytes()).unwrap_or_else(|| why.into())),
                     })
             }
             Some(Said::Cannot(why)) => Some(Fact::FailoverUnable { why }),
