@@ -54,6 +54,7 @@ fn drills_draw_what_a_server_has_but_no_setting_that_gives_up_a_promise() {
         "CLUSTER SETSLOT",
         "SSUBSCRIBE spare:",
         "MULTI",
+        "transactions\nEXEC",
         "key-load-delay",
     ];
     for words in wanted {

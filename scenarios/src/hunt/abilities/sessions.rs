@@ -168,10 +168,14 @@ impl Writer<'_> {
                 });
             }
             let pool = dice.pick(pools).filter(|_| index % SERIES > 0);
-            let line = dice.pick(pool.or(pools.first())?)?.line(cast, dice);
+            let command = dice.pick(pool.or(pools.first())?)?;
+            let line = command.line(cast, dice);
             match is_of_client(&line) {
                 true if dice.chance(0.05) => Some(grammar::in_script(&line, cast)),
-                true if dice.chance(0.1) => Some(in_transaction(&line)),
+                true if dice.chance(0.1) => Some(match command.writes {
+                    true => with_second_write(&line, cast),
+                    false => in_transaction(&line),
+                }),
                 is_harmless => (is_harmless || admin.is_some()).then_some(line),
             }
         });
@@ -195,4 +199,9 @@ impl Writer<'_> {
 
 fn in_transaction(line: &str) -> String {
     format!("MULTI\n{line}\nEXEC")
+}
+
+/// A server passes a transaction to its replicas and its append-only file only if it has several writes.
+fn with_second_write(line: &str, cast: &Cast<'_>) -> String {
+    in_transaction(&format!("{line}\nINCR {}transactions", cast.prefix()))
 }
