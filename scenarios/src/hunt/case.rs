@@ -7,7 +7,7 @@ use redrill_sim::checkers::{Verdict, check};
 use redrill_sim::failure::Failure;
 use redrill_sim::run::try_run;
 use redrill_sim::scenario::Scenario;
-use redrill_sim::trace::Trace;
+use redrill_sim::trace::{Event, Outcome, Trace};
 use redrill_sim::{RunError, WorldKind, panics};
 use toml::{Table, Value};
 
@@ -17,6 +17,8 @@ use super::generate::table;
 use super::identity::Identity;
 use crate::drill::{DrillFile, InvalidDrill, ParsedDrill};
 use crate::run::servers::RealServers;
+
+const NO_WRITE: &str = "the clients tried to write, but no write was acknowledged";
 
 /// A drill as a table, so that it can be changed, and the seed with which it runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -191,12 +193,25 @@ impl Case {
             .unknowns
             .first()
             .map(|unknown| unknown.words.clone());
+        let unknown = unknown.filter(|_| findings.verdict() == Verdict::Unknown);
+        let refused = || has_refused_all_writes(&run.trace).then(|| NO_WRITE.to_owned());
         CaseResult {
-            inconclusive: unknown
-                .filter(|_| findings.verdict() == Verdict::Unknown && alarms.is_empty()),
+            inconclusive: unknown.or_else(refused).filter(|_| alarms.is_empty()),
             alarms,
             trace: Some(run.trace),
             reached: run.reached,
         }
     }
+}
+
+/// A server that refuses every write breaks no invariant, but its run shows little.
+fn has_refused_all_writes(trace: &Trace) -> bool {
+    let outcomes = trace.records.iter().filter_map(|record| {
+        let Event::Operation(operation) = &record.event else {
+            return None;
+        };
+        operation.write.map(|_| operation.outcome)
+    });
+    let mut outcomes = outcomes.peekable();
+    outcomes.peek().is_some() && outcomes.all(|outcome| outcome != Outcome::Ok)
 }
