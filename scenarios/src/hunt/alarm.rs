@@ -161,6 +161,11 @@ impl Alarm {
         let alarm = |violations: Vec<&Violation>| {
             let first = violations.first()?;
             let kind = AlarmKind::Broken(first.code);
+            let identity = Identity::of(first, trace)?;
+            let words = match identity.crashed_function() {
+                Some(function) => format!("{}, in {function}", first.words),
+                None => first.words.clone(),
+            };
             Some(Self {
                 at_us: first.at_us,
                 shown: trace
@@ -168,12 +173,7 @@ impl Alarm {
                     .servers
                     .as_ref()
                     .and_then(|_| signs::bug_behind(&violations, trace)),
-                ..Self::new(
-                    kind,
-                    Identity::of(first, trace)?,
-                    first.words.clone(),
-                    &names_in(Some(trace)),
-                )
+                ..Self::new(kind, identity, words, &names_in(Some(trace)))
             })
         };
         let mut alarms: Vec<Self> = by_problem(trace, findings)

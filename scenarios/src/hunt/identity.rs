@@ -129,6 +129,13 @@ impl Identity {
         })
     }
 
+    pub(super) fn crashed_function(&self) -> Option<&str> {
+        let Self::Crash { function, .. } = self else {
+            return None;
+        };
+        function.as_deref()
+    }
+
     /// The event log has the report of a crash as text, whose first word is its kind.
     pub(super) fn is_signal(&self) -> bool {
         matches!(self, Self::Crash { report, .. } if report.starts_with("signal "))
