@@ -62,7 +62,7 @@ pub use programs::{ProgramHuntError, ProgramHunted};
 #[doc(hidden)]
 pub use real::{Baseline, BaselineReport, Counts, Origin, Real};
 #[doc(hidden)]
-pub use regressions::{Regression, RegressionsError, Repeated, append, read};
+pub use regressions::{FailedRegression, Regression, RegressionsError, Repeated, append, read};
 pub use regressions::{assert_regressions_pass, assert_regressions_pass_on};
 #[doc(hidden)]
 pub use shrink::{Shrunk, shrink, smallest};
@@ -178,6 +178,9 @@ pub struct HuntReport {
     /// What the drills in the file of regressions still break.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub still_broken: Vec<String>,
+    /// The runs of regressions that have raised an alarm. Those with a new one are not in `still_broken`.
+    #[serde(skip)]
+    pub failed_regressions: Vec<FailedRegression>,
     /// The parts that these runs are, if other machines ran the rest. Empty for a whole hunt.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<Part>,
@@ -325,6 +328,7 @@ impl Default for HuntReport {
             hunted: Hunted::default(),
             released: Hunted::default(),
             still_broken: Vec::new(),
+            failed_regressions: Vec::new(),
             parts: Vec::new(),
             interrupted: false,
             servers: None,

@@ -41,7 +41,18 @@ pub struct Regression {
 pub struct Repeated {
     /// What it still breaks. A drill that cannot run does not show that the problem is gone.
     pub problem: Option<String>,
+    /// The run behind `problem`, if the drill could run.
+    pub failure: Option<FailedRegression>,
     pub tolerated: Vec<Tolerated>,
+}
+
+/// A run of a regression's drill that has raised an alarm.
+#[derive(Clone, PartialEq, Debug)]
+pub struct FailedRegression {
+    pub case: Case,
+    pub alarm: Alarm,
+    /// Whether no entry of the file is about this alarm.
+    pub is_new: bool,
 }
 
 impl Regression {
@@ -90,6 +101,12 @@ impl Regression {
                 let known = known.map(|known| Excuse::Known(known.name.to_owned()));
                 let Some(why) = known.or_else(|| self.tolerate(&alarm, others, old)) else {
                     repeated.problem = Some(format!("{alarm} (alarm = {:?})", alarm.id));
+                    let mut entries = std::iter::once(&*self).chain(others);
+                    repeated.failure = Some(FailedRegression {
+                        is_new: !entries.any(|entry| entry.names(&alarm)),
+                        case,
+                        alarm,
+                    });
                     return repeated;
                 };
                 Tolerated {

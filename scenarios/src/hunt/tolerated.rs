@@ -22,6 +22,8 @@ pub enum Excuse {
     Accepted(String),
     /// The baseline raises it too.
     Baseline,
+    /// It could not be compared with the baseline.
+    Undecided,
     /// A regression shows the known bug with this name.
     Known(String),
 }
@@ -68,6 +70,7 @@ impl fmt::Display for Tolerated {
                 reason.replace(char::is_control, " ")
             )?,
             Excuse::Baseline => write!(formatter, "also in the baseline")?,
+            Excuse::Undecided => write!(formatter, "undecided")?,
             Excuse::Known(name) => write!(formatter, "known: {name}")?,
         }
         let words = &self.alarm.words;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use redrill::hunt::{self, AlarmKind, Group, Hunt, Real, Shrunk};
+use redrill::hunt::{self, Alarm, AlarmKind, Group, Hunt, Real, Shrunk};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 use redrill::sim::WorldKind;
 
@@ -79,6 +79,22 @@ impl Finding {
             real: Some(real.clone()),
             twins: 0,
         }
+    }
+
+    pub(super) fn of_regression(real: Option<&Real>, shrunk: Shrunk) -> Self {
+        Self {
+            seeds: vec![shrunk.case.seed],
+            shrunk,
+            notes: vec![
+                "this alarm is new, and the drill of a regression has raised it".to_owned(),
+            ],
+            real: real.cloned(),
+            twins: 0,
+        }
+    }
+
+    pub(super) fn is_about(&self, alarm: &Alarm) -> bool {
+        self.shrunk.alarm.is_same(alarm)
     }
 
     fn server_arguments(&self) -> &[String] {

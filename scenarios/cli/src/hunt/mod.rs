@@ -6,7 +6,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use redrill::Shard;
-use redrill::hunt::{self, AlarmKind, Hunt, HuntReport, Hunted, Known, Regression, Servers};
+use redrill::hunt::{
+    self, AlarmKind, Excuse, Hunt, HuntReport, Hunted, Known, Regression, Servers,
+};
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::text::counted;
 use redrill_node::Engine;
@@ -88,6 +90,7 @@ mod finding;
 mod page;
 mod programs;
 mod real;
+mod regressions;
 mod search;
 
 /// The value of `--for`.
@@ -146,7 +149,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         let drills = counted(hunt.inherited() as u64, "drill");
         output::message(&format!("the corpus has {drills} for this hunt"));
     }
-    let (report, compared, mut news) = match hunt.real().cloned() {
+    let (mut report, compared, mut news) = match hunt.real().cloned() {
         None => in_built_in_nodes(search, &mut hunt, regressions)?,
         Some(new) => {
             let search = RealSearch {
@@ -160,6 +163,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
             (report, String::new(), news)
         }
     };
+    regressions::add_new_alarms(&hunt, &mut report, &mut news);
     finding::give_own_files(&mut news);
     // One of many machines may get no seed.
     let nothing_ran = report.hunted.runs == 0 && regressions.is_empty() && report.parts.is_empty();
@@ -169,7 +173,11 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     } else {
         outcome
     });
-    page += &(summary(&report) + &compared + &known_findings(&report));
+    page += &summary(&report);
+    for file in regressions::still_broken(&report, &arguments.out) {
+        page.extend(["  ", &file.command, "\n"]);
+    }
+    page += &(compared + &known_findings(&report));
     page.extend(news.iter().map(|finding| finding.text(&arguments.out)));
     if !news.is_empty() || !report.still_broken.is_empty() {
         page += &how_to_accept(arguments);
@@ -255,11 +263,25 @@ fn save(
     let mut errors = Vec::from_iter(save_report(report, &arguments.out).err());
     let inconclusive = main_reasons(&report.hunted).map(|it| ("inconclusive", it.first_seed));
     let undecided = report.baseline.iter().flat_map(|it| &it.undecided);
-    for (name, seed) in inconclusive.chain(undecided.map(|seed| ("undecided", *seed))) {
+    let undecided = undecided.map(|seed| ("undecided", *seed));
+    let shared = report
+        .tolerated
+        .iter()
+        .filter(|tolerated| tolerated.why == Excuse::Baseline);
+    let shared = shared
+        .flat_map(|tolerated| &tolerated.seeds)
+        .filter(|_| hunt.real().is_some());
+    for (name, seed) in inconclusive
+        .chain(undecided)
+        .chain(shared.map(|seed| ("shared", *seed)))
+    {
         let file = arguments.out.join(format!("{name}-{seed}.toml"));
         let command = repeat(&file, seed, &report.server_arguments);
         let text = format!("# {command}\n\n{}", hunt.case(seed).text());
         errors.extend(files::write_text(&file, &text).err());
+    }
+    for file in regressions::still_broken(report, &arguments.out) {
+        errors.extend(files::write_text(&file.path, &file.text).err());
     }
     errors.extend(news.iter().filter_map(|it| it.save(arguments).err()));
     errors

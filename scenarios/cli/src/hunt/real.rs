@@ -114,7 +114,8 @@ impl RealSearch<'_> {
         let mut suspects = Vec::new();
         for mut group in groups {
             if self.search.is_stopped() {
-                compared.undecided.extend(group.seeds);
+                compared.undecided.extend(&group.seeds);
+                tolerate(group, Excuse::Undecided, &mut report.tolerated);
                 continue;
             }
             let mut cases: Vec<Case> = group.seeds.iter().map(|seed| hunt.case(*seed)).collect();
@@ -135,12 +136,7 @@ impl RealSearch<'_> {
                 }
                 Origin::Both => {
                     compared.shared += group.seeds.len() as u64;
-                    Tolerated {
-                        alarm: group.alarm,
-                        why: Excuse::Baseline,
-                        seeds: group.seeds,
-                    }
-                    .add_to(&mut report.tolerated);
+                    tolerate(group, Excuse::Baseline, &mut report.tolerated);
                 }
                 Origin::Unknown => {
                     let is_late = budget.is_spent();
@@ -150,7 +146,8 @@ impl RealSearch<'_> {
                         suspects.push(Suspect { group, proof: None });
                     } else {
                         compared.out_of_time |= is_late;
-                        compared.undecided.extend(group.seeds);
+                        compared.undecided.extend(&group.seeds);
+                        tolerate(group, Excuse::Undecided, &mut report.tolerated);
                     }
                 }
             }
@@ -251,6 +248,10 @@ impl RealSearch<'_> {
     }
 }
 
+fn tolerate(Group { alarm, seeds, .. }: Group, why: Excuse, all: &mut Vec<Tolerated>) {
+    Tolerated { alarm, why, seeds }.add_to(all);
+}
+
 /// The lines about the servers of a hunt.
 pub(super) fn summary(report: &HuntReport) -> String {
     let mut lines = Vec::from_iter(report.servers.iter().map(|it| format!("server: {it}")));
@@ -277,6 +278,9 @@ pub(super) fn summary(report: &HuntReport) -> String {
             lines.push(format!(
                 "{why}: {alarms}, the first with seed {first}. Each has its drill in undecided-SEED.toml"
             ));
+            if baseline.out_of_time && !report.interrupted {
+                lines.push("Raise --follow-up, so that the comparisons can finish.".to_owned());
+            }
         }
     }
     let lines = lines

@@ -52,7 +52,14 @@ impl Search<'_> {
                 break;
             }
             let repeated = regression.repeat(&all, real, old);
-            report.still_broken.extend(repeated.problem);
+            let is_new = repeated
+                .failure
+                .as_ref()
+                .is_some_and(|failure| failure.is_new);
+            report
+                .still_broken
+                .extend(repeated.problem.filter(|_| !is_new));
+            report.failed_regressions.extend(repeated.failure);
             for tolerated in repeated.tolerated {
                 tolerated.add_to(&mut report.tolerated);
             }

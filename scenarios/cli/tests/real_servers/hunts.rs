@@ -82,6 +82,15 @@ fn what_only_a_patch_does_is_reported_and_stays_a_regression_until_it_is_fixed()
     let [printed, progress] = result_and_progress(&drill, 102, "--server ./patched --shard 1/2");
     assert!(printed.contains("still broken: recovery"), "{printed}");
     assert!(
+        printed.contains("redrill run redrill-hunt/regression-1.toml --seed "),
+        "{printed}"
+    );
+    assert!(
+        drill
+            .read("redrill-hunt/regression-1.toml")
+            .contains("[[step]]")
+    );
+    assert!(
         progress.contains("running 1 drill of redrill-regressions.toml first"),
         "{progress}"
     );
@@ -101,6 +110,7 @@ fn a_crash_that_the_baseline_has_too_is_only_listed_and_parts_of_other_servers_a
         printed.contains("m1 crashed") && printed.contains("also in the baseline"),
         "{printed}"
     );
+    assert!(drill.read("a/shared-1.toml").contains("[[step]]"));
     hunt(&drill, 0, "--server redis-server --out b");
     let merged = redrill(drill.0.path(), &["merge", "a", "b", "--out", "all"]);
     assert!(merged.code == 2 && merged.err.contains("different servers"));
@@ -232,7 +242,26 @@ fn an_accepted_crash_is_listed_and_does_not_excuse_another_one() {
         "{printed}"
     );
     write(&accepted.replace("alarm = \"crash signal", "alarm = \"crash assertion"));
-    hunt(&drill, 102, options);
+    // This part of the hunt has no seed, so only the regression runs.
+    let printed = hunt(&drill, 102, &format!("{options} --shard 1/2"));
+    assert!(
+        printed.contains("this alarm is new") && !printed.contains("still broken"),
+        "{printed}"
+    );
+    write(&(drill.read("redrill-regressions.toml") + "accepted = 'this one too'\n"));
+    hunt(&drill, 0, options);
+}
+
+#[test]
+fn a_server_that_refuses_every_write_does_not_pass() {
+    needs!(RedisServer);
+    let drill = Drill::new(
+        "rename-command = 'SET \"\"'\n[cluster]\nmasters = 1\nreplicas-per-master = 0\n",
+    );
+    let command = "hunt d.toml --seeds 1..2 --server redis-server";
+    let done = redrill(drill.0.path(), &Vec::from_iter(command.split(' ')));
+    assert_eq!(done.code, 103, "{}{}", done.out, done.err);
+    assert!(done.out.contains("the clients tried"), "{}", done.out);
 }
 
 #[test]
