@@ -273,7 +273,10 @@ fn a_program_that_needs_its_old_master_fails_and_the_result_lists_the_faults_tha
         text.contains("never returns")
             && text.contains("(occurrence 2)")
             && text.contains("r1 replaced m1 as master.")
-            && text.contains("Tried 3 of 13 kinds of fault. Not tried: moved-slot,"),
+            && text.contains("Tried 3 of 13 kinds of fault. Not tried: moved-slot,")
+            && text
+                .replace('\n', " ")
+                .contains("Tried: late-reply, lost-write, gone-master."),
         "{text}"
     );
 }

@@ -192,6 +192,9 @@ impl ProgramHunted {
             "No new failure"
         };
         let mut text = format!("{what} in {drills}.\n");
+        if self.tolerated.is_empty() {
+            text += &line("None exited with an error, and no kind of command stopped for good.");
+        }
         text.extend(self.work().as_deref().map(line));
         text.extend(self.not_checked.iter().map(|note| line(note)));
         text

@@ -214,7 +214,11 @@ impl Search<'_> {
             }
             let doubt = run.map_or_else(Some, |run| doubt_of(&run));
             if let Some(why) = doubt.filter(|_| case.seed == first.seed) {
-                return self.found.not_repeated.push(why);
+                let name = &self.regressions[index].found;
+                return self.found.not_repeated.push(format!(
+                    "{}. It is the entry with found = {name:?}",
+                    why.trim_end_matches('.')
+                ));
             }
         }
         self.found.passed_regressions += 1;

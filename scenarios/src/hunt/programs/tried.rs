@@ -38,16 +38,18 @@ impl fmt::Display for TriedFaults {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let tried = self.0.values().filter(|drills| **drills > 0).count();
         let mut text = format!("Tried {tried} of {} kinds of fault.", ROUND.len());
-        for (drills, title) in [
-            (Some(&0), "Not tried"),
-            (None, "The cluster has too few nodes for"),
-        ] {
-            let tactics = ROUND.iter().filter(|tactic| self.0.get(tactic) == drills);
+        let mut list = |title: &str, is_listed: fn(Option<&u64>) -> bool| {
+            let tactics = ROUND.iter().filter(|tactic| is_listed(self.0.get(tactic)));
             let names: Vec<String> = tactics.map(name_of).collect();
-            if !names.is_empty() {
+            if !names.is_empty() && names.len() < ROUND.len() {
                 text += &format!(" {title}: {}.", names.join(", "));
             }
-        }
+        };
+        list("Not tried", |drills| drills == Some(&0));
+        list("The cluster has too few nodes for", |drills| {
+            drills.is_none()
+        });
+        list("Tried", |drills| drills > Some(&0));
         if tried < self.0.len() {
             text += &format!(" A whole round takes --seeds {}.", ROUND.len());
         }
