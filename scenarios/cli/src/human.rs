@@ -108,6 +108,9 @@ impl Page {
                 self.line(&format!("  | {line}"));
             }
         }
+        if let Some(sentence) = assessment.allowed_loss() {
+            self.line(&wrapped(&sentence, TERMINAL_WIDTH));
+        }
         if let Some(repair) = summary.repair() {
             self.title("Repair");
             self.text.push_str(&repair.text(""));

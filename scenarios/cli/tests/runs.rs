@@ -203,6 +203,26 @@ fn a_missed_expectation_is_exit_100_with_the_command_to_reproduce_it() {
 }
 
 #[test]
+fn a_pass_with_lost_writes_says_why_it_passes_and_where_the_remedies_are() {
+    let printed = |drill: &str| {
+        let done = redrill(folder_with(drill).path(), &["run", "kill.toml"]);
+        done.out.replace('\n', " ")
+    };
+    let split = KILL.replace(
+        "crash = \"m1\"\nrestart-after",
+        "partition = [[\"m1\", \"c1\"], \"rest\"]\nfor",
+    );
+    let hint = "No limit of the drill forbids the lost writes. To learn what helps, run `redrill explain split-brain`.";
+    assert!(printed(&split).contains(hint), "{}", printed(&split));
+    for other in [
+        KILL.to_owned(),
+        split + "lost-acked-writes = \"max == 0\"\n",
+    ] {
+        assert!(!printed(&other).contains("forbids"), "{other}");
+    }
+}
+
+#[test]
 fn a_step_without_the_expected_failover_is_exit_100() {
     let folder = folder_with(&KILL.replace("restart-after = \"6s\"", "restart-after = \"100ms\""));
     let done = redrill(folder.path(), &["run", "kill.toml"]);

@@ -190,6 +190,32 @@ impl Assessment<'_> {
         outage + &self.clients() + losses
     }
 
+    /// Why a drill passes although it loses writes, and where to find remedies.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn allowed_loss(&self) -> Option<String> {
+        let lost = |cause: &&LossCause| -> u64 {
+            let of_runs = self
+                .measures()
+                .filter_map(|run| run.lost_by_cause.get(cause.code()));
+            of_runs.sum()
+        };
+        let has_remedy = |cause: &&LossCause| {
+            !matches!(
+                cause,
+                LossCause::Deleted | LossCause::Open | LossCause::Unexplained
+            )
+        };
+        let causes = LossCause::ALL.iter().filter(has_remedy);
+        let main = causes.max_by_key(lost).filter(|cause| lost(cause) > 0)?;
+        self.worst().is_none().then(|| {
+            format!(
+                "No limit of the drill forbids the lost writes. To learn what helps, run `redrill explain {}`.",
+                main.label()
+            )
+        })
+    }
+
     pub(crate) fn to_do(&self) -> String {
         let mut problems = self
             .measures()
