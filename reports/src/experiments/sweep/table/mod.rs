@@ -493,6 +493,9 @@ impl<'a> Page<'a> {
                 mean(Measure::BusBandwidth),
             ]
         });
+    }
+
+    fn causes_of_losses(&mut self) {
         for cause in LossCause::ALL {
             let statistics = self.sweep.statistics.iter();
             let losses = statistics.filter_map(|it| it.lost_by_cause.get(cause.code()));

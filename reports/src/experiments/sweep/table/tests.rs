@@ -103,6 +103,15 @@ fn the_first_lines_count_pauses_too() {
 }
 
 #[test]
+fn a_value_with_which_no_replica_took_over_is_named_below_the_yearly_costs() {
+    let mut data = lenient(&[FAST, SLOW]);
+    assert_says(data.clone(), &[], &["no replica took over"]);
+    data.configurations[1].runs = (0..100).map(run_without_recovery).collect();
+    let said = "With cluster-node-timeout 2000, no replica took over";
+    assert_says(data, &[said], &[]);
+}
+
+#[test]
 fn each_value_has_its_own_pauses_and_unseen_ones_are_unknown() {
     let calm = Year {
         pause_minutes: 0.0,

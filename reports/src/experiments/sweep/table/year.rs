@@ -6,6 +6,7 @@ use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::total::Cost;
 use crate::experiments::sweep::{Sweep, Total};
 use crate::results::measures::Value;
+use crate::text::counted;
 
 impl Page<'_> {
     /// The current configuration, if it was swept and is another one.
@@ -139,11 +140,30 @@ impl Page<'_> {
                 "  >=: a lower bound, because some run did not show when writes worked again",
             );
         }
+        self.missing_failovers();
+        self.causes_of_losses();
         if !data.has_weather && sweep.advice.not_tested.is_empty() {
             self.line(
                 "  This drill has no weather, so it cannot show how often a healthy master is replaced. \
                  Add [weather] before you choose a low node-timeout.",
             );
+        }
+    }
+
+    /// The numbers of such a configuration are not those of a failover.
+    fn missing_failovers(&mut self) {
+        let statistics = self.sweep.statistics.iter().enumerate();
+        let mut without = statistics.filter(|(_, own)| own.failovers == 0 && own.unanswered > 0);
+        if let Some((index, _)) = without.next() {
+            let others = match without.count() as u64 {
+                0 => String::new(),
+                count => format!(" and {}", counted(count, "other configuration")),
+            };
+            self.line(&format!(
+                "  With {}{others}, no replica took over: the master came back first, or none could. \
+                 `redrill run` with that setting explains it.",
+                self.words(index)
+            ));
         }
     }
 }
