@@ -59,6 +59,7 @@ pub(crate) fn warn_without_fault(drill: &Drill) {
         .iter()
         .all(|it| it.trigger == redrill::sim::scenario::Trigger::Before)
         && scenario.weather.is_calm()
+        && !scenario.has_exam
     {
         output::message(
             "warning: nothing fails in this drill, because it has no [[step]] and no [weather].\n\

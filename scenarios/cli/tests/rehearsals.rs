@@ -91,7 +91,7 @@ fn without_persistence_a_quick_restart_is_the_first_thing_to_fix() {
         "rehearse mine.toml --seeds 1",
     );
     assert!(
-        done.out.starts_with("The cluster recovers by itself from all 7 usual failures, but it loses a whole\nshard in 2 failures."),
+        done.out.starts_with("The cluster recovers by itself from all 7 usual failures, but it loses all keys\nof a shard in 2 failures."),
         "{}{}",
         done.out,
         done.err

@@ -35,7 +35,8 @@ fn verdict(all: &[(&str, Effect)]) -> String {
         Loss::Nothing => format!("{outage}, and no run lost a write"),
         Loss::Unknown => format!("{outage}; what it loses is unknown in {times}"),
         Loss::Writes { .. } => format!("{outage}, {link} it loses up to {}", loss.words()),
-        Loss::Unsaved { .. } | Loss::Shard => {
+        Loss::Shard => format!("{outage}, {link} it loses all keys of a shard in {times}"),
+        Loss::Unsaved { .. } => {
             format!("{outage}, {link} it loses {} in {times}", loss.words())
         }
     }

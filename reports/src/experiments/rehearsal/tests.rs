@@ -56,7 +56,7 @@ fn the_first_sentence_has_the_outages_and_the_greatest_loss() {
     );
     assert_eq!(
         headline((Stop::UntilItReturns, Loss::Shard)),
-        "The cluster stays down in 1 of 2 usual failures, and it loses a whole shard in 1 failure."
+        "The cluster stays down in 1 of 2 usual failures, and it loses all keys of a shard in 1 failure."
     );
 }
 

@@ -40,7 +40,7 @@ pub enum ServerError {
     Static(String),
     #[error("{0}")]
     NoFolder(String),
-    #[error("cannot start {path} without access to the network: {why}")]
+    #[error("cannot start {path} in the simulation: {why}")]
     CannotStart { path: String, why: String },
     #[error(
         "{path} is no Redis or Valkey server: to --version it answers {answer:?}. Give the path of a redis-server or valkey-server"

@@ -46,7 +46,7 @@ impl Causes<'_, '_> {
         if last.index > kept.index && !holders.contains(&last.node) {
             return self.of_importer(slot, last);
         }
-        let why = "the node that the audit read had executed it".to_owned();
+        let why = "the node that serves the key at the end had executed the write".to_owned();
         Explanation::vanished(why, &[])
     }
 

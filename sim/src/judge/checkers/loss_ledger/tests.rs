@@ -259,7 +259,7 @@ fn a_write_that_the_promoted_replica_had_must_not_be_lost() {
     assert_breaks(
         &log.check(),
         Invariant::D,
-        "1 write acknowledged by m1 and lost: the node that the audit read had executed it",
+        "1 write acknowledged by m1 and lost: the node that serves the key at the end had executed the write",
     );
 }
 
