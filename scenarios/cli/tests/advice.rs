@@ -168,7 +168,8 @@ fn a_loss_is_a_whole_shard_without_files_and_an_hour_with_snapshots() {
             ),
             (loss, Loss::Nothing)
         );
-        assert!(rehearsal.lead().headline.contains(&loss.words()));
+        let words = loss.words().replace("a whole shard", "all keys of a shard");
+        assert!(rehearsal.lead().headline.contains(&words));
         let commands = rehearsal.changes()[0].commands.join("\n");
         let order = [
             "CONFIG SET appendonly yes",
