@@ -95,10 +95,27 @@ impl Restarts {
             CrashKind::Kill | CrashKind::Shutdown => Saved {
                 is_replica,
                 config_epoch: (!is_replica).then_some(model.config_epoch),
-                slots: model.view.slots.ranges_of(node).collect(),
+                slots: model
+                    .view
+                    .slots
+                    .ranges_of(node)
+                    .filter(|slots| !has_successor(cluster, *slots, model.config_epoch))
+                    .collect(),
             },
         })
     }
+}
+
+/// Whether a node claims one of these slots with a higher config epoch. A real server can end in the turn in which it
+/// learns that, before we see its table again.
+fn has_successor(cluster: &ClusterModel<'_>, slots: SlotRange, config_epoch: u64) -> bool {
+    let mut numbers = 0..cluster.header().nodes.len() as NodeNumber;
+    numbers.any(|number| {
+        cluster.node(number).is_some_and(|other| {
+            let mut pieces = other.view.slots.pieces(slots);
+            other.config_epoch > config_epoch && pieces.any(|(_, owner)| owner == Some(number))
+        })
+    })
 }
 
 fn check(cluster: &ClusterModel<'_>, duty: &Duty<Saved>, findings: &mut Findings) {
@@ -131,7 +148,9 @@ fn check(cluster: &ClusterModel<'_>, duty: &Duty<Saved>, findings: &mut Findings
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_log::{Log, whole};
+    use redrill_node::SlotChange;
+
+    use super::super::test_log::{Log, THIRDS, id, whole};
     use super::*;
 
     /// `r1` ends this long after its promotion, and starts as a replica.
@@ -150,6 +169,24 @@ mod tests {
             "r1 started again without slots that it had owned"
         );
         assert!(forgets(300, CrashKind::PowerOff).contains("with a lower config epoch"));
+    }
+
+    #[test]
+    fn a_master_may_start_without_its_slots_only_if_it_had_a_successor() {
+        let restart = |is_replaced: bool| {
+            let mut log = Log::with_packets(&[]);
+            log.later(300);
+            if is_replaced {
+                log.takes_over("r1", "m1", 4, &[]);
+            }
+            log.crash("m1", CrashKind::Shutdown)
+                .later(100)
+                .start("m1", whole());
+            log.owned("m1", Some(id("r1")), 4, THIRDS[0], SlotChange::Restored);
+            log.said(Check::RoleIsSaved)
+        };
+        assert_eq!(restart(true), "");
+        assert!(restart(false).contains("without slots"));
     }
 
     #[test]
