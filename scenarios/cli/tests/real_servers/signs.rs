@@ -130,6 +130,18 @@ fn a_replica_that_ends_because_its_disk_is_full_has_not_crashed() {
 }
 
 #[test]
+fn subscribers_of_a_detached_replica_are_recognized() {
+    let steps = [
+        "at = '0s', on = 'r1', session = 'SSUBSCRIBE spare:{key:0}a', for = '1ms', optional = true",
+        "at = '1s', on = 'r1', run = 'CLUSTER REPLICATE NO ONE'",
+    ];
+    if let Some(server) = super::other_server("v=9.1") {
+        let cause = cause(&drill("", &steps), &server, Invariant::S);
+        assert_eq!(cause, Some("detached-subscribers"));
+    }
+}
+
+#[test]
 fn the_crash_of_a_paused_replica_that_is_reset_is_recognized() {
     let steps = [
         "at = '0s', on = 'm1', run = 'SET key:0 1'",

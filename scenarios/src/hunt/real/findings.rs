@@ -112,6 +112,16 @@ const WORDED: &[Worded] = &[
     },
     Worded {
         known: Known {
+            name: "detached-subscribers",
+            words: "After `CLUSTER REPLICATE NO ONE`, a node keeps its subscribers of shard channels, who get no more messages.",
+        },
+        is_in_valkey: true,
+        symptoms: &[Symptom::Is(Identity::Defect(DefectKind::ForeignChannels))],
+        logged: &["turning myself into empty primary"],
+        within_us: u64::MAX,
+    },
+    Worded {
+        known: Known {
             name: "paused-slot-loss",
             words: "A master crashes if it loses a slot with keys while writes are paused.",
         },
