@@ -57,7 +57,15 @@ pub(super) async fn run_outside(
     tunnels: Tunnels,
 ) -> Result<(), String> {
     let port = options.port;
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
+    let of_nodes = Vec::from_iter(
+        control
+            .status
+            .borrow()
+            .nodes
+            .iter()
+            .map(|node| node.address.port()),
+    );
+    let listener = listen(port, |bound| of_nodes.contains(&bound)).await;
     let listener = listener.map_err(|error| {
         // The user could not end the drill without this thread, so we end it.
         control.end();
@@ -99,6 +107,16 @@ pub(super) async fn run_outside(
     tokio::spawn(end_on_interrupt(Arc::clone(&control)));
     answer_requests(&listener, &control).await;
     Ok(())
+}
+
+/// The nodes do not listen yet, so for port 0 the kernel may choose one of their ports.
+async fn listen(port: u16, is_of_node: impl Fn(u16) -> bool) -> std::io::Result<TcpListener> {
+    loop {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
+        if port != 0 || !is_of_node(listener.local_addr()?.port()) {
+            return Ok(listener);
+        }
+    }
 }
 
 async fn answer_requests(listener: &TcpListener, control: &Arc<Control>) {
@@ -164,4 +182,16 @@ fn read_lines(control: Arc<Control>, until_eof: bool) {
 async fn end_on_interrupt(control: Arc<Control>) {
     crate::interrupt::requested().await;
     control.end();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_free_control_port_is_not_that_of_a_node() {
+        let is_of_node = |port: u16| !port.is_multiple_of(101);
+        let listener = listen(0, is_of_node).await.unwrap();
+        assert!(!is_of_node(listener.local_addr().unwrap().port()));
+    }
 }
