@@ -143,31 +143,51 @@ impl Identity {
 
     /// `names` are those of the nodes and clients.
     pub(super) fn of_program(name: &str, problem: &Problem, names: &[&str]) -> Self {
-        // Which of several commands stops first is a matter of chance.
-        let subject = problem
-            .subject
-            .as_deref()
-            .filter(|_| problem.kind == ProblemKind::Error);
-        let subject = without_names(subject.unwrap_or_default(), names);
-        let words = subject
-            .split_whitespace()
-            .filter(|word| word.contains(char::is_alphabetic));
-        let mut words: Vec<&str> = words.take(ERROR_WORDS).collect();
-        let tests = failed_tests(&problem.output);
-        if problem.kind == ProblemKind::Error && !tests.is_empty() {
-            words = tests;
-        }
         Self::Program {
             name: name.to_owned(),
-            // So is whether a fault hits the very first command.
+            // Whether a fault hits the very first command is a matter of chance.
             kind: if problem.kind == ProblemKind::NeverWorked {
                 ProblemKind::Stopped
             } else {
                 problem.kind
             },
-            subject: words.join(" "),
+            // Which of several commands stops first is a matter of chance too.
+            subject: match problem.kind {
+                ProblemKind::Error => error_words(problem, names),
+                ProblemKind::Hung
+                | ProblemKind::NeverWorked
+                | ProblemKind::Stopped
+                | ProblemKind::GaveUp
+                | ProblemKind::Idle => String::new(),
+            },
         }
     }
+}
+
+/// What tells an error of a program from its other ones.
+fn error_words(problem: &Problem, names: &[&str]) -> String {
+    let tests = failed_tests(&problem.output);
+    if !tests.is_empty() {
+        return tests.join(" ");
+    }
+    let error = problem.subject.as_deref().unwrap_or_default();
+    // Python's `assert` needs no message, but its traceback quotes the condition.
+    let mut lines = problem.output.iter().map(|line| line.trim());
+    if let Some(condition) = lines
+        .rfind(|line| line.starts_with("assert "))
+        .filter(|_| error == "AssertionError")
+    {
+        return without_names(condition, names);
+    }
+    // The time and the name of a logger come before the level.
+    let message = error
+        .split_once(" ERROR ")
+        .map_or(error, |(_, message)| message);
+    let message = without_names(message, names);
+    let words = message
+        .split_whitespace()
+        .filter(|word| word.contains(char::is_alphabetic));
+    Vec::from_iter(words.take(ERROR_WORDS)).join(" ")
 }
 
 /// pytest ends each failure with the same line of counts. The lines above it name the tests: `FAILED a.py::test_b - why`.
@@ -307,4 +327,34 @@ fn has_two_majorities(violation: &Violation, before: &[Record]) -> bool {
     before.iter().all(|record| {
         !matches!(record.event, Event::Node { node, fact: Fact::VoteGranted { epoch, .. } } if epoch == won && !voters.insert(node))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id(output: &[&str]) -> String {
+        let problem = serde_json::json!({ "kind": "error", "at_ms": 0, "words": "", "output": output, "subject": output.last() });
+        Identity::of_program("shop", &serde_json::from_value(problem).unwrap(), &[]).to_string()
+    }
+
+    #[test]
+    fn assertions_without_a_message_differ_by_their_conditions() {
+        assert_eq!(
+            id(&["    assert paid", "AssertionError"]),
+            "shop error assert paid"
+        );
+        assert_eq!(
+            id(&["    assert paid", "AssertionError: late"]),
+            "shop error AssertionError: late"
+        );
+    }
+
+    #[test]
+    fn the_prefix_of_a_logger_uses_up_no_word_of_an_id() {
+        assert_eq!(
+            id(&["12:00 shop.worker ERROR check failed: wrong sum of a"]),
+            "shop error check failed: wrong sum"
+        );
+    }
 }

@@ -15,7 +15,7 @@ const LINE_CHARACTERS: usize = 200;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Excerpt {
     pub lines: Vec<String>,
-    /// The line with the error, or else the last one.
+    /// The line with the error, or else the last one that its log level does not call harmless.
     pub error: Option<String>,
 }
 
@@ -33,7 +33,11 @@ impl Excerpt {
             .filter(|index| is_stack(&lines[index + 1..]));
         let tail = lines.len().saturating_sub(LAST_LINES);
         let shown = &lines[above_stack.map_or(tail, |index| index.min(tail))..];
-        let error = above_stack.map(|index| &lines[index]).or(lines.last());
+        let last = shown
+            .iter()
+            .rfind(|line| !is_harmless(line))
+            .or(lines.last());
+        let error = above_stack.map(|index| &lines[index]).or(last);
         Self {
             lines: shown
                 .iter()
@@ -66,6 +70,18 @@ fn is_stack(lines: &[&str]) -> bool {
     let frames = lines.iter().filter(|line| is_frame(line)).count();
     let is_of_python = lines.iter().any(|line| line.starts_with("Traceback"));
     frames > 0 && 3 * frames >= lines.len() && !is_of_python
+}
+
+/// Services often log that they shut down after their error.
+fn is_harmless(line: &str) -> bool {
+    let mut words = line.split(|character: char| !character.is_alphabetic());
+    let levels = [
+        "DEBUG", "INFO", "WARN", "WARNING", "ERROR", "CRITICAL", "FATAL",
+    ];
+    matches!(
+        words.find(|word| levels.contains(word)),
+        Some("DEBUG" | "INFO")
+    )
 }
 
 fn is_frame(line: &str) -> bool {
@@ -119,6 +135,18 @@ mod tests {
         assert_eq!(
             error("Traceback:", "  File a.py\n", "shop.Late: no"),
             "shop.Late: no"
+        );
+    }
+
+    #[test]
+    fn an_error_is_shown_although_a_harmless_line_follows_it() {
+        assert_eq!(
+            error(
+                "",
+                "paid\n",
+                "ERROR INFO has failed\nINFO:root:shutting down"
+            ),
+            "ERROR INFO has failed"
         );
     }
 
