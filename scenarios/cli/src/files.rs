@@ -283,6 +283,7 @@ pub(crate) fn write_text(path: &Path, text: &str) -> Result<(), String> {
 /// # Errors
 /// A message that names the file.
 pub(crate) fn append_text(path: &Path, text: &str) -> Result<(), String> {
+    path.parent().map_or(Ok(()), create_folder)?;
     let file = File::options().create(true).append(true).open(path);
     let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
     written.map_err(|error| cannot_write(path, &error))

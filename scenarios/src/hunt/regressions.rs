@@ -300,6 +300,7 @@ fn append_text(file: &Path, text: &str) -> Result<(), RegressionsError> {
         Ok(_) | Err(_) => Ok(()),
     };
     let open = || {
+        file.parent().map_or(Ok(()), std::fs::create_dir_all)?;
         let mut options = std::fs::File::options();
         options.create(true).append(true).open(file)
     };

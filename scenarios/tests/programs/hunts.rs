@@ -40,7 +40,7 @@ fn a_write_that_is_repeated_is_found_and_stays_a_regression_until_it_is_fixed() 
         tempfile::tempdir().unwrap(),
         Arc::new(AtomicBool::new(false)),
     );
-    let (file, fixed) = (folder.path().join("r.toml"), Arc::clone(&is_fixed));
+    let (file, fixed) = (folder.path().join("new/r.toml"), Arc::clone(&is_fixed));
     let shop = drill("").client("shop", move |it| book(it, fixed.load(Ordering::Relaxed)));
     let text = |drills| shop.hunt(drills, &file).unwrap().to_string();
     let found = text(1);
