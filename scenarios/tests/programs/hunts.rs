@@ -242,6 +242,18 @@ fn accepting_one_failed_test_of_pytest_accepts_no_other() {
 }
 
 #[test]
+fn regressions_of_programs_with_other_names_are_not_skipped_in_silence() {
+    let text = |name: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let file = accepting(&folder, &[name], "shop error late");
+        let shop = drill("").client("shop", |cluster| book(cluster, true));
+        shop.hunt(0, file).unwrap().to_string()
+    };
+    let skipped = "A regression was not repeated: it has programs";
+    assert!(text("cart").contains(skipped) && !text("shop").contains(skipped));
+}
+
+#[test]
 fn a_hunt_that_passes_says_how_much_each_program_did() {
     let both = drill("")
         .client("shop", |cluster| book(cluster, true))

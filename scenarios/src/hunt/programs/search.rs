@@ -1,5 +1,6 @@
 //! Runs the regressions and then the drills of a hunt.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use redrill_reports::summary::RunSummary;
@@ -89,6 +90,15 @@ impl ProgramHunt {
             regressions: own.cloned().collect(),
             found: ProgramHunted::new(self.drill.scenario()),
         };
+        let others = regressions.iter().map(|regression| &regression.programs);
+        let others =
+            BTreeSet::from_iter(others.filter(|names| !names.is_empty() && **names != programs));
+        search
+            .found
+            .not_repeated
+            .extend(others.into_iter().map(|names| {
+                format!("it has programs = {names:?}, but those of this hunt are {programs:?}.")
+            }));
         for index in (0..search.regressions.len()).take_while(|_| !is_stopped()) {
             search.repeat(index);
         }
@@ -214,11 +224,13 @@ impl Search<'_> {
             }
             let doubt = run.map_or_else(Some, |run| doubt_of(&run));
             if let Some(why) = doubt.filter(|_| case.seed == first.seed) {
-                let name = &self.regressions[index].found;
-                return self.found.not_repeated.push(format!(
-                    "{}. It is the entry with found = {name:?}",
-                    why.trim_end_matches('.')
-                ));
+                let entry = &self.regressions[index];
+                let id = entry.alarm.as_ref().unwrap_or(&entry.found);
+                let why = why.trim_end_matches('.');
+                return self
+                    .found
+                    .not_repeated
+                    .push(format!("{why}. Its entry has {id:?}."));
             }
         }
         self.found.passed_regressions += 1;
