@@ -210,6 +210,9 @@ pub struct HuntReport {
     /// What was tried on programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults: Option<TriedFaults>,
+    /// How much the programs did, and what was not checked, as sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub caveats: Vec<String>,
 }
 
 /// Version of the format of `hunt.json`.
@@ -228,6 +231,7 @@ impl HuntReport {
             hunted: found.hunted.clone(),
             tolerated: found.tolerated.clone(),
             faults: Some(found.faults.clone()),
+            caveats: found.caveats(),
             still_broken: regression.map(|it| it.shrunk.alarm.words.clone()).collect(),
             ..Self::default()
         }
@@ -286,6 +290,9 @@ impl HuntReport {
         for tolerated in other.tolerated {
             tolerated.add_to(&mut self.tolerated);
         }
+        self.caveats.extend(other.caveats);
+        self.caveats.sort();
+        self.caveats.dedup();
         let faults = self.faults.take().into_iter().chain(other.faults);
         self.faults = faults.reduce(TriedFaults::merged);
         let baselines = self.baseline.take().into_iter().chain(other.baseline);
@@ -338,6 +345,7 @@ impl Default for HuntReport {
             kept: None,
             tolerated: Vec::new(),
             faults: None,
+            caveats: Vec::new(),
             unknown_servers: Vec::new(),
         }
     }

@@ -166,6 +166,9 @@ pub(crate) fn merged_page(report: &HuntReport, outcome: DrillOutcome, parts: &[P
             let _ = writeln!(page, "  {}", repeat(&file, seed, &report.server_arguments));
         }
     }
+    for caveat in &report.caveats {
+        let _ = writeln!(page, "\n{}", wrapped(caveat, TERMINAL_WIDTH));
+    }
     page.push_str(&unseen(report));
     page
 }

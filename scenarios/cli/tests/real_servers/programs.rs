@@ -427,6 +427,21 @@ fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
 }
 
 #[test]
+fn a_merged_hunt_still_says_that_a_program_gave_no_verdict() {
+    needs!(RedisPy);
+    let drill = Drill::new("");
+    let program = format!("import time\n{COUNTS_TWICE}\ntime.sleep(99)");
+    drill.with_program(0, "hunt --seeds 1 --out part", &program);
+    let merged = redrill(drill.0.path(), &["merge", "part", "--out", "all"]);
+    assert!(
+        merged.out.contains("SIGTERM ended"),
+        "{}{}",
+        merged.out,
+        merged.err
+    );
+}
+
+#[test]
 fn no_command_of_a_server_raises_an_alarm_while_its_cluster_is_down() {
     needs!(RedisServer, RedisPy);
     let drill = Drill::new(

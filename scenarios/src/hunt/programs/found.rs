@@ -158,13 +158,23 @@ impl ProgramHunted {
                 .iter()
                 .map(|tolerated| line(&tolerated.to_string())),
         );
-        for why in &self.not_repeated {
-            page += &line(&format!("A regression was not repeated: {why}"));
-        }
+        page.extend(self.skipped().map(|sentence| line(&sentence)));
         if self.hunted.runs > 0 || self.passed() {
             page += &self.faults.to_string();
         }
         page
+    }
+
+    fn skipped(&self) -> impl Iterator<Item = String> {
+        self.not_repeated
+            .iter()
+            .map(|why| format!("A regression was not repeated: {why}"))
+    }
+
+    /// What the reader of a merged result must know too.
+    pub(in crate::hunt) fn caveats(&self) -> Vec<String> {
+        let of_runs = self.work().into_iter().chain(self.not_checked.clone());
+        of_runs.chain(self.skipped()).collect()
     }
 
     /// If no program has failed.
