@@ -430,7 +430,8 @@ fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
 fn a_merged_hunt_still_says_that_a_program_gave_no_verdict() {
     needs!(RedisPy);
     let drill = Drill::new("");
-    let program = format!("import time\n{COUNTS_TWICE}\ntime.sleep(99)");
+    let counts = COUNTS_TWICE.replace("== 1", ">= 1");
+    let program = format!("import time\n{counts}\ntime.sleep(99)");
     drill.with_program(0, "hunt --seeds 1 --out part", &program);
     let merged = redrill(drill.0.path(), &["merge", "part", "--out", "all"]);
     assert!(
