@@ -80,7 +80,9 @@ impl Restarts {
     ) -> Option<Saved> {
         let (model, changed_us) = (cluster.node(node)?, *self.changed_us.get(&node)?);
         let mut faults = cluster.connectivity.active().iter();
+        let mut own = model.view.slots.ranges_of(node);
         if changed_us + TURN_US > now_us
+            || own.any(|slots| has_successor(cluster, slots, model.config_epoch))
             || !cluster.keeps_time_since(node, now_us - TURN_US)
             || faults.any(|it| it.fault == FaultKind::FullDisk)
         {
@@ -95,12 +97,7 @@ impl Restarts {
             CrashKind::Kill | CrashKind::Shutdown => Saved {
                 is_replica,
                 config_epoch: (!is_replica).then_some(model.config_epoch),
-                slots: model
-                    .view
-                    .slots
-                    .ranges_of(node)
-                    .filter(|slots| !has_successor(cluster, *slots, model.config_epoch))
-                    .collect(),
+                slots: model.view.slots.ranges_of(node).collect(),
             },
         })
     }
@@ -183,6 +180,9 @@ mod tests {
                 .later(100)
                 .start("m1", whole());
             log.owned("m1", Some(id("r1")), 4, THIRDS[0], SlotChange::Restored);
+            // A replica saves no config epoch of its own.
+            let (epoch, why) = (0, EpochChange::Restored);
+            log.fact("m1", Fact::ConfigEpoch { epoch, why });
             log.said(Check::RoleIsSaved)
         };
         assert_eq!(restart(true), "");
