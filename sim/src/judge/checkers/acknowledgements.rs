@@ -10,7 +10,8 @@
 //!   later. Its cluster state changes in the same run of the cron. The rest is for two runs of the
 //!   cron (100 ms each), and 300 ms for a long event loop turn and for packets in flight. Time in
 //!   which the process was paused does not count: it may answer clients that waited before its cron
-//!   runs.
+//!   runs. A master that has given away its last slot no longer votes, which can put a node into a minority at once. So
+//!   the node also has 0.5 s after each change of the slots in its table.
 //! - restart: a master stays in state fail for 2000 ms (`CLUSTER_WRITABLE_DELAY`).
 //! - rejoin: after a minority, a master stays in state fail for NT, but at least 500 ms and at most
 //!   5000 ms. It counts from the last run of its cron in the minority, which is shortly before its table shows a
@@ -47,6 +48,8 @@ struct NodeDeadlines {
     /// Since when the node has been in a minority, if it is, cached for a version of the
     /// connectivity.
     minority: Option<(u64, Option<u64>)>,
+    /// When a slot last got another owner in its table.
+    slots_changed_us: u64,
 }
 
 struct SuspectWrite {
@@ -132,6 +135,7 @@ impl Checker for Acknowledgements {
                 && let Some(limits) = self.nodes.get_mut(usize::from(*node))
             {
                 limits.minority = None;
+                limits.slots_changed_us = at_us;
             }
         } else if let Event::Process {
             node,
@@ -240,7 +244,8 @@ impl Acknowledgements {
             }
         }?;
         let bound_us = minority_bound_us(cluster.own_timeout_us(node));
-        let late = at_us > since_us + bound_us && !may_notice_late(cluster, node);
+        let deadline_us = (since_us + bound_us).max(limits.slots_changed_us + MINORITY_SLACK_US);
+        let late = at_us > deadline_us && !may_notice_late(cluster, node);
         late.then_some(Breach::Minority { since_us })
     }
 
@@ -342,8 +347,10 @@ fn seconds(at_us: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use redrill_node::SlotChange;
+
     use super::super::Invariant;
-    use super::super::test_log::{Log, assert_breaks, assert_valid, id, whole};
+    use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id, whole};
     use super::*;
     use crate::log::trace::PauseKind;
     use crate::scenario::CrashKind;
@@ -524,6 +531,18 @@ mod tests {
             Invariant::W,
             "lost contact with the majority at 6.000 s",
         );
+    }
+
+    #[test]
+    fn a_master_needs_its_cron_to_notice_that_an_import_has_left_it_in_a_minority() {
+        let is_broken = |after_ms| {
+            let mut log = Log::formed();
+            log.at(6000).crash("m2", CrashKind::Kill).later(5000);
+            log.owned("m1", Some(id("m1")), 4, THIRDS[2], SlotChange::SetSlot);
+            log.later(after_ms).write(1, 11, "m1", 200);
+            ends(&mut log, 11).broken().contains(&Invariant::W)
+        };
+        assert!(!is_broken(20) && is_broken(600));
     }
 
     #[test]
