@@ -241,7 +241,10 @@ fn an_accepted_crash_is_listed_and_does_not_excuse_another_one() {
         printed.contains("accepted (reported), in 1 drill"),
         "{printed}"
     );
-    write(&accepted.replace("alarm = \"crash signal", "alarm = \"crash assertion"));
+    let other = accepted.replace("alarm = \"crash signal", "alarm = \"crash assertion");
+    write(&other);
+    hunt(&drill, 102, options);
+    write(&other);
     // This part of the hunt has no seed, so only the regression runs.
     let printed = hunt(&drill, 102, &format!("{options} --shard 1/2"));
     assert!(
