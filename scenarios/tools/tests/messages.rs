@@ -50,7 +50,7 @@ fn example(format: &str) -> String {
 
 /// Run this for a new release, with its `cluster*.c` and `replication.c` in a folder:
 ///
-/// `SERVER_SOURCES=FOLDER cargo test -p redrill --test main messages -- --ignored --nocapture`
+/// `SERVER_SOURCES=FOLDER cargo t --test main messages -- --ignored --nocapture`
 #[test]
 #[ignore = "needs the source of a server"]
 fn each_message_of_the_servers_is_understood_or_unimportant() {

@@ -94,7 +94,7 @@ fn without_fonts(svg: &str) -> String {
     format!("{head}{rest}")
 }
 
-/// Writes the sample pictures to `target/pictures`: `cargo test -p redrill-reports -- --ignored`.
+/// Writes the sample pictures to `target/pictures`: `cargo t --lib views::timeline -- --ignored`.
 #[test]
 #[ignore = "writes files for visual inspection"]
 fn write_sample_pictures() {

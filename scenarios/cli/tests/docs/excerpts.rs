@@ -92,7 +92,7 @@ impl Block {
         assert!(
             agrees,
             "the page shows\n{}\nbut the output is\n{wanted}\nTo rewrite the page: \
-             UPDATE_DOCS=1 cargo test -p redrill-cli --test main docs::tutorials",
+             UPDATE_DOCS=1 cargo t --test main docs::tutorials",
             self.code
         );
     }

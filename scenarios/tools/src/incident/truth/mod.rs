@@ -74,7 +74,7 @@ fn no_statement_about_damaged_logs_is_false_and_whole_logs_show_the_failover() {
     }
 }
 
-/// `INCIDENT_SEEDS=0..400 INCIDENT_DRAWS=5 cargo test -p redrill-tools --lib many_incidents -- --ignored --nocapture`
+/// `INCIDENT_SEEDS=0..400 INCIDENT_DRAWS=5 cargo t --lib many_incidents -- --ignored --nocapture`
 ///
 /// With `INCIDENT_FOLDER`, runs are kept there and used again, and so are the logs that led to a false statement.
 /// `INCIDENT_DAMAGE=Grep,OtherClocks` applies only these.
