@@ -32,6 +32,7 @@ fn a_hanging_master_keeps_what_did_not_fit_into_its_send_buffer() {
         let drill = drill.set(&format!("engine={engine}")).unwrap();
         let outcome = drill.seeds(0..10).run().unwrap();
         let lost = outcome.summary.quantiles["lost_acked_writes"];
-        assert!(lost.min > 500.0 && lost.max < 812.0, "{engine}: {lost:?}");
+        // The master has acknowledged 840 writes since the cut.
+        assert!(lost.min > 500.0 && lost.max < 835.0, "{engine}: {lost:?}");
     }
 }

@@ -61,6 +61,7 @@ use crate::machine::disk::HostDisk;
 use crate::machine::network::{HostNumber, Network};
 use crate::machine::sockets::News;
 use crate::scenario::Scenario;
+use crate::scenario::StepAction;
 use crate::scenario::servers::Servers;
 use access::Access;
 pub use binary::{ServerError, find_client, find_module, find_server};
@@ -153,7 +154,12 @@ struct RealWorld<'a> {
 /// What the log of this world can show.
 fn evidence(scenario: &Scenario, history: &History) -> Vec<Evidence> {
     // We recognize the data of a node by their latest write, which must still exist.
-    let keys_vanish = history.has_evicted || scenario.workload.ttl_ms.is_some();
+    let moves_clocks = scenario
+        .actions()
+        .any(|action| matches!(action, StepAction::Clock { .. }));
+    let expiries_are_unknown = scenario.workload.ttl_ms.is_some()
+        && (moves_clocks || scenario.program_clients().next().is_some());
+    let keys_vanish = history.has_evicted || history.lacks_a_version || expiries_are_unknown;
     let is_missing = |kind: &Evidence| match kind {
         Evidence::Reasons => true,
         Evidence::DataVersions => keys_vanish,

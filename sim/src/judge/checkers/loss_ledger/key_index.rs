@@ -41,6 +41,20 @@ impl KeyIndex {
         Self(order)
     }
 
+    /// The indexes of one key that lie in a range.
+    pub(super) fn find(
+        &self,
+        key: u64,
+        indexes: std::ops::Range<usize>,
+    ) -> impl DoubleEndedIterator<Item = usize> {
+        let word_of = |index: usize| u128::from(key) << 64 | index as u128;
+        let rest = &self.0[self
+            .0
+            .partition_point(|word| *word < word_of(indexes.start))..];
+        let found = &rest[..rest.partition_point(|word| *word < word_of(indexes.end))];
+        found.iter().map(|word| *word as u64 as usize)
+    }
+
     /// The indexes of each key.
     pub(super) fn groups(
         &self,

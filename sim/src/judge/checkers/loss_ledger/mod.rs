@@ -3,13 +3,18 @@
 //! `lost_writes` finds them, and `causes` asks of each one: which later data of its slot lacked it first, and by what right
 //! did the cluster continue with those?
 
+mod ancestry;
 mod causes;
 mod evictions;
+mod executions;
+mod final_read;
 mod key_index;
 mod lost_writes;
+mod migrations;
 mod moved_keys;
 mod old_versions;
 mod promotions;
+mod search;
 mod turning_points;
 
 use std::collections::BTreeMap;
@@ -45,7 +50,7 @@ pub struct LossLedger {
     pub evicted_or_lost: usize,
 }
 
-/// An acknowledged write that the audit did not find.
+/// An acknowledged write from which the final data do not descend.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct LostWrite {

@@ -2,6 +2,7 @@
 
 use super::LossCause;
 use super::causes::{Causes, Explanation};
+use super::migrations::Method;
 use crate::judge::checkers::keyspaces::{Data, Execution};
 use crate::judge::checkers::operator_commands::Place;
 use crate::log::trace::NodeNumber;
@@ -151,6 +152,17 @@ impl Causes<'_, '_> {
         let left = self.keyspaces.before(old, moved.index)?;
         if !last.is_in(&self.keyspaces.lineage(left)) {
             return Some(self.of(slot, executions, Some(left)));
+        }
+        let migration = self.turning_points.migrations.of(slot?).last();
+        let began_elsewhere = migration.is_some_and(|migration| {
+            migration.method == Method::KeyByKey && migration.source != Some(old)
+        });
+        if began_elsewhere && self.turning_points.has_dropped_keys(old, moved.index) {
+            let old = self.cluster.name(old);
+            let why = format!(
+                "a reshard went on after {old} had replaced its source, and left the keys of {old} behind"
+            );
+            return Some(Explanation::new(LossCause::Open, why, &[moved.index]));
         }
         let place = Place {
             slot,

@@ -255,11 +255,27 @@ impl Causes<'_, '_> {
             let why =
                 format!("{name} was promoted, but {how} had given {master} a newer config epoch");
             (LossCause::Forced, why, index)
+        } else if self.is_still_split(promotion) {
+            let why = format!(
+                "the cluster was still down, and the master before {name} answered the final read"
+            );
+            (LossCause::Open, why, promotion.index)
         } else {
             let why = format!("{name} was promoted, but the master before it kept the slots");
             (LossCause::Unexplained, why, promotion.index)
         };
         Explanation::new(cause, why, &[index])
+    }
+
+    /// Whether the promoted node still claims its slots at the end, and the old master takes no writes. That one can
+    /// answer reads (`cluster-allow-reads-when-down`) without having kept anything.
+    fn is_still_split(&self, promotion: &Promotion) -> bool {
+        let successor = self.cluster.node(promotion.node);
+        let old = promotion
+            .master
+            .and_then(|master| self.cluster.node(master));
+        successor.is_some_and(|now| now.view.votes(promotion.node))
+            && old.is_some_and(|now| !now.state_ok)
     }
 
     /// The failover by force that ended the time of a promoted node as master.

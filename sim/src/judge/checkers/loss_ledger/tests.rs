@@ -1,12 +1,13 @@
 //! One test for each cause of a lost write, and tests for writes that are not lost.
 
 use redrill_node::{
-    EpochChange, Fact, FailoverKind, KeyspaceChange, RoleChange, SlotChange, StateReason,
+    EpochChange, Fact, FailoverKind, KeyspaceChange, RoleChange, SlotChange, SlotMigration,
+    StateReason,
 };
 
 use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id, whole};
 use super::super::{Findings, Invariant, LossCause, Verdict};
-use crate::log::trace::{Event, Outcome, PauseKind, ProcessChange};
+use crate::log::trace::{Event, Evidence, Outcome, PauseKind, ProcessChange};
 use crate::scenario::CrashKind;
 
 /// `m1` wrote key 1, and `r1` has executed that, too.
@@ -614,4 +615,125 @@ fn a_replica_that_deleted_its_data_for_a_new_copy_is_a1() {
     log.converged().audited(1, None, "r1");
     let why = "r1 had deleted its data, to copy those of its master again";
     assert_reason(&log.check(), "A1", why);
+}
+
+/// Write 12 does not reach `r1`, which replaces `m1`. Then a client writes the same key again.
+fn lost_and_written_again(mut log: Log) -> Findings {
+    log.write(1, 12, "m1", 300);
+    fail_over(&mut log);
+    m1_returns(&mut log);
+    log.write(1, 13, "r1", 300);
+    log.converged().audited(1, Some(13), "r1");
+    log.check()
+}
+
+#[test]
+fn a_later_write_to_the_key_does_not_undo_a_loss() {
+    let findings = lost_and_written_again(replicated());
+    assert_lost(&findings, &[(12, LossCause::NotReplicated)]);
+    assert_eq!(findings.ledger.unchecked, 0);
+}
+
+#[test]
+fn without_versions_the_writes_behind_the_last_one_are_unchecked() {
+    let findings = lost_and_written_again(replicated().without(Evidence::DataVersions));
+    assert_lost(&findings, &[]);
+    assert_eq!(findings.ledger.unchecked, 2);
+}
+
+#[test]
+fn a_later_write_to_the_key_does_not_hide_a_violation() {
+    let mut log = replicated();
+    let (offset, replicas) = (250, 1);
+    log.write(1, 10, "m1", offset);
+    log.fact("m1", Fact::WaitAnswered { offset, replicas });
+    assert_breaks(
+        &lost_and_written_again(log),
+        Invariant::D,
+        "WAIT had counted all replicas",
+    );
+}
+
+#[test]
+fn a_program_loses_its_writes_by_the_flush_of_an_operator_but_not_by_its_own() {
+    for by_operator in [true, false] {
+        let mut log = replicated();
+        log.with_programs().fact("m1", Fact::Flushed { keys: 1 });
+        log.executes("m1", 99, 300);
+        if by_operator {
+            operator(&mut log, "FLUSHALL");
+        }
+        assert_eq!(
+            log.converge_and_check().ledger.lost.len(),
+            usize::from(by_operator)
+        );
+    }
+}
+
+/// Key 1 has the writes 11 and 12, and `m2` begins to import its slot.
+fn importing() -> Log {
+    let mut log = replicated();
+    log.write(1, 12, "m1", 300);
+    let state = SlotMigration::Importing(id("m1"));
+    log.later(10)
+        .fact("m2", Fact::SlotMigration { slot: 7, state });
+    log
+}
+
+fn m2_restarts_with_the_slots(log: &mut Log) {
+    log.at(20_000).crash("m2", CrashKind::Kill);
+    log.later(300).start("m2", whole());
+    log.owned("m2", Some(id("m2")), 4, THIRDS[0], SlotChange::Restored);
+    log.later(2100).state("m2", true, StateReason::AllGood);
+}
+
+#[test]
+fn a_key_that_moves_takes_its_earlier_writes_along() {
+    let both = [11, 12].map(|write| (write, LossCause::NotPersisted));
+    for lost in [&both[..], &[]] {
+        let mut log = importing();
+        move_to_m2(log.executes("m2", 12, 500));
+        if !lost.is_empty() {
+            m2_restarts_with_the_slots(&mut log);
+        }
+        log.write(1, 13, "m2", 600);
+        log.converged().audited(1, Some(13), "m2");
+        let findings = log.check();
+        assert_lost(&findings, lost);
+        assert_eq!(findings.ledger.unchecked, 0);
+    }
+}
+
+#[test]
+fn the_writes_of_a_program_move_with_their_slot_and_are_unchecked_if_half_of_it_remains() {
+    for (saved_keys, lost, unchecked) in [(0, 2, 0), (1, 0, 2), (2, 0, 0)] {
+        let mut log = importing();
+        for key in 1..=2 {
+            log.with_programs().executes("m2", 90 + key, 500 + key);
+            if key == saved_keys {
+                log.saves("m2");
+            }
+        }
+        move_to_m2(&mut log);
+        log.owned("m1", Some(id("m2")), 4, THIRDS[0], SlotChange::SetSlot);
+        m2_restarts_with_the_slots(&mut log);
+        let ledger = log.converge_and_check().ledger;
+        assert_eq!((ledger.lost.len(), ledger.unchecked), (lost, unchecked));
+    }
+}
+
+#[test]
+fn keys_that_a_reshard_leaves_behind_are_a_violation_unless_its_source_was_replaced() {
+    for (holder, cause) in [("m1", LossCause::Unexplained), ("r1", LossCause::Open)] {
+        let mut log = importing();
+        if holder == "r1" {
+            fail_over(log.catches_up("r1", "m1"));
+        }
+        move_to_m2(&mut log);
+        log.fact(holder, Fact::DirtySlotsDeleted { keys: 1 });
+        log.write(1, 13, "m2", 600)
+            .converged()
+            .audited(1, Some(13), "m2");
+        assert_lost(&log.check(), &[(11, cause), (12, cause)]);
+    }
 }

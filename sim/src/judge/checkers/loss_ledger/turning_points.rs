@@ -4,6 +4,7 @@ use redrill_node::{
     EpochChange, Fact, FailoverKind, JobState, KeyspaceChange, SlotChange, SlotRange,
 };
 
+use super::migrations::Migrations;
 use crate::judge::checkers::ClusterModel;
 use crate::judge::checkers::keyspaces::{KeyspaceNumber, Keyspaces};
 use crate::log::trace::{Event, NodeNumber, ProcessChange, Record};
@@ -15,6 +16,7 @@ pub(in crate::judge::checkers) struct TurningPoints {
     pub(super) deletions: Vec<Deletion>,
     /// Slots that operators moved.
     pub(super) moves: Vec<SlotMove>,
+    pub(super) migrations: Migrations,
     /// Atomic slot migrations that failed on their target, which deletes the keys that have arrived.
     failed_imports: Vec<SlotMove>,
     /// Slots that nodes got, for any reason.
@@ -69,6 +71,7 @@ pub(super) struct Crash {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Deletion {
     pub(super) node: NodeNumber,
+    pub(super) at_us: u64,
     /// Index of the record.
     pub(super) index: usize,
     /// Whether an operator deleted them, with `FLUSHALL` or `CLUSTER RESET`. Otherwise the node had lost the slots.
@@ -124,6 +127,7 @@ impl TurningPoints {
     ) {
         let at_us = record.at_us;
         if let Event::Node { node, fact } = &record.event {
+            self.migrations.observe(cluster, *node, fact, at_us, index);
             self.observe_fact(cluster, keyspaces, *node, fact, (at_us, index));
         } else if let Event::Process {
             node,
@@ -195,6 +199,7 @@ impl TurningPoints {
                 let by_operator = matches!(fact, Fact::Flushed { .. });
                 self.deletions.push(Deletion {
                     node,
+                    at_us,
                     index,
                     by_operator,
                 });
@@ -290,6 +295,14 @@ impl TurningPoints {
     pub(super) fn import_failed(&self, nodes: &[NodeNumber], slot: u16, index: usize) -> bool {
         let mut failed = self.failed_imports.iter();
         failed.any(|it| it.index > index && nodes.contains(&it.to) && it.contains(slot))
+    }
+
+    /// Whether a node deleted keys after a record, because it had lost their slots.
+    pub(super) fn has_dropped_keys(&self, node: NodeNumber, index: usize) -> bool {
+        let mut deletions = self.deletions.iter();
+        deletions.any(|deletion| {
+            deletion.node == node && deletion.index > index && !deletion.by_operator
+        })
     }
 
     /// The last time that an operator moved a slot.

@@ -1,6 +1,6 @@
 //! The writes that a node executes, its replication, and which data it has when these change.
 
-use redrill_node::{CommandLine, Fact, KeyspaceChange, Reply, SlotChange, SlotSet};
+use redrill_node::{CommandLine, Fact, KeyspaceChange, Reply, SlotChange, SlotSet, Word};
 
 use super::table::{Table, is_master};
 use super::traffic::is;
@@ -21,13 +21,14 @@ impl Observer {
                 ([_, key, ..], _) if key.starts_with(SPARE_KEYS.as_bytes()) => None,
                 (_, Reply::Simple(text)) if text == "QUEUED" => None,
                 ([_, key, value, options @ ..], Reply::Simple(_)) if is(&command, &["SET"]) => {
-                    Some(history.set(self.node, key, value, !options.is_empty()))
+                    let expires_us = expiry_us(options, questions.outside.now_us);
+                    Some(history.set(self.node, key, value, expires_us))
                 }
                 ([_, key, ..], Reply::Simple(_)) if is(&command, &["RESTORE-ASKING"]) => {
                     let digest = questions
                         .value_digests([key].into_iter())
                         .and_then(|mut it| it.pop());
-                    digest.and_then(|digest| history.restored(self.node, key, digest))
+                    digest.and_then(|digest| history.restored(self.node, key, digest, questions))
                 }
                 (_, Reply::Simple(_)) if is_flush(&command) => {
                     self.facts.push(Fact::Flushed { keys: self.keys });
@@ -150,6 +151,20 @@ impl Observer {
         let version = history.version_after(why, self.node, questions);
         self.facts
             .extend(version.map(|version| Fact::Keyspace { version, why }));
+    }
+}
+
+/// From when on the key of a `SET` with these options may be gone. The workload uses only `PX`.
+fn expiry_us(options: &[Word], now_us: u64) -> Option<u64> {
+    /// Servers round the time of the command and that of the expiry.
+    const ROUNDING_MS: u64 = 2;
+    match options {
+        [] => None,
+        [name, ttl] if name.eq_ignore_ascii_case(b"PX") => {
+            let ttl_ms: u64 = std::str::from_utf8(ttl).ok()?.parse().ok()?;
+            Some(now_us.saturating_add(ttl_ms.saturating_sub(ROUNDING_MS).saturating_mul(1000)))
+        }
+        _ => Some(u64::MAX),
     }
 }
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use redrill_node::{Fact, KeyspaceChange, Reply, Word, key_digest};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Execution, History, KeyState};
+use super::{Execution, History, KeyState, UNKNOWN_VERSION};
 use crate::log::trace::NodeNumber;
 use crate::worlds::real::questions::{KeyDescription, Questions};
 
@@ -46,6 +46,10 @@ impl Lines {
             unknown: BTreeMap::new(),
             bytes_left: DIGEST_BYTES.0,
         }
+    }
+
+    pub(super) fn has_programs(&self) -> bool {
+        !self.latest.is_empty()
     }
 
     pub(super) fn of(&self, node: NodeNumber) -> usize {
@@ -130,7 +134,7 @@ impl History {
             let gone = (keys.iter().zip(replies.unwrap_or_default()))
                 .filter(|it| it.1 == Reply::Integer(0));
             let before = deleted.len();
-            deleted.extend(gone.flat_map(|it| KeyState::of(it.0, 0)));
+            deleted.extend(gone.flat_map(|it| KeyState::of(it.0, 0, u64::MAX)));
             if deleted.len() == before {
                 return deleted;
             }
@@ -178,10 +182,13 @@ impl History {
                 self.lines.of(self.lines.masters[usize::from(node)]);
         }
         // Without programs we assume nothing, so that data from a wrong place show.
-        let version = match self.lines.latest.is_empty() {
-            true => self.version_of(node, questions),
-            false => version_on(&self.line_of(node), questions),
-        }?;
+        let version = if self.lines.has_programs() {
+            version_on(&self.line_of(node), questions)?
+        } else {
+            self.version_of(node, questions)?
+        };
+        // What a node has loaded matters only if it stays a master.
+        self.lacks_a_version |= version == UNKNOWN_VERSION && why != KeyspaceChange::Loaded;
         if matches!(why, KeyspaceChange::Loaded | KeyspaceChange::Released) {
             self.begin_line(node, version);
         }

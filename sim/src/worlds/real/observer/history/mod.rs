@@ -4,6 +4,8 @@
 //! the writes of its shard up to some point, and each write has its own value. So we ask for the keys of the latest
 //! writes, going back until it has one. The version of that write is the version of its data.
 //!
+//! A key that may have expired proves nothing by its absence. If we meet one on the way back, the version is unknown.
+//!
 //! The writes of a user's client do not have their own values. [`lines`] has what they need.
 
 mod lines;
@@ -24,8 +26,8 @@ pub(in crate::worlds::real) struct History {
     executions: Vec<Execution>,
     /// The executions of each atomic import. We do not know in which order its keys arrived.
     imports: Vec<Range<usize>>,
-    /// The digests of writes, by those of their key and their value.
-    writes: FxHashMap<(u64, u64), u64>,
+    /// The first execution of each write, by the digests of its key and its value.
+    writes: FxHashMap<(u64, u64), usize>,
     /// The same number for nodes that have ever replicated from each other.
     shards: Vec<NodeNumber>,
     pub(in crate::worlds::real) numbers: BTreeMap<NodeId, NodeNumber>,
@@ -34,7 +36,12 @@ pub(in crate::worlds::real) struct History {
     pub(in crate::worlds::real) misses_writes: bool,
     /// Whether a server has evicted a key.
     pub(in crate::worlds::real) has_evicted: bool,
+    /// Whether expired keys have hidden how far a replica had come.
+    pub(in crate::worlds::real) lacks_a_version: bool,
 }
+
+/// No execution has this version, so checkers do not know where such data come from.
+const UNKNOWN_VERSION: u64 = u64::MAX;
 
 struct Execution {
     node: NodeNumber,
@@ -62,6 +69,7 @@ impl History {
             lines: Lines::new(numbers.len()),
             misses_writes: false,
             has_evicted: false,
+            lacks_a_version: false,
             shards: (0..numbers.len() as NodeNumber).collect(),
             numbers,
         }
@@ -95,17 +103,34 @@ impl History {
         node: NodeNumber,
         key: &Word,
         value: &[u8],
-        expires: bool,
+        expires_us: Option<u64>,
     ) -> Fact {
-        let (write, digest) = (write_digest(key, value), value_digest(value, expires));
-        self.writes.insert((key_digest(key), digest), write);
-        self.executed(node, write, KeyState::of(key, digest))
+        let digest = value_digest(value, expires_us.is_some());
+        self.writes
+            .entry((key_digest(key), digest))
+            .or_insert(self.executions.len());
+        let state = KeyState::of(key, digest, expires_us.unwrap_or(u64::MAX));
+        self.executed(node, write_digest(key, value), state)
     }
 
     /// A key with this digest of its value has moved to a node.
-    pub(super) fn restored(&mut self, node: NodeNumber, key: &Word, digest: u64) -> Option<Fact> {
-        let write = self.write_of(key, digest)?;
-        Some(self.executed(node, write, KeyState::of(key, digest)))
+    pub(super) fn restored(
+        &mut self,
+        node: NodeNumber,
+        key: &Word,
+        digest: u64,
+        questions: &mut Questions<'_, '_>,
+    ) -> Option<Fact> {
+        if let Some(first) = self.first_execution(key, digest) {
+            let state = KeyState::of(key, digest, first.keys.first()?.expires_us);
+            return Some(self.executed(node, first.write, state));
+        }
+        if digest == 0 || !self.lines.has_programs() {
+            return None;
+        }
+        // We cannot name the write of a program's key, but the version must show that it has arrived.
+        let expires_us = questions.describe_keys(&[key])?.first()?.expires_us;
+        Some(self.changed(node, 0, KeyState::of(key, digest, expires_us)))
     }
 
     /// Slots have moved to a node at once. No command shows their keys, so we ask for all that were ever written.
@@ -120,7 +145,7 @@ impl History {
         let keys: BTreeSet<Word> = written.map(|it| it.key.clone()).collect();
         let digests = questions.value_digests(keys.iter()).unwrap_or_default();
         let first = self.executions.len();
-        let restored = |(key, digest)| self.restored(node, key, digest);
+        let restored = |(key, digest)| self.restored(node, key, digest, questions);
         let facts = keys.iter().zip(digests).filter_map(restored).collect();
         self.imports.push(first..self.executions.len());
         facts
@@ -132,7 +157,12 @@ impl History {
 
     /// The write that gave a key a value.
     pub(in crate::worlds::real) fn write_of(&self, key: &[u8], value_digest: u64) -> Option<u64> {
-        self.writes.get(&(key_digest(key), value_digest)).copied()
+        Some(self.first_execution(key, value_digest)?.write)
+    }
+
+    fn first_execution(&self, key: &[u8], value_digest: u64) -> Option<&Execution> {
+        self.executions
+            .get(*self.writes.get(&(key_digest(key), value_digest))?)
     }
 
     fn executed(&mut self, node: NodeNumber, write: u64, keys: Vec<KeyState>) -> Fact {
@@ -177,6 +207,9 @@ impl History {
             }
             let found = questions.value_digests(asked.iter().map(|(_, it)| &it.key))?;
             for ((index, state), digest) in asked.into_iter().zip(found) {
+                if digest == 0 && state.expires_us <= questions.outside.now_us {
+                    return Some(UNKNOWN_VERSION);
+                }
                 if state.digest != digest || partial.contains(&index) {
                     continue;
                 }
@@ -194,10 +227,9 @@ impl History {
 }
 
 impl KeyState {
-    fn of(key: &[u8], digest: u64) -> Vec<Self> {
-        let (key, expires_us) = (Word::copy_from_slice(key), u64::MAX);
+    fn of(key: &[u8], digest: u64, expires_us: u64) -> Vec<Self> {
         vec![Self {
-            key,
+            key: Word::copy_from_slice(key),
             digest,
             expires_us,
         }]
