@@ -3,8 +3,8 @@
 use redrill_node::{Engine, Fact, NodeId, Quirk, ReplicationId, VoteRefusal, WallMillis};
 
 use super::formation::Command;
-use super::health::NodeNames;
 use super::status::Peer;
+use super::unhealthy::NodeNames;
 use super::{Director, Sender, node_infos};
 use crate::director::world::World;
 use crate::judge::dead_ends::needs_operator;
@@ -186,7 +186,7 @@ impl Director<'_> {
     fn problem_in(&mut self, now_us: u64, exam: &Exam, world: &dyn World) -> Option<String> {
         match exam.task {
             Task::Recovery | Task::Return | Task::Settling => {
-                let problem = self.find_problem(world);
+                let problem = self.find_problem(world).map(|problem| problem.words(self));
                 let is_healthy = self.is_healthy_long_enough(now_us, problem.is_none());
                 (!is_healthy)
                     .then(|| problem.unwrap_or_else(|| "it was healthy only at last".to_owned()))

@@ -10,6 +10,7 @@ use redrill_node::{NodeFlags, NodeId, ReplicationId, SLOT_BYTES, SlotSet};
 use rustc_hash::FxBuildHasher;
 
 use super::status::{NodeStatus, Peer};
+use super::unhealthy::{NodeNames, Symptom, Unhealthy};
 use crate::director::world::World;
 use crate::log::trace::NodeNumber;
 
@@ -24,13 +25,6 @@ struct Known {
 type Reference = IndexMap<NodeId, Known, FxBuildHasher>;
 
 type Ids = IndexSet<NodeId, FxBuildHasher>;
-
-/// Names of nodes, for messages.
-pub(super) trait NodeNames {
-    fn node(&self, node: NodeNumber) -> String;
-    /// The name of the node with this id, or the id if it is unknown.
-    fn id(&self, id: NodeId) -> String;
-}
 
 /// Which of these nodes must be healthy. Those that `may_be_outside` must if an operator has joined them to a master with slots.
 pub(super) fn members(
@@ -59,21 +53,19 @@ pub(super) fn find_problem(
     world: &dyn World,
     members: &[NodeNumber],
     assigned: &SlotSet,
-    names: &dyn NodeNames,
-) -> Option<String> {
+) -> Option<Unhealthy> {
     let id = |&node| world.status(node, |status| status.myself().id);
     let ids: Ids = members.iter().filter_map(id).collect();
     let mut reference = Reference::default();
     for &node in members {
         let found = world.status(node, |status| {
-            problem_of_node(node, status, members.len(), &ids, &mut reference, names)
+            problem_of_node(status, members.len(), &ids, &mut reference)
         });
-        let found = found.unwrap_or_else(|| Some(format!("{} does not run", names.node(node))));
-        if found.is_some() {
-            return found;
+        if let Some(symptom) = found.unwrap_or(Some(Symptom::Down)) {
+            return Some(Unhealthy::Node(node, symptom));
         }
     }
-    problem_of_agreement(&reference, assigned, names)
+    problem_of_agreement(&reference, assigned)
 }
 
 /// Finds a replica that has not applied everything from its master.
@@ -147,56 +139,49 @@ fn is_old(peer: &Peer<'_>, ids: &Ids) -> bool {
 
 /// Finds a problem in the view of one node, or else a difference from the reference. The first view becomes the reference.
 fn problem_of_node(
-    node: NodeNumber,
     status: &dyn NodeStatus,
     nodes: usize,
     ids: &Ids,
     reference: &mut Reference,
-    names: &dyn NodeNames,
-) -> Option<String> {
-    let name = || names.node(node);
+) -> Option<Symptom> {
     let (mut count, mut differs, is_first) = (0, None, reference.is_empty());
     for peer in status
         .peers()
         .filter(|peer| peer.in_handshake() || !is_old(peer, ids))
     {
-        let peer_name = || names.id(peer.id);
         // Most node tables have the same order, so the peer is probably at the same index.
         let guess = reference.get_index(count).filter(|it| *it.0 == peer.id);
         let known = guess.map(|it| it.1).or_else(|| reference.get(&peer.id));
         count += 1;
         if peer.in_handshake() {
-            let address = peer.address;
-            return Some(format!("{} is in handshake with {address:?}", name()));
+            let address = format!("{:?}", peer.address);
+            return Some(Symptom::Handshake { address });
         } else if peer.is_failing() {
-            return Some(format!(
-                "{} has marked {} as PFAIL or FAIL",
-                name(),
-                peer_name()
-            ));
+            return Some(Symptom::Suspects(peer.id));
         } else if known.is_none() && !ids.contains(&peer.id) {
-            let (name, peer) = (name(), peer_name());
-            return Some(format!("{name} knows {peer}, which has left the cluster"));
+            return Some(Symptom::StalePeer(peer.id));
         } else if is_first {
             let (master, slots) = (master_of(&peer), Arc::clone(peer.slots));
             reference.insert(peer.id, Known { master, slots });
         } else if differs.is_none() {
-            differs = difference(node, &peer, known, names);
+            differs = difference(&peer, known);
         }
     }
     if count != nodes {
-        return Some(format!("{} knows {count} nodes of {nodes}", name()));
+        return Some(Symptom::PeerCount {
+            known: count,
+            members: nodes,
+        });
     }
     let info = status.info();
     if !info.state_ok {
-        return Some(format!("the cluster state of {} is fail", name()));
+        return Some(Symptom::StateFail);
     }
     if !status.myself().is_master() && !info.in_sync {
-        let why = match info.is_refused {
-            Some(true) => ", which refuses its password (masterauth)",
-            Some(false) | None => "",
-        };
-        return Some(format!("{} is not in sync with its master{why}", name()));
+        return Some(match info.is_refused {
+            Some(true) => Symptom::PasswordRefused,
+            Some(false) | None => Symptom::OutOfSync,
+        });
     }
     differs
 }
@@ -206,31 +191,17 @@ fn master_of(peer: &Peer<'_>) -> Option<NodeId> {
 }
 
 /// How a node's view of a peer differs from the reference.
-fn difference(
-    node: NodeNumber,
-    peer: &Peer<'_>,
-    known: Option<&Known>,
-    names: &dyn NodeNames,
-) -> Option<String> {
-    let (name, peer_name) = (|| names.node(node), || names.id(peer.id));
-    let what = match known {
-        None => return Some(format!("{} knows {}, others do not", name(), peer_name())),
-        Some(known) if known.master != master_of(peer) => "role",
-        Some(known) if Arc::ptr_eq(&known.slots, peer.slots) || known.slots == *peer.slots => {
-            return None;
-        }
-        Some(_) => "slots",
-    };
-    let (name, peer) = (name(), peer_name());
-    Some(format!("{name} and others differ on the {what} of {peer}"))
+fn difference(peer: &Peer<'_>, known: Option<&Known>) -> Option<Symptom> {
+    match known {
+        None => Some(Symptom::ExtraPeer(peer.id)),
+        Some(known) if known.master != master_of(peer) => Some(Symptom::DisputedRole(peer.id)),
+        Some(known) if Arc::ptr_eq(&known.slots, peer.slots) || known.slots == *peer.slots => None,
+        Some(_) => Some(Symptom::DisputedSlots(peer.id)),
+    }
 }
 
 /// Finds a problem in what all nodes agree on.
-fn problem_of_agreement(
-    reference: &Reference,
-    assigned: &SlotSet,
-    names: &dyn NodeNames,
-) -> Option<String> {
+fn problem_of_agreement(reference: &Reference, assigned: &SlotSet) -> Option<Unhealthy> {
     let is_master = |id| {
         reference
             .get(&id)
@@ -240,10 +211,7 @@ fn problem_of_agreement(
         .iter()
         .filter(|(_, known)| !known.master.is_none_or(is_master));
     if let Some(id) = chained.map(|(id, _)| *id).min() {
-        return Some(format!(
-            "{} replicates a node that is no master",
-            names.id(id)
-        ));
+        return Some(Unhealthy::ChainedReplica(id));
     }
     let mut owned = [0; SLOT_BYTES];
     for known in reference.values() {
@@ -254,6 +222,5 @@ fn problem_of_agreement(
     // Usually nothing remains after this subtraction, so we do not loop over 16384 slots.
     let mut unowned = assigned.clone();
     unowned.remove_all(&SlotSet::from_bitmap(owned));
-    let unowned = unowned.iter().next();
-    unowned.map(|slot| format!("slot {slot} has no owner"))
+    unowned.iter().next().map(Unhealthy::UnownedSlot)
 }

@@ -27,6 +27,7 @@ pub mod status;
 mod supervisor;
 #[cfg(test)]
 mod tests;
+mod unhealthy;
 pub mod weather;
 pub mod world;
 
@@ -51,11 +52,11 @@ use audit::KeyReader;
 use exam::Exam;
 use formation::ClusterCreation;
 pub(crate) use formation::{Command, TIMEOUT_US};
-use health::NodeNames;
 pub(crate) use node_infos::node_infos;
 use sequence::Prelude;
 use stage::Reply;
 pub(crate) use stage::{Begun, Ending, Stage};
+use unhealthy::NodeNames;
 use weather::WeatherState;
 
 /// How often we check whether the cluster is healthy.
@@ -406,7 +407,7 @@ impl Director<'_> {
                 self.creation = Some(creation);
             }
         }
-        let pending = pending.or_else(|| self.find_problem(world));
+        let pending = pending.or_else(|| Some(self.find_problem(world)?.words(self)));
         if self.is_healthy_long_enough(now_us, pending.is_none()) {
             self.add_cold_data(world);
             if !self.begin_prelude(now_us) {
@@ -613,7 +614,10 @@ impl Director<'_> {
             self.exam = pending
                 .as_ref()
                 .and_then(|_| self.last_chance(now_us, world));
-            let pending = pending.unwrap_or_else(|| "it became healthy only at the end".to_owned());
+            let pending = pending.map_or_else(
+                || "it became healthy only at the end".to_owned(),
+                |problem| problem.words(self),
+            );
             self.remark(now_us, format!("not converged in time: {pending}"));
         }
         if self.exam.is_some() {
@@ -702,8 +706,8 @@ impl Director<'_> {
     }
 
     /// Why the cluster is not healthy; `None` if it is.
-    pub(crate) fn find_problem(&self, world: &dyn World) -> Option<String> {
-        health::find_problem(world, &self.members(world), &self.assigned, self)
+    pub(crate) fn find_problem(&self, world: &dyn World) -> Option<unhealthy::Unhealthy> {
+        health::find_problem(world, &self.members(world), &self.assigned)
     }
 
     fn members(&self, world: &dyn World) -> Vec<NodeNumber> {
