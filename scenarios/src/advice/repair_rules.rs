@@ -1,7 +1,5 @@
 //! Proposes repairs for the state in which a run has left a cluster. Those that can do no harm come first.
 
-use std::collections::BTreeMap;
-
 use redrill_node::{NodeId, SlotRange, SlotSet, Word, quoted};
 use redrill_sim::dead_ends::refused_replicas;
 use redrill_sim::scenario::deployment::Volume;
@@ -70,15 +68,6 @@ impl Situation<'_> {
         self.state.members().map(|it| self.name(it.0)).collect()
     }
 
-    /// The masters of whose ids no process runs, with their slots. The others may not have noticed that yet.
-    fn lost_masters(&self) -> BTreeMap<NodeId, &[SlotRange]> {
-        let silent = self.state.members().flat_map(|it| &it.1.silent);
-        silent
-            .filter(|it| !it.slots.is_empty() && self.state.find(it.id).is_none())
-            .map(|it| (it.id, &it.slots[..]))
-            .collect()
-    }
-
     /// `None` for an id that a node has got and lost during the run.
     fn name_of_old(&self, id: NodeId) -> Option<&str> {
         self.infos
@@ -119,7 +108,7 @@ impl Situation<'_> {
 
     /// `FORCE` needs the votes of a majority. `TAKEOVER` needs none, so it gives slots two masters if the old one runs.
     fn promote(&self, how: &'static str) -> Option<Change> {
-        let lost = self.lost_masters();
+        let lost = self.state.lost_masters();
         let has_majority = self.masters().count() >= quorum(self.masters().count() + lost.len());
         let heir = |master: &NodeId| {
             let replicas = self
@@ -227,10 +216,11 @@ impl Situation<'_> {
 
     /// The last resort: slots without any copy of their data get another master.
     fn give_away_slots(&self) -> Option<Change> {
-        let mut lost = self.lost_masters();
+        let mut lost = self.state.lost_masters();
         lost.retain(|id, _| self.state.members().all(|it| it.1.replica_of != Some(*id)));
         let mut slots: SlotSet = self.infos.iter().flat_map(|it| &it.slots).collect();
         let waiting = self
+            .state
             .lost_masters()
             .into_iter()
             .filter(|it| !lost.contains_key(&it.0))

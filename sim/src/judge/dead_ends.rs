@@ -170,11 +170,11 @@ fn unavoidable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
             remedy: "Start them with the old nodes.conf and data, from a backup, or create the cluster again (redrill cannot try that)".into(),
         }];
     }
-    let lost = situation.lost_masters();
+    let lost = state.lost_masters();
     let mut found = situation.of_lost_masters(&lost);
     let claimed: SlotSet = (state.running())
         .flat_map(|(_, node)| &node.slots)
-        .chain(lost.values().flatten())
+        .chain(lost.values().copied().flatten())
         .collect();
     let mut unowned: SlotSet = unserved.iter().collect();
     unowned.remove_all(&claimed);
@@ -247,14 +247,7 @@ impl Situation<'_> {
         moved.map(|it| self.name(it.id)).collect()
     }
 
-    /// The masters of whose ids no process runs, with the slots that others still know as theirs.
-    fn lost_masters(&self) -> BTreeMap<NodeId, Vec<SlotRange>> {
-        let silent = self.state.running().flat_map(|(_, node)| &node.silent);
-        let lost = silent.filter(|it| !it.slots.is_empty() && self.state.find(it.id).is_none());
-        lost.map(|it| (it.id, it.slots.clone())).collect()
-    }
-
-    fn of_lost_masters(&self, lost: &BTreeMap<NodeId, Vec<SlotRange>>) -> Vec<DeadEnd> {
+    fn of_lost_masters(&self, lost: &BTreeMap<NodeId, &[SlotRange]>) -> Vec<DeadEnd> {
         let replicas = |master: &NodeId| -> BTreeSet<String> {
             let replicas = self
                 .state
@@ -283,7 +276,7 @@ impl Situation<'_> {
     }
 
     /// The votes that a replica needs, and the number of masters with slots, if no replica can get enough.
-    fn missing_majority(&self, lost: &BTreeMap<NodeId, Vec<SlotRange>>) -> Option<(u16, u16)> {
+    fn missing_majority(&self, lost: &BTreeMap<NodeId, &[SlotRange]>) -> Option<(u16, u16)> {
         let reached = |node: &NodeState| {
             let silent = node.silent.iter().filter(|it| !it.slots.is_empty());
             node.voters.saturating_sub(silent.count() as u16)

@@ -3,6 +3,8 @@
 //! The director records it twice: before it undoes the faults of a drill, and when the cluster has had time to recover.
 //! [`crate::dead_ends`] finds in it whether the cluster needs an operator.
 
+use std::collections::BTreeMap;
+
 use redrill_node::{NodeId, SlotRange};
 use serde::{Deserialize, Serialize};
 
@@ -112,6 +114,16 @@ impl ClusterState {
     pub fn members(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
         self.running()
             .filter(|(_, node)| node.knows > 1 || !node.slots.is_empty())
+    }
+
+    /// The masters of whose ids no process runs, with the slots that others still know as theirs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lost_masters(&self) -> BTreeMap<NodeId, &[SlotRange]> {
+        let silent = self.running().flat_map(|(_, node)| &node.silent);
+        let lost =
+            silent.filter(|master| !master.slots.is_empty() && self.find(master.id).is_none());
+        lost.map(|master| (master.id, &master.slots[..])).collect()
     }
 
     /// The node that runs with this id.
