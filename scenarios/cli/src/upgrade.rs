@@ -23,6 +23,8 @@ use crate::completions::DrillPath;
 /// Runs the drill with both versions and compares the results. Then simulates the upgrade of its cluster, with the
 /// replicas first and with the masters first, and the way back to the old version. Also lists the known bugs that
 /// the new version fixes or adds.
+///
+/// This is a report without a verdict: the exit code is 0 even if no order is safe.
 #[derive(Debug, clap::Args)]
 pub(crate) struct UpgradeArguments {
     /// The drill: a file, or a name from `redrill drills`.

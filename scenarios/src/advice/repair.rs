@@ -212,22 +212,28 @@ pub(crate) fn add_to(
         );
     }
     let remedy = aftermath.repair.as_ref().map_or(NONE_FOUND, |it| &it.title);
+    // A repair that leaves some damage is the remedy of no single problem, unless it has ended the outage.
+    let solved = match repair.as_ref().and_then(|repair| repair.trial.aftermath()) {
+        // We say only once that there is no repair.
+        None => 1,
+        Some(left) if !after_healing && left.at_end.is_empty() => usize::MAX,
+        Some(left)
+            if after_healing
+                && !left.is_down
+                && (aftermath.is_down || left.problems.is_empty()) =>
+        {
+            usize::MAX
+        }
+        Some(_) => 0,
+    };
     let problems = if after_healing {
         &mut aftermath.problems
     } else {
         &mut aftermath.at_end
     };
-    let left = repair.as_ref().and_then(|repair| repair.trial.aftermath());
-    let left = left.map(|left| {
-        if after_healing {
-            &left.problems
-        } else {
-            &left.at_end
-        }
-    });
-    // Without a repair, we say so only once.
-    let solved = problems.iter_mut().enumerate().filter(|(index, problem)| {
-        problem.remedy.is_empty() && left.map_or(*index == 0, |left| !left.contains(problem))
-    });
-    solved.for_each(|(_, problem)| remedy.clone_into(&mut problem.remedy));
+    let solved = problems
+        .iter_mut()
+        .take(solved)
+        .filter(|problem| problem.remedy.is_empty());
+    solved.for_each(|problem| remedy.clone_into(&mut problem.remedy));
 }

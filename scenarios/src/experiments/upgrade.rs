@@ -1,8 +1,10 @@
 //! What an upgrade to another server version changes, and whether a cluster survives the way there and back.
 
+use std::collections::BTreeSet;
+
 use redrill_node::{Bug, Engine, Fact, Quirk};
 use redrill_reports::measures::Measures;
-use redrill_sim::checkers::check;
+use redrill_sim::checkers::{LossLedger, check};
 use redrill_sim::scenario::{
     CrashKind, Measure, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
 };
@@ -122,39 +124,68 @@ pub fn roll_out(
     let seeds: Vec<u64> = seeds.collect();
     let runs = in_parallel(seeds.len(), jobs, |index| {
         let run = run(&scenario, seeds[index], WorldKind::Event)?;
-        let measures = Measures::of(&run.trace, &check(&run.trace));
-        Ok((measures, refusals(&run.trace)))
+        let findings = check(&run.trace);
+        Ok(RolloutRun {
+            measures: Measures::of(&run.trace, &findings),
+            refused: refusals(&run.trace),
+            why_lost: main_loss(&run.trace, &findings.ledger),
+        })
     })?;
-    let runs: Vec<(Measures, [Vec<String>; 2])> =
-        runs.into_iter().collect::<Result<_, RunError>>()?;
-    let worst = runs
-        .iter()
-        .max_by_key(|(measures, _)| measures.lost_acked_writes);
-    let refused = runs.iter().map(|(_, refused)| refused);
+    let runs: Vec<RolloutRun> = runs.into_iter().collect::<Result<_, RunError>>()?;
+    let worst = runs.iter().max_by_key(|run| run.measures.lost_acked_writes);
+    let refused = runs.iter().map(|run| &run.refused);
     let refused = refused.max_by_key(|[files, snapshots]| files.len() + snapshots.len());
     let [not_started, not_synced] = refused.cloned().unwrap_or_default();
-    let losses = worst.map_or(&[][..], |(measures, _)| &measures.losses);
+    let measures = || runs.iter().map(|run| &run.measures);
     Ok(Rollout {
         from: from.name(),
         to: to.name(),
         order,
-        lost_acked_writes: worst.map_or(0, |(measures, _)| measures.lost_acked_writes),
-        lost_is_lower_bound: (runs.iter())
-            .any(|(it, _)| it.lower_bounds.contains_key(&Measure::LostAckedWrites)),
-        why_lost: main_loss(losses),
-        coverage_gap_ms: (runs.iter())
-            .map(|(measures, _)| measures.coverage_gap_ms)
+        lost_acked_writes: worst.map_or(0, |run| run.measures.lost_acked_writes),
+        lost_is_lower_bound: measures()
+            .any(|run| run.lower_bounds.contains_key(&Measure::LostAckedWrites)),
+        why_lost: worst.and_then(|run| run.why_lost.clone()),
+        coverage_gap_ms: measures()
+            .map(|run| run.coverage_gap_ms)
             .fold(0.0, f64::max),
         not_started,
         not_synced,
     })
 }
 
-/// The reason for a loss that has to do with versions, or else the most frequent one.
-fn main_loss(losses: &[redrill_sim::checkers::LossGroup]) -> Option<String> {
-    let about_snapshot = losses.iter().find(|loss| loss.why.contains("snapshot"));
-    let main = about_snapshot.or_else(|| losses.first())?;
-    Some(main.why.clone())
+struct RolloutRun {
+    measures: Measures,
+    /// See [`refusals`].
+    refused: [Vec<String>; 2],
+    why_lost: Option<String>,
+}
+
+/// The reason for a loss by the promotion of a replica that could not read a snapshot, or else the most frequent one.
+fn main_loss(trace: &Trace, ledger: &LossLedger) -> Option<String> {
+    let mut without_data = BTreeSet::new();
+    let mut promotions = BTreeSet::new();
+    for (index, record) in trace.records.iter().enumerate() {
+        let Event::Node { node, fact } = &record.event else {
+            continue;
+        };
+        if matches!(fact, Fact::SnapshotRefused { .. }) {
+            without_data.insert(node);
+        } else if matches!(fact, Fact::FullResyncDone { .. }) {
+            without_data.remove(node);
+        } else if matches!(fact, Fact::ElectionWon { .. }) && without_data.contains(node) {
+            promotions.insert(index);
+        }
+    }
+    let mut lost = ledger.lost.iter();
+    match lost.find(|write| {
+        write
+            .evidence
+            .iter()
+            .any(|index| promotions.contains(index))
+    }) {
+        Some(write) => Some(write.why.clone()),
+        None => ledger.groups().into_iter().next().map(|group| group.why),
+    }
 }
 
 /// The nodes that could not read their own files, and those that could not read the snapshot of their master.

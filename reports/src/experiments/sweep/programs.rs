@@ -3,26 +3,26 @@
 use redrill_sim::checkers::Verdict;
 
 use super::Configuration;
+use crate::results::measures::programs::ProgramResult;
 use crate::results::summary::RunSummary;
 
-/// The first line of each failure, also in the runs with one more fault of the weather.
+/// Each failure without what differs between runs, also in the runs with one more fault of the weather.
 pub(super) fn failures(run: &RunSummary) -> Vec<String> {
+    let programs = run.measures.iter().flat_map(|run| &run.programs);
+    let mut failures: Vec<&String> = programs.flat_map(ProgramResult::failure_words).collect();
+    if failures.is_empty() {
+        // Results up to 0.5 have only whole messages, with the output of the program below their first line.
+        failures.extend(&run.client_errors);
+    }
     let valid = run
         .weather_runs
         .iter()
-        .filter(|it| it.verdict == Verdict::Valid);
-    let all = run
-        .client_errors
-        .iter()
-        .chain(valid.filter_map(|it| it.problem.as_ref()));
-    let first = |text: &String| {
-        text.split(['\n', ';'])
-            .next()?
-            .split(". ")
-            .next()
-            .map(str::to_owned)
-    };
-    all.filter_map(first).collect()
+        .filter(|run| run.verdict == Verdict::Valid);
+    failures.extend(valid.filter_map(|run| run.problem.as_ref()));
+    let lines = failures
+        .into_iter()
+        .filter_map(|words| words.lines().next());
+    lines.map(str::to_owned).collect()
 }
 
 impl Configuration {

@@ -54,7 +54,10 @@ impl WeatherRun {
         let broken = findings.violations.iter();
         let broken = broken.map(|it| format!("{}: {}", it.code.label(), it.words));
         let unknown = findings.unknowns.iter().map(|it| it.words.clone());
-        let of_programs = run.programs.iter().flat_map(|it| it.failures.clone());
+        let of_programs = run
+            .programs
+            .iter()
+            .flat_map(|program| program.failure_words().cloned());
         Self {
             verdict: findings.verdict(),
             problem: broken.chain(unknown).chain(of_programs).next(),

@@ -64,6 +64,15 @@ impl ProgramResult {
         ))
     }
 
+    /// Its failures, without what differs between runs.
+    pub(crate) fn failure_words(&self) -> impl Iterator<Item = &String> {
+        let failures = self
+            .problems
+            .iter()
+            .filter(|problem| problem.kind.is_failure());
+        failures.map(|problem| &problem.words)
+    }
+
     /// The least is shown first.
     #[doc(hidden)]
     #[must_use]
@@ -285,19 +294,18 @@ impl Program<'_> {
         ))
     }
 
-    /// What the simulation has refused to the program.
+    /// What the simulation has refused to the program. The log has it right before the end of each process.
     fn remarks(&self) -> String {
-        let start = format!("client {}: ", self.info.name);
-        let remark = |event: &Event| {
-            let Event::Remark { text } = event else {
-                return None;
-            };
-            Some(format!("; {}", text.strip_prefix(&start)?))
-        };
-        self.trace
-            .records
-            .iter()
-            .filter_map(|it| remark(&it.event))
-            .collect()
+        let remarks = self.trace.records.windows(2).filter_map(|pair| {
+            match (&pair[0].event, &pair[1].event) {
+                (Event::Remark { text }, Event::ProgramEnded { client, .. })
+                    if *client == self.client && pair[0].at_us == pair[1].at_us =>
+                {
+                    Some(format!("; {text}"))
+                }
+                _ => None,
+            }
+        });
+        remarks.collect()
     }
 }
