@@ -100,10 +100,8 @@ impl Story {
     }
 
     fn longest_stop_s(&self) -> f64 {
-        redrill::sim::checkers::check(&self.trace)
-            .coverage
-            .coverage_gap_us() as f64
-            / 1e6
+        let findings = redrill::sim::checkers::check(&self.trace);
+        redrill::reports::measures::Measures::of(&self.trace, &findings).coverage_gap_ms / 1e3
     }
 
     fn missed(&self) -> Option<&str> {

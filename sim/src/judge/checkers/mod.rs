@@ -299,6 +299,7 @@ pub fn check(trace: &Trace) -> Findings {
     }
     checkers.finish(&cluster, &mut findings);
     occasions.finish(&trace.records, &mut findings);
+    #[expect(deprecated, reason = "programs of users still read it")]
     findings.set_coverage(SlotCoverage {
         unserved: coverage.finish(cluster.now_us()),
         dual_masters: dual_masters.finish(cluster.now_us()),

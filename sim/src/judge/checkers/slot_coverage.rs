@@ -5,6 +5,10 @@
 //! quorum of the masters. A master in a minority still answers its own side for a while, but the
 //! others cannot reach it, and what it accepts is lost when it is replaced. We measure from the
 //! first fault to the audit.
+//!
+//! Only users' programs read this. Results take their outages from the history in `reports`, which can differ.
+
+#![allow(deprecated, reason = "this file fills the deprecated fields")]
 
 use std::collections::BTreeMap;
 
@@ -24,6 +28,7 @@ pub struct SlotCoverage {
     /// Ordered by start.
     pub dual_masters: Vec<DualMaster>,
     /// Ordered by start.
+    #[deprecated(since = "0.7.0", note = "use `Measures::outages`, which results show")]
     pub unserved: Vec<UnservedSlots>,
 }
 
@@ -51,6 +56,10 @@ impl UnservedSlots {
 impl SlotCoverage {
     /// The longest time in which no node would execute writes to some slot, in microseconds.
     #[must_use]
+    #[deprecated(
+        since = "0.7.0",
+        note = "use `Measures::coverage_gap_ms`, which results show"
+    )]
     pub fn coverage_gap_us(&self) -> u64 {
         // A gap continues another one if the new master refuses writes from its first moment on. By end: the gaps so far,
         // each with the start of the first one that it continues.

@@ -232,19 +232,19 @@ impl<'t> ClusterModel<'t> {
     }
 
     /// Whether a node cannot exchange messages with a quorum of the masters that it knows, although
-    /// they run.
+    /// they run. In an even split, both halves are cut off.
     #[must_use]
     pub fn is_cut_off(&self, node: NodeNumber) -> bool {
         let Some(now) = self.node(node).filter(|_| self.connectivity.has_cuts()) else {
             return false;
         };
         let voters = now.view.voting_masters();
-        let out_of_touch = voters.iter().filter(|voter| {
-            **voter != node
-                && self.connectivity.is_running(**voter)
-                && !self.connectivity.are_connected(node, **voter)
-        });
-        out_of_touch.count() > voters.len() / 2
+        let links = &self.connectivity;
+        let is_lost = |voter| links.is_running(voter) && !links.are_connected(node, voter);
+        let left = voters.iter().filter(|voter| !is_lost(**voter));
+        links.is_running(node)
+            && !voters.is_empty()
+            && left.count() < crate::judge::succession::quorum(voters.len())
     }
 
     /// The number of the node with this id. Nodes that are not in the header have higher numbers
