@@ -4,6 +4,8 @@
 //! they agree that the master has failed, a replica's data are recent enough, and it gets the votes.
 //! We name the first condition that was not met, and nothing that the log does not show.
 
+use std::collections::BTreeSet;
+
 use redrill_sim::succession::Settings;
 use redrill_sim::trace::{Evidence, NodeNumber};
 
@@ -76,6 +78,9 @@ impl History<'_> {
         {
             return Some(Obstacle::ReplicasAbsent);
         }
+        if let Some(voters) = self.forgetful_quorum(absence.node, span) {
+            return Some(Obstacle::Forgotten(voters));
+        }
         let unfit = replicas.filter_map(|replica| Some((replica, self.unfit(replica, span)?)));
         let unfit: Vec<_> = unfit.collect();
         if unfit.len() == absence.replicas.len() {
@@ -96,12 +101,6 @@ impl History<'_> {
     pub(crate) fn delay(&self, absence: &Absence, failover: &Failover) -> Option<Obstacle> {
         let winner = failover.promotion.node;
         let span = Span::new(absence.span.from_us, failover.promotion.at_us - 1);
-        let forgetful = self.elections.forgotten.during(absence.node, span);
-        if !forgetful.is_empty() {
-            return Some(Obstacle::Forgotten(
-                forgetful.iter().map(|(_, node)| *node).collect(),
-            ));
-        }
         let of_winner = || {
             Some(Obstacle::Replicas(vec![(
                 winner,
@@ -109,9 +108,28 @@ impl History<'_> {
             )]))
         };
         let quorum = self.elections.missing_quorum(span).map(Obstacle::NoQuorum);
-        quorum
+        self.forgetful(absence.node, span)
+            .map(Obstacle::Forgotten)
+            .or(quorum)
             .or_else(|| self.slow_voters(absence.node, span))
             .or_else(of_winner)
+    }
+
+    /// The nodes that removed a master from their tables, if there are any.
+    fn forgetful(&self, master: NodeNumber, span: Span) -> Option<Vec<NodeNumber>> {
+        let removals = self.elections.forgotten.during(master, span);
+        let nodes: BTreeSet<_> = removals.iter().map(|(_, node)| *node).collect();
+        (!nodes.is_empty()).then(|| nodes.into_iter().collect())
+    }
+
+    /// The voters that had forgotten a master when a replica asked to replace it, if the others were no quorum. They
+    /// refuse every request, so whatever happens to the replica later is only a consequence.
+    fn forgetful_quorum(&self, master: NodeNumber, span: Span) -> Option<Vec<NodeNumber>> {
+        let asked_us = self.elections.challenges.first_us(master, span)?;
+        let mut voters = self.forgetful(master, Span::new(span.from_us, asked_us))?;
+        voters.retain(|node| self.slots.count_of(*node, asked_us) > 0);
+        let quorum = self.elections.quorums.at(span.from_us);
+        (!voters.is_empty() && quorum.reachable < quorum.needed() + voters.len()).then_some(voters)
     }
 
     fn slow_voters(&self, master: NodeNumber, span: Span) -> Option<Obstacle> {

@@ -106,7 +106,8 @@ pub(crate) fn omitted_for_data(line: &str) -> Option<String> {
     let command = match words[..] {
         ["CLUSTER", "SETSLOT", _, "MIGRATING", ..] => {
             return Some(
-                "slots moved without their share of [data], so a real reshard takes longer"
+                "slots moved without their share of [data], so a real reshard takes longer. MIGRATE also blocks both \
+                 masters while a key moves, so a large key can cause a failover"
                     .to_owned(),
             );
         }

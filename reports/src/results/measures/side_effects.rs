@@ -27,6 +27,11 @@ pub struct SideEffect {
 }
 
 impl SideEffect {
+    /// Whether it has no length by which to rank it, as a step that stopped halfway.
+    pub(crate) fn is_event(&self) -> bool {
+        self.lasted_ms == 0.0
+    }
+
     /// `explain` gets the length in words.
     pub(super) fn new(
         times: &RunTimes,
@@ -53,7 +58,7 @@ impl super::Measures {
 pub(super) fn longest(mut all: Vec<SideEffect>) -> Vec<SideEffect> {
     const MOST: usize = 10;
     all.sort_by(|one, other| other.lasted_ms.total_cmp(&one.lasted_ms));
-    all.sort_by_key(|it| !it.has_lost_clients);
+    all.sort_by_key(|effect| (!effect.has_lost_clients, !effect.is_event()));
     all.truncate(MOST);
     all
 }

@@ -22,6 +22,8 @@ enum Topic {
     UnresolvedOutage,
     Outage,
     LostWrites,
+    /// The run did not go as the drill says.
+    Event,
     Damage,
     Failover,
     SideEffect,
@@ -80,7 +82,8 @@ impl<'a> Assessment<'a> {
         // Shards that suffered the same share one explanation.
         let mut said = BTreeSet::new();
         lines.retain(|line| {
-            let has_room = said.len() < MAX_EXPLANATIONS || line.topic == Topic::LostWrites;
+            let has_room = said.len() < MAX_EXPLANATIONS
+                || matches!(line.topic, Topic::LostWrites | Topic::Event);
             has_room && said.insert(line.text.clone())
         });
         if let Some(run) = self
@@ -145,6 +148,8 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
     lines.extend(run.side_effects.iter().map(|effect| {
         let topic = if effect.has_lost_clients {
             Topic::LostClients
+        } else if effect.is_event() {
+            Topic::Event
         } else {
             Topic::SideEffect
         };
@@ -203,9 +208,16 @@ fn quiet_failovers(run: &Measures) -> impl Iterator<Item = Line<'_>> {
             && !outages.any(|outage| outage.failed_over && outage.step == failover.step)
     });
     quiet.map(|failover| {
-        let step = failover
-            .step
-            .map_or_else(String::new, |step| format!(" (step {})", step + 1));
+        let step = match failover.step {
+            _ if failover
+                .fault_at_ms
+                .is_some_and(|at_ms| at_ms + failover.won_ms < 0.0) =>
+            {
+                " before the drill".to_owned()
+            }
+            Some(step) => format!(" (step {})", step + 1),
+            None => String::new(),
+        };
         let mut text = format!("{} replaced {}{step}", failover.promoted, failover.node);
         if failover.is_false {
             text += &format!(", although {} had not failed", failover.node);
