@@ -214,14 +214,15 @@ fn the_weather_gives_a_new_address_to_another_node_each_time() {
 }
 
 #[test]
-fn a_failover_is_false_after_a_pause_by_the_weather_but_not_after_a_step() {
-    for (table, count) in [
-        ("[[step]]\nat = '1s'", 0.0),
-        ("[[weather.fault]]\nevery = '4s'", 1.0),
+fn a_failover_is_false_after_a_pause_by_the_weather_but_not_after_a_stall() {
+    let stall = "stall = 'm1'\nhow = 'sigstop'\nfor = '5s'";
+    let pause = "on = 'm1'\ncause = 'swap'\nlength = '5s'";
+    for (table, fault, count) in [
+        ("[[step]]\nat = '1s'", stall, 0.0),
+        ("[[weather.fault]]\nevery = '4s'", stall, 0.0),
+        ("[[weather.pause]]\nevery = '4s'", pause, 1.0),
     ] {
-        let drill = short(&format!(
-            "{table}\nstall = 'm1'\nhow = 'sigstop'\nfor = '5s'"
-        ));
+        let drill = short(&format!("{table}\n{fault}"));
         let measures = drill.run().unwrap().summary.quantiles;
         assert_eq!(measures["failovers"].max, 1.0, "{table}");
         assert_eq!(measures["false_failovers"].max, count, "{table}");

@@ -2,6 +2,7 @@
 
 use redrill_node::SlotRange;
 use redrill_sim::judge::programs::Routes;
+use redrill_sim::scenario::{Comparison, Measure, Statistic};
 use redrill_sim::trace::{ClientNumber, Event, Header, NodeNumber, Outcome, Record};
 
 use super::{History, Length, NOTABLE_US, Span};
@@ -33,6 +34,8 @@ struct Finished {
     slot: u16,
     client: ClientNumber,
     is_ok: bool,
+    /// A failed connect of a program, which may have been for a read or for a write.
+    is_connect: bool,
 }
 
 /// The writes to a shard that have failed since its last success.
@@ -109,6 +112,7 @@ impl Clients {
                 slot: operation.slot,
                 client: operation.client,
                 is_ok: operation.outcome == Outcome::Ok,
+                is_connect: false,
             });
         } else if let Event::Attempt(attempt) = &record.event {
             self.programs.retain(|program| *program != attempt.client);
@@ -120,6 +124,7 @@ impl Clients {
                     slot,
                     client: attempt.client,
                     is_ok: false,
+                    is_connect: true,
                 };
                 self.writes.push(failed);
                 self.reads.push(failed);
@@ -131,6 +136,10 @@ impl Clients {
 impl History<'_> {
     /// The longest times without an acknowledged write, and without a read.
     pub(crate) fn gaps(&self, window: Window<'_>) -> [Option<Length>; 2] {
+        if window.span.to_us < self.times.formed_us {
+            // It was over before the clients started.
+            return [None; 2];
+        }
         let horizon_us = self.times.horizon_us(window.span.from_us);
         [&self.clients.writes, &self.clients.reads]
             .map(|list| window.measure(|window| longest_gap(list, window, horizon_us)))
@@ -197,19 +206,41 @@ impl History<'_> {
         let down_us: u64 = outages
             .map(|outage| outage.span.within(span).length_us())
             .sum();
-        let mut failures = self.notable_outages().filter(|outage| outage.is_failure());
-        let mut faults = self.nodes.faults.sources.values();
+        let mut listed = self
+            .notable_outages()
+            .filter(|outage| !outage.is_knock_on());
         span.length_us() >= down_us + NOTABLE_US
-            && !failures.any(|outage| outage.span.overlaps(span) && outage.has_any_of(window.slots))
-            && !faults.any(|(fault, active)| fault.spares_the_host() && active.overlaps(span))
+            && !listed.any(|outage| outage.span.overlaps(span) && outage.has_any_of(window.slots))
+    }
+
+    /// Whether a gap reaches an upper limit of the drill. Then it must count, however short it is.
+    pub(super) fn reaches_a_limit(&self, window: Window<'_>) -> bool {
+        let limits = self
+            .trace
+            .header
+            .expected
+            .iter()
+            .flat_map(|expected| &expected.limits);
+        let mut upper = limits.filter(|limit| {
+            limit.statistic != Statistic::Count
+                && matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual)
+        });
+        upper.any(|limit| {
+            let access = [Measure::WriteGap, Measure::ReadGap]
+                .iter()
+                .position(|gap| *gap == limit.measure);
+            let gap = access.and_then(|access| self.gaps(window)[access]);
+            gap.is_some_and(|gap| gap.ms() >= limit.bound)
+        })
     }
 }
 
-/// `None` if no operation succeeded, or none was tried. A gap ends at `horizon_us` at the latest.
+/// `None` if no operation was tried. A gap ends at `horizon_us` at the latest.
 fn longest_gap(all: &[Finished], window: Window<'_>, horizon_us: u64) -> Option<Length> {
     let span = window.span.until(horizon_us);
     let is_success = |operation: &Finished| operation.is_ok && window.has(operation);
-    all.iter().find(|operation| is_success(operation))?;
+    all.iter()
+        .find(|operation| !operation.is_connect && window.has(operation))?;
     let before = &all[..all.partition_point(|operation| operation.at_us < span.from_us)];
     let last = before.iter().rposition(is_success);
     let later = all[last.map_or(0, |last| last + 1)..].iter();
@@ -273,6 +304,7 @@ mod tests {
             slot: 7,
             client: 0,
             is_ok,
+            is_connect: false,
         };
         let writes: Vec<Finished> = writes.iter().map(finished).collect();
         let window = Window {

@@ -36,8 +36,14 @@ impl Fault {
         }
     }
 
-    /// Steps of a drill always count as real failures.
+    /// Whether it is a pause or a spell, which is no failure however long it lasts. The action of a step is judged by its
+    /// length, also if the weather repeats it.
     pub(crate) fn spares_the_host(self) -> bool {
+        self.is_passing_weather() && self.weather != Some(WeatherKind::Disturbance)
+    }
+
+    /// Whether it is weather that ends no process, and takes no zone away.
+    pub(crate) fn is_passing_weather(self) -> bool {
         self.weather.is_some_and(WeatherKind::host_survives)
     }
 }
@@ -93,6 +99,14 @@ impl Faults {
     pub(super) fn has_returned(&mut self, node: NodeNumber) {
         let hits = self.hits.entry(node).or_default();
         hits.retain(|fault| !matches!(fault.kind, FaultKind::Crash(_) | FaultKind::Restart));
+    }
+
+    /// The passing weather that was active for most of a time.
+    pub(crate) fn passing_weather(&self, span: Span) -> Option<WeatherKind> {
+        let (fault, _) = self.sources.values().find(|(fault, active)| {
+            fault.is_passing_weather() && 2 * active.within(span).length_us() > span.length_us()
+        })?;
+        fault.weather
     }
 
     pub(super) fn has_ended(&self, fault: Fault) -> bool {

@@ -10,7 +10,7 @@ use redrill_sim::succession::Settings;
 use redrill_sim::trace::{Event, FaultKind, NodeNumber, ProcessChange, Record};
 
 use super::faults::{Fault, Faults};
-use super::status::{Cause, Status, is_cut_off};
+use super::status::{Cause, Status};
 use super::time::{Changes, Span};
 
 /// A time in which a node was dead, stalled, or cut off from a quorum of the masters.
@@ -224,7 +224,7 @@ impl Nodes {
 
     fn update_absence(&mut self, model: &ClusterModel<'_>, node: NodeNumber) {
         let now_us = model.now_us();
-        let is_absent = !model.connectivity.is_running(node) || is_cut_off(model, node);
+        let is_absent = !model.connectivity.is_running(node) || model.is_cut_off(node);
         let own = &mut self.all[usize::from(node)];
         match (own.open_absence(), is_absent) {
             (None, false) => {}
@@ -241,13 +241,16 @@ impl Nodes {
                 replicas: replicas(model, node).collect(),
             }),
             (Some(absence), true) => {
-                // A fault that was no failure by itself passes the blame on to the next one.
+                // A fault that was no failure by itself passes the blame on to the next one, until a replica takes over.
                 let is_short = now_us - absence.span.from_us < self.timeout_us.at(now_us);
                 let is_harmless =
                     |old: Fault| old.spares_the_host() || is_short && self.faults.has_ended(old);
                 let is_worse =
                     |new: &Fault| !new.spares_the_host() && new.kind != FaultKind::Restart;
-                if absence.fault.is_none_or(is_harmless) {
+                let is_master =
+                    |node: &NodeNumber| model.node(*node).is_some_and(|now| now.view.votes(*node));
+                if absence.fault.is_none_or(is_harmless) && !absence.replicas.iter().any(is_master)
+                {
                     let next = self.faults.silencing(model, node).filter(is_worse);
                     absence.fault = next.or(absence.fault);
                 }

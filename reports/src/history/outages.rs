@@ -71,9 +71,9 @@ impl Outage {
         slots.iter().any(is_own)
     }
 
-    /// Whether it is neither a pause by the weather, nor the effect of another outage.
+    /// Whether it comes neither from passing weather, which has no `expect` that could allow it, nor from another outage.
     pub(crate) fn is_failure(&self) -> bool {
-        !self.is_knock_on() && !self.host_survived()
+        !self.is_knock_on() && !self.fault.is_some_and(Fault::is_passing_weather)
     }
 
     pub(crate) const fn is_knock_on(&self) -> bool {
@@ -185,16 +185,17 @@ impl History<'_> {
         self.outages_of_drill().filter(|outage| outage.is_notable)
     }
 
-    /// Whether it was long for nodes or for clients, or could have become so.
+    /// Whether it was long for nodes or for clients, or could have become so. The weather goes on for ever, so a pause
+    /// that has just begun at the end is only a sample.
     fn is_notable(&self, outage: &Outage) -> bool {
         let is_its =
             |(shard, span): &(_, Span)| *shard == outage.shard && span.overlaps(outage.span);
         let has_long_gap =
             || self.gaps(self.window(outage))[0].is_some_and(|gap| gap.us >= NOTABLE_US);
         outage.length.us >= NOTABLE_US.min(self.nodes.timeout_us(outage.span.from_us))
-            || !outage.host_survived()
-                && (outage.length.is_lower_bound
-                    || self.failing_writes.iter().any(is_its) && has_long_gap())
+            || outage.length.is_lower_bound && !outage.host_survived()
+            || self.failing_writes.iter().any(is_its) && has_long_gap()
+            || self.reaches_a_limit(self.window(outage))
     }
 
     pub(crate) fn longest_outage(&self) -> Length {

@@ -65,7 +65,7 @@ impl Nodes {
             Cause::NoOwner
         } else if self.is_unreachable(model, node) {
             Cause::Unreachable
-        } else if !now.state_ok && is_cut_off(model, node) {
+        } else if !now.state_ok && model.is_cut_off(node) {
             Cause::CutOff
         } else if now.refusals.out_of_memory {
             Cause::OutOfMemory
@@ -176,10 +176,6 @@ impl Nodes {
 fn is_cut(model: &ClusterModel<'_>, one: NodeNumber, other: NodeNumber) -> bool {
     let links = &model.connectivity;
     links.is_running(one) && links.is_running(other) && !links.are_connected(one, other)
-}
-
-pub(super) fn is_cut_off(model: &ClusterModel<'_>, node: NodeNumber) -> bool {
-    model.connectivity.has_cuts() && lacks_quorum(model, node, |voter| is_cut(model, node, voter))
 }
 
 /// Whether the masters that a node knows are no quorum without the lost ones.

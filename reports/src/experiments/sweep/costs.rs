@@ -8,8 +8,7 @@ use super::failures::{failures, survived_gaps};
 use super::statistics::Statistics;
 use super::weather_runs::{DAYS_PER_YEAR, share_of_failures};
 use super::{PerDay, SweepData};
-use crate::results::expectations;
-use crate::results::measures::Measures;
+use crate::results::measures::{Measures, Scope};
 use crate::results::summary::RunSummary;
 
 const MINUTE_MS: f64 = 60_000.0;
@@ -51,7 +50,10 @@ impl YearlyCosts {
     pub(super) fn of(runs: &[RunSummary], statistics: &Statistics, data: &SweepData) -> Self {
         let measured = runs.iter().filter_map(|run| run.measures.as_ref());
         let measured: Vec<&Measures> = measured.collect();
-        let gaps = expectations::values(Measure::WriteGap, &measured);
+        let gaps: Vec<_> = measured
+            .iter()
+            .flat_map(|run| run.values_in(Scope::Failures, Measure::WriteGap))
+            .collect();
         let gaps_ms: f64 = gaps.iter().map(|gap| gap.value).sum();
         let by_failures =
             (!gaps.is_empty()).then(|| data.failures_per_year * gaps_ms / gaps.len() as f64);

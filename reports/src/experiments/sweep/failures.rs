@@ -2,7 +2,7 @@
 //!
 //! An objective such as `write-gap p95 < 10s` is about masters that failed. A cluster can have
 //! hundreds of short pauses for each failure, and their short gaps would hide the long outages. So
-//! the measures leave them out, and a table of their own shows them.
+//! the quantiles of a sweep leave them out, and a table of their own shows them.
 
 use crate::results::measures::Measures;
 

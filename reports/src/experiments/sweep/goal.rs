@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Independence;
 use super::statistics::{
-    PerDay, QuantileEstimate, has_independent_events, independence_of, values,
+    PerDay, QuantileEstimate, has_independent_events, independence_of, values_in,
 };
-use crate::results::measures::Measures;
+use crate::results::measures::{Measures, Scope};
 use crate::statistics::{Bound, first_where, lower_bound, poisson_rate, upper_bound};
 
 /// The advice suggests at most this many additional seeds. Configurations that need more to be told
@@ -134,7 +134,13 @@ impl Goal {
     #[must_use]
     pub fn judge(&self, runs: &[&Measures], independence: Independence) -> Judged {
         let independence = independence_of(self.measure, independence);
-        let mut sorted = values(self.measure, runs);
+        // Short pauses cannot hide a maximum.
+        let scope = if self.statistic == GoalStatistic::Max {
+            Scope::All
+        } else {
+            Scope::Failures
+        };
+        let mut sorted = values_in(scope, self.measure, runs);
         sorted.sort_unstable_by(f64::total_cmp);
         match self.statistic {
             GoalStatistic::Quantile(share) => {

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::failures::survived_gaps;
 use super::{Independence, SweepData, weather_runs};
 use crate::results::expectations;
-use crate::results::measures::Measures;
+use crate::results::measures::{Measures, Scope};
 use crate::results::summary::{RunSummary, measures_of};
 use crate::statistics::{
     Bound, lower_bound, poisson_rate, quantile, ratio_interval, upper_bound, wilson,
@@ -108,7 +108,11 @@ pub struct Share {
 #[doc(hidden)]
 #[must_use]
 pub fn values(measure: Measure, runs: &[&Measures]) -> Vec<f64> {
-    let values = expectations::values(measure, runs).into_iter();
+    values_in(Scope::Failures, measure, runs)
+}
+
+pub(super) fn values_in(scope: Scope, measure: Measure, runs: &[&Measures]) -> Vec<f64> {
+    let values = runs.iter().flat_map(|run| run.values_in(scope, measure));
     match measure.per() {
         Per::Run => values.map(|it| it.value).collect(),
         Per::Failover | Per::Mistake => values.map(expectations::Value::or_infinity).collect(),

@@ -313,6 +313,7 @@ fn pauses_that_hosts_survived_are_reported_separately() {
             let measures = run.measures.as_mut().expect("it has measures");
             let mut pause = measures.outages.remove(0);
             pause.weather = Some(WeatherKind::VmSteal);
+            pause.deserved_failover = false;
             (pause.step, pause.is_open, pause.write_gap_is_open) = (None, false, false);
             (pause.lasted_ms, pause.write_gap_ms) = (1500.0, Some(1500.0));
             measures.outages = vec![pause; 60];

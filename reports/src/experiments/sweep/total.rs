@@ -10,6 +10,7 @@ use super::failures::failures;
 use super::statistics::Statistics;
 use super::weather_runs::{DAYS_PER_YEAR, pause_rate};
 use super::{Faults, PerDay, Sweep, SweepData, YearlyCosts};
+use crate::results::measures::Scope;
 use crate::results::summary::RunSummary;
 
 const MINUTE_MS: f64 = 60_000.0;
@@ -171,7 +172,10 @@ impl Total {
 /// Half the width of the interval of the minutes by real failures. Each seed is one estimate.
 fn error_of_failures(runs: &[RunSummary], data: &SweepData) -> Option<f64> {
     let of_seed = |run: &RunSummary| {
-        let gaps = run.measures.as_ref()?.values(Measure::WriteGap);
+        let gaps = run
+            .measures
+            .as_ref()?
+            .values_in(Scope::Failures, Measure::WriteGap);
         let gap_ms = gaps.iter().map(|it| it.value).sum::<f64>() / gaps.len().max(1) as f64;
         let crashes = run
             .weather_runs

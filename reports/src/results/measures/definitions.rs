@@ -2,8 +2,11 @@
 //!
 //! Expectations, sweeps and reports read measures only through this table.
 
+use std::collections::BTreeMap;
+
 use redrill_sim::scenario::Measure;
 use redrill_sim::trace::Evidence;
+use redrill_sim::weather::WeatherKind;
 
 use super::{Failover, FailoverHow, Measures, OutageReason, ShardOutage, Value, rounded_to_us};
 
@@ -26,7 +29,22 @@ pub(super) enum Source {
     /// The same for those with a fault from which to count.
     CausedFailovers(fn(&Failover) -> Option<f64>),
     /// Any number of values, of which some can be lower bounds.
-    Other(fn(&Measures) -> Vec<Value>),
+    Other(fn(&Measures, Scope) -> Vec<Value>),
+}
+
+/// Which failovers and outages give values.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Scope {
+    /// A limit covers what it names, whatever the cause.
+    All,
+    /// For the quantiles of a sweep, in which a thousand short pauses would hide ten long outages.
+    Failures,
+}
+
+impl Scope {
+    fn includes(self, host_survived: bool) -> bool {
+        self == Self::All || !host_survived
+    }
 }
 
 /// Whether the result of a single run begins with the measure.
@@ -116,14 +134,24 @@ impl Measures {
     /// The values of a measure in this run.
     #[must_use]
     pub fn values(&self, measure: Measure) -> Vec<Value> {
+        self.values_in(Scope::All, measure)
+    }
+
+    pub(crate) fn values_in(&self, scope: Scope, measure: Measure) -> Vec<Value> {
         match Definition::of(measure).source {
             Source::Run(of) => {
                 let at_least = self.lower_bounds.contains_key(&measure);
                 Vec::from_iter(of(self).map(|value| Value { value, at_least }))
             }
-            Source::Failovers(of) => timed(self).filter_map(of).map(Value::exact).collect(),
-            Source::CausedFailovers(of) => caused(self).filter_map(of).map(Value::exact).collect(),
-            Source::Other(of) => of(self),
+            Source::Failovers(of) => timed(self, scope)
+                .filter_map(of)
+                .map(Value::exact)
+                .collect(),
+            Source::CausedFailovers(of) => caused(self, scope)
+                .filter_map(of)
+                .map(Value::exact)
+                .collect(),
+            Source::Other(of) => of(self, scope),
         }
     }
 
@@ -140,26 +168,36 @@ impl Measures {
     }
 }
 
-/// If the drill ended during an outage, a later promotion may only follow from our healing. The
-/// outage stands for it, as a lower bound.
-fn timed(run: &Measures) -> impl Iterator<Item = &Failover> {
-    let open = run.outages.iter().find(|outage| outage.is_open);
-    let end_ms = open.map_or(f64::INFINITY, |outage| outage.from_ms + outage.lasted_ms);
-    run.real_failovers().filter(move |failover| {
-        failover.step.is_some()
-            || failover
-                .fault_at_ms
-                .is_none_or(|at_ms| at_ms + failover.won_ms < end_ms)
+fn timed(run: &Measures, scope: Scope) -> impl Iterator<Item = &Failover> {
+    let open: Vec<_> = run.outages.iter().filter(|outage| outage.is_open).collect();
+    let mut shards = BTreeMap::new();
+    run.failovers.iter().filter(move |failover| {
+        let shard = shards
+            .get(&failover.node)
+            .copied()
+            .unwrap_or(&failover.node);
+        shards.insert(&failover.promoted, shard);
+        let mut own = open.iter().filter(|outage| outage.shard == *shard);
+        scope.includes(failover.host_survived())
+            && !own.any(|outage| follows_healing(failover, outage))
     })
 }
 
-fn caused(run: &Measures) -> impl Iterator<Item = &Failover> {
-    timed(run).filter(|it| it.fault_at_ms.is_some())
+/// If the drill ended during an outage, a later promotion may only follow from our healing. The
+/// outage stands for it, as a lower bound.
+fn follows_healing(failover: &Failover, open: &ShardOutage) -> bool {
+    let end_ms = open.from_ms + open.lasted_ms;
+    let spans_the_end = |at_ms: f64| (at_ms..=at_ms + failover.won_ms).contains(&end_ms);
+    failover.step.is_none() && failover.fault_at_ms.is_some_and(spans_the_end)
+}
+
+fn caused(run: &Measures, scope: Scope) -> impl Iterator<Item = &Failover> {
+    timed(run, scope).filter(|it| it.fault_at_ms.is_some())
 }
 
 /// An outage that a failover should have ended, and did not, is a lower bound.
-fn failover_times(run: &Measures) -> Vec<Value> {
-    let won = timed(run).filter_map(|failover| {
+fn failover_times(run: &Measures, scope: Scope) -> Vec<Value> {
+    let won = timed(run, scope).filter_map(|failover| {
         let origin_ms = failover.fault_at_ms?;
         // If an operator forces the failover of a lost master, the time before the command counts too. A master
         // that hands over in its own shutdown was not lost before.
@@ -174,47 +212,69 @@ fn failover_times(run: &Measures) -> Vec<Value> {
             failover.won_ms + lost.map_or(0.0, |outage| origin_ms - outage.from_ms),
         ))
     });
-    let missing = run.unresolved_outages().filter(|outage| {
-        outage.deserved_failover || outage.is_open && outage.reason == OutageReason::MasterLost
+    let missing = run.outages.iter().filter(|outage| {
+        // A pause never needs a failover. Any other fault may still have become a failure.
+        let may_fail = !outage.host_survived()
+            || scope == Scope::All && outage.weather == Some(WeatherKind::Disturbance);
+        let is_undecided = outage.is_open && outage.reason == OutageReason::MasterLost && may_fail;
+        !outage.failed_over
+            && !outage.reason.is_knock_on()
+            && (outage.deserved_failover || is_undecided)
     });
     won.chain(missing.map(|it| Value::at_least(it.lasted_ms)))
         .collect()
 }
 
-fn write_gaps(run: &Measures) -> Vec<Value> {
+fn write_gaps(run: &Measures, scope: Scope) -> Vec<Value> {
     gaps(
         run,
+        scope,
         |it| (it.write_gap_ms, it.write_gap_is_open),
         |it| (it.write_gap_ms, it.write_gap_is_open),
     )
 }
 
-fn read_gaps(run: &Measures) -> Vec<Value> {
+fn read_gaps(run: &Measures, scope: Scope) -> Vec<Value> {
     gaps(
         run,
+        scope,
         |it| (it.read_gap_ms, it.read_gap_is_open),
         |it| (it.read_gap_ms, it.read_gap_is_open),
     )
 }
 
-/// The gaps of clients: one for each failover, and one for each outage without a failover.
+/// The gaps of clients: one for each failover, and one for each outage without a failover. One dead shard can stop all
+/// others, and their gaps would outnumber its own. So of these only the longest counts, and only if no gap is longer.
 fn gaps(
     run: &Measures,
+    scope: Scope,
     of_failover: fn(&Failover) -> (Option<f64>, bool),
     of_outage: fn(&ShardOutage) -> (Option<f64>, bool),
 ) -> Vec<Value> {
-    let failovers = timed(run).map(of_failover);
-    let gaps = failovers.chain(run.outages_without_failover().map(of_outage));
-    gaps.filter_map(|(ms, at_least)| {
+    let value = |(ms, at_least): (Option<f64>, bool)| {
         Some(Value {
             value: ms?,
             at_least,
         })
-    })
-    .collect()
+    };
+    let outages = run.outages.iter().filter(|outage| {
+        !outage.failed_over
+            && !outage.reason.is_knock_on()
+            && scope.includes(outage.host_survived())
+    });
+    let own = timed(run, scope)
+        .map(of_failover)
+        .chain(outages.map(of_outage));
+    let mut gaps: Vec<Value> = own.filter_map(value).collect();
+    if scope == Scope::All {
+        let listed = run.outages.iter().map(of_outage).filter_map(value);
+        let longest = listed.max_by(|one, other| one.value.total_cmp(&other.value));
+        gaps.extend(longest.filter(|longest| gaps.iter().all(|gap| gap.value < longest.value)));
+    }
+    gaps
 }
 
-fn mistake_times(run: &Measures) -> Vec<Value> {
+fn mistake_times(run: &Measures, _: Scope) -> Vec<Value> {
     let ended = run.mistakes.lengths_ms.iter().copied().map(Value::exact);
     let open = run.mistakes.open_ms.iter().copied().map(Value::at_least);
     ended.chain(open).collect()

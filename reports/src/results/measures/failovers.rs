@@ -78,10 +78,10 @@ pub enum FailoverHow {
 
 /// The durations of the phases.
 impl Failover {
-    /// Whether the weather had only paused the old master's host, or made its links bad.
+    /// Whether the weather made the old master look failed, although it was not.
     #[must_use]
     pub fn host_survived(&self) -> bool {
-        self.weather.is_some_and(WeatherKind::host_survives)
+        self.weather.is_some_and(WeatherKind::host_survives) && self.is_false
     }
 
     /// From the first PFAIL to the first FAIL, ms.

@@ -40,7 +40,7 @@ use crate::history::{History, RunTimes, ms, since_ms};
 use crate::statistics::quantile;
 
 pub use aftermath::{Aftermath, Problem};
-pub(crate) use definitions::Definition;
+pub(crate) use definitions::{Definition, Scope};
 pub use failovers::{Failover, FailoverHow};
 pub use lower_bounds::Value;
 pub use mistakes::Mistakes;
@@ -100,7 +100,7 @@ pub struct Measures {
     pub coverage_gap_ms: f64,
     /// Longest time in which two masters acknowledged writes to the same slot, ms.
     pub dual_master_ms: f64,
-    /// Number of acknowledged writes that the audit did not find. See [`Self::lower_bounds`] before you trust a 0.
+    /// Number of acknowledged writes from which the final data do not descend. See [`Self::lower_bounds`] before you trust a 0.
     pub lost_acked_writes: u64,
     /// The same by cause (`A1` to `A5`, `deleted`, `D`, `open`).
     pub lost_by_cause: BTreeMap<String, u64>,
@@ -173,14 +173,12 @@ impl Measures {
     /// The outages that count although no replica was promoted: not those that only follow from the
     /// outage of another shard, and not pauses of a host by the weather.
     pub fn unresolved_outages(&self) -> impl Iterator<Item = &ShardOutage> {
-        self.outages_without_failover()
-            .filter(|outage| outage.lasted_ms > 0.0 || outage.reason != OutageReason::NotReady)
-    }
-
-    /// [`Self::unresolved_outages`], and those that only clients saw.
-    fn outages_without_failover(&self) -> impl Iterator<Item = &ShardOutage> {
         self.outages.iter().filter(|outage| {
-            !outage.failed_over && !outage.reason.is_knock_on() && !outage.host_survived()
+            let was_served = outage.lasted_ms == 0.0 && outage.reason == OutageReason::NotReady;
+            !outage.failed_over
+                && !outage.reason.is_knock_on()
+                && !outage.host_survived()
+                && !was_served
         })
     }
 

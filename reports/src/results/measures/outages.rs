@@ -76,10 +76,10 @@ pub enum OutageReason {
 }
 
 impl ShardOutage {
-    /// Whether the weather caused it, and the host survived.
+    /// Whether the weather caused it, and the master had not failed.
     #[must_use]
     pub fn host_survived(&self) -> bool {
-        self.weather.is_some_and(WeatherKind::host_survives)
+        self.weather.is_some_and(WeatherKind::host_survives) && !self.deserved_failover
     }
 }
 
@@ -110,6 +110,7 @@ pub(super) fn all(history: &History<'_>, unserved: Option<&[SlotRange]>) -> Vec<
             explanation: format!("Shard {shard} was served, but all writes to it failed."),
             shard,
             reason: OutageReason::NotReady,
+            weather: history.nodes.faults.passing_weather(window.span),
             ..seen_by_clients(history, window)
         }
     });

@@ -113,10 +113,11 @@ impl Assessment<'_> {
 
     /// What clients saw, if that was worse.
     fn clients(&self) -> String {
-        let gaps = self.measures().flat_map(|run| {
-            let gaps = run.values(Measure::WriteGap).into_iter();
-            gaps.filter(|gap| gap.value > run.coverage_gap_ms + CLIENT_LAG_MS)
-        });
+        let outage = self.statistic(Measure::CoverageGap, Statistic::Max);
+        let gaps = self
+            .measures()
+            .flat_map(|run| run.values(Measure::WriteGap));
+        let gaps = gaps.filter(|gap| gap.value > outage.value + CLIENT_LAG_MS);
         let worst = if self.runs.len() > 1 {
             " in the worst run"
         } else {

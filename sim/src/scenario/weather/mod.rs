@@ -207,10 +207,10 @@ pub enum WeatherKind {
 }
 
 impl WeatherKind {
-    /// Whether the host keeps running and loses no data. Then the node has not failed, and a node
-    /// that marks it FAIL is wrong, however long the fault lasts. We cannot use
-    /// cluster-node-timeout to decide this: a longer timeout would then seem to cause fewer wrong
-    /// suspicions simply by definition.
+    /// Whether the host keeps running and loses no data. After a pause or a spell, the node has not failed, and a node
+    /// that marks it FAIL is wrong, however long the fault lasts. We cannot use cluster-node-timeout to decide this: a
+    /// longer timeout would then seem to cause fewer wrong suspicions simply by definition. A disturbance is judged by its
+    /// length, as the same action in a step is.
     #[must_use]
     pub const fn host_survives(self) -> bool {
         match self {
