@@ -92,6 +92,6 @@ pub mod internal {
     pub use crate::drill::text_file::{
         NotText, check_size, decode_text, file_name, read_file, read_stream, read_text_file,
     };
-    pub use crate::drill::{even_slots, keys, record};
+    pub use crate::drill::{even_slots, keys, record, selector_words, tables};
     pub use crate::run::memory;
 }

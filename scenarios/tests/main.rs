@@ -20,6 +20,7 @@ mod language;
 mod late_data;
 mod library;
 mod limits;
+mod measures;
 mod operators;
 mod other_clusters;
 mod outages;

@@ -135,22 +135,22 @@ fn update_run(run: &mut Value) -> Result<(), serde_json::Error> {
         }
         (true, true) | (false, false) => {}
     }
-    if !run.contains_key("invariants") {
-        mark_unread_keys(run);
-    }
+    mark_hidden_losses(run);
     Ok(())
 }
 
-/// Up to 0.3, only a sentence said that the number of lost writes is a lower bound.
-fn mark_unread_keys(run: &mut Map<String, Value>) {
-    let unknowns = run.get("unknowns").and_then(Value::as_array);
-    let mut sentences = unknowns.into_iter().flatten().filter_map(Value::as_str);
-    let is_unread = |it: &&str| {
-        it.ends_with("keys could not be read") || it.starts_with("the audit read no keys")
-    };
-    if let Some(why) = sentences.find(is_unread) {
-        let bounds = serde_json::json!({ "lost-acked-writes": why });
-        run.insert("lower_bounds".into(), bounds);
+/// Up to 0.6, a later write to its key hid a lost write. A result does not say whether keys were used again.
+fn mark_hidden_losses(run: &mut Map<String, Value>) {
+    const SIMULATION_OF_0_6: u64 = 12;
+    let simulation = run.get("simulation").and_then(Value::as_u64);
+    if !run.contains_key("lost_acked_writes")
+        || simulation.is_none_or(|number| number > SIMULATION_OF_0_6)
+    {
+        return;
+    }
+    if let Value::Object(bounds) = run.entry("lower_bounds").or_insert(Map::new().into()) {
+        let why = "redrill 0.6 and older missed a lost write if its key was written again";
+        bounds.entry("lost-acked-writes").or_insert(why.into());
     }
 }
 
@@ -217,16 +217,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_old_run_that_could_not_read_its_keys_does_not_say_that_nothing_was_lost() {
-        let mut old = RunSummary::failed(7, String::new());
-        old.measures = Some(crate::results::measures::Measures::default());
-        old.unknowns
-            .push("12 written keys could not be read".into());
-        let measures = run(serde_json::to_value(old).unwrap()).unwrap().measures;
-        let lost = measures
-            .unwrap()
-            .values(redrill_sim::scenario::Measure::LostAckedWrites);
-        assert!(lost[0].at_least);
+    fn only_an_old_run_may_have_lost_more_than_it_says() {
+        for (simulation, is_bound) in [(3, true), (12, true), (13, false)] {
+            let mut saved = RunSummary::failed(7, String::new());
+            saved.measures = Some(crate::results::measures::Measures::default());
+            saved.simulation = Some(simulation);
+            let measures = run(serde_json::to_value(saved).unwrap())
+                .unwrap()
+                .measures
+                .unwrap();
+            let lost = measures.values(redrill_sim::scenario::Measure::LostAckedWrites);
+            assert_eq!(lost[0].at_least, is_bound);
+        }
     }
 
     #[test]

@@ -3,8 +3,7 @@
 //! Depending on the measure, there is one value per failover, per mistake or per run
 //! ([`Measure::per`]). The values of all runs are pooled. An outage that no failover ended counts as
 //! well: its value is a lower bound, "at least 32 s". Failovers without a cause have gaps, but no
-//! other times, because there is no fault from which to count. Pauses that a host survived do not
-//! count: there can be hundreds of them for each failure. Quantiles are interpolated linearly,
+//! other times, because there is no fault from which to count. Quantiles are interpolated linearly,
 //! see [`quantile`]. `count` is the sum over the runs if there is one value per run, otherwise the number of
 //! values.
 
@@ -86,7 +85,7 @@ const fn is_false(value: &bool) -> bool {
     !*value
 }
 
-/// The values of a measure in several runs. All reports, sweeps and expectations use this function.
+/// The values of a measure in several runs.
 #[doc(hidden)]
 #[must_use]
 pub fn values(measure: Measure, runs: &[&Measures]) -> Vec<Value> {
@@ -191,8 +190,11 @@ fn holds(measured: f64, comparison: Comparison, bound: f64) -> bool {
 /// Evaluates the `expect` of each step in one run.
 #[must_use]
 pub fn evaluate_steps(steps: &[ExpectedStep], run: &Measures) -> Vec<EvaluatedStep> {
+    // A step that accepts both outcomes has two entries, and nothing to miss.
     steps
-        .iter()
+        .chunk_by(|one, next| one.step == next.step)
+        .filter(|accepted| accepted.len() == 1)
+        .flatten()
         .map(|&ExpectedStep { step, line, expect }| {
             let measured = run.steps.iter().find(|measure| measure.step == step);
             let failovers = measured.map(|it| it.failovers);

@@ -7,7 +7,7 @@ use redrill_sim::scenario::{
 };
 
 use super::diagnostic::{Diagnostic, Diagnostics, Draft};
-use super::obstacles::{allows_failovers, obstacle, stops_a_master};
+use super::obstacles::{allows_failovers, first_failure, obstacle};
 use super::source::Span;
 use super::units::duration_text;
 use super::validate::Checked;
@@ -76,7 +76,7 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
         .iter()
         .zip(&checked.expectation_spans);
     for (expectation, span) in pairs {
-        if expectation.measure == Measure::CoverageGap && !stops_a_master(&checked.scenario) {
+        if !waits_for_protocol(expectation, &checked.scenario) {
             continue;
         }
         if let Some(range) = expected_range(
@@ -88,6 +88,36 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
             diagnostics.add(draft);
         }
     }
+}
+
+/// Whether a limit is sure to measure a failure that only an ordinary failover can end in time.
+fn waits_for_protocol(limit: &Expectation, scenario: &Scenario) -> bool {
+    let Some(failure) = first_failure(scenario) else {
+        // Without any fault, these measures have no value that could meet a limit.
+        return scenario.steps.is_empty()
+            && scenario.weather.is_calm()
+            && !scenario.has_exam
+            && limit.measure != Measure::CoverageGap;
+    };
+    let has_one_timeout = (0..scenario.cluster.nodes.len()).all(|node| {
+        scenario.config_of(node).node_timeout_us() == scenario.config.node_timeout_us()
+    });
+    let has_one_engine = scenario
+        .engines()
+        .iter()
+        .all(|engine| *engine == scenario.engine);
+    let is_gap = matches!(limit.measure, Measure::WriteGap | Measure::CoverageGap);
+    let mut clients = scenario.workload.clients.iter();
+    let is_noticed =
+        limit.measure != Measure::WriteGap || clients.any(|client| client.only_slots_of.is_none());
+    // Later steps add values, which can lower any other statistic.
+    let decides = limit.statistic == Statistic::Max || scenario.steps.len() == 1;
+    has_one_timeout
+        && has_one_engine
+        && is_noticed
+        && decides
+        && (failure.stops_writes || !is_gap)
+        && failure.alone_us as f64 > limit.bound * 1000.0
 }
 
 /// Whether an operator sends `CLUSTER FAILOVER`.
@@ -154,7 +184,7 @@ fn infeasible(
     if covers_slowest && expectation.bound < range.typical_max_ms {
         return Some(
             Draft::warning(
-                "healthy failovers will miss this expectation",
+                "healthy failovers can miss this expectation",
                 span,
                 format!("a healthy one takes up to {}", text(range.typical_max_ms)),
             )

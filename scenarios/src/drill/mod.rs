@@ -44,6 +44,8 @@ use redrill_sim::limits::{OVERRIDES, TEXT_MB};
 use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::servers::ConfigLine;
 
+pub use self::schema::tables;
+pub use self::selector::selector_words;
 pub(crate) use assembly::is_of_cluster;
 pub use assembly::on_cluster;
 pub use diagnostic::{Diagnostic, InvalidDrill, TextStyle};
@@ -90,7 +92,7 @@ pub(crate) enum Nodes {
 
 /// All keys that a drill may have, to compare them with their documentation.
 pub fn keys() -> impl Iterator<Item = &'static str> {
-    schema::keys()
+    tables().into_iter().flat_map(|(_, keys)| keys)
 }
 
 /// Parses a duration as it is written in a drill: `30s`, `1.5m`. `None` if it is invalid.

@@ -24,6 +24,7 @@ pub(super) struct Obstacle {
     sentence: String,
     /// The rule of the protocol that prevents the failover.
     rule: String,
+    label: &'static str,
 }
 
 impl Obstacle {
@@ -32,7 +33,7 @@ impl Obstacle {
             "{}. If the drill is meant to show this, write expect = \"no-failover\"",
             self.rule
         );
-        Draft::warning(&self.sentence, span, "no failover is possible").help(help)
+        Draft::warning(&self.sentence, span, self.label).help(help)
     }
 }
 
@@ -58,7 +59,8 @@ pub(super) fn allows_failovers(scenario: &Scenario) -> bool {
 
 /// The obstacle to the failover after the first step, unless the drill expects none.
 pub(super) fn obstacle(scenario: &Scenario) -> Option<Obstacle> {
-    let (index, step) = first_step(scenario)?;
+    let (index, step) =
+        first_step(scenario).filter(|(index, _)| !scenario.accepts_any_outcome(*index))?;
     let timeout_us = scenario.config.node_timeout_us();
     let brief_us = step.length_us().filter(|it| *it < timeout_us);
     let (sentence, rule) = match (step.expectation, brief_us) {
@@ -78,24 +80,59 @@ pub(super) fn obstacle(scenario: &Scenario) -> Option<Obstacle> {
             each.collect::<Option<Vec<_>>>()?.into_iter().next()?
         }
     };
+    // A master that is back can still be marked FAIL, and TCP may need longer to recover than the fault lasted.
+    let label = match (step.length_us(), brief_us) {
+        (None, _) => "no failover is possible",
+        (Some(_), None) => "no failover is possible while it lasts",
+        (Some(_), Some(_)) => "too short to count as a failure",
+    };
     Some(Obstacle {
+        label,
         step: index,
         sentence,
         rule,
     })
 }
 
-/// Whether the first step ends or pauses a master for the node-timeout, so that its slots have no owner for that long.
-pub(super) fn stops_a_master(scenario: &Scenario) -> bool {
-    let timeout_us = scenario.config.node_timeout_us();
-    first_step(scenario).is_some_and(|(_, step)| {
-        let has_master =
-            |lost: &BTreeSet<usize>| scenario.cluster.masters().any(|it| lost.contains(&it));
-        let victims = victims(scenario, step);
-        step.length_us().is_none_or(|it| it >= timeout_us)
-            && !matches!(step.action.effect(), Effect::Separates { .. })
-            && !victims.is_empty()
-            && victims.iter().all(has_master)
+/// The first step takes a master away.
+pub(super) struct FirstFailure {
+    /// For how long nothing else happens, and the master stays away.
+    pub(super) alone_us: u64,
+    /// Whether its process ends or pauses. A master that is only cut off serves for a while.
+    pub(super) stops_writes: bool,
+}
+
+pub(super) fn first_failure(scenario: &Scenario) -> Option<FirstFailure> {
+    let (index, step) = first_step(scenario).filter(|_| scenario.weather.is_calm())?;
+    let Trigger::At { at_us, jitter_us } = step.trigger else {
+        return None;
+    };
+    let mut next_us = scenario.duration_us;
+    for (_, other) in scenario
+        .steps
+        .iter()
+        .enumerate()
+        .filter(|(other, _)| *other != index)
+    {
+        let Trigger::At { at_us, .. } = other.trigger else {
+            return None;
+        };
+        next_us = next_us.min(at_us);
+    }
+    let has_master = |lost: &BTreeSet<usize>| {
+        scenario
+            .cluster
+            .masters()
+            .any(|master| lost.contains(&master))
+    };
+    let victims = victims(scenario, step);
+    (!step.while_forming && !victims.is_empty() && victims.iter().all(has_master)).then(|| {
+        FirstFailure {
+            alone_us: next_us
+                .saturating_sub(at_us + jitter_us)
+                .min(step.length_us().unwrap_or(u64::MAX)),
+            stops_writes: !matches!(step.action.effect(), Effect::Separates { .. }),
+        }
     })
 }
 

@@ -445,28 +445,30 @@ fn field<T: FromNode>(
     Some(Spanned::new(value?, entry.value.span))
 }
 
-/// All keys of the language.
-pub(super) fn keys() -> impl Iterator<Item = &'static str> {
-    let tables = [
-        Drill::keys(),
-        Cluster::keys(),
-        ClusterNode::keys(),
-        Supervisor::keys(),
-        Probe::keys(),
-        Budget::keys(),
-        Operations::keys(),
-        Network::keys(),
-        Disk::keys(),
-        Data::keys(),
-        Workload::keys(),
-        Clients::keys(),
-        Program::keys(),
-        Step::keys(),
-        Weather::keys(),
-        WeatherPause::keys(),
-        WeatherSpell::keys(),
-        WeatherOutage::keys(),
-        Sweep::keys(),
-    ];
-    tables.into_iter().flatten()
+/// The keys of each table, by its path in a drill.
+pub fn tables() -> Vec<(&'static str, Vec<&'static str>)> {
+    vec![
+        ("", Drill::keys()),
+        ("cluster", Cluster::keys()),
+        ("cluster.node", ClusterNode::keys()),
+        ("supervisor", Supervisor::keys()),
+        ("supervisor.liveness", Probe::keys()),
+        ("budget", Budget::keys()),
+        ("operations", Operations::keys()),
+        ("network", Network::keys()),
+        ("network.link", ZoneLink::keys()),
+        ("disk", Disk::keys()),
+        ("data", Data::keys()),
+        ("workload", Workload::keys()),
+        ("workload.clients", Clients::keys()),
+        ("program", Program::keys()),
+        ("step", Step::keys()),
+        ("weather", Weather::keys()),
+        ("weather.pause", WeatherPause::keys()),
+        ("weather.spell", WeatherSpell::keys()),
+        ("weather.zone-outage", WeatherOutage::keys()),
+        ("weather.crash", WeatherCrash::keys()),
+        ("weather.fault", WeatherFault::keys()),
+        ("sweep", Sweep::keys()),
+    ]
 }

@@ -59,6 +59,11 @@ const ADD_PROGRAM: &str = "add --client, or a [[program]] with a name";
 
 const PREFIXES: &[&str] = &["zone", "host", "master-of", "replica-of", "one"];
 
+/// The keywords of selectors, so that tests can try them all.
+pub fn selector_words() -> impl Iterator<Item = &'static str> {
+    WORDS.iter().chain(PREFIXES).copied()
+}
+
 /// Parses a list of selectors into one selector.
 pub(crate) fn read_all(
     written: &[Spanned<String>],

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use super::health::NodeNames;
+use super::unhealthy::NodeNames;
 use super::{Command, Director, Due, Sender};
 use crate::client::operator::may_have_worked;
 use crate::director::fault::{Fault, FaultKind};

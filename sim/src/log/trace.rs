@@ -24,7 +24,10 @@ use crate::scenario::servers::Builds;
 use crate::scenario::weather::WeatherKind;
 
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
-pub const SCHEMA_VERSION: u32 = 5;
+pub const SCHEMA_VERSION: u32 = 6;
+
+/// Version 6 only adds steps that accept both outcomes. A log with programs or defects, but without these, has this version.
+pub(crate) const VERSION_WITH_PROGRAMS: u32 = 5;
 
 /// Version 5 only adds facts about programs and defects. A log with a supervisor, but without these, has this version.
 pub(crate) const VERSION_WITH_SUPERVISORS: u32 = 4;
@@ -34,9 +37,9 @@ pub(crate) const VERSION_WITH_SUPERVISORS: u32 = 4;
 pub const VERSION_WITHOUT_PROGRAMS: u32 = 3;
 
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
-/// different numbers must not be mixed. Raise it in each change that alters event logs: a test
+/// different numbers must not be mixed. Raise it in each change that alters event logs or what a measure counts: a test
 /// (`scenarios/tests/simulation.rs`) says when. 1 and 2 are the simulations of versions 0.1 and 0.2.
-pub const SIMULATION: u32 = 12;
+pub const SIMULATION: u32 = 13;
 
 /// [`Header::world`] of a log that was concluded from the logs of real servers. It is only a name: ask
 /// [`Header::has`] what a log can show.

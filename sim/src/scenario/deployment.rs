@@ -2,7 +2,9 @@
 //!
 //! Kubernetes and systemd differ in their defaults, and in that a pod can be replaced. So one type describes both.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{CrashKind, NodeChange, StepAction};
 
 const SECOND_US: u64 = 1_000_000;
 
@@ -13,6 +15,10 @@ pub struct Deployment {
     pub host_of: Vec<Option<usize>>,
     pub supervisors: Vec<Supervisor>,
     pub budgets: Vec<Budget>,
+    /// What a node loses each time that a fault ends its process: `files` and `address` of `[next-start]`.
+    pub next_start: NodeChange,
+    /// No part of a deployment; [`super::any_outcome`] says why it is here.
+    pub(super) any_outcome: BTreeSet<super::any_outcome::StepId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -227,6 +233,29 @@ pub struct Budget {
 }
 
 impl Deployment {
+    /// Adds [`Self::next_start`] to the action of a step or of the weather.
+    pub fn apply_next_start(&self, action: &mut StepAction) {
+        if let StepAction::Crash { change, .. } | StepAction::Restart { change, .. } = action {
+            change.empty_disk |= self.next_start.empty_disk;
+            change.new_address |= self.next_start.new_address;
+        }
+    }
+
+    /// Whether a kubelet ends this fault, whatever length the drill gives it. The cluster has so many nodes.
+    #[must_use]
+    pub fn kubelet_undoes(&self, action: &StepAction, nodes: usize) -> bool {
+        let sets = self.supervisors.iter();
+        let restarting =
+            sets.filter(|set| set.kind.has_kubelet() && set.template.restart == Restart::Always);
+        matches!(
+            action,
+            StepAction::Crash {
+                how: CrashKind::Kill | CrashKind::Shutdown,
+                ..
+            }
+        ) && restarting.map(|set| set.nodes.len()).sum::<usize>() >= nodes.max(1)
+    }
+
     #[must_use]
     pub fn supervisor_of(&self, node: usize) -> Option<&Supervisor> {
         self.supervisors.iter().find(|it| it.nodes.contains(&node))

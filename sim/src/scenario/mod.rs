@@ -6,6 +6,7 @@
 mod action;
 #[doc(hidden)]
 pub mod addressing;
+mod any_outcome;
 pub(crate) mod command_table;
 #[doc(hidden)]
 pub mod commands;
@@ -334,7 +335,7 @@ pub enum StepExpectation {
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Expected {
-    /// The steps that have an `expect`.
+    /// The steps that have an `expect`. One with `expect = "any"` is listed twice, once for each outcome.
     pub steps: Vec<ExpectedStep>,
     /// The limits of `[expect]`.
     pub limits: Vec<Expectation>,
@@ -396,11 +397,12 @@ impl Scenario {
     /// What the drill expects of its runs.
     #[must_use]
     pub fn expected(&self) -> Expected {
-        let steps = (0..).zip(&self.steps).filter_map(|(number, step)| {
-            Some(ExpectedStep {
+        let steps = (0..).zip(&self.steps).flat_map(|(number, step)| {
+            let accepted = self.accepted_outcomes(usize::from(number)).iter();
+            accepted.map(move |&expect| ExpectedStep {
                 step: number,
                 line: step.line,
-                expect: step.expectation?,
+                expect,
             })
         });
         Expected {

@@ -10,7 +10,7 @@ use crate::director::world::{Hosts, WorldKind};
 use crate::judge::programs::{compare, needs_comparison};
 use crate::log::trace::{
     ClientInfo, Event, Evidence, Header, Phase, Record, SCHEMA_VERSION, SIMULATION, Trace,
-    VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
+    VERSION_WITH_PROGRAMS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
 };
 use crate::log::trace_io::TraceHash;
 use crate::scenario::limits::{CLIENTS, THREADS};
@@ -261,7 +261,19 @@ pub fn in_parallel<T: Send>(
         .map_err(|error| RunError::Threads(format!("cannot start threads: {error}")))?;
     // Threads take one index at a time, because some runs take much longer than others.
     let indexes = || (0..count).into_par_iter().with_max_len(1);
-    Ok(threads.install(|| indexes().map(&work).collect()))
+    let all = || threads.install(|| indexes().map(&work).collect());
+    if rayon::current_thread_index().is_none() {
+        return Ok(all());
+    }
+    // While a thread of another pool waits for ours, it takes further jobs of its own, until its stack overflows.
+    std::thread::scope(|scope| {
+        let waiting = std::thread::Builder::new().spawn_scoped(scope, all);
+        let waiting =
+            waiting.map_err(|error| RunError::Threads(format!("cannot start threads: {error}")))?;
+        Ok(waiting
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
 }
 
 /// What a world returns at the end of a run.
@@ -283,8 +295,10 @@ pub(crate) struct Ended {
 fn schema_version(scenario: &Scenario, world: WorldKind, records: &[Record]) -> u32 {
     let is_defect = |record: &Record| matches!(record.event, Event::Defect(_));
     let has_defect = world == WorldKind::Real && records.iter().any(is_defect);
-    if has_defect || scenario.program_clients().next().is_some() {
+    if (0..scenario.steps.len()).any(|step| scenario.accepts_any_outcome(step)) {
         SCHEMA_VERSION
+    } else if has_defect || scenario.program_clients().next().is_some() {
+        VERSION_WITH_PROGRAMS
     } else if scenario.deployment.supervisors.is_empty() {
         VERSION_WITHOUT_PROGRAMS
     } else {

@@ -4,12 +4,25 @@
 //! the terminal, pages, Markdown, JUnit and `assert_valid` only show it.
 
 use std::cmp::Reverse;
+use std::fmt;
 
 use super::{BrokenRule, DrillOutcome, PASSED, RunSummary, Summary};
 use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, ExpectationOutcome};
 use crate::results::measures::Measures;
 
-/// A reason not to pass. A text in it is only ever shown.
+/// The sentence that a released list of [`RunSummary`] has about an issue. The list decides the kind of the issue, and
+/// the sentence can only be shown.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[doc(hidden)]
+pub struct Shown<'a>(&'a str);
+
+impl fmt::Display for Shown<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(self.0)
+    }
+}
+
+/// A reason not to pass.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[doc(hidden)]
 pub enum Issue<'a> {
@@ -17,14 +30,14 @@ pub enum Issue<'a> {
     /// Slots were still not served when the cluster had time to recover.
     NotRecovered,
     RefusedReplica,
-    ProgramFailed(&'a str),
-    UnexpectedOutage(&'a str),
+    ProgramFailed(Shown<'a>),
+    UnexpectedOutage(Shown<'a>),
     /// The `expect` of a step was missed, or the step did not run.
     Step(&'a EvaluatedStep),
     /// A limit of `[expect]` was missed, or the values do not decide it.
     Limit(&'a EvaluatedExpectation),
     Interrupted,
-    NotJudged(&'a str),
+    NotJudged(Shown<'a>),
 }
 
 impl Issue<'_> {
@@ -76,18 +89,18 @@ impl RunSummary {
         issues.extend(
             self.client_errors
                 .iter()
-                .map(|why| Issue::ProgramFailed(why)),
+                .map(|why| Issue::ProgramFailed(Shown(why))),
         );
         issues.extend(
             self.unexpected_outages
                 .iter()
-                .map(|what| Issue::UnexpectedOutage(what)),
+                .map(|what| Issue::UnexpectedOutage(Shown(what))),
         );
         issues.extend(
             self.unknowns
                 .iter()
                 .chain(&self.error)
-                .map(|why| Issue::NotJudged(why)),
+                .map(|why| Issue::NotJudged(Shown(why))),
         );
         issues.extend(self.steps_expected.iter().map(Issue::Step));
         issues.retain(|issue| issue.outcome() != DrillOutcome::Pass);
@@ -133,7 +146,10 @@ impl<'a> Assessment<'a> {
             .filter(|limit| limit.outcome != ExpectationOutcome::Met);
         let mut issues: Vec<Issue<'_>> = runs.iter().flat_map(|run| run.issues()).collect();
         issues.extend(unmet.map(Issue::Limit));
-        issues.extend(runs.is_empty().then_some(Issue::NotJudged("nothing ran")));
+        issues.extend(
+            runs.is_empty()
+                .then_some(Issue::NotJudged(Shown("nothing ran"))),
+        );
         Self { runs, issues }
     }
 

@@ -89,7 +89,7 @@ impl Issue<'_> {
             },
             Self::Interrupted => "the run was interrupted".into(),
             Self::ProgramFailed(words) | Self::UnexpectedOutage(words) | Self::NotJudged(words) => {
-                words.into()
+                words.to_string()
             }
         }
     }
@@ -139,6 +139,12 @@ pub(super) fn unexpected_outages(
                 "; if step {} is meant to show this, add `expect = \"{expect}\"` to it",
                 step + 1
             );
+            if outage.failovers.is_empty()
+                && outage.is_master_lost()
+                && !outage.length.is_lower_bound
+            {
+                words += ", or `expect = \"any\"` to accept a failover too";
+            }
         }
         Some(words)
     });

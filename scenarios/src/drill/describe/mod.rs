@@ -48,9 +48,14 @@ pub(crate) fn describe(scenario: &Scenario) -> String {
     for (index, step) in scenario.steps.iter().enumerate() {
         let _ = writeln!(
             text,
-            "  {}. {}",
+            "  {}. {}{}",
             index + 1,
-            step_text(step, &scenario.cluster.zones)
+            step_text(step, &scenario.cluster.zones),
+            if scenario.accepts_any_outcome(index) {
+                " Accepts a failover or none."
+            } else {
+                ""
+            }
         );
     }
     let _ = writeln!(

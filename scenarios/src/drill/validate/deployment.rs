@@ -1,9 +1,9 @@
 //! What runs the nodes: hosts, `[[supervisor]]` and `[[budget]]`.
 
 use redrill_sim::scenario::deployment::{
-    Budget, Deployment, Host, Kind, Names, NotSimulated, Owner, Restart, Supervisor, Template,
+    Budget, Deployment, Host, Kind, Names, NotSimulated, Owner, Supervisor, Template,
 };
-use redrill_sim::scenario::{Cluster, CrashKind, StepAction};
+use redrill_sim::scenario::{Cluster, StepAction};
 
 use super::Checker;
 use super::network::zone_named;
@@ -51,21 +51,15 @@ pub(super) fn leave_restarts_to_kubelets(
     names: &selector::Names<'_>,
     checker: &mut Checker<'_, '_>,
 ) {
-    let restarting = names
-        .deployment
-        .supervisors
-        .iter()
-        .filter(|set| set.kind.has_kubelet() && set.template.restart == Restart::Always);
-    if restarting.map(|it| it.nodes.len()).sum::<usize>() < names.cluster.nodes.len().max(1) {
-        return;
-    }
     for SpannedStep { step, lasts, .. } in steps.iter_mut().filter(|it| !it.step.while_forming) {
-        if let StepAction::Crash {
-            target,
-            how: CrashKind::Kill | CrashKind::Shutdown,
-            restart_after_us,
-            ..
-        } = &mut step.action
+        if names
+            .deployment
+            .kubelet_undoes(&step.action, names.cluster.nodes.len())
+            && let StepAction::Crash {
+                target,
+                restart_after_us,
+                ..
+            } = &mut step.action
             && !names.clients.iter().any(|it| target.names(&it.name))
             && restart_after_us.take().or(step.lasts_us.take()).is_some()
         {

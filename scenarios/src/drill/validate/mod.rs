@@ -238,7 +238,7 @@ pub(super) fn scenario(
         config_text: directives.text,
         workload,
         weather: weather.weather,
-        steps: steps.into_iter().map(|spanned| spanned.step).collect(),
+        steps: steps.iter().map(|spanned| spanned.step.clone()).collect(),
         expectations: expectations.into_iter().map(|it| it.value).collect(),
         duration_us,
         converge_within_us,
@@ -247,6 +247,9 @@ pub(super) fn scenario(
         processes: Default::default(),
         deployment,
     };
+    for index in (0..steps.len()).filter(|index| steps[*index].accepts_any) {
+        scenario.accept_any_outcome(index);
+    }
     let next_start = next_start::apply(drill.next_start.as_ref(), &mut scenario, &mut checker);
     causes.add_to(&mut scenario.steps);
     next_start.add_steps(&mut scenario);

@@ -56,13 +56,10 @@ pub(super) fn apply(
     let moves = take("address", checker)
         .is_some_and(|word| checker.choice(&word, "address", &[("same", false), ("new", true)]));
     refuse_passwords(&table, checker);
+    scenario.deployment.next_start.empty_disk = loses_files;
+    scenario.deployment.next_start.new_address = moves;
     for step in &mut scenario.steps {
-        if let StepAction::Crash { change, .. } | StepAction::Restart { change, .. } =
-            &mut step.action
-        {
-            change.empty_disk |= loses_files;
-            change.new_address |= moves;
-        }
+        scenario.deployment.apply_next_start(&mut step.action);
     }
     let differences = differences(&table, scenario, checker);
     if scenario.deployment.has_pods() && (loses_files || moves) {

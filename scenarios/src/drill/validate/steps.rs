@@ -19,6 +19,8 @@ pub(super) struct SpannedStep {
     pub(super) action: Span,
     pub(super) at: Span,
     pub(super) lasts: Span,
+    /// `expect = "any"`
+    pub(super) accepts_any: bool,
 }
 
 pub(super) fn steps(
@@ -43,8 +45,9 @@ fn step(
     let lasts_us = step.lasts.as_ref().map(|it| above_zero("for", it, checker));
     let expectation = step.expect.as_ref().map(|word| {
         let words = [
-            ("failover", StepExpectation::Failover),
-            ("no-failover", StepExpectation::NoFailover),
+            ("failover", Some(StepExpectation::Failover)),
+            ("no-failover", Some(StepExpectation::NoFailover)),
+            ("any", None),
         ];
         checker.choice(word, "expect", &words)
     });
@@ -67,11 +70,12 @@ fn step(
             trigger: trigger?,
             action: action.value?,
             lasts_us,
-            expectation,
+            expectation: expectation.flatten(),
             optional: step.optional.as_ref().is_some_and(|flag| flag.value),
             while_forming: while_forming.is_some(),
             line: checker.line(span),
         },
+        accepts_any: expectation == Some(None),
         action: action.span,
         at: step.at.as_ref().map_or(span, |at| at.span),
         lasts: action.length.unwrap_or(span),

@@ -199,7 +199,7 @@ fn doubt_of(run: &RunSummary) -> Option<String> {
         Issue::Broken(rule) => Some(format!("an invariant broke: {}", rule.words)),
         Issue::NotRecovered => Some("the cluster did not recover".to_owned()),
         Issue::ProgramFailed(why) | Issue::NotJudged(why) => {
-            of_program.clone().or_else(|| Some(why.to_owned()))
+            of_program.clone().or_else(|| Some(why.to_string()))
         }
         // A hunt causes outages on purpose, and expects nothing of them.
         Issue::RefusedReplica

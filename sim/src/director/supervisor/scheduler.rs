@@ -5,7 +5,7 @@
 
 use super::{Life, Pod, time};
 use crate::director::Director;
-use crate::director::health::NodeNames;
+use crate::director::unhealthy::NodeNames;
 use crate::log::supervised::Happening;
 use crate::log::trace::NodeNumber;
 use crate::scenario::deployment::{Address, HardSpread, Spread, Volume};

@@ -1,8 +1,8 @@
 //! How a supervisor ends a process: `preStop`, `SIGTERM`, and `SIGKILL` when the grace period is over.
 
 use super::{Life, Pod, SECOND_US, time};
-use crate::director::health::NodeNames;
 use crate::director::select::Selection;
+use crate::director::unhealthy::NodeNames;
 use crate::director::world::World;
 use crate::director::{Command, Director, Sender};
 use crate::log::fault_kind::FaultKind;

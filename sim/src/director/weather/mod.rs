@@ -68,10 +68,18 @@ impl Director<'_> {
     }
 
     fn begin_weather(&mut self, now_us: u64, planned: WeatherFault, world: &mut dyn World) {
-        let Some(occurrence) = planned.action.occurrence(self.scenario) else {
+        let Some(mut occurrence) = planned.action.occurrence(self.scenario) else {
             return;
         };
-        let title = planned.title(occurrence.kind, self.scenario);
+        let deployment = &self.scenario.deployment;
+        deployment.apply_next_start(&mut occurrence.action);
+        let has_length =
+            !deployment.kubelet_undoes(&occurrence.action, self.scenario.cluster.nodes.len());
+        let title = if has_length {
+            planned.title(occurrence.kind, self.scenario)
+        } else {
+            occurrence.kind.words().to_owned()
+        };
         self.observe_roles(world);
         let mut stage = self.stage(now_us, FaultSource::Weather(self.weather.number), world);
         stage.weather = Some((occurrence.kind, title));
@@ -82,7 +90,12 @@ impl Director<'_> {
         let has_role = occurrence
             .role
             .is_none_or(|(node, role)| stage.select(role).is_ok_and(|it| it.nodes.contains(&node)));
-        if has_role && stage.begin(&*occurrence.action.fault(), Some(planned.lasts_us)) {
+        if has_role
+            && stage.begin(
+                &*occurrence.action.fault(),
+                has_length.then_some(planned.lasts_us),
+            )
+        {
             self.weather.number += 1;
         }
     }
