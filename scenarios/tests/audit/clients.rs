@@ -2,13 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::log::{Operation, Win};
+use crate::log::{Fault, Operation, Win};
 use crate::result::{Failover, Measured, Outage, list, number};
 use crate::run::Run;
 use crate::span::{NOTABLE_MS, Span, at_most, greatest, same};
-
-/// The default, which our drills keep.
-const CLIENT_TIMEOUT_MS: f64 = 500.0;
 
 pub(crate) fn check(run: &Run) {
     for is_write in [true, false] {
@@ -137,8 +134,13 @@ fn check_outage_gap(run: &Run, outage: &Outage, is_write: bool) {
     if let Some(win) = next.filter(|_| outage.failed_over) {
         span.to = span.to.max(win.at);
     }
-    if let Some(writes) = outage.gaps.get(true).filter(|_| !outage.is_down()) {
-        span.to += writes.value;
+    // If the shard was served, its reads count for as long as no write succeeded.
+    let writes = gaps(run, &operations(run, shard, true, None));
+    if let Some(gap) = writes
+        .iter()
+        .rfind(|gap| !outage.is_down() && gap.span.contains(outage.from_ms))
+    {
+        span.to = gap.span.to;
     }
     candidates.retain(|gap| gap.span.touches(span));
     let Some(reported) = outage.gaps.get(is_write) else {
@@ -214,7 +216,7 @@ fn check_failover(run: &Run, failover: &Failover, win: &Win) {
     let Some(shard) = win.shard.filter(|shard| !run.changes_slots(*shard)) else {
         return;
     };
-    if win.at > run.log.drill().to {
+    if !run.log.drill().contains(win.at) {
         return;
     }
     let origin = win.at - failover.won_ms;
@@ -306,6 +308,15 @@ fn check_unavailability(run: &Run, is_write: bool) {
             pairs += 1.0;
         }
     }
+    let access = if is_write { "write" } else { "read" };
+    if pairs == 0.0 {
+        let is_unknown = run.is_lower_bound(&format!("{access}-unavailability"));
+        return require!(
+            run,
+            is_unknown,
+            "an unavailability without operations is called exact"
+        );
+    }
     let mean = |within: Span| {
         times
             .iter()
@@ -315,7 +326,6 @@ fn check_unavailability(run: &Run, is_write: bool) {
     };
     // The manual leaves open whether failures after the end of the drill count.
     let possible = Span::new(mean(log.drill()), mean(Span::new(0.0, f64::INFINITY)));
-    let access = if is_write { "write" } else { "read" };
     let reported = number(run.field(&format!("{access}_unavailable_ms")));
     let fits = possible.contains(reported) || run.case.has("move-slots");
     require!(
@@ -339,11 +349,11 @@ fn check_lower_bound(run: &Run, access: &str, times: &[Span]) {
             "an unavailability that ended is a lower bound",
             access
         );
-    } else {
+    } else if !run.log.faults.iter().any(Fault::is_pause) {
         // A client notices a failure only when its timeout is over.
         let open = times
             .iter()
-            .find(|time| time.from + CLIENT_TIMEOUT_MS < end && end < time.to);
+            .find(|time| time.from + run.case.client_timeout_ms() < end && end < time.to);
         require!(
             run,
             open.is_none(),
@@ -414,6 +424,15 @@ fn check_losses(run: &Run) {
         run,
         fits,
         "all keys were read, but the loss is a lower bound"
+    );
+    let unexplained = list(run.field("losses"))
+        .iter()
+        .find(|group| group["cause"] == "D");
+    require!(
+        run,
+        unexplained.is_none() || run.has_known_bug(),
+        "a loss has no allowed cause",
+        unexplained
     );
     let by_cause = run.field("lost_by_cause").as_object().unwrap().values();
     let by_group = list(run.field("losses"))

@@ -28,13 +28,17 @@ pub(crate) fn check(run: &Run) {
         .iter()
         .map(|outage| outage.explanation.as_str());
     for text in own.chain(shown.iter().copied()) {
-        if let Some(story) = sentences::story(text) {
-            check_story(run, &story, text);
-        }
+        check_sentence(run, text);
     }
     check_omissions(run, &shown);
     for effect in list(run.field("side_effects")) {
         check_failed_clients(run, text(&effect["explanation"]));
+    }
+}
+
+pub(crate) fn check_sentence(run: &Run, text: &str) {
+    if let Some(story) = sentences::story(text) {
+        check_story(run, &story, text);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use redrill::sim::trace::FaultKind;
 
-use crate::log::Win;
+use crate::log::{Fault, Win};
 use crate::result::{Failover, Step};
 use crate::run::Run;
 use crate::span::{Span, at_most, same};
@@ -36,11 +36,11 @@ pub(crate) fn check(run: &Run) {
         *run.field("false_failovers") == count,
         "false failovers are miscounted"
     );
-    for fault in &log.faults {
+    for fault in log.faults.iter().filter(|fault| fault.step.is_some()) {
         let count = result
             .steps
             .iter()
-            .filter(|step| step.step == fault.step)
+            .filter(|step| Some(step.step) == fault.step)
             .count();
         require!(run, count == 1, "a step is not listed once", fault);
     }
@@ -106,7 +106,7 @@ fn check_cause(run: &Run, failover: &Failover, win: &Win) {
     if let Some(fault) = run.log.only_fault(win.at) {
         require!(
             run,
-            failover.step == Some(fault.step),
+            failover.step == fault.step,
             "a failover lacks its step",
             failover,
             fault
@@ -153,7 +153,7 @@ fn check_outage(run: &Run, failover: &Failover, win: &Win) {
 }
 
 fn check_false(run: &Run, failover: &Failover, win: &Win) {
-    let before = Span::new(0.0, win.at);
+    let before = Span::new(f64::NEG_INFINITY, win.at);
     let timeouts = run.case.timeouts_ms();
     if win.how != "automatic" {
         require!(
@@ -164,15 +164,19 @@ fn check_false(run: &Run, failover: &Failover, win: &Win) {
         );
     } else if failover.is_false {
         // Only the time before the FAIL counts, and a second fault can bring that forward.
-        let stopped_ms = run
-            .log
-            .longest(before, |state| state.stopped.contains(&win.old));
-        let fits = run.log.only_fault(win.at).is_none() || at_most(stopped_ms, *timeouts.end());
+        let stopped_ms = run.log.longest(before, |state| {
+            state.stopped.contains(&win.old) || state.is_isolated(win.old)
+        });
+        let fits = run.log.only_fault(win.at).is_none_or(Fault::is_pause)
+            || at_most(stopped_ms, *timeouts.end());
         require!(run, fits, "a justified failover is called false", failover);
     } else {
         let disturbed_ms = run.log.longest(before, |state| state.is_disturbed(win.old));
         // Some engines replace a master at once when it returns without its identity.
-        let fits = at_most(*timeouts.start(), disturbed_ms) || run.case.has("disk = 'empty'");
+        let fits = at_most(*timeouts.start(), disturbed_ms)
+            || run.log.state(win.at).displaced.contains(&win.old);
+        let mut earlier = run.log.faults.iter().filter(|fault| fault.at <= win.at);
+        let fits = fits && (run.case.has("exam") || !earlier.all(Fault::is_pause));
         require!(
             run,
             fits,

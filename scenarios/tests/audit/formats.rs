@@ -24,7 +24,7 @@ pub(crate) fn check(run: &Run) {
         && title.contains("invariant") == (outcome == "invariant-broken");
     require!(run, fits, "Markdown has another outcome", title, outcome);
     let has_expectation =
-        run.case.limit_count() > 0 || !list(run.field("steps_expected")).is_empty();
+        !run.case.limits.is_empty() || !list(run.field("steps_expected")).is_empty();
     let fits = has_expectation || !title.contains("expectation");
     require!(
         run,

@@ -6,8 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill::sim::network::Port;
 use redrill::sim::trace::{self, Event, FaultKind, Outcome, Phase, ProcessChange, Trace};
+use redrill::sim::weather::WeatherKind;
 use redrill_node::{Fact, NodeId};
 
+use crate::descent::Descent;
 use crate::span::Span;
 
 #[derive(Debug)]
@@ -20,7 +22,7 @@ pub(crate) struct Operation {
     pub(crate) shard: u16,
     pub(crate) is_write: bool,
     pub(crate) outcome: Outcome,
-    /// Whether the final read found this acknowledged write; `None` if there was no such read.
+    /// Whether the final data descend from this acknowledged write; `None` if the log does not decide it.
     pub(crate) is_kept: Option<bool>,
 }
 
@@ -44,9 +46,22 @@ pub(crate) struct Win {
 #[derive(Debug)]
 pub(crate) struct Fault {
     pub(crate) at: f64,
-    pub(crate) step: u16,
+    /// `None` for the weather.
+    pub(crate) step: Option<u16>,
+    pub(crate) weather: Option<WeatherKind>,
     pub(crate) kind: FaultKind,
     pub(crate) nodes: Vec<u16>,
+}
+
+impl Fault {
+    /// By the manual, a pause or a spell is no failure, however long it lasts.
+    pub(crate) fn is_pause(&self) -> bool {
+        use WeatherKind::{AofFsync, Fork, SlowCommand, Spell, Swap, VmSteal};
+        matches!(
+            self.weather,
+            Some(Spell | Fork | SlowCommand | VmSteal | Swap | AofFsync)
+        )
+    }
 }
 
 /// The cluster from one change to the next.
@@ -56,7 +71,7 @@ pub(crate) struct State {
     /// Nodes that are dead or paused.
     pub(crate) stopped: BTreeSet<u16>,
     /// Nodes that have lost their address or their files, so their peers may not find them.
-    displaced: BTreeSet<u16>,
+    pub(crate) displaced: BTreeSet<u16>,
     pub(crate) replica_of: BTreeMap<u16, u16>,
     /// The shard of which each node was a master last.
     shards: BTreeMap<u16, u16>,
@@ -88,6 +103,20 @@ impl State {
             from,
             to,
         })
+    }
+
+    /// Whether no master of another shard reaches its cluster bus, nor the other way round.
+    pub(crate) fn is_isolated(&self, node: u16) -> bool {
+        let is_cut = |from, to| {
+            self.cut.contains(&Link {
+                port: Port::Bus,
+                from,
+                to,
+            })
+        };
+        self.shards
+            .keys()
+            .all(|&other| other == node || is_cut(node, other) && is_cut(other, node))
     }
 
     /// Whether any host has a reason to miss this node.
@@ -125,7 +154,8 @@ impl Log {
             .find(|record| record.event.begins(Phase::Disturb));
         let zero_us = formed.expect("the cluster forms").at_us;
         let ms = |at_us: u64| (at_us as f64 - zero_us as f64) / 1000.0;
-        let final_values = final_values(trace);
+        let descent = Descent::read(trace);
+        let moved = moved_slots(trace);
         let nodes = &trace.header.nodes;
         let mut log = Self::at_start(&trace.header);
         for record in &trace.records {
@@ -137,8 +167,6 @@ impl Log {
             let owner = nodes
                 .iter()
                 .position(|node| node.slots.iter().any(|range| range.contains(slot)));
-            let acknowledged = operation.write.filter(|_| operation.outcome == Outcome::Ok);
-            let found = acknowledged.and(final_values.get(&operation.key));
             log.operations.push(Operation {
                 span: Span::new(ms(operation.issued_us), ms(record.at_us)),
                 client: nodes.len() as u16 + operation.client,
@@ -147,7 +175,9 @@ impl Log {
                 shard: owner.unwrap() as u16,
                 is_write: operation.write.is_some(),
                 outcome: operation.outcome,
-                is_kept: found.map(|value| *value == acknowledged),
+                is_kept: descent
+                    .is_kept(operation, moved.contains(&slot))
+                    .filter(|_| operation.outcome == Outcome::Ok),
             });
         }
         log
@@ -167,7 +197,7 @@ impl Log {
             log.ids.insert(node.id, number);
             if let Some(master) = node.replica_of {
                 state.replica_of.insert(number, master);
-            } else {
+            } else if !node.is_spare {
                 state.shards.insert(number, number);
                 log.shards.push(number);
             }
@@ -214,7 +244,20 @@ impl Log {
                 ..
             } => self.faults.push(Fault {
                 at,
-                step: *step,
+                step: Some(*step),
+                weather: None,
+                kind: *fault,
+                nodes: targets.nodes.to_vec(),
+            }),
+            Event::WeatherBegan {
+                kind,
+                fault,
+                targets,
+                ..
+            } if !targets.is_empty() => self.faults.push(Fault {
+                at,
+                step: None,
+                weather: Some(*kind),
                 kind: *fault,
                 nodes: targets.nodes.to_vec(),
             }),
@@ -333,7 +376,25 @@ impl Log {
     }
 
     pub(crate) fn began(&self, step: u16) -> Option<f64> {
-        Some(self.faults.iter().find(|fault| fault.step == step)?.at)
+        Some(
+            self.faults
+                .iter()
+                .find(|fault| fault.step == Some(step))?
+                .at,
+        )
+    }
+
+    /// Whether no fault began, and no role, process or link changed.
+    pub(crate) fn is_quiet_since(&self, at: f64) -> bool {
+        self.states.iter().all(|state| state.since < at)
+            && self.faults.iter().all(|fault| fault.at < at)
+    }
+
+    /// Whether a pause or a spell had hit this node by this time.
+    pub(crate) fn was_paused(&self, node: u16, at: f64) -> bool {
+        self.faults
+            .iter()
+            .any(|fault| fault.is_pause() && fault.at <= at && fault.nodes.contains(&node))
     }
 
     /// The only fault that had begun at this time. Whatever has happened is its effect.
@@ -343,14 +404,16 @@ impl Log {
     }
 }
 
-/// What the reads after the load have found, by key.
-fn final_values(trace: &Trace) -> BTreeMap<u64, Option<u64>> {
-    let reads = trace
+fn moved_slots(trace: &Trace) -> BTreeSet<u16> {
+    let slots = trace
         .records
         .iter()
         .filter_map(|record| match record.event {
-            Event::Audited { key, found, node } => node.map(|_| (key, found)),
+            Event::Node {
+                fact: Fact::SlotMigration { slot, .. },
+                ..
+            } => Some(slot),
             _ => None,
         });
-    reads.collect()
+    slots.collect()
 }

@@ -1,7 +1,7 @@
 //! Runs generated drills, and compares each result with the event log of the same run.
 //!
 //! The audit shares no computation with `reports`. It reads results as JSON and text, and from the
-//! log only operations, roles and faults. These cannot decide everything, so most checks have two
+//! log only operations, versions, roles and faults. These cannot decide everything, so most checks have two
 //! sides: what the log proves must be reported, and what it rules out must not.
 //!
 //! | variable | effect |
@@ -30,7 +30,10 @@ macro_rules! require {
     }};
 }
 
+mod actions;
+mod case;
 mod clients;
+mod descent;
 mod drills;
 mod explanations;
 mod failovers;
@@ -40,9 +43,14 @@ mod outages;
 mod relations;
 mod result;
 mod run;
+mod seeds;
 mod sentences;
+mod settings;
 mod span;
 mod verdict;
+mod vocabulary;
+mod warnings;
+mod weather;
 
 use std::collections::BTreeMap;
 use std::env;
@@ -56,21 +64,30 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::{Config, RngSeed, TestError, TestRunner};
 use rayon::prelude::*;
 
-use drills::Case;
+use case::Case;
 use run::{Contradictions, Run};
 
 const BUILT_IN_DRILLS: usize = 50;
 const REAL_DRILLS: usize = 2;
 
-/// Seeds with slots that move during an outage, and with a master that gets its replica while it is cut off.
-const RARE_DRILLS: [u64; 3] = [102_781, 103_689, 104_156];
+/// Drills that once had a contradiction. We keep their text, because a seed changes with the generator.
+#[test]
+fn rare_drills_agree_with_their_event_logs() {
+    for entry in std::fs::read_dir("tests/audit/rare").unwrap() {
+        let path = entry.unwrap().path();
+        let found = audit(&Case::written(&std::fs::read_to_string(&path).unwrap()));
+        assert!(
+            found.is_empty(),
+            "{path:?}: {found:#?}\ncargo t --test audit rare_drills"
+        );
+    }
+}
 
 #[test]
 fn results_agree_with_their_event_logs() {
     let Ok(seeds) = env::var("AUDIT_SEEDS") else {
         default_seeds()
             .take(BUILT_IN_DRILLS)
-            .chain(RARE_DRILLS)
             .for_each(|seed| assert_consistent(seed, None));
         return;
     };
@@ -80,7 +97,8 @@ fn results_agree_with_their_event_logs() {
     let server = env::var("AUDIT_SERVER").ok();
     if seeds.end - seeds.start == 1 {
         let case = draw(seeds.start, server.as_deref()).current();
-        println!("{case}\n{:#}", Run::new(&case).json);
+        println!("{case}");
+        println!("{:#}", Run::new(&case).json);
         assert_consistent(seeds.start, server.as_deref());
     } else {
         count_by_kind(seeds, server.as_deref());
@@ -161,20 +179,14 @@ fn assert_consistent(seed: u64, server: Option<&str>) {
 fn command(seed: u64, server: Option<&str>) -> String {
     let server = server.map_or_else(String::new, |path| format!("AUDIT_SERVER={path} "));
     let seeds = seed..seed + 1;
-    format!("{server}AUDIT_SEEDS={seeds:?} cargo test -p redrill --test audit -- --nocapture")
-}
-
-/// While a thread of rayon waits for the pool of a drill, it takes further seeds, until its stack overflows.
-fn audit_on_own_thread(seed: u64, server: Option<&str>) -> Contradictions {
-    let work = || audit(&draw(seed, server).current());
-    std::thread::scope(|scope| scope.spawn(work).join().unwrap())
+    format!("{server}AUDIT_SEEDS={seeds:?} cargo t --test audit results_agree -- --nocapture")
 }
 
 fn count_by_kind(seeds: Range<u64>, server: Option<&str>) {
     let total = seeds.end - seeds.start;
     let failed: BTreeMap<u64, Contradictions> = seeds
         .into_par_iter()
-        .map(|seed| (seed, audit_on_own_thread(seed, server)))
+        .map(|seed| (seed, audit(&draw(seed, server).current())))
         .filter(|(_, found)| !found.is_empty())
         .collect();
     let mut by_kind: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
@@ -186,7 +198,7 @@ fn count_by_kind(seeds: Range<u64>, server: Option<&str>) {
     for (kind, seeds) in by_kind {
         println!("{:5}  {kind}", seeds.len());
         for seed in seeds.iter().take(3) {
-            println!("         seed {seed}: {:.400}", failed[seed][kind]);
+            println!("         seed {seed}: {:.300}", failed[seed][kind]);
         }
     }
     println!("{} of {total} drills have a contradiction", failed.len());

@@ -2,9 +2,9 @@
 
 use redrill::sim::trace::Outcome;
 
-use crate::drills::{DELETED_SLOTS, MOVED_SLOTS};
+use crate::actions::{DELETED_SLOTS, MOVED_SLOTS};
 use crate::log::{Operation, Win};
-use crate::result::Outage;
+use crate::result::{Outage, list, number};
 use crate::run::Run;
 use crate::sentences;
 use crate::span::{NOTABLE_MS, ROUNDING_MS, Span, at_most, greatest, same};
@@ -67,7 +67,23 @@ fn check_form(run: &Run, outage: &Outage) {
             .gaps
             .get(true)
             .is_some_and(|gap| gap.value >= NOTABLE_MS);
-    require!(run, is_notable, "a short outage is listed", outage);
+    let reaches_limit = list(&run.json["expectations"]).iter().any(|limit| {
+        [("write-gap", true), ("read-gap", false)]
+            .into_iter()
+            .any(|(measure, is_write)| {
+                limit["measure"] == measure
+                    && outage
+                        .gaps
+                        .get(is_write)
+                        .is_some_and(|gap| gap.value >= number(&limit["bound"]))
+            })
+    });
+    require!(
+        run,
+        is_notable || reaches_limit,
+        "a short outage is listed",
+        outage
+    );
 }
 
 /// A write that was both sent and answered during an outage was executed during it.
@@ -108,7 +124,7 @@ fn check_cause(run: &Run, outage: &Outage) {
     let shard = log.shard(&outage.shard);
     let span = outage.span();
     let stopped_ms = log.longest(span, |state| state.has_no_running_master(shard));
-    let disturbed_ms = log.longest(Span::new(0.0, span.to), |state| {
+    let disturbed_ms = log.longest(Span::new(f64::NEG_INFINITY, span.to), |state| {
         state.masters(shard).any(|node| state.is_disturbed(node))
     });
     let is_possible = match outage.reason.as_str() {
@@ -143,7 +159,7 @@ fn check_cause(run: &Run, outage: &Outage) {
         let needs_step = matches!(outage.reason.as_str(), "out-of-memory" | "disk-failed");
         require!(
             run,
-            !is_known && !needs_step,
+            outage.weather.is_some() || !is_known && !needs_step,
             "an outage lacks its step",
             outage
         );
@@ -152,14 +168,22 @@ fn check_cause(run: &Run, outage: &Outage) {
     let fits = if outage.deserved_failover {
         // A master that is cut off can serve its side again, so its absence can outlast the outage.
         let longest_ms = *case.timeouts_ms().end();
-        let away_ms = log.longest(Span::new(0.0, span.to + longest_ms), |state| {
-            state.masters(shard).any(|node| state.is_disturbed(node))
-        });
+        let away_ms = log.longest(
+            Span::new(f64::NEG_INFINITY, span.to + longest_ms),
+            |state| state.masters(shard).any(|node| state.is_disturbed(node)),
+        );
         outage.failed_over || log.has_crash || at_most(*case.timeouts_ms().start(), away_ms)
     } else {
         // No failover helps slots without an owner.
         let is_unowned = case.has("DELSLOTS") && outage.reason == "not-ready";
-        is_unowned || outage.failed_over || at_most(stopped_ms, *case.timeouts_ms().end())
+        let was_paused = log
+            .state(span.from)
+            .masters(shard)
+            .any(|node| log.was_paused(node, span.to));
+        is_unowned
+            || was_paused
+            || outage.failed_over
+            || at_most(stopped_ms, *case.timeouts_ms().end())
     };
     require!(
         run,
@@ -184,7 +208,10 @@ fn check_ending(run: &Run, outage: &Outage) {
             "failed_over without an election",
             outage
         );
-    } else {
+    } else if sentences::slots(&outage.explanation)
+        .is_none_or(|slots| !MOVED_SLOTS.contains(slots.end()))
+    {
+        // A replica can win without the slots that its master has just imported.
         let during = later().find(|win| span.contains(win.at) && !same(win.at, span.from));
         require!(
             run,
@@ -237,7 +264,12 @@ fn check_absent_masters(run: &Run, shard: u16) {
     });
     for absence in absences.iter().filter(|absence| absence.overlaps(drill)) {
         let span = absence.within(drill);
-        if span.length() >= listed_ms(run) || absence.to >= drill.to {
+        let was_paused = run
+            .log
+            .state(span.from)
+            .masters(shard)
+            .any(|node| run.log.was_paused(node, span.from));
+        if span.length() >= listed_ms(run) || absence.to >= drill.to && !was_paused {
             let kind = "a shard without a master has no outage";
             require!(
                 run,

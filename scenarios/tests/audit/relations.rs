@@ -13,12 +13,15 @@ use serde_json::Value;
 use crate::result::{Gaps, difference, list, number, text};
 use crate::run::{Run, parse, simulate};
 use crate::span::same;
-use crate::{formats, sentences};
+use crate::{formats, seeds, sentences, weather};
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) enum Relation {
+    #[default]
     None,
     Longer,
+    Weather,
+    Seeds,
     Renamed,
     ConfigSet,
     Opposite,
@@ -30,15 +33,17 @@ pub(crate) enum Relation {
 
 pub(crate) fn relations() -> impl Strategy<Value = Relation> {
     let drawn = prop_oneof![
-        35 => Just(Relation::Longer),
-        12 => Just(Relation::Renamed),
-        20 => Just(Relation::ConfigSet),
-        18 => Just(Relation::Opposite),
-        6 => Just(Relation::Replay),
-        4 => Just(Relation::Page),
-        4 => Just(Relation::Sweep),
-        1 => Just(Relation::Rehearse),
-    ];
+           35 => Just(Relation::Longer),
+           20 => Just(Relation::Weather),
+    6 => Just(Relation::Seeds),
+           8 => Just(Relation::Renamed),
+           10 => Just(Relation::ConfigSet),
+           12 => Just(Relation::Opposite),
+           6 => Just(Relation::Replay),
+           4 => Just(Relation::Page),
+           4 => Just(Relation::Sweep),
+           1 => Just(Relation::Rehearse),
+       ];
     // Shrinking first tries to do without the relation.
     (prop::bool::weighted(1.0), drawn.no_shrink())
         .prop_map(|(is_needed, relation)| if is_needed { relation } else { Relation::None })
@@ -48,17 +53,19 @@ pub(crate) fn check(run: &Run) {
     match run.case.relation {
         Relation::None => {}
         Relation::Longer => longer(run),
+        Relation::Weather => weather::check(run),
+        Relation::Seeds => seeds::check(run),
         Relation::Renamed => renamed(run),
         Relation::ConfigSet => config_set(run),
         Relation::Opposite => opposite(run),
         Relation::Page => formats::check_page(run),
-        Relation::Sweep if run.case.server.is_none() => swept(run),
+        Relation::Sweep if is_swept_as_it_is(run) => swept(run),
         Relation::Rehearse if run.case.server.is_none() => rehearsed(run),
         Relation::Replay | Relation::Sweep | Relation::Rehearse => replayed(run),
     }
 }
 
-fn require_equal(run: &Run, kind: &'static str, one: &Value, other: &Value) {
+pub(crate) fn require_equal(run: &Run, kind: &'static str, one: &Value, other: &Value) {
     if let Some(difference) = difference(one, other) {
         run.contradict(kind, &[difference]);
     }
@@ -66,10 +73,9 @@ fn require_equal(run: &Run, kind: &'static str, one: &Value, other: &Value) {
 
 /// A longer drill changes no value that was called exact.
 fn longer(run: &Run) {
-    let mut case = run.case.clone();
-    case.tail_ms += 6000;
-    let long = Run::new(&case);
     let end = run.log.drill().to;
+    let long = Run::new(&run.case.lasting(end + 15_000.0));
+    check_same_losses(run, &long);
     // An election after the end decides in hindsight whether earlier writes are lost.
     let late: Vec<_> = run
         .log
@@ -111,6 +117,21 @@ fn longer(run: &Run) {
             "a longer drill changes an exact coverage-gap",
             exact,
             grown
+        );
+    }
+}
+
+/// More quiet time at the end changes no count of lost writes.
+fn check_same_losses(run: &Run, long: &Run) {
+    let end = run.log.drill().to;
+    let is_comparable =
+        |run: &Run| run.log.is_quiet_since(end) && !run.is_lower_bound("lost-acked-writes");
+    if is_comparable(run) && is_comparable(long) {
+        require_equal(
+            run,
+            "quiet time changes the lost writes",
+            run.field("lost_by_cause"),
+            long.field("lost_by_cause"),
         );
     }
 }
@@ -188,7 +209,7 @@ fn renamed(run: &Run) {
 /// the log, because the nodes would otherwise ping at other times while the cluster forms.
 fn config_set(run: &Run) {
     let case = &run.case;
-    let command = format!("CONFIG SET cluster-node-timeout {}", case.timeout_ms);
+    let command = format!("CONFIG SET cluster-node-timeout {}", case.node_timeout_ms());
     let drill = format!("{case}\n[[step]]\nat = '0s'\non = 'all'\nrun = '{command}'");
     let configured = Run::judge(case, simulate(case, &drill));
     // A node that restarts returns to `[config]`.
@@ -215,23 +236,35 @@ fn config_set(run: &Run) {
     }
 }
 
-/// For one master, exactly one of `failover` and `no-failover` is met.
+/// For one master, exactly one of `failover` and `no-failover` is met, and `any` gives the verdict of that one.
 fn opposite(run: &Run) {
     if !run.case.steps[0].hits_one_master() {
         return longer(run);
     }
-    let outcomes = ["failover", "no-failover"].map(|expect| {
+    let [failover, none, any] = ["failover", "no-failover", "any"].map(|expect| {
         let mut case = run.case.clone();
         case.steps[0].expect = Some(expect);
-        Run::new(&case).field("steps_expected")[0]["outcome"].clone()
+        case.steps[0].pauses_ms.clear();
+        Run::new(&case)
     });
-    let met = outcomes.iter().filter(|outcome| **outcome == "met").count();
+    let met: Vec<_> = [&failover, &none]
+        .into_iter()
+        .filter(|run| run.field("steps_expected")[0]["outcome"] == "met")
+        .collect();
+    let has_begun = any.log.began(0).is_some();
     require!(
         run,
-        met == 1,
-        "not exactly one of failover and no-failover is met",
-        outcomes
+        met.len() == usize::from(has_begun),
+        "not exactly one of failover and no-failover is met"
     );
+    if let Some(met) = met.first() {
+        require_equal(
+            run,
+            "any does not accept what happened",
+            &met.json["failures"],
+            &any.json["failures"],
+        );
+    }
 }
 
 fn replayed(run: &Run) {
@@ -247,11 +280,19 @@ fn replayed(run: &Run) {
     require_equal(run, kind, &run.json["runs"][0], &direct["runs"][0]);
 }
 
+/// A sweep gives the failures of the weather runs of their own, and writes the node-timeout into the log.
+fn is_swept_as_it_is(run: &Run) -> bool {
+    let case = &run.case;
+    case.server.is_none()
+        && case.timeout_ms.is_some()
+        && parse(case, &case.to_string()).scenario().weather.is_calm()
+}
+
 fn swept(run: &Run) {
     let options = sweep::Options {
         set: vec![format!(
             "config.cluster-node-timeout={},3000",
-            run.case.timeout_ms
+            run.case.node_timeout_ms()
         )],
         seeds: Some(run.case.seed..run.case.seed + 1),
         jobs: 1,

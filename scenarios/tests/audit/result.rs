@@ -24,6 +24,7 @@ pub(crate) struct RunResult {
 pub(crate) struct Outage {
     pub(crate) shard: String,
     pub(crate) step: Option<u16>,
+    pub(crate) weather: Option<String>,
     pub(crate) from_ms: f64,
     pub(crate) lasted_ms: f64,
     pub(crate) is_open: bool,
@@ -46,6 +47,17 @@ impl Outage {
     /// Otherwise the shard was served, and only the clients failed.
     pub(crate) fn is_down(&self) -> bool {
         self.lasted_ms > 0.0
+    }
+
+    /// By the manual, such an outage needs no `expect`.
+    pub(crate) fn is_passing_weather(&self) -> bool {
+        self.weather
+            .as_deref()
+            .is_some_and(|kind| !["crash", "zone-outage", "maintenance", "probe"].contains(&kind))
+    }
+
+    pub(crate) fn is_pause(&self) -> bool {
+        self.is_passing_weather() && self.weather.as_deref() != Some("disturbance")
     }
 
     pub(crate) fn follows_another(&self) -> bool {

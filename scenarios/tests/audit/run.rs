@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use redrill::sim::WorldKind;
+use redrill::sim::scenario::StepExpectation;
 use redrill::sim::trace::Trace;
 use redrill::{Drill, Outcome};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::drills::Case;
+use crate::case::Case;
 use crate::log::Log;
 use crate::result::{Outage, RunResult};
-use crate::{clients, explanations, failovers, formats, outages, verdict};
+use crate::{clients, explanations, failovers, formats, outages, verdict, warnings};
 
 /// The first evidence of each kind.
 pub(crate) type Contradictions = BTreeMap<&'static str, String>;
@@ -29,11 +30,15 @@ pub(crate) struct Run {
     found: RefCell<Contradictions>,
 }
 
-pub(crate) fn parse(case: &Case, text: &str) -> Drill {
-    let drill = Drill::parse(text).and_then(|drill| match &case.server {
+pub(crate) fn try_parse(case: &Case, text: &str) -> Result<Drill, redrill::InvalidDrill> {
+    Drill::parse(text).and_then(|drill| match &case.server {
         Some(server) => drill.server(server),
         None => Ok(drill),
-    });
+    })
+}
+
+pub(crate) fn parse(case: &Case, text: &str) -> Drill {
+    let drill = try_parse(case, text);
     let drill = drill.unwrap_or_else(|error| panic!("seed {}: {error}", case.seed));
     drill.without_repairs().jobs(1).seed(case.seed)
 }
@@ -79,6 +84,7 @@ impl Run {
         explanations::check(self);
         verdict::check(self);
         formats::check(self);
+        warnings::check(self);
     }
 
     pub(crate) fn contradict(&self, kind: &'static str, evidence: &[String]) {
@@ -99,6 +105,34 @@ impl Run {
 
     pub(crate) fn is_lower_bound(&self, measure: &str) -> bool {
         self.result.lower_bounds.contains_key(measure)
+    }
+
+    /// The outcomes that a step accepts; none if it has no `expect`.
+    pub(crate) fn accepted(&self, step: u16) -> Vec<StepExpectation> {
+        let all = self
+            .trace
+            .header
+            .expected
+            .iter()
+            .flat_map(|expected| &expected.steps);
+        all.filter(|expected| expected.step == step)
+            .map(|expected| expected.expect)
+            .collect()
+    }
+
+    /// Only further runs show that, so a log does not.
+    pub(crate) fn has_known_bug(&self) -> bool {
+        let built_in = Case {
+            server: None,
+            ..self.case.clone()
+        };
+        let outcome = parse(&built_in, &built_in.to_string())
+            .run_with(|_| ())
+            .unwrap();
+        outcome
+            .summary
+            .broken()
+            .is_some_and(crate::sentences::names_a_known_bug)
     }
 
     pub(crate) fn never_recovers(&self) -> bool {

@@ -47,11 +47,15 @@ pub(crate) fn story(text: &str) -> Option<Story<'_>> {
         says_open: rest.contains("until the drill") || rest.contains("did not recover"),
         step: after(rest, "(step ")
             .and_then(|step| step.split(':').next()?.parse::<u16>().ok()?.checked_sub(1)),
-        claims: text.split(". ").skip(1).flat_map(claims).collect(),
+        claims: text
+            .split(". ")
+            .zip(text.split(". ").skip(1))
+            .flat_map(|(before, sentence)| claims(before, sentence))
+            .collect(),
     })
 }
 
-fn claims(sentence: &str) -> Vec<Claim<'_>> {
+fn claims<'a>(previous: &'a str, sentence: &'a str) -> Vec<Claim<'a>> {
     let mut claims = Vec::new();
     if sentence.contains("Nobody took over") {
         claims.push(Claim::NobodyTookOver);
@@ -75,7 +79,14 @@ fn claims(sentence: &str) -> Vec<Claim<'_>> {
     claims.extend(
         sentence
             .split_once("hat went on for")
-            .and_then(|(who, rest)| Some(Claim::OthersWentOn(names(who), time(rest)?))),
+            .and_then(|(who, rest)| {
+                let who = if sentence.starts_with("That") {
+                    previous
+                } else {
+                    who
+                };
+                Some(Claim::OthersWentOn(names(who), time(rest)?))
+            }),
     );
     claims
 }
@@ -104,6 +115,49 @@ pub(crate) fn says_no_outage(text: &str) -> bool {
 
 pub(crate) fn says_no_loss(text: &str) -> bool {
     text.contains("No write was lost")
+}
+
+pub(crate) fn names_a_known_bug(text: &str) -> bool {
+    text.contains("known bug")
+}
+
+pub(crate) fn says_cannot_be_met(warning: &str) -> bool {
+    warning.contains("cannot be met")
+}
+
+pub(crate) fn says_no_failover_is_possible(warning: &str) -> bool {
+    warning.contains("── no failover is possible")
+}
+
+/// The 5 of `╭─[mine.toml:5:9]`.
+pub(crate) fn line_of_warning(warning: &str) -> Option<usize> {
+    after(warning, "╭─[")?.split(':').nth(1)?.parse().ok()
+}
+
+/// The 3 of "in 3 of 20 runs".
+pub(crate) fn share(answer: &str) -> Option<usize> {
+    after(answer, ", in ")?.split(' ').next()?.parse().ok()
+}
+
+/// The least, the greatest and the typical time of "lasted 6.61 to 9.03 s, typically 8.46 s".
+pub(crate) fn spread(answer: &str) -> Option<[Span; 3]> {
+    let times = after(answer, "lasted ")?.split(", but").next()?;
+    let Some((least, rest)) = times.split_once(" to ") else {
+        return Some([time(times)?; 3]);
+    };
+    let least = time(least).or_else(|| time(&format!("{least} {}", rest.split(' ').nth(1)?)))?;
+    Some([least, time(rest)?, time(after(rest, "typically")?)?])
+}
+
+/// The time of "but clients could not write for 9.75 s".
+pub(crate) fn worst_gap(answer: &str) -> Option<Span> {
+    time(after(answer, "could not write for")?)
+}
+
+/// The parts of "Seed 7: r1 replaced m1."
+pub(crate) fn of_seed(text: &str) -> Option<(u64, &str)> {
+    let (seed, rest) = text.strip_prefix("Seed ")?.split_once(": ")?;
+    Some((seed.parse().ok()?, rest))
 }
 
 /// Each client (from 0) with each master of "c1 and c2 could not use m1 for 2 s".

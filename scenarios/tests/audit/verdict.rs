@@ -1,5 +1,8 @@
 //! Statistics, expectations and the outcome follow from the numbers of the run.
 
+use std::cmp::Ordering;
+
+use redrill::sim::scenario::StepExpectation;
 use serde_json::Value;
 
 use crate::failovers::follows_healing;
@@ -42,7 +45,7 @@ pub(crate) fn check(run: &Run) {
     let limits = list(&run.json["expectations"]);
     require!(
         run,
-        limits.len() == run.case.limit_count(),
+        limits.len() == run.case.limits.len(),
         "a limit is not judged"
     );
     for limit in limits {
@@ -76,8 +79,11 @@ fn unresolved(run: &Run) -> impl Iterator<Item = &Outage> {
 
 fn check_failover_times(run: &Run) {
     let failovers = run.result.failovers.iter().zip(&run.log.wins);
-    let timed = failovers
-        .filter(|(failover, win)| failover.fault_at_ms.is_some() && !follows_healing(run, win));
+    let timed = failovers.filter(|(failover, win)| {
+        failover
+            .fault_at_ms
+            .is_some_and(|at| at > run.log.drill().to || !follows_healing(run, win))
+    });
     let mut times: Vec<f64> = timed
         .map(|(failover, win)| {
             // A forced failover counts from the loss of the master.
@@ -98,7 +104,8 @@ fn check_failover_times(run: &Run) {
     times.extend(
         unresolved(run)
             .filter(|outage| {
-                outage.deserved_failover || outage.is_open && outage.reason == "master-lost"
+                outage.deserved_failover
+                    || outage.is_open && outage.reason == "master-lost" && !outage.is_pause()
             })
             .map(|outage| outage.lasted_ms),
     );
@@ -134,6 +141,22 @@ fn check_gap_statistics(run: &Run, measure: &str, is_write: bool) {
         });
         require!(run, fits, "a statistic omits a gap", measure, gap, reported);
     }
+    for gap in run
+        .result
+        .outages
+        .iter()
+        .filter_map(|outage| outage.gaps.get(is_write))
+    {
+        let fits = reported.is_some_and(|most| at_most(gap.value, most.value));
+        require!(
+            run,
+            fits,
+            "a gap is longer than the maximum",
+            measure,
+            gap,
+            reported
+        );
+    }
     if let Some(most) = reported {
         let of_failovers = run.result.failovers.iter().map(|failover| &failover.gaps);
         let all = of_failovers.chain(run.result.outages.iter().map(|outage| &outage.gaps));
@@ -144,36 +167,58 @@ fn check_gap_statistics(run: &Run, measure: &str, is_write: bool) {
     }
 }
 
-/// All limits of our drills are `max < bound`.
 fn check_limit(run: &Run, limit: &Value) {
     let measure = text(&limit["measure"]);
-    let most = maximum(run, measure);
-    let expected = match most {
-        Some(most) if most.value >= number(&limit["bound"]) => "missed",
-        Some(most) if !most.is_lower_bound && !run.is_lower_bound(measure) => "met",
-        _ => "not-enough-data",
+    let words: Vec<&str> = text(&limit["text"]).split(' ').collect();
+    let [.., statistic, comparison, _] = words[..] else {
+        panic!("{limit}");
     };
-    let is_measured = most.map_or(limit["measured"].is_null(), |most| {
-        same(most.value, number(&limit["measured"]))
+    let all = statistics(run, measure);
+    let value = match (statistic, measure) {
+        ("count", "failover-time") => Some(all.map_or(0.0, |all| number(&all["count"]))),
+        ("count", _) => all.map(|all| number(&all["max"])),
+        ("median", _) => all.map(|all| number(&all["p50"])),
+        _ => all.map(|all| number(&all[statistic.replace(['(', ')'], "")])),
+    };
+    let has_bounds = run.is_lower_bound(measure)
+        || maximum(run, measure).is_some_and(|most| most.is_lower_bound);
+    // A lower bound among the values need not affect a minimum, a quantile or a count.
+    let is_open = has_bounds && (["max", "mean"].contains(&statistic) || limit["at_least"] == true);
+    let holds = |value: f64| match value.total_cmp(&number(&limit["bound"])) {
+        Ordering::Less => comparison.contains('<'),
+        Ordering::Equal => comparison.contains('='),
+        Ordering::Greater => comparison.contains('>'),
+    };
+    let expected: &[&str] = match value.map(holds) {
+        Some(now) if is_open && now != holds(f64::INFINITY) => match statistic {
+            "max" | "mean" | "count" => &["not-enough-data"],
+            // The exact values beside it can still decide.
+            _ => &["not-enough-data", "met"],
+        },
+        Some(true) => &["met"],
+        Some(false) => &["missed"],
+        None => &["not-enough-data"],
+    };
+    let is_measured = value.map_or(limit["measured"].is_null(), |value| {
+        same(value, number(&limit["measured"]))
     });
     require!(
         run,
-        is_measured && limit["outcome"] == expected,
+        is_measured && expected.contains(&text(&limit["outcome"])),
         "a limit is misjudged",
         limit,
-        most
+        value
     );
 }
 
 fn check_step_expectations(run: &Run) {
     for step in &run.result.steps {
-        let expected = run.case.expectation(step.step).map(|expectation| {
-            let is_met = match expectation.as_str() {
-                "failover" => step.failovers > 0 && step.not_replaced.is_empty(),
-                _ => step.failovers == 0,
-            };
-            if is_met { "met" } else { "missed" }
-        });
+        let is_met = match run.accepted(step.step)[..] {
+            [StepExpectation::Failover] => Some(step.failovers > 0 && step.not_replaced.is_empty()),
+            [StepExpectation::NoFailover] => Some(step.failovers == 0),
+            _ => None,
+        };
+        let expected = is_met.map(|is_met| if is_met { "met" } else { "missed" });
         let judged = list(run.field("steps_expected"))
             .iter()
             .find(|judged| judged["step"] == step.step);
@@ -203,7 +248,7 @@ fn check_unexpected_outages(run: &Run) {
     } = run;
     let is_named =
         |line: &str, outage: &Outage| sentences::names(line).contains(&outage.shard.as_str());
-    let expects = |step: u16| case.expectation(step).is_some();
+    let expects = |step: u16| !run.accepted(step).is_empty();
     for line in &result.unexpected_outages {
         let fits = result.outages.iter().any(|outage| {
             let has_one_cause = log.only_fault(outage.span().to).is_some();
@@ -216,7 +261,7 @@ fn check_unexpected_outages(run: &Run) {
     for outage in result
         .outages
         .iter()
-        .filter(|outage| !outage.follows_another())
+        .filter(|outage| !outage.follows_another() && !outage.is_passing_weather())
     {
         let span = outage.span();
         let shard = log.shard(&outage.shard);
@@ -224,7 +269,7 @@ fn check_unexpected_outages(run: &Run) {
         let may_be_expected = log
             .faults
             .iter()
-            .any(|fault| fault.at <= span.to && expects(fault.step));
+            .any(|fault| fault.at <= span.to && fault.step.is_some_and(expects));
         let is_alone = result
             .outages
             .iter()
