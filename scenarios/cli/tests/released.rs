@@ -9,7 +9,9 @@ use serde_json::Value;
 use tempfile::TempDir;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-const VERSIONS: [&str; 5] = ["f0006c0", "7bddc28", "43ba541", "d7513af2", "d12ffddb"];
+const VERSIONS: [&str; 6] = [
+    "f0006c0", "7bddc28", "43ba541", "d7513af2", "d12ffddb", "5854d890",
+];
 
 /// Their event logs contain neither what the drill expects, nor the versions of the data.
 const WITH_OLD_LOGS: [&str; 2] = ["f0006c0", "7bddc28"];
@@ -83,7 +85,7 @@ fn a_finished_sweep_is_shown_completely() {
         let old = json(&folder, "sweep/sweep.json");
         let (sweep, seeds) = match version {
             "d7513af2" => (SWEEP.replace("2000,5000", "1000,4000"), 6),
-            "d12ffddb" => (SWEEP.to_owned(), 6),
+            "d12ffddb" | "5854d890" => (SWEEP.to_owned(), 6),
             _ => (SWEEP.to_owned(), 4),
         };
         let done = run(&folder, &format!("{sweep} {seeds} --out sweep"));
@@ -139,7 +141,7 @@ fn a_new_sweep_has_a_value_wherever_an_old_one_had_one() {
     });
     for version in VERSIONS {
         let new = match version {
-            "d7513af2" | "d12ffddb" => &larger,
+            "d7513af2" | "d12ffddb" | "5854d890" => &larger,
             _ => &new,
         };
         assert_same_types(new, &json(&saved_by(version), "sweep/sweep.json"), version);
@@ -223,6 +225,7 @@ fn results_can_be_compared_with_those_of_another_release() {
     assert_can_be_compared(["f0006c0", "7bddc28"].map(saved_by));
     assert_can_be_compared(["7bddc28", "43ba541"].map(saved_by));
     assert_can_be_compared(["43ba541", "d12ffddb"].map(saved_by));
+    assert_can_be_compared(["d12ffddb", "5854d890"].map(saved_by));
     // The sweep of 0.4 has other configurations.
     let [old, new] = ["43ba541", "d7513af2"].map(saved_by);
     let path = old.path().join("run.json");
@@ -264,6 +267,8 @@ fn merged_parts_contain_everything_that_they_contained() {
         ("d7513af2", "hunt", "hunt.json"),
         ("d12ffddb", "sweep", "sweep.json"),
         ("d12ffddb", "hunt", "hunt.json"),
+        ("5854d890", "sweep", "sweep.json"),
+        ("5854d890", "hunt", "hunt.json"),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("merge {part} --out merged"));
@@ -311,6 +316,9 @@ fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
         ("d7513af2", "run-real", 0),
         ("d12ffddb", "run", 0),
         ("d12ffddb", "run-client", 0),
+        ("5854d890", "run", 0),
+        ("5854d890", "run-real", 0),
+        ("5854d890", "run-client", 0),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("replay {saved} --out again"));
@@ -340,34 +348,52 @@ fn the_drills_of_a_rehearsal_are_still_valid() {
 }
 
 #[test]
-fn the_drills_that_0_5_wrote_are_still_valid() {
-    let folder = saved_by("d12ffddb");
+fn the_drills_that_0_5_and_0_6_wrote_are_still_valid() {
+    assert_eq!(valid_drills("d12ffddb", "corpus/built-in-3f5b8bad"), 20);
+    assert_eq!(valid_drills("5854d890", "corpus/built-in-3f5b8bad"), 25);
+}
+
+fn valid_drills(version: &str, corpus: &str) -> usize {
+    let folder = saved_by(version);
     let mut checked = 0;
-    for part in [
-        ".",
-        "rehearsal",
-        "rehearsal/plan",
-        "hunt-client",
-        "corpus/built-in-3f5b8bad",
-    ] {
+    for part in [".", "rehearsal", "rehearsal/plan", "hunt-client", corpus] {
         for entry in fs::read_dir(folder.path().join(part)).unwrap() {
             let path = entry.unwrap().path();
-            if path.extension().is_some_and(|ending| ending == "toml") {
+            if path.extension().is_some_and(|ending| ending == "toml")
+                && !path.ends_with("regressions.toml")
+            {
                 let done = redrill(folder.path(), &["check", path.to_str().unwrap()]);
                 assert_eq!(done.code, 0, "{}", done.err);
                 checked += 1;
             }
         }
     }
-    assert_eq!(checked, 20);
+    checked
 }
 
 #[test]
-fn a_rehearsal_and_a_hunt_for_a_program_of_0_5_can_be_read() {
-    let folder = saved_by("d12ffddb");
+fn a_rehearsal_and_a_hunt_for_a_program_of_0_5_and_0_6_can_be_read() {
+    assert_rehearsal_and_hunt_can_be_read("d12ffddb", "program-0");
+    assert_rehearsal_and_hunt_can_be_read("5854d890", "program-2");
+}
+
+#[test]
+fn the_lost_writes_of_an_old_result_are_a_lower_bound_but_those_of_its_event_log_are_not() {
+    let folder = saved_by("5854d890");
+    let is_bound = |run: &Value| run["lower_bounds"]["lost-acked-writes"].is_string();
+    run(&folder, "merge sweep --out merged");
+    assert!(is_bound(
+        &json(&folder, "merged/sweep.json")["configurations"][0]["runs"][0]
+    ));
+    run(&folder, "replay run --out again");
+    assert!(!is_bound(&json(&folder, "again/summary.json")["runs"][0]));
+}
+
+fn assert_rehearsal_and_hunt_can_be_read(version: &str, failure: &str) {
+    let folder = saved_by(version);
     for (command, code) in [
         ("compare rehearsal rehearsal", 0),
-        ("replay hunt-client/program-0 --out again", 100),
+        (&format!("replay hunt-client/{failure} --out again"), 100),
         ("merge hunt-client --out merged", 100),
     ] {
         let done = run(&folder, command);
