@@ -16,12 +16,15 @@ use redrill_node::{Fact, Reply};
 
 const MASTERS: usize = 3;
 
-/// Each case simulates a minute of a cluster, and the same cases are tested each time.
+/// Each case simulates a minute of a cluster, and only `PROPTEST_RNG_SEED` chooses other cases.
 fn config() -> Config {
     Config {
         cases: 12,
         rng_algorithm: RngAlgorithm::ChaCha,
-        rng_seed: RngSeed::Fixed(1),
+        rng_seed: match Config::default().rng_seed {
+            RngSeed::Random => RngSeed::Fixed(1),
+            chosen @ RngSeed::Fixed(_) => chosen,
+        },
         failure_persistence: None,
         ..Config::default()
     }

@@ -260,7 +260,7 @@ fn switching_appendonly_on_keeps_old_data_and_writes_during_the_rewrite() {
             save: Vec::new(),
             ..config(7000)
         };
-        let (host, mut client) = start_master(&lan, 1, off).await;
+        let (mut host, mut client) = start_master(&lan, 1, off).await;
         client.ok(&["SET", "a", "1"]).await;
         host.disk.set_sync_duration(Duration::from_millis(300));
         client.ok(&["CONFIG", "SET", "appendonly", "yes"]).await;
@@ -268,7 +268,10 @@ fn switching_appendonly_on_keeps_old_data_and_writes_during_the_rewrite() {
         sleep(Duration::from_secs(3)).await;
         let manifest = read_text(host.disk.data_files(), MANIFEST);
         assert!(manifest.contains("base.rdb seq 1 type b"), "{manifest}");
-        assert!(read_text(host.disk.data_files(), INCREMENT).contains("SET"));
+        host.config.appendonly = true;
+        let (_host, mut client) = restart(&lan, host).await;
+        assert_eq!(get(&mut client, "a").await, Reply::bulk("1"));
+        assert_eq!(get(&mut client, "b").await, Reply::bulk("2"));
     });
 }
 

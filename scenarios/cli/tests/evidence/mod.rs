@@ -28,7 +28,7 @@ use servers::Servers;
 
 #[test]
 fn drawn_evidence_gives_no_wrong_answer() {
-    for_each_seed("evidence::drawn", &[28, 39], |referee, case| {
+    for_each_seed("evidence::drawn", &[4, 28, 39], |referee, case| {
         let cluster = Cluster::draw(&mut case.dice);
         let collection = Collection::draw(&mut case.dice, &cluster);
         referee.judge(case, &cluster, &collection, &cluster)
@@ -90,7 +90,7 @@ fn repeat_command(test: &str, seed: u64) -> String {
         .filter_map(assignment)
         .collect();
     format!(
-        "{variables}EVIDENCE_SEEDS={seed}..{} cargo test -p redrill-cli --test main {test}",
+        "{variables}EVIDENCE_SEEDS={seed}..{} cargo t --test main {test}",
         seed + 1
     )
 }

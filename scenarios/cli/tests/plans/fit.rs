@@ -1,7 +1,7 @@
 //! Plans for clusters on which the usual commands would not work, and for limits.
 
 use super::{SAME_HOST, script};
-use crate::support::{assert_passes_shellcheck, redrill, sample};
+use crate::support::{assert_passes_shellcheck, redrill};
 
 /// Three masters on hosts of their own, with another bus port.
 const MASTERS: &str = "\
@@ -42,6 +42,7 @@ fn assert_plan(plan: &str, has: &[&str], lacks: &[&str]) {
     }
 }
 
+#[test]
 fn files_come_before_a_move_unless_the_limits_allow_the_loss() {
     let cache = format!("{SAME_HOST}save = ''");
     assert_plan(
@@ -57,6 +58,7 @@ fn files_come_before_a_move_unless_the_limits_allow_the_loss() {
     );
 }
 
+#[test]
 fn without_config_a_setting_needs_restarts_and_a_move_risks_a_shard() {
     let plan = plan(&format!(
         "{SAME_HOST}[operations]\nconfig-command = 'disabled'"
@@ -80,6 +82,7 @@ fn without_config_a_setting_needs_restarts_and_a_move_risks_a_shard() {
     );
 }
 
+#[test]
 fn a_setting_that_is_an_argument_is_not_left_to_config_rewrite() {
     let plan = plan(&format!("{APART}[operations]\narguments = ['appendonly']"));
     assert_plan(
@@ -89,6 +92,7 @@ fn a_setting_that_is_an_argument_is_not_left_to_config_rewrite() {
     );
 }
 
+#[test]
 fn an_import_gives_the_plan_its_options_and_bus_ports_but_no_secret() {
     let config = "cluster-enabled yes\ncluster-node-timeout 1000\nappendonly yes\nrename-command CONFIG hunter-one\n";
     let plan = plan_of(
@@ -125,17 +129,6 @@ fn the_next_start_gets_the_settings_that_run_and_no_file_gets_the_password() {
         ],
         &["hunter"],
     );
-}
-
-#[test]
-fn a_sample_of_clusters_gets_a_plan_that_fits() {
-    let all: [fn(); 4] = [
-        files_come_before_a_move_unless_the_limits_allow_the_loss,
-        without_config_a_setting_needs_restarts_and_a_move_risks_a_shard,
-        a_setting_that_is_an_argument_is_not_left_to_config_rewrite,
-        an_import_gives_the_plan_its_options_and_bus_ports_but_no_secret,
-    ];
-    sample(all, 4).for_each(|test| test());
 }
 
 #[test]

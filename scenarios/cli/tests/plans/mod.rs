@@ -31,13 +31,23 @@ fn for_each_cluster(test: &str, few: &[u64], check: fn(u64, &str) -> String) {
         .map_or(if many.is_some() { 30 } else { 7 }, |it| {
             it.parse().unwrap()
         });
-    let failed = many.unwrap_or_else(|| few.to_vec()).into_iter().filter_map(|seed| {
-        let result = std::panic::catch_unwind(|| check(seed, &clusters::random(seed, most_nodes)));
-        #[expect(clippy::print_stdout, reason = "`--nocapture` shows what was tried")]
-        result.as_ref().into_iter().for_each(|it| println!("seed {seed}: {it}"));
-        let repeat = format!("PLAN_NODES={most_nodes} PLAN_SEEDS={seed}..{} cargo test -p redrill-cli --test main {test}", seed + 1);
-        result.is_err().then_some(repeat)
-    });
+    let failed = many
+        .unwrap_or_else(|| few.to_vec())
+        .into_iter()
+        .filter_map(|seed| {
+            let result =
+                std::panic::catch_unwind(|| check(seed, &clusters::random(seed, most_nodes)));
+            #[expect(clippy::print_stdout, reason = "`--nocapture` shows what was tried")]
+            result
+                .as_ref()
+                .into_iter()
+                .for_each(|it| println!("seed {seed}: {it}"));
+            let repeat = format!(
+                "PLAN_NODES={most_nodes} PLAN_SEEDS={seed}..{} cargo t --test main {test}",
+                seed + 1
+            );
+            result.is_err().then_some(repeat)
+        });
     let failed = Vec::from_iter(failed);
     assert!(failed.is_empty(), "repeat with\n{}", failed.join("\n"));
 }
