@@ -41,6 +41,13 @@ fn a_shard_that_restarts_empty_loses_its_writes_although_all_keys_are_written_ag
 }
 
 #[test]
+fn keys_that_expire_in_an_old_snapshot_do_not_hide_the_loss_of_later_writes() {
+    let steps = "[[step]]; at = '3s'; run = 'SAVE'; on = 'm1'; [[step]]; at = '8s'; crash = 'm1'; restart-after = '1s'";
+    let counts = ["", "workload.ttl = '1s'"].map(|ttl| lost(&format!("{ttl}; {steps}")));
+    assert!(counts[0] > 0.0 && counts[0] == counts[1], "{counts:?}");
+}
+
+#[test]
 fn moved_slots_lose_their_writes_only_with_their_new_master() {
     let moved = "workload.clients = { count = 1, slots-of = 'm1' }; [[step]]; at = '10s'; \
                  move-slots = { slots = '0-499', from = 'm1', to = 'm2' }";

@@ -67,6 +67,11 @@ impl Node {
             if is_master && expired {
                 counts.expired += 1;
                 if rdb.aux.replication.is_some() {
+                    if counts.expired == 1 {
+                        // The deletions descend from the file, not from what the last process had.
+                        self.data
+                            .set_version(self.data.version, KeyspaceChange::Loaded);
+                    }
                     commands::tell_expired(&mut self.data, &entry.key);
                 }
                 continue;

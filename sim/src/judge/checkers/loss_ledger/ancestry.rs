@@ -8,6 +8,8 @@
 //! and a key that has expired never arrives. These move when their slot is handed over. The price: if the final data
 //! have only a part of an import, the fate of their writes is unknown.
 
+use redrill_node::KeyspaceChange;
+
 use super::TurningPoints;
 use super::executions::{Executions, Write};
 use super::migrations::{Method, Migration};
@@ -146,19 +148,30 @@ impl Ancestry<'_, '_> {
         kind: KeyKind,
         migrations: &[Migration],
     ) -> Ancestors {
-        let lineage = self.keyspaces.lineage(data);
-        let root = lineage
-            .last()
-            .and_then(|root| self.keyspaces.get(root.keyspace));
-        let foreign = root.filter(|root| self.keyspaces.is_foreign(root));
+        let mut lineage = self.keyspaces.lineage(data);
+        let known_since = self.cut_at_unknown_origin(&mut lineage);
         let cleared = self
             .last_flush(&lineage, kind)
             .max(self.last_departure(&lineage, migrations));
         Ancestors {
             cleared: cleared.unwrap_or(0),
-            known_since: foreign.map_or(0, |root| root.index),
+            known_since: known_since.unwrap_or(0),
             lineage,
         }
+    }
+
+    /// Returns the index of the record with the newest data whose origin the log does not show.
+    fn cut_at_unknown_origin(&self, lineage: &mut Vec<Data>) -> Option<usize> {
+        let (position, index) = lineage.iter().enumerate().find_map(|(position, data)| {
+            let keyspace = self.keyspaces.get(data.keyspace)?;
+            // Up to 0.6, a node deleted the expired keys of its file before it recorded the version of that file.
+            let hides_file =
+                keyspace.why == KeyspaceChange::Ended && data.until > keyspace.index + 1;
+            (hides_file || self.keyspaces.is_foreign(keyspace))
+                .then_some((position, keyspace.index))
+        })?;
+        lineage.truncate(position + 1);
+        Some(index)
     }
 
     /// Whether a lineage has what a node did at a record.
