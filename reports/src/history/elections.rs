@@ -239,7 +239,8 @@ impl Elections {
             let faults = master
                 .into_iter()
                 .chain([node])
-                .filter_map(|node| nodes.faults.on(node, asks));
+                .filter_map(|node| nodes.faults.on(node, asks))
+                .chain(nodes.faults.unanswered.get(&node).copied());
             self.manual
                 .add(node, at_us, faults.max_by_key(|fault| fault.began_us));
         } else if let Fact::ElectionWon {

@@ -56,12 +56,15 @@ pub(crate) struct Faults {
     hits: BTreeMap<NodeNumber, Vec<Fault>>,
     /// When each node last answered the operator.
     replied_us: BTreeMap<NodeNumber, u64>,
+    /// The command that each node has not answered yet. The step of a `preStop` hook ends before that.
+    pub(super) unanswered: BTreeMap<NodeNumber, Fault>,
 }
 
 impl Faults {
     pub(super) fn observe(&mut self, index: usize, record: &Record) {
         if let Event::Operator { node, .. } = record.event {
             self.replied_us.insert(node, record.at_us);
+            self.unanswered.remove(&node);
         }
         match record.event.fault() {
             Some(FaultEvent::Began {
@@ -81,6 +84,9 @@ impl Faults {
                 self.sources.entry(source).or_insert((fault, span));
                 for node in &targets.nodes {
                     self.hits.entry(*node).or_default().push(fault);
+                    if fault.kind == FaultKind::Run {
+                        self.unanswered.insert(*node, fault);
+                    }
                 }
             }
             Some(FaultEvent::Ended(source)) => {
@@ -103,10 +109,15 @@ impl Faults {
 
     /// The passing weather that was active for most of a time.
     pub(crate) fn passing_weather(&self, span: Span) -> Option<WeatherKind> {
-        let (fault, _) = self.sources.values().find(|(fault, active)| {
-            fault.is_passing_weather() && 2 * active.within(span).length_us() > span.length_us()
-        })?;
-        fault.weather
+        let passing = self
+            .sources
+            .values()
+            .filter(|(fault, _)| fault.is_passing_weather());
+        let shares =
+            passing.map(|(fault, active)| (active.within(span).length_us(), fault.weather));
+        let total_us: u64 = shares.clone().map(|(us, _)| us).sum();
+        let (_, longest) = shares.max()?;
+        longest.filter(|_| 2 * total_us > span.length_us())
     }
 
     pub(super) fn has_ended(&self, fault: Fault) -> bool {

@@ -104,7 +104,9 @@ impl History<'_> {
                 let span = Span::new(run[0].span.from_us, run[run.len() - 1].span.to_us);
                 let span = span.within(under_load);
                 let has_owner = run[0].state != State::Down(Cause::NoOwner);
-                let outage = outages.entry((span.from_us, span.to_us, has_owner, run[0].shard));
+                // Slots that move meanwhile have other causes than those that stay.
+                let shards = [run[0].shard, run[run.len() - 1].shard];
+                let outage = outages.entry((span.from_us, span.to_us, has_owner, shards));
                 let outage = outage.or_insert_with(|| self.outage(run, span, next));
                 add_range(&mut outage.slots, range);
             }

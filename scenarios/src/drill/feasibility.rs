@@ -110,8 +110,8 @@ fn waits_for_protocol(limit: &Expectation, scenario: &Scenario) -> bool {
     let mut clients = scenario.workload.clients.iter();
     let is_noticed =
         limit.measure != Measure::WriteGap || clients.any(|client| client.only_slots_of.is_none());
-    // Later steps add values, which can lower any other statistic.
-    let decides = limit.statistic == Statistic::Max || scenario.steps.len() == 1;
+    // Later steps add values, which can lower any statistic but the longest gap.
+    let decides = is_gap && limit.statistic == Statistic::Max || scenario.steps.len() == 1;
     has_one_timeout
         && has_one_engine
         && is_noticed

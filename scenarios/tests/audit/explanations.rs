@@ -153,7 +153,9 @@ fn check_claims(run: &Run, story: &Story<'_>, text: &str, outages: &[&Outage]) {
         require!(run, fits, "a sentence names the wrong step", text);
     }
     for claim in &story.claims {
-        let fits = outages.iter().any(|outage| is_true(run, claim, outage));
+        let fits = outages
+            .iter()
+            .any(|outage| outage.is_of_moved_slots() || is_true(run, claim, outage));
         require!(run, fits, kind(claim), text, outages);
     }
     let has = |is_it: fn(&Claim<'_>) -> bool| story.claims.iter().any(is_it);

@@ -228,7 +228,8 @@ fn check_step(run: &Run, step: &Step) {
             .wins_of(run.log.shard(&outage.shard))
             .next()
             .is_some();
-        if outage.step == Some(step.step) && is_lost && !has_election {
+        if outage.step == Some(step.step) && is_lost && !has_election && !outage.is_of_moved_slots()
+        {
             let fits = step.not_replaced.contains(&outage.shard);
             require!(run, fits, "not_replaced omits a master", step, outage);
         }

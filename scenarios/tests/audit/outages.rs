@@ -17,6 +17,8 @@ pub(crate) fn check(run: &Run) {
         check_form(run, outage);
         if outage.is_down() {
             check_writes(run, outage);
+        }
+        if outage.is_down() && !outage.is_of_moved_slots() {
             check_cause(run, outage);
             check_ending(run, outage);
         }
@@ -90,7 +92,7 @@ fn check_form(run: &Run, outage: &Outage) {
 fn check_writes(run: &Run, outage: &Outage) {
     let shard = run.log.shard(&outage.shard);
     let named = sentences::slots(&outage.explanation);
-    let has_moved = run.case.has("move-slots");
+    let has_moved = run.case.has("move-slots") || run.case.has("importing");
     let has_deleted = shard == 0 && run.case.has("DELSLOTS");
     let is_affected = |slot: &u16| {
         named.as_ref().is_none_or(|slots| slots.contains(slot))
@@ -208,10 +210,7 @@ fn check_ending(run: &Run, outage: &Outage) {
             "failed_over without an election",
             outage
         );
-    } else if sentences::slots(&outage.explanation)
-        .is_none_or(|slots| !MOVED_SLOTS.contains(slots.end()))
-    {
-        // A replica can win without the slots that its master has just imported.
+    } else {
         let during = later().find(|win| span.contains(win.at) && !same(win.at, span.from));
         require!(
             run,

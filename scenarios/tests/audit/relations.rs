@@ -10,9 +10,10 @@ use redrill::sim::trace_io;
 use redrill::sweep::{self, Sweep};
 use serde_json::Value;
 
+use crate::log::Fault;
 use crate::result::{Gaps, difference, list, number, text};
 use crate::run::{Run, parse, simulate};
-use crate::span::same;
+use crate::span::{NOTABLE_MS, same};
 use crate::{formats, seeds, sentences, weather};
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -106,11 +107,17 @@ fn longer(run: &Run) {
     check_same_failovers(run, &long);
     if late.is_empty() && !run.is_lower_bound("coverage-gap") {
         let exact = run.result.coverage_gap_ms;
+        // By the manual, a pause that has only just begun at the end is no lower bound.
+        let sample_ms = if run.log.faults.iter().any(Fault::is_pause) {
+            NOTABLE_MS
+        } else {
+            0.0
+        };
         let grown = long
             .result
             .outages
             .iter()
-            .find(|outage| outage.from_ms < end && outage.lasted_ms > exact);
+            .find(|outage| outage.from_ms < end - sample_ms && outage.lasted_ms > exact);
         require!(
             run,
             grown.is_none(),

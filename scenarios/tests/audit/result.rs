@@ -6,6 +6,7 @@ use std::fmt;
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::actions::MOVED_SLOTS;
 use crate::span::Span;
 
 #[derive(Deserialize)]
@@ -54,6 +55,12 @@ impl Outage {
         self.weather
             .as_deref()
             .is_some_and(|kind| !["crash", "zone-outage", "maintenance", "probe"].contains(&kind))
+    }
+
+    /// We do not follow the owners of single slots, so we cannot check the causes of such an outage.
+    pub(crate) fn is_of_moved_slots(&self) -> bool {
+        crate::sentences::slots(&self.explanation)
+            .is_some_and(|slots| MOVED_SLOTS.contains(slots.end()))
     }
 
     pub(crate) fn is_pause(&self) -> bool {

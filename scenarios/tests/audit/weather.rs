@@ -1,5 +1,7 @@
 //! The same fault as a step and as weather gives the same outages, gaps and losses.
 
+use redrill::sim::scenario::StallKind;
+use redrill::sim::trace::FaultKind;
 use serde_json::{Value, json};
 
 use crate::actions::WEATHER;
@@ -57,6 +59,12 @@ pub(crate) fn check(run: &Run) {
     .unwrap();
     // By the manual, a pause that has only just begun at the end does not make an outage a lower bound.
     if fault.is_pause() && step.is_lower_bound("coverage-gap") {
+        return;
+    }
+    // The `DEBUG SLEEP` of a step cannot be interrupted, while the weather ends with the drill.
+    if fault.kind == FaultKind::Stall(StallKind::DebugSleep)
+        && !step.log.state(step.log.drill().to).stopped.is_empty()
+    {
         return;
     }
     require_equal(

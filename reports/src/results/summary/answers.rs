@@ -100,9 +100,17 @@ impl Assessment<'_> {
             return format!("no{share}: the longest outage lasted {}", spread.words());
         }
         let mut counts = BTreeMap::new();
-        for outage in self.measures().flat_map(|run| &run.outages) {
-            let is_own = outage.lasted_ms > 0.0 && !outage.reason.is_knock_on();
-            *counts.entry(&outage.shard).or_insert(0) += u64::from(is_own);
+        let mut down_until_ms = BTreeMap::new();
+        let outages = self.measures().flat_map(|run| &run.outages);
+        for outage in
+            outages.filter(|outage| outage.lasted_ms > 0.0 && !outage.reason.is_knock_on())
+        {
+            // During a reshard, each slot can have an outage of its own.
+            let until_ms = down_until_ms
+                .entry(&outage.shard)
+                .or_insert(f64::NEG_INFINITY);
+            *counts.entry(&outage.shard).or_insert(0) += u64::from(outage.from_ms > *until_ms);
+            *until_ms = until_ms.max(outage.from_ms + outage.lasted_ms);
         }
         let text = format!("no: the longest outage lasted {}", longest.rough_time());
         match counts.into_iter().rev().max_by_key(|(_, count)| *count) {
