@@ -22,7 +22,11 @@ impl Causes<'_, '_> {
             .filter_map(|data| self.keyspaces.get(data.keyspace));
         let holders: Vec<NodeNumber> = holders.map(|keyspace| keyspace.node).collect();
         let mut deletions = self.turning_points.deletions.iter();
-        let deleted = deletions.find(|it| it.index > kept.index && holders.contains(&it.node));
+        let deleted = deletions.find(|deletion| {
+            deletion.index > kept.index
+                && holders.contains(&deletion.node)
+                && slot.is_none_or(|slot| deletion.concerns(slot))
+        });
         if let Some(deletion) = deleted {
             let name = self.cluster.name(deletion.node);
             let (cause, why) = if deletion.by_operator {

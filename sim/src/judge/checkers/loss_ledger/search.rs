@@ -215,10 +215,11 @@ impl<'b, 't> Search<'b, 't> {
             self.ancestry
                 .is_in_open_slot(&carriers, key.kind, key.migrations)
         };
-        match ancestors.fate(&carriers) {
-            Fate::Lost if key.audit.is_none() && is_stranded() => Fate::Unknown,
-            fate => fate,
+        let fate = ancestors.fate(&carriers);
+        if fate == Fate::Lost && key.audit.is_none() && is_stranded() {
+            return Fate::Unknown;
         }
+        fate
     }
 
     /// A program's command may have changed nothing.

@@ -560,6 +560,7 @@ fn keys_edited_by_an_operator_make_the_result_unknown() {
 #[test]
 fn keys_deleted_with_their_slots_make_the_result_unknown() {
     let mut log = replicated();
+    log.owned("m1", Some(id("m2")), 4, THIRDS[0], SlotChange::Claimed);
     log.fact("m1", Fact::DirtySlotsDeleted { keys: 1 });
     log.converged().audited(1, None, "m1");
     let findings = log.check();

@@ -68,7 +68,7 @@ pub(super) struct Crash {
 }
 
 /// A node deleted many keys at once.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Deletion {
     pub(super) node: NodeNumber,
     pub(super) at_us: u64,
@@ -76,6 +76,14 @@ pub(super) struct Deletion {
     pub(super) index: usize,
     /// Whether an operator deleted them, with `FLUSHALL` or `CLUSTER RESET`. Otherwise the node had lost the slots.
     pub(super) by_operator: bool,
+    /// The slots that its shard still owned.
+    owned: Vec<SlotRange>,
+}
+
+impl Deletion {
+    pub(super) fn concerns(&self, slot: u16) -> bool {
+        self.by_operator || !self.owned.iter().any(|range| range.contains(slot))
+    }
 }
 
 /// A node got slots.
@@ -197,11 +205,16 @@ impl TurningPoints {
                 .and_then(|number| keyspaces.get(number));
             if now.is_some_and(|now| now.why != KeyspaceChange::Ended) {
                 let by_operator = matches!(fact, Fact::Flushed { .. });
+                let owned = cluster
+                    .node(node)
+                    .into_iter()
+                    .flat_map(|now| now.view.slots.ranges_of(now.replica_of.unwrap_or(node)));
                 self.deletions.push(Deletion {
                     node,
                     at_us,
                     index,
                     by_operator,
+                    owned: owned.collect(),
                 });
             }
         } else if let Fact::SlotsOwned {
