@@ -61,6 +61,36 @@ fn moved_slots_lose_their_writes_only_with_their_new_master() {
 }
 
 #[test]
+fn an_atomic_migration_is_not_blamed_for_keys_in_the_slots_that_stayed() {
+    let migration = "[[step]]; at = '5s'; run = 'CLUSTER MIGRATESLOTS SLOTSRANGE 5461 7000 NODE {id:m1}'; on = 'm2'";
+    let summary = run(&format!(
+        "engine = 'valkey-9.1'; {migration}; [[step]]; at = '10s'; run = 'FLUSHALL'; on = 'm2'"
+    ));
+    assert!(summary.measures()[0].lost_by_cause.keys().eq(["deleted"]));
+}
+
+#[test]
+fn a_short_crash_is_not_too_short_for_a_failover_if_the_node_must_load_its_data() {
+    let crash = "config.appendonly = 'yes'; [[step]]; at = '1s'; crash = 'm1'; restart-after = '2s'; expect = 'failover'";
+    assert_eq!(drill(crash).warnings().len(), 1);
+    assert!(
+        drill(&format!("data.size = '8GiB'; {crash}"))
+            .warnings()
+            .is_empty()
+    );
+}
+
+#[test]
+fn a_master_that_returned_leaves_the_failover_time_open_however_long_the_drill_is() {
+    let stall = "[[step]]; at = '1s'; stall = 'm1'; for = '5100ms'; expect = 'any'";
+    let text = run(&format!("expect.failover-time = 'max < 30s'; {stall}")).markdown();
+    assert!(
+        text.contains("had no failover") && !text.contains("too short"),
+        "{text}"
+    );
+}
+
+#[test]
 fn a_crash_by_the_weather_loses_the_files_that_the_next_start_lacks() {
     let crash =
         "duration = '20s'; [[weather.crash]]; on = 'r1'; every = '20s'; restart-after = '1s'";

@@ -66,7 +66,14 @@ pub(super) fn obstacle(scenario: &Scenario) -> Option<Obstacle> {
     let (sentence, rule) = match (step.expectation, brief_us) {
         (Some(StepExpectation::NoFailover), _) | (None, Some(_)) => return None,
         (Some(StepExpectation::Failover), Some(lasts_us)) => {
-            victims(scenario, step).first()?;
+            // A node that loads its data, or meets a further fault, can stay away for longer.
+            let loads_data =
+                scenario.cold_bytes > 0 && matches!(step.action.effect(), Effect::Ends(_));
+            let is_alone =
+                first_failure(scenario).is_none_or(|failure| failure.alone_us == lasts_us);
+            victims(scenario, step)
+                .first()
+                .filter(|_| is_alone && !loads_data)?;
             let [lasts, timeout] = [lasts_us, timeout_us].map(|it| duration_text(it as f64));
             let sentence = format!(
                 "the fault ends after {lasts}, before the cluster-node-timeout of {timeout} has passed"

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use redrill_sim::checkers::Findings;
 use redrill_sim::scenario::{Measure, Unit};
-use redrill_sim::trace::{Event, Evidence, Phase, Trace};
+use redrill_sim::trace::{Event, Evidence, Header, Phase, Trace};
 
 use super::{Availability, Definition, Measures};
 use crate::history::{History, Length};
@@ -158,6 +158,9 @@ fn of_clients(measure: Measure, trace: &Trace, findings: &Findings) -> Option<St
             grouped(ledger.unchecked as u64),
             grouped(ledger.acknowledged as u64)
         )),
+        Measure::LostAckedWrites if ledger.unchecked > 0 && expiry_hides_versions(&trace.header) => Some(
+            "keys that expire hid which writes the real servers had. Built-in nodes can tell".to_owned(),
+        ),
         Measure::LostAckedWrites if ledger.unchecked > 0 => Some(format!(
             "{} of {} acknowledged writes could not be checked",
             grouped(ledger.unchecked as u64),
@@ -165,4 +168,10 @@ fn of_clients(measure: Measure, trace: &Trace, findings: &Findings) -> Option<St
         )),
         _ => None,
     }
+}
+
+fn expiry_hides_versions(header: &Header) -> bool {
+    header.servers.is_some()
+        && !header.has(Evidence::DataVersions)
+        && header.clients.iter().any(|client| client.keys_expire)
 }

@@ -198,6 +198,17 @@ pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation) -> Option
     Some(summarize(limit.measure, limit.statistic, &[run.measures.as_ref()?])?.value)
 }
 
+/// Why a value of this measure is a lower bound.
+fn why_undecided(measure: Measure) -> &'static str {
+    if measure == Measure::FailoverTime {
+        "an outage had no failover during the drill. To accept that, limit write-gap instead"
+    } else if [Measure::WriteGap, Measure::ReadGap].contains(&measure) {
+        "the drill is too short to decide it, or its clients tried too rarely during the outage"
+    } else {
+        "the drill is too short to decide it"
+    }
+}
+
 /// `write-gap 123.80 s, expected < 15 s`.
 fn missed_words(expectation: &Expectation, result: &EvaluatedExpectation) -> String {
     let name = match result.samples {
@@ -215,10 +226,7 @@ fn missed_words(expectation: &Expectation, result: &EvaluatedExpectation) -> Str
         (ExpectationOutcome::NotEnoughData, Some(_)) => format!(
             "{name} {}, {expected}: {}",
             measured(result),
-            why.unwrap_or(match [Measure::WriteGap, Measure::ReadGap].contains(&result.measure) {
-                true => "the drill is too short to decide it, or its clients tried too rarely during the outage",
-                false => "the drill is too short to decide it",
-            })
+            why.unwrap_or(why_undecided(result.measure))
         ),
         (ExpectationOutcome::Met | ExpectationOutcome::Missed, Some(_)) => {
             format!("{name} {}, {expected}", measured(result))
