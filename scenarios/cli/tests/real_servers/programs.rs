@@ -102,6 +102,39 @@ asyncio.run(main())",
 }
 
 #[test]
+fn the_writes_of_a_program_move_with_their_slot_and_are_lost_with_its_new_master() {
+    needs!(RedisServer, RedisPy);
+    let moved = "[[step]]\nat = '1s'\nmove-slots = { slots = '15495', from = 'm3', to = 'm2' }\n";
+    let restart = "[[step]]\nat = '3s'\ncrash = 'm2'\nrestart-after = '300ms'\nexpect = 'any'\n";
+    for (steps, lost) in [(moved.to_owned(), 0), (format!("{moved}{restart}"), 20)] {
+        let drill = Drill::new(&steps);
+        let command = drill.python(
+            "client = redis.RedisCluster.from_url(URL)
+for job in range(20): client.rpush(f'{{a}}jobs:{job % 5}', job)",
+        );
+        let run = drill.with_client(0, &command);
+        assert_eq!(run["lost_acked_writes"], lost);
+        assert_eq!(run["lower_bounds"]["lost-acked-writes"], Value::Null);
+    }
+}
+
+#[test]
+fn keys_that_expire_hide_a_loss_only_if_they_are_gone_before_the_failover() {
+    needs!(RedisServer);
+    let drill = Drill::new(LOSS);
+    let [late, early] =
+        ["1h", "50ms"].map(|ttl| drill.ends_with(0, &["--set", &format!("workload.ttl={ttl}")]));
+    assert!(
+        late.contains("Writes lost? yes: 9 acknowledged") && !late.contains("keys that expire"),
+        "{late}"
+    );
+    assert!(
+        early.contains("Writes lost? unknown: keys that expire"),
+        "{early}"
+    );
+}
+
+#[test]
 fn writes_that_a_script_has_deleted_without_declaring_their_keys_are_not_lost() {
     needs!(RedisServer, RedisPy);
     let drill = Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nrestart-after = '5s'\n");

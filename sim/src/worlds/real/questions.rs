@@ -215,15 +215,17 @@ impl Questions<'_, '_> {
         if keys.is_empty() {
             return Some(Vec::new());
         }
-        let commands = keys.iter().flat_map(|key| -> [Vec<&[u8]>; 3] {
+        let commands = keys.iter().flat_map(|key| -> [Vec<&[u8]>; 4] {
             [
+                // The node may still be importing the slot.
+                vec![b"ASKING"],
                 vec![b"PTTL", key],
                 vec![b"MEMORY", b"USAGE", key],
                 vec![b"DEBUG", b"DIGEST-VALUE", key],
             ]
         });
         let (replies, now_us) = (self.ask(&Vec::from_iter(commands))?, self.outside.now_us);
-        let each = replies.as_chunks().0.iter().map(|[ttl, bytes, digest]| {
+        let each = replies.as_chunks().0.iter().map(|[_, ttl, bytes, digest]| {
             Some(KeyDescription {
                 digest: match digest {
                     Reply::Array(digests) => digest_in(digests.first()?)?,

@@ -45,7 +45,7 @@ pub(super) struct Ancestors {
 
 #[derive(Clone, Copy)]
 pub(super) struct Carrier {
-    pub(super) execution: Execution,
+    execution: Execution,
     /// Its keyspace may contain the write after the record with this index.
     possible_after: usize,
     /// Its keyspace does contain the write after the record with this index.
@@ -67,6 +67,16 @@ impl From<Execution> for Carrier {
             possible_after: execution.index,
             certain_after: execution.index,
             has_left_source: false,
+        }
+    }
+}
+
+impl Carrier {
+    /// Its execution as a lineage has it. A handover makes no version, so it stands where its keys began to arrive.
+    pub(super) const fn in_lineage(&self) -> Execution {
+        Execution {
+            index: self.possible_after,
+            ..self.execution
         }
     }
 }

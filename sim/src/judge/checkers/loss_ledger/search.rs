@@ -247,7 +247,7 @@ impl<'b, 't> Search<'b, 't> {
     /// Why the final data do not contain a write.
     fn explain(&self, key: &Key<'_>, write: &Write) -> Explanation {
         let carriers = self.carriers(key, write);
-        let executions: Vec<Execution> = carriers.iter().map(|carrier| carrier.execution).collect();
+        let executions: Vec<Execution> = carriers.iter().map(Carrier::in_lineage).collect();
         if executions.is_empty() {
             return self.cause_without_execution(write);
         }

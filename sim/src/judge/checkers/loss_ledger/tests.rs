@@ -720,6 +720,12 @@ fn the_writes_of_a_program_move_with_their_slot_and_are_unchecked_if_half_of_it_
         m2_restarts_with_the_slots(&mut log);
         let ledger = log.converge_and_check().ledger;
         assert_eq!((ledger.lost.len(), ledger.unchecked), (lost, unchecked));
+        assert!(
+            ledger
+                .lost
+                .iter()
+                .all(|write| write.cause == LossCause::NotPersisted)
+        );
     }
 }
 
