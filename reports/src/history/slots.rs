@@ -86,7 +86,16 @@ impl Slots {
 
     /// The number of slots that a node claimed at a time.
     pub(crate) fn count_of(&self, node: NodeNumber, at_us: u64) -> usize {
-        let is_its = |claim: &Claim| claim.node == node && claim.span.contains(at_us);
+        self.count(at_us, |claim| claim.node == node)
+    }
+
+    /// The same for all masters of a shard. A replaced one can stay a master with slots that it has imported.
+    pub(crate) fn count_of_shard(&self, shard: NodeNumber, at_us: u64) -> usize {
+        self.count(at_us, |claim| claim.shard == shard)
+    }
+
+    fn count(&self, at_us: u64, counts: impl Fn(&Claim) -> bool) -> usize {
+        let is_its = |claim: &Claim| counts(claim) && claim.span.contains(at_us);
         let own = self
             .ranges()
             .filter(|range| self.claims[&range.first].iter().any(is_its));

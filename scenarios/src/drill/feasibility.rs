@@ -117,6 +117,7 @@ fn waits_for_protocol(limit: &Expectation, scenario: &Scenario) -> bool {
         && is_noticed
         && decides
         && (failure.stops_writes || !is_gap)
+        && failure.alone_us >= scenario.config.node_timeout_us()
         && failure.alone_us as f64 > limit.bound * 1000.0
 }
 

@@ -265,9 +265,13 @@ fn check_failover(run: &Run, failover: &Failover, win: &Win) {
 fn check_omitted_gaps(run: &Run, shard: u16) {
     for gap in gaps(run, &operations(run, shard, true, None)) {
         if !gap.has_idle_time && gap.failing_ms.is_some_and(|ms| ms >= NOTABLE_MS) {
-            let is_listed = run
-                .outages_of(shard)
-                .any(|outage| outage.span().touches(gap.span));
+            // Slots that have moved are listed with their new shard.
+            let shares_slots =
+                |other| other == shard || run.changes_slots(shard) && run.changes_slots(other);
+            let mut outages = run.result.outages.iter();
+            let is_listed = outages.any(|outage| {
+                shares_slots(run.log.shard(&outage.shard)) && outage.span().touches(gap.span)
+            });
             let kind = "all writes fail for a second, but nothing is listed";
             require!(run, is_listed, kind, run.log.name(shard), gap.span);
         }

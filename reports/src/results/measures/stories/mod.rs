@@ -76,7 +76,7 @@ impl<'a> Story<'a> {
             is_partial: slots
                 < history
                     .slots
-                    .count_of(outage.stretches[0].node, outage.span.from_us),
+                    .count_of_shard(outage.shard, outage.span.from_us),
             ending: Ending::Stayed,
             successor: None,
             away_us: 0,
