@@ -130,6 +130,21 @@ fn a_limit_below_a_second_covers_a_short_stall() {
 }
 
 #[test]
+fn an_outage_that_began_before_its_forced_failover_has_one_gap() {
+    let summary = run(
+        "[[step]]; at = '5s'; block = { from = 'm1', to = 'r1' }; for = '10s'; \
+         [[step]]; at = '7s'; run = 'CLUSTER FAILOVER FORCE'; on = 'r1'",
+    );
+    let gaps = summary.quantiles["write_gap_ms"];
+    let measures = summary.measures()[0];
+    assert!(measures.failovers[0].write_gap_ms < Some(gaps.max));
+    assert_eq!(
+        (gaps.count, Some(gaps.max)),
+        (1, measures.outages[0].write_gap_ms)
+    );
+}
+
+#[test]
 fn only_any_accepts_a_stall_that_ends_in_a_failover_for_some_seeds() {
     let code = |expect: &str| {
         let text =

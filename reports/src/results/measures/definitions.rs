@@ -265,13 +265,33 @@ fn gaps(
     let own = timed(run, scope)
         .map(of_failover)
         .chain(outages.map(of_outage));
-    let mut gaps: Vec<Value> = own.filter_map(value).collect();
-    if scope == Scope::All {
-        let listed = run.outages.iter().map(of_outage).filter_map(value);
-        let longest = listed.max_by(|one, other| one.value.total_cmp(&other.value));
-        gaps.extend(longest.filter(|longest| gaps.iter().all(|gap| gap.value < longest.value)));
+    let mut gaps: Vec<Option<Value>> = own.map(value).collect();
+    let listed = run
+        .outages
+        .iter()
+        .filter_map(|outage| Some((outage, value(of_outage(outage))?)));
+    if scope == Scope::All
+        && let Some((outage, longest)) =
+            listed.max_by(|(_, one), (_, other)| one.value.total_cmp(&other.value))
+        && gaps.iter().flatten().all(|gap| gap.value < longest.value)
+    {
+        // An outage can begin before the command that ends it, and still has only one gap.
+        match timed(run, scope).position(|failover| answers(failover, outage)) {
+            Some(position) => gaps[position] = Some(longest),
+            None => gaps.push(Some(longest)),
+        }
     }
-    gaps
+    gaps.into_iter().flatten().collect()
+}
+
+fn answers(failover: &Failover, outage: &ShardOutage) -> bool {
+    let is_in_time = |at_ms: f64| at_ms + failover.won_ms >= outage.from_ms;
+    outage.failed_over
+        && outage
+            .successor
+            .as_ref()
+            .is_none_or(|successor| *successor == failover.promoted)
+        && failover.fault_at_ms.is_none_or(is_in_time)
 }
 
 fn mistake_times(run: &Measures, _: Scope) -> Vec<Value> {
