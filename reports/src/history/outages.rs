@@ -229,7 +229,10 @@ impl History<'_> {
 
     /// The cause for which a shard was down for a node-timeout, without a failover or after it.
     pub(crate) fn unanswered_cause(&self, outage: &Outage) -> Option<Stretch> {
-        let failover = self.last_failover(outage);
+        // A failover after the outage does not excuse the time after an earlier one.
+        let mut failovers = outage.failovers.iter().map(|index| &self.failovers[*index]);
+        let in_time = failovers.rfind(|failover| failover.promotion.at_us <= outage.span.to_us);
+        let failover = in_time.or(self.last_failover(outage));
         let since_us = failover.map_or(0, |failover| failover.promotion.at_us);
         let own = outage.stretches.iter().filter(|stretch| {
             outage.is_failure() && !stretch.state.is_knock_on() && stretch.span.from_us >= since_us

@@ -135,7 +135,7 @@ fn check_outage(run: &Run, failover: &Failover, win: &Win) {
         .into_iter()
         .flat_map(|shard| run.outages_of(shard));
     let last = outages
-        .filter(|outage| outage.is_down() && outage.from_ms < win.at)
+        .filter(|outage| outage.is_down() && !outage.is_of_moved_slots() && outage.from_ms < win.at)
         .last();
     if let Some(outage) = last
         && failover
