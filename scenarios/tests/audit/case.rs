@@ -1,4 +1,4 @@
-//! A generated drill, and its text. `None` stands for a key that is left out.
+//! A generated drill, and its text. If a field is `None`, the drill omits that key, so the default applies.
 
 use std::fmt;
 use std::ops::RangeInclusive;
