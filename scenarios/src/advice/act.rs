@@ -53,11 +53,8 @@ pub(crate) enum Act {
     FailOver {
         master: String,
     },
-    /// Replaces the lost master of these slots. `how` is `FORCE` or `TAKEOVER`.
-    Promote {
-        how: &'static str,
-        slots: Vec<SlotRange>,
-    },
+    /// A step that changes who has the keys of a cluster that is down. The rule that proposes it knows its conditions.
+    Repair(Step),
     /// `CLUSTER FORGET`. With an id, another node has taken the name.
     Forget {
         name: String,
@@ -218,7 +215,7 @@ impl Act {
             } => begin_move(node, from.as_deref(), to, *is_barred),
             Self::EndMove { to, is_barred } => end_move(node, to, *is_barred),
             Self::FailOver { master } => fail_over(node, master),
-            Self::Promote { how, slots } => vec![promote(node, how, slots)],
+            Self::Repair(step) => vec![step.clone()],
             Self::Forget { name, old_id } => {
                 let id = Word::OldId {
                     name: name.clone(),
@@ -298,17 +295,6 @@ fn fail_over(node: &str, master: &str) -> Vec<Step> {
             .until([Fact::IsMaster]),
         Step::new(master, Action::None).until([Fact::Follows(node.to_owned()), Fact::InSync]),
     ]
-}
-
-/// The command is refused if the node has won an election meanwhile.
-fn promote(node: &str, how: &str, slots: &[SlotRange]) -> Step {
-    Step::new(
-        node,
-        Action::Try(words_with("CLUSTER FAILOVER", Word::text(how))),
-    )
-    .only_if(slots.first().map(|range| Fact::OwnerIsGone(range.first)))
-    .only_if([Fact::HasKeys(slots.to_vec())])
-    .until([Fact::IsMaster])
 }
 
 impl Work {

@@ -243,7 +243,7 @@ fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
             | Act::BeginMove { .. }
             | Act::EndMove { .. }
             | Act::FailOver { .. }
-            | Act::Promote { .. }
+            | Act::Repair(_)
             | Act::Sleep { .. }
             | Act::Forget { .. }
             | Act::Import { .. } => {}

@@ -12,6 +12,7 @@ pub(crate) mod change;
 mod configure;
 pub(crate) mod conflicts;
 mod doubts;
+pub(crate) mod guard;
 pub(crate) mod kubectl;
 pub(crate) mod layout;
 pub(crate) mod moves;

@@ -11,10 +11,11 @@ use redrill_sim::words::list;
 use super::act::{Kept, Setting};
 use super::change::{Act, Change, meet};
 use super::configure::{set, set_masterauth};
+use super::guard::Guard;
 use super::layout::Layout;
 use super::moves::{self, Mover, Seat};
 use super::pods::PodAct;
-use super::step::Fact;
+use super::step::{self, Action, Fact, Step, words_with};
 
 pub(super) struct Situation<'a> {
     pub(super) layout: &'a Layout,
@@ -154,13 +155,9 @@ impl Situation<'_> {
             ));
         }
         for (master, slots) in &lost {
-            change.on_each(
-                heir(master),
-                [Act::Promote {
-                    how,
-                    slots: slots.to_vec(),
-                }],
-            );
+            if let Some(heir) = heir(master) {
+                change.on(heir, [promote(heir, how, slots)]);
+            }
         }
         Some(change)
     }
@@ -507,6 +504,16 @@ impl Situation<'_> {
         );
         Some(change)
     }
+}
+
+/// Replaces the lost master of these slots. The command is refused if the node has won an election meanwhile.
+fn promote(node: &str, how: &str, slots: &[SlotRange]) -> Act {
+    let command = words_with("CLUSTER FAILOVER", step::Word::text(how));
+    let step = Step::new(node, Action::Try(command))
+        .only_if(slots.first().map(|range| Fact::OwnerIsGone(range.first)))
+        .only_if([Fact::Guard(Guard::HasKeys(slots.to_vec()))])
+        .until([Fact::IsMaster]);
+    Act::Repair(step)
 }
 
 /// Gives slots without an owner to a master.

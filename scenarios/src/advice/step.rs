@@ -7,6 +7,7 @@ use redrill_node::{NodeId, SlotRange};
 use redrill_sim::scenario::Scenario;
 
 use super::act::Work;
+use super::guard::Guard;
 use super::moves::gossip_s;
 use super::pods::{self, PodAct};
 use super::trial::copy_us;
@@ -89,8 +90,7 @@ pub(crate) enum Fact {
     AofIsOn,
     /// No rewrite is due, runs or has failed. That is also true without an append-only file.
     AofIsWritten,
-    /// It has a key in one of these slots. A replica that never finished its copy has none.
-    HasKeys(Vec<SlotRange>),
+    Guard(Guard),
     /// No other node that it reaches owns the range that begins with this slot.
     OwnerIsGone(u16),
     NoOpenSlots,
@@ -200,7 +200,7 @@ impl Fact {
                 in_table(format!("((myself|,fail).* |dis)connected.* {slot}(-| |$)"))
             }
             Self::NoOpenSlots => in_table("myself[^[]*$".to_owned()),
-            Self::HasKeys(_) | Self::PodIsReady => Vec::new(),
+            Self::Guard(_) | Self::PodIsReady => Vec::new(),
         }
     }
 
@@ -285,6 +285,15 @@ impl Step {
         self.before.iter().chain(&self.after)
     }
 
+    pub(crate) fn guards(&self) -> impl Iterator<Item = &Guard> {
+        self.checks().filter_map(|check| {
+            let Fact::Guard(guard) = &check.fact else {
+                return None;
+            };
+            Some(guard)
+        })
+    }
+
     /// The words of its action and its queries.
     pub(crate) fn words(&self) -> Vec<Word> {
         let queries = self.checks().flat_map(|check| check.fact.queries());
@@ -295,6 +304,7 @@ impl Step {
     /// Its own node, and then the others that it asks or names.
     pub(crate) fn nodes(&self) -> indexmap::IndexSet<String> {
         let asked = self.checks().map(|check| check.node.clone());
+        let compared = self.guards().filter_map(Guard::other_node);
         let named = self.words().into_iter().filter_map(|word| match word {
             Word::Id(name) | Word::Address(name) => Some(name),
             Word::Text(_) | Word::Config | Word::OldId { .. } | Word::Password(_) => None,
@@ -303,6 +313,7 @@ impl Step {
             .into_iter()
             .chain(named)
             .chain(asked)
+            .chain(compared.map(str::to_owned))
             .collect()
     }
 

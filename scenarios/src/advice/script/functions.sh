@@ -61,12 +61,6 @@ owner_is_gone() {
   only "connected.* $1(-| |\$)"
   found "((myself|,fail).* |dis)connected.* $1(-| |\$)"
 }
-has_keys_in() {
-  reply='no key in these slots. If the shard is empty, set ACCEPT_EMPTY=yes'
-  for range; do seq "${range%-*}" "${range#*-}"; done |
-    sed 's/^/CLUSTER COUNTKEYSINSLOT /' | cli "$node" 2>&1 |
-    grep -q '^[1-9]' || [ "${ACCEPT_EMPTY-}" = yes ]
-}
 # The value of a setting. It does not get into $reply, which messages show.
 value() { ask CONFIG GET "$1"; printf '%s\n' "$reply" | sed -n "/^$1\$/{n;p;}"; }
 master_user() {

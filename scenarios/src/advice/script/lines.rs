@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use super::handle;
+use crate::advice::guard::{self, Guard};
 use crate::advice::kubectl;
 use crate::advice::layout::Layout;
 use crate::advice::shell::{Shell, UnknownNode, quoted};
@@ -59,10 +60,7 @@ impl Lines<'_> {
             Fact::Setting { name, value } => format!("setting {name} {}", handle(value)),
             Fact::AofIsOn => "has aof_enabled:1".to_owned(),
             Fact::AofIsWritten => "aof_is_written".to_owned(),
-            Fact::HasKeys(slots) => {
-                let ranges: Vec<_> = slots.iter().map(ToString::to_string).collect();
-                format!("has_keys_in {}", ranges.join(" "))
-            }
+            Fact::Guard(guard) => self.guard(&check.node, guard)?,
             Fact::OwnerIsGone(slot) => format!("owner_is_gone {slot}"),
             Fact::NoOpenSlots => "no_open_slots".to_owned(),
             Fact::PodIsReady => {
@@ -80,6 +78,26 @@ impl Lines<'_> {
         } else {
             format!("on {} {call}", handle(&check.node))
         })
+    }
+
+    /// Defines a function for the guard, and returns its name.
+    fn guard(&mut self, node: &str, guard: &Guard) -> Result<String, UnknownNode> {
+        let earlier = self.functions.matches("\nguard_").count();
+        if earlier == 0 {
+            let _ = writeln!(self.functions, "{}", guard::FUNCTIONS);
+        }
+        let name = format!("guard_{}", earlier + 1);
+        let test = guard.test(node, |asked| {
+            self.shell.index(asked)?;
+            Ok(format!("cli {}", handle(asked)))
+        })?;
+        let _ = writeln!(
+            self.functions,
+            "{name}() {{\n  reply={}\n  {}\n}}",
+            quoted(&guard.problem(node)),
+            test.join(" ")
+        );
+        Ok(name)
     }
 
     fn command(&self, function: &str, command: &[Word]) -> Result<String, UnknownNode> {

@@ -216,7 +216,7 @@ fn way_back(stage: &Stage<'_>) -> String {
             | Act::Sleep { .. }
             | Act::BeginMove { from: None, .. }
             | Act::EndMove { .. }
-            | Act::Promote { .. }
+            | Act::Repair(_)
             | Act::Forget { .. }
             | Act::Import { .. }
             | Act::ByHand(_) => None,

@@ -5,6 +5,7 @@
 
 use super::{COLUMNS, PASSWORD, Shell, UnknownNode, comment, folded, quoted, required};
 use crate::advice::change::{Change, Task};
+use crate::advice::guard::{self, Guard};
 use crate::advice::kubectl;
 use crate::advice::step::{Action, Check, Fact, Step, Wanted, Word};
 
@@ -52,6 +53,9 @@ impl Shell<'_> {
             lines.push(WANT.to_owned());
             lines.extend(self.pod_functions());
         }
+        if steps.iter().any(|step| step.guards().next().is_some()) {
+            lines.push(guard::FUNCTIONS.to_owned());
+        }
         for task in &change.tasks {
             lines.extend(self.task(task)?);
         }
@@ -76,8 +80,10 @@ impl Shell<'_> {
             .of_task(task)
         };
         let mut steps = task.acts.iter().flat_map(|act| act.steps(&task.nodes[0]));
-        let is_uniform = steps
-            .all(|step| matches!(step.action, Action::None | Action::Send(_) | Action::Try(_)));
+        let is_uniform = steps.all(|step| {
+            let is_command = matches!(step.action, Action::None | Action::Send(_) | Action::Try(_));
+            is_command && step.guards().next().is_none()
+        });
         let Some((items, cli)) = self
             .in_loop(&nodes)
             .filter(|_| nodes.len() >= 3 && is_uniform)
@@ -171,8 +177,8 @@ impl Lines<'_> {
     }
 
     fn check(&self, check: &Check, limit_s: u64) -> Result<Vec<String>, UnknownNode> {
-        if let Fact::HasKeys(slots) = &check.fact {
-            return self.has_keys(&check.node, slots);
+        if let Fact::Guard(guard) = &check.fact {
+            return self.guard(&check.node, guard);
         }
         if check.fact == Fact::PodIsReady
             && let Some((set, pod)) = self.shell.pod(self.shell.index(&check.node)?)
@@ -195,24 +201,18 @@ impl Lines<'_> {
         Ok(lines)
     }
 
-    fn has_keys(
-        &self,
-        node: &str,
-        slots: &[redrill_node::SlotRange],
-    ) -> Result<Vec<String>, UnknownNode> {
-        let mut words = vec!["{".to_owned()];
-        words.extend(
-            slots
-                .iter()
-                .map(|range| format!("seq {} {};", range.first, range.last)),
+    fn guard(&self, node: &str, guard: &Guard) -> Result<Vec<String>, UnknownNode> {
+        let mut test = guard.test(node, |asked| self.cli(asked))?;
+        test.push("|| {".to_owned());
+        let problem = format!("STOPPED: {}", guard.problem(node));
+        let problem = redrill_reports::text::wrapped(&problem, self.columns - 10);
+        let mut lines = folded(test, self.columns);
+        lines.extend(
+            problem
+                .lines()
+                .map(|line| format!("  echo {}", quoted(line))),
         );
-        words.push("} | sed 's/^/CLUSTER COUNTKEYSINSLOT /' |".to_owned());
-        let mut lines = folded(words, self.columns);
-        lines.extend([
-            format!("  {} | grep -q '^[1-9]' ||", self.cli(node)?),
-            r#"  [ "${ACCEPT_EMPTY-}" = yes ] ||"#.to_owned(),
-            "  { echo 'STOPPED: this replica has no key of its shard.'; exit 1; }".to_owned(),
-        ]);
+        lines.push("  exit 1; }".to_owned());
         Ok(lines)
     }
 

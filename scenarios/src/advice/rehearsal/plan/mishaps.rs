@@ -128,7 +128,7 @@ const fn urgency(act: &Act, is_last_step: bool, begins_wait: bool) -> usize {
         Act::BeginMove { .. } if is_last_step && begins_wait => 0,
         Act::BeginMove { .. } if is_last_step => 3,
         Act::Pod(_) | Act::ByHand(_) => 1,
-        Act::FailOver { .. } | Act::Promote { .. } | Act::Import { .. } | Act::Set { .. } => 3,
+        Act::FailOver { .. } | Act::Repair(_) | Act::Import { .. } | Act::Set { .. } => 3,
         Act::BeginMove { .. }
         | Act::EndMove { .. }
         | Act::SetPassword { .. }
