@@ -350,7 +350,7 @@ fn page(
     });
     let command = match arguments.hide_addresses {
         true => "redrill incident --hide-addresses LOG...".to_owned(),
-        false => command_line(&std::env::args().collect::<Vec<String>>()),
+        false => command_line(&crate::secrets::shown_words()),
     };
     let report = IncidentReport {
         trace: &incident.trace,

@@ -30,6 +30,7 @@ mod replay;
 mod run;
 mod runbook;
 mod saved;
+mod secrets;
 mod serve;
 mod servers;
 mod sweep;
@@ -132,7 +133,7 @@ fn changes(cluster: Option<&Path>, engine: Option<ServerVersion>, set: &[String]
 /// Runs the command line and returns the exit code.
 fn main() -> Exit {
     redrill_allocator::keep_memory_between_runs();
-    let matches = help::by_task(Cli::command()).try_get_matches();
+    let matches = secrets::parse(|| help::by_task(Cli::command()));
     let cli = match matches.and_then(|it| Cli::from_arg_matches(&it)) {
         Ok(cli) => cli,
         Err(error) => {

@@ -17,7 +17,7 @@ use redrill::sim::words::list;
 
 use super::import::{self, SourceArguments};
 use super::servers::ServerArguments;
-use super::{Exit, Format, files, interrupt, kubernetes, output};
+use super::{Exit, Format, files, interrupt, kubernetes, output, secrets};
 use crate::exit::OrExit;
 
 const IMPORTED: &str = "cluster.toml";
@@ -185,12 +185,9 @@ fn write(
     drills: &[(String, String)],
     now_s: u64,
 ) -> Result<(), String> {
-    let words = std::env::args_os()
-        .skip(1)
-        .map(|it| arguments.source.without_password(&it));
-    let command = command_line(&Vec::from_iter(
-        std::iter::once("redrill".to_owned()).chain(words),
-    ));
+    let words = secrets::shown_words().into_iter().skip(1);
+    let words: Vec<_> = std::iter::once("redrill".to_owned()).chain(words).collect();
+    let command = command_line(&words);
     let write = |name: &str, text: &str| files::write_text(&arguments.out.join(name), text);
     // Without a plan, remove the script that an earlier rehearsal left.
     match rehearsal.script() {

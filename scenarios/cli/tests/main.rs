@@ -17,6 +17,7 @@ mod import;
 mod incidents;
 mod kubernetes;
 mod library;
+mod misplaced_passwords;
 mod passwords;
 mod pastes;
 mod plans;

@@ -27,7 +27,7 @@ fn output(drill: &str, command: &str) -> (i32, String) {
     (done.code, done.out + &done.err + &files(folder.path()))
 }
 
-fn files(path: &Path) -> String {
+pub(crate) fn files(path: &Path) -> String {
     match std::fs::read_dir(path) {
         Ok(entries) => entries.map(|it| files(&it.unwrap().path())).collect(),
         Err(_) => String::from_utf8_lossy(&std::fs::read(path).unwrap()).into_owned(),

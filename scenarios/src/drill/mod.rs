@@ -16,6 +16,7 @@ pub(crate) mod node_patterns;
 mod objectives;
 pub(crate) mod obstacles;
 pub(crate) mod operations;
+pub(crate) mod pasted_passwords;
 mod read;
 pub mod record;
 mod resolved;
@@ -161,6 +162,7 @@ fn parse_for(
     let mut root = tree::parse(text, whole, &mut diagnostics);
     if diagnostics.any() {
         // Without valid TOML there are no keys to check.
+        sources.hide_pasted_passwords();
         let (errors, warnings) = diagnostics.resolve(&sources);
         return Err(InvalidDrill::new(errors, warnings));
     }

@@ -95,6 +95,21 @@ impl Sources {
         }
     }
 
+    /// A text that is no TOML can be a script or a `redis.conf`, which have their passwords in other places. Lines that
+    /// look like TOML stay, so that their mistakes can be seen.
+    pub(crate) fn hide_pasted_passwords(&mut self) {
+        for source in &mut self.texts {
+            let hidden = super::pasted_passwords::hidden(&source.text);
+            let lines = source
+                .text
+                .split_inclusive('\n')
+                .zip(hidden.split_inclusive('\n'));
+            let shown =
+                lines.map(|(line, hidden)| if line.contains(" = ") { line } else { hidden });
+            source.text = shown.collect::<String>().into();
+        }
+    }
+
     pub(crate) fn of(&self, span: Span) -> &Source {
         &self.texts[usize::from(span.source)]
     }

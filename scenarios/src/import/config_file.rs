@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use redrill_node::formats::resp::split_args;
 use redrill_node::{Config, Directive, Values};
 
-use super::{ImportError, NodeSettings, pasted, settings};
+use super::{ImportError, NodeSettings, passwords, pasted, settings};
 
 /// How the directives about failovers and replication begin.
 const FAILOVER_PREFIXES: [&str; 4] = ["cluster-", "repl-", "replica-", "shutdown-"];
@@ -59,7 +59,7 @@ impl NodeSettings {
             {
                 return Err(ImportError::BadSetting {
                     line: number,
-                    text: line.to_owned(),
+                    text: passwords::hidden(line),
                     problem,
                 });
             }

@@ -141,7 +141,8 @@ impl NodeSettings {
             (Err(_), _) => (Vec::new(), vec![value]),
         };
         if !unknown.is_empty() {
-            self.unknown_values.insert(name, unknown.join(" "));
+            let words = super::passwords::hidden(&unknown.join(" "));
+            self.unknown_values.insert(name, words);
         }
         if !known.is_empty() && check(directive, &known.join(" ")).is_ok() {
             self.values.insert(name, known.join(" "));

@@ -6,7 +6,6 @@ mod running;
 mod target;
 mod tls;
 
-use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
@@ -72,15 +71,6 @@ impl SourceArguments {
             engine,
             ..Self::default()
         }
-    }
-
-    /// A word of the command line. Of a URL, only the address stays.
-    pub(crate) fn without_password(&self, word: &OsStr) -> String {
-        let target = running_node(self)
-            .ok()
-            .flatten()
-            .filter(|_| self.source.as_deref() == Some(word.as_ref()));
-        target.map_or_else(|| word.to_string_lossy().into_owned(), |it| it.address)
     }
 
     /// The override that gives a drill the options for the user and TLS.
