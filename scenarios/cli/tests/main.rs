@@ -13,6 +13,7 @@ mod command_line;
 mod docs;
 mod evidence;
 mod failures;
+mod hosts;
 mod import;
 mod incidents;
 mod kubernetes;

@@ -1,5 +1,7 @@
 //! The way of a setting to the running nodes and to their next start. A fix that a restart undoes is no fix.
 
+use std::net::IpAddr;
+
 use super::act::{Act, Kept, Setting, Work};
 use super::change::Change;
 use super::layout::Layout;
@@ -91,11 +93,28 @@ pub(super) fn work_by_hand(layout: &Layout, setting: &Setting) -> Option<String>
         _ if is_argument => format!(
             "An argument overrides redis.conf, so put --{line} on the command line of the next start."
         ),
-        ConfigFile::Writable if layout.operations.has_config() => return None,
-        ConfigFile::Writable | ConfigFile::ReadOnly => {
+        ConfigFile::Shared => format!(
+            "Put {line} into each redis.conf, as its last line. Do not use CONFIG REWRITE: nodes share their file, and \
+             would restart with one node id."
+        ),
+        ConfigFile::Unknown if has_neighbours(layout) => format!(
+            "Put {line} into each redis.conf, as its last line. Use CONFIG REWRITE only if each node has a file of its own."
+        ),
+        ConfigFile::Writable | ConfigFile::Unknown if layout.operations.has_config() => {
+            return None;
+        }
+        ConfigFile::Writable | ConfigFile::Unknown | ConfigFile::ReadOnly => {
             format!("Put {line} into the redis.conf of each node, as its last line.")
         }
     })
+}
+
+/// Whether some host has two nodes. All loopback addresses belong to one machine.
+fn has_neighbours(layout: &Layout) -> bool {
+    let addresses = layout.nodes().iter().filter_map(|node| node.ip);
+    let mut places = layout.places().into_iter();
+    addresses.filter(IpAddr::is_loopback).count() > 1
+        || places.any(|place| place.kind == "host" && place.nodes.len() > 1)
 }
 
 /// Only replicas restart: one that comes back empty copies its master again. `None` if a master has no replica, and for
@@ -110,6 +129,10 @@ fn by_restarts(layout: &Layout, nodes: &[&str], setting: &Setting) -> Option<Cha
          them back. Change the file of a node only at its step."
             .to_owned(),
     );
+    if layout.operations.config_file == ConfigFile::Shared {
+        let caution = "Nodes share their file, so first give each node a copy of its own.";
+        change.cautions.push(caution.to_owned());
+    }
     let restart = [
         Act::ByHand(Work::RestartWith(setting.clone())),
         Act::Sleep { seconds: 1 },

@@ -8,6 +8,7 @@ pub(crate) struct Operations {
     pub(crate) cli_options: Vec<String>,
     pub(crate) config_command: ConfigCommand,
     pub(crate) config_file: ConfigFile,
+    pub(crate) runs_in: RunsIn,
     /// The directives on the command line of the servers. They override the file.
     pub(crate) arguments: Vec<String>,
     /// By node, if it is not the port plus 10,000.
@@ -31,7 +32,31 @@ pub(crate) enum ConfigFile {
     Writable,
     /// Also one that a tool writes again.
     ReadOnly,
+    /// Several nodes read it.
+    Shared,
     None,
+    /// The nodes of one host may share it.
+    Unknown,
+}
+
+impl ConfigFile {
+    pub(crate) const fn word(self) -> &'static str {
+        match self {
+            Self::Writable => "writable",
+            Self::ReadOnly => "read-only",
+            Self::Shared => "shared",
+            Self::None => "none",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+/// Pods have `[supervisor]` instead.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum RunsIn {
+    #[default]
+    Host,
+    Container,
 }
 
 impl Operations {

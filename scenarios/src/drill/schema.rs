@@ -202,6 +202,7 @@ section! {
         arguments: Vec<Spanned<String>> = "arguments",
         bus_ports: Table = "bus-ports",
         settings_from: String = "settings-from",
+        runs_in: String = "runs-in",
     }
 }
 

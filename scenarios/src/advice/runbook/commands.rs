@@ -8,10 +8,11 @@ use redrill_sim::network::Port;
 use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, Step, StepAction};
 use redrill_sim::trace::FaultTargets;
 
-use super::pods;
+use super::{pods, signals};
 use crate::advice::kubectl;
 use crate::advice::shell::Shell;
 use crate::advice::step::drill_limit_s;
+use crate::drill::operations::RunsIn;
 
 /// Paragraphs in Markdown.
 pub(super) struct Action {
@@ -28,12 +29,14 @@ pub(super) fn code(lines: &[String]) -> String {
 pub(super) fn action(
     scenario: &Scenario,
     shell: &Shell<'_>,
+    runs_in: RunsIn,
     step: &Step,
     targets: &FaultTargets,
 ) -> Action {
     let nodes = Nodes {
         scenario,
         shell,
+        runs_in,
         targets,
     };
     let names = nodes.names();
@@ -63,10 +66,6 @@ pub(super) fn action(
             nodes.signal("TERM"),
             pods::restart(&names, *change)
         )),
-        StepAction::Stall { .. } if nodes.are_pods() => Action {
-            begin: nodes.signal("STOP"),
-            end: Some(nodes.signal("CONT")),
-        },
         StepAction::Crash { how, change, .. } => Action {
             begin: match how {
                 CrashKind::Kill => nodes.signal("KILL"),
@@ -83,10 +82,7 @@ pub(super) fn action(
         },
         StepAction::Stall { .. } => Action {
             begin: nodes.signal("STOP"),
-            end: Some(
-                nodes.on_hosts(|node| vec![format!("kill -CONT \"$pid{node}\"")])
-                    + "\nUse the same shell as before.\n",
-            ),
+            end: Some(nodes.signal("CONT")),
         },
         StepAction::Partition { port, .. }
         | StepAction::Isolate { port, .. }
@@ -206,6 +202,7 @@ fn start(names: &str, change: NodeChange) -> String {
 struct Nodes<'a> {
     scenario: &'a Scenario,
     shell: &'a Shell<'a>,
+    runs_in: RunsIn,
     targets: &'a FaultTargets,
 }
 
@@ -225,35 +222,37 @@ impl Nodes<'_> {
         self.shell.ip(node)
     }
 
-    fn on_hosts(&self, commands: impl Fn(usize) -> Vec<String>) -> String {
-        let mut by_host: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for node in self.all() {
-            by_host
-                .entry(self.host(node))
-                .or_default()
-                .extend(commands(node));
-        }
-        paragraphs(&by_host)
-    }
-
     fn are_pods(&self) -> bool {
         self.all().all(|it| self.shell.pod(it).is_some())
     }
 
     fn signal(&self, signal: &str) -> String {
-        if self.are_pods() {
-            let lines = self
-                .all()
-                .filter_map(|it| self.shell.signal_pod(it, signal));
-            return code(&self.shell.explained(lines.collect()));
+        // A stopped server cannot tell its process id.
+        let is_stopped = signal == "CONT";
+        let (mut of_pods, mut parts) = (Vec::new(), Vec::new());
+        let mut by_host: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for node in self.all() {
+            if let Some(line) = self.shell.signal_pod(node, signal) {
+                of_pods.push(line);
+            } else if self.runs_in == RunsIn::Container {
+                let name = &self.scenario.cluster.nodes[node].name;
+                parts.push(signals::to_container(name, signal));
+            } else {
+                let lines = by_host.entry(self.host(node)).or_default();
+                if !is_stopped {
+                    lines.push(signals::find_process(node, &self.shell.cli(node)));
+                }
+                lines.push(signals::kill(node, signal));
+            }
         }
-        self.on_hosts(|node| {
-            let cli = self.shell.cli(node);
-            vec![
-                format!("pid{node}=$({cli} INFO server | grep process_id | tr -dc 0-9)"),
-                format!("kill -{signal} \"$pid{node}\""),
-            ]
-        })
+        if !of_pods.is_empty() {
+            parts.push(code(&self.shell.explained(of_pods)));
+        }
+        if !by_host.is_empty() {
+            parts.push(paragraphs(&by_host));
+            parts.extend(is_stopped.then(|| "Use the same shell as before.\n".to_owned()));
+        }
+        parts.join("\n")
     }
 
     fn run(&self, command: &str) -> String {

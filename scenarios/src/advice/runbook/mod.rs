@@ -8,6 +8,7 @@ mod deletions;
 mod expected;
 mod hazards;
 mod pods;
+mod signals;
 mod victims;
 
 use std::collections::BTreeSet;
@@ -27,6 +28,7 @@ use redrill_sim::{RunError, in_parallel};
 use crate::advice::layout::Layout;
 use crate::advice::shell::Shell;
 use crate::advice::trial::Trial;
+use crate::drill::operations::RunsIn;
 use commands::{Action, code};
 use hazards::{Course, WayOut, with_old_data};
 
@@ -295,9 +297,11 @@ fn steps(
     let Some(start_us) = course.moments.first().map(|it| it.at_us) else {
         return text + "\nThe drill has no step that takes place.\n";
     };
+    let runs_in = course.layout.operations.runs_in;
     for moment in course.moments {
         let step = &scenario.steps[usize::from(moment.step)];
-        let Action { begin, end } = commands::action(scenario, shell, step, &moment.targets);
+        let Action { begin, end } =
+            commands::action(scenario, shell, runs_in, step, &moment.targets);
         let (seconds, number) = (
             (moment.at_us - start_us + 500_000) / 1_000_000,
             moment.step + 1,
@@ -311,7 +315,7 @@ fn steps(
                 let warning = warning
                     .filter(|it| it.1 == moment.step)
                     .map_or("", |it| it.0);
-                let waits = waits_after(scenario, shell, moment.step);
+                let waits = waits_after(scenario, shell, runs_in, moment.step);
                 write!(
                     text,
                     "\n### At {seconds} s, step {number}: {words}\n\n{warning}{begin}\n{expected}{waits}"
@@ -334,7 +338,7 @@ fn steps(
 }
 
 /// The steps that only wait have no moment. They follow the step before them.
-fn waits_after(scenario: &Scenario, shell: &Shell<'_>, step: u16) -> String {
+fn waits_after(scenario: &Scenario, shell: &Shell<'_>, runs_in: RunsIn, step: u16) -> String {
     let later = scenario.steps.iter().skip(usize::from(step) + 1);
     let waits = later
         .take_while(|it| it.action.is_waiting() && it.trigger != Trigger::Before)
@@ -360,7 +364,7 @@ fn waits_after(scenario: &Scenario, shell: &Shell<'_>, step: u16) -> String {
             };
             format!(
                 "\n{}",
-                commands::action(scenario, shell, step, &targets).begin
+                commands::action(scenario, shell, runs_in, step, &targets).begin
             )
         });
     waits.collect()

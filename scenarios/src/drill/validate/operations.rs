@@ -7,7 +7,7 @@ use redrill_sim::scenario::Cluster;
 
 use super::Checker;
 use crate::drill::diagnostic::Draft;
-use crate::drill::operations::{ConfigCommand, ConfigFile, Operations};
+use crate::drill::operations::{ConfigCommand, ConfigFile, Operations, RunsIn};
 use crate::drill::schema;
 use crate::drill::source::Spanned;
 use crate::drill::suggest::did_you_mean;
@@ -19,11 +19,15 @@ const COMMANDS: [(&str, ConfigCommand); 3] = [
     ("disabled", ConfigCommand::Disabled),
 ];
 
-const FILES: [(&str, ConfigFile); 3] = [
+const FILES: [(&str, ConfigFile); 5] = [
     ("writable", ConfigFile::Writable),
     ("read-only", ConfigFile::ReadOnly),
+    ("shared", ConfigFile::Shared),
     ("none", ConfigFile::None),
+    ("unknown", ConfigFile::Unknown),
 ];
+
+const PLACES: [(&str, RunsIn); 2] = [("host", RunsIn::Host), ("container", RunsIn::Container)];
 
 /// Any other word could be a password, another server or a command.
 const FLAGS: [&str; 2] = ["--tls", "--insecure"];
@@ -53,6 +57,9 @@ pub(super) fn read(
     }
     if let Some(word) = &written.config_file {
         operations.config_file = checker.choice(word, "config-file", &FILES);
+    }
+    if let Some(word) = &written.runs_in {
+        operations.runs_in = checker.choice(word, "runs-in", &PLACES);
     }
     for name in written.arguments.iter().flat_map(|names| &names.value) {
         match Config::directive(&name.value) {
