@@ -282,8 +282,8 @@ fn settings_are_taken_from_redis_conf() {
     let config = "# Redis configuration file: don't edit\r\nport 7000\r\nrequirepass s3cret\r\nmasterauth s3cret\r\nAppendOnly yes\r\n\
                   cluster-node-timeout 4000\r\ncluster-slave-validity-factor 0\r\nsave 60 100\r\nsave 5 1\r\n";
     let reply = "127.0.0.1:6379> config get *\n  1) \"requirepass\"\n  2) \"s3cret\"\n  3) \"cluster-node-timeout\"\n  4) \"4000\"\n  \
-                 5) \"appendonly\"\n  6) \"yes\"\n  7) \"save\"\n  8) \"60 100 5 1\"\n  9) \"cluster-replica-validity-factor\"\n 10) \"0\"\n";
-    let raw = "requirepass\ns3cret\ncluster-node-timeout\n4000\nappendonly\nyes\nsave\n60 100 5 1\ncluster-replica-validity-factor\n0\n";
+                 5) \"appendonly\"\n  6) \"yes\"\n  7) \"save\"\n  8) \"60 100 5 1\"\n  9) \"cluster-replica-validity-factor\"\n 10) \"0\"\n 11) \"masterauth\"\n 12) \"s3cret\"\n";
+    let raw = "requirepass\ns3cret\nmasterauth\ns3cret\ncluster-node-timeout\n4000\nappendonly\nyes\nsave\n60 100 5 1\ncluster-replica-validity-factor\n0\n";
     for text in [config, reply, raw] {
         let done = with_config(text);
         assert_eq!((done.code, done.err.as_str()), (0, ""), "{text}");
@@ -549,7 +549,9 @@ fn a_running_cluster_is_asked_for_its_settings() {
                  requirepass = \"s3cret\"\nmasterauth = \"s3cret\"\n[config.r2]\ncluster-node-timeout = 9000\n";
     let cluster = Served::start(drill, &[]);
     let done = import_from(&cluster.nodes[0], &["-a", "s3cret"]);
-    assert_eq!((done.code, done.err.as_str()), (0, ""), "{}", done.out);
+    let warnings = done.err.matches("warning:").count();
+    assert_eq!((done.code, warnings), (0, 1), "{}", done.err);
+    assert!(done.err.contains("masterauth"), "{}", done.err);
     assert!(
         !done.out.contains("Unknown") && !done.out.contains("s3cret"),
         "{}",

@@ -177,3 +177,30 @@ fn a_repair_says_on_which_unknown_facts_it_depends() {
         &[unless],
     );
 }
+
+#[test]
+fn a_limit_is_unknown_if_a_node_may_not_be_able_to_log_in() {
+    let nodes = "cluster.node = [
+        { name = 'm1', address = '10.0.0.1:6379', slots = '0-5460' },
+        { name = 'm2', address = '10.0.0.2:6379', slots = '5461-10922' },
+        { name = 'm3', address = '10.0.0.3:6379', slots = '10923-16383' },
+        { name = 'r1', address = '10.0.0.4:6379', replica-of = 'm1' },
+        { name = 'r2', address = '10.0.0.5:6379', replica-of = 'm2' },
+        { name = 'r3', address = '10.0.0.6:6379', replica-of = 'm3' },
+    ]";
+    let cluster = format!("{AOF}{nodes}\ncluster.replica-login = 'unknown'");
+    let limit = "--require outage<20s";
+    let says = [
+        "unknown: outage<20s",
+        "If the masters lack masterauth",
+        "If a node cannot log in",
+    ];
+    assert_says(&rehearse(&cluster, limit), 103, &says, &[]);
+    let known = format!("{limit} --set cluster.replica-login=works");
+    assert_says(
+        &rehearse(&cluster, &known),
+        0,
+        &["met: outage<20s"],
+        &["masterauth"],
+    );
+}

@@ -59,10 +59,11 @@ impl Layout {
     }
 
     fn read(
-        keys: Table,
+        mut keys: Table,
         servers: RealServers,
         hosts: BTreeMap<String, String>,
     ) -> Result<Self, String> {
+        crate::drill::unknown::logins::expand_keys(&mut keys);
         let file = DrillFile::new("the cluster", "cluster", keys.to_string());
         let parsed = servers.parse(&file, &[]).map_err(|bad| bad.to_string())?;
         Ok(Self {

@@ -39,15 +39,16 @@ impl NodeSettings {
         let included = self.included.len();
         let mut has_directives = false;
         for (line, number) in text.lines().map(str::trim).zip(1..) {
-            let Some((name, value)) = line.split_once(' ') else {
+            let Some((name, value)) = name_and_value(line) else {
                 continue;
             };
-            let name = name.trim_matches('"').to_lowercase();
             let Some(directive) = Config::directive(&name) else {
                 self.keep_of_host(&name, unquoted(value.trim()));
                 match name.as_str() {
                     "include" => self.included.push(unquoted(value.trim()).to_owned()),
-                    name if is_name(name) => _ = self.left_out.insert(name.to_owned()),
+                    name if is_understood(line) && is_name(name) => {
+                        _ = self.left_out.insert(name.to_owned())
+                    }
                     _ => {}
                 }
                 continue;
@@ -107,7 +108,33 @@ pub(super) fn is_configuration(text: &str) -> bool {
         && text.lines().any(is_directive_line)
 }
 
-fn is_directive_line(line: &str) -> bool {
+/// The directive of a line, in small letters, and the rest.
+pub(super) fn name_and_value(line: &str) -> Option<(String, &str)> {
+    let (name, value) = line.trim().split_once([' ', '\t'])?;
+    Some((name.trim_matches(['"', '\'']).to_lowercase(), value))
+}
+
+pub(super) fn included_path(line: &str) -> Option<&str> {
+    let (name, path) = name_and_value(line)?;
+    (name == "include").then(|| unquoted(path.trim()))
+}
+
+/// Whether a server could accept this line. The directives of modules and of newer servers have a separator in their name.
+pub(super) fn is_understood(line: &str) -> bool {
+    const WITHOUT_SETTING: [&str; 3] = ["include", "loadmodule", "user"];
+    let line = line.trim();
+    let is_directive = name_and_value(line).is_some_and(|(name, value)| {
+        let is_known = Config::directive(&name).is_some() || WITHOUT_SETTING.contains(&&*name);
+        let may_be_newer = is_name(&name) && name.contains(['-', '.', '_']);
+        (is_known || may_be_newer) && split_args(value.as_bytes()).is_some()
+    });
+    // Any other command before a pasted file can have left lines out.
+    let words: Vec<_> = line.split_whitespace().collect();
+    let is_prompt = matches!(words[..], [prompt, "cat", _] if prompt.ends_with(['$', '#']));
+    is_directive || is_prompt || line.is_empty() || line.starts_with('#')
+}
+
+pub(super) fn is_directive_line(line: &str) -> bool {
     let mut words = line.split_whitespace();
     words.next().and_then(Config::directive).is_some() && words.next().is_some()
 }
@@ -118,7 +145,7 @@ pub(super) fn reply(text: &str) -> Option<Vec<(String, String)>> {
         return Some(pairs);
     }
     let mut pairs = Vec::new();
-    let mut lines = text.lines().map(without_prefix);
+    let mut lines = text.lines().map(without_prefix).peekable();
     while let Some(line) = lines.next() {
         let (name, value) = match line.split_once(" => ") {
             Some((name, value)) => (unquoted(name), Some(value)),
@@ -126,7 +153,12 @@ pub(super) fn reply(text: &str) -> Option<Vec<(String, String)>> {
         };
         let is_known = Config::directive(name).is_some();
         if is_known || (is_name(name) && name.contains('-')) {
-            let value = value.or_else(|| lines.next()).unwrap_or_default();
+            // A chat or a filter drops the line of an empty value. Only `shutdown-on-sigterm save` looks the same.
+            let is_value =
+                |next: &&str| Config::directive(next).is_none() || name.starts_with("shutdown-on");
+            let value = value
+                .or_else(|| lines.next_if(is_value))
+                .unwrap_or_default();
             pairs.push((name.to_owned(), unquoted(value).to_owned()));
         }
     }

@@ -5,16 +5,22 @@ use std::fmt::Write;
 
 use redrill_node::{Address, Config, Engine, NodeFlags};
 
+use super::facts::gaps::Gap;
 use super::facts::logins::LoginTroubles;
-use super::facts::{Claim, Fact, SourceKind, is_same};
+use super::facts::{Claim, Fact, is_same};
 use super::settings::{MAIN, has, is_default};
 use super::written::{comment, quoted};
 use super::{Imported, NamedNode, NodeSettings, settings};
 use crate::drill::stand_ins;
+use crate::drill::unknown::logins::{self, FAILS_AFTER_FAILOVER, WORKS};
 use crate::drill::unknown::{self, CONFLICT, Tried, UNKNOWN, one_of};
 
 const HOSTNAME: &str = "cluster-announce-hostname";
 const ENDPOINT_TYPE: &str = "cluster-preferred-endpoint-type";
+
+const UNREAD_MASTERAUTH: &str = "The cluster has a password, and no source shows the masterauth of the masters. \
+    Without it, a master cannot sync after a failover. Give --config the saved output of \
+    `redis-cli --cluster call HOST:PORT CONFIG GET '*'`.";
 
 pub(super) struct ConfigSection<'a> {
     pub(super) imported: &'a Imported<'a>,
@@ -62,19 +68,11 @@ impl<'a> ConfigSection<'a> {
                 ))
             }));
         }
-        for given in self.imported.known.sources_of(SourceKind::File) {
-            let was_given = |file: &str| {
-                let name = file.rsplit('/').next().unwrap_or(file);
-                given.name.split(", ").any(|path| path.ends_with(name))
-            };
-            let missing = given
-                .settings
-                .included
-                .iter()
-                .filter(|file| !was_given(file));
-            warnings.extend(missing.map(|file| {
-                format!("The included file {file} was not read. Give it to another --config.")
-            }));
+        let known = self.imported.known;
+        warnings.extend(known.gaps().iter().map(Gap::warning));
+        let failures = known.possible_login_failures();
+        if failures.contains(&FAILS_AFTER_FAILOVER) {
+            warnings.insert(UNREAD_MASTERAUTH.to_owned());
         }
         warnings.into_iter().collect()
     }
@@ -89,6 +87,15 @@ impl<'a> ConfigSection<'a> {
             || (value.eq_ignore_ascii_case("hostname") && have_names());
         (name == ENDPOINT_TYPE && !leads_to_nodes)
             .then(|| "simulated clients need an address or a host name for each node".to_owned())
+    }
+
+    /// The line of `[cluster]` for passwords that were not read.
+    pub(super) fn write_unknown_logins(&self, text: &mut String) {
+        let failures = self.imported.known.possible_login_failures();
+        if !failures.is_empty() {
+            let values = one_of(UNKNOWN, &[&[WORKS], &failures[..]].concat());
+            let _ = writeln!(text, "{} = {}", logins::KEY, quoted(&values));
+        }
     }
 
     pub(super) fn write(&self, text: &mut String) {
@@ -173,7 +180,7 @@ impl<'a> ConfigSection<'a> {
             Fact::Doubtful(claim) => (
                 with_alternatives(name, claim.value),
                 format!(
-                    "from {}, which is not what the nodes run with",
+                    "from {}, but the nodes may have another value",
                     claim.source
                 ),
             ),

@@ -45,6 +45,8 @@ use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion, SlotSet}
 pub use crate::drill::node_patterns::{BadZoneRule, ZoneRule};
 pub use answers::NodeAnswers;
 #[doc(hidden)]
+pub use facts::logins::Login;
+#[doc(hidden)]
 pub use kubernetes::Kubernetes;
 #[allow(deprecated, reason = "the old name stays")]
 pub use settings::SETTINGS;
@@ -193,6 +195,7 @@ pub struct RealCluster {
     version: Option<ServerVersion>,
     /// The settings of all nodes.
     sources: Vec<facts::Source>,
+    inputs: facts::Inputs,
     /// What running nodes said about themselves.
     answers: BTreeMap<NodeId, NodeAnswers>,
     /// Saved replies to `INFO` that do not show their sender.
@@ -261,6 +264,7 @@ impl RealCluster {
             cli_options: Vec::new(),
             version: None,
             sources: Vec::new(),
+            inputs: facts::Inputs::default(),
             answers: BTreeMap::new(),
             answers_of_unknown_nodes: Vec::new(),
             in_pods: None,

@@ -62,7 +62,10 @@ fn changed_settings<'a>(config: &ConfigSection<'a>) -> Vec<(&'static str, Fact<'
         .iter()
         .filter(|(name, _)| **name != "maxclients")
     {
-        let next = known.next_start(name);
+        let next = match known.next_start(name) {
+            Fact::Doubtful(_) if *name == "appendonly" => Fact::Unknown,
+            next => next,
+        };
         let running = of_nodes
             .iter()
             .filter_map(|own| own.get(name))

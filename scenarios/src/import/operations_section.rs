@@ -28,34 +28,27 @@ pub(super) fn write(imported: &Imported<'_>, text: &mut String) {
             (!known.cli_options.is_empty()).then(|| known.cli_options.clone().into()),
         ),
         ("config-command", config_command(known).map(Value::from)),
-        ("config-file", config_file(known).map(Value::from)),
+        (
+            "runs-in",
+            known.sign_of_containers().map(|_| "container".into()),
+        ),
         ("arguments", arguments(known)),
         ("bus-ports", bus_ports(imported)),
         ("settings-from", known.unconfirmed_source().map(Value::from)),
     ];
-    if keys.iter().any(|(_, value)| value.is_some()) {
+    let config_file = known.obstacle_to_rewrite();
+    if config_file.is_some() || keys.iter().any(|(_, value)| value.is_some()) {
         text.push_str("\n[operations]\n");
         comment(text, "Only for the commands and notes that redrill prints.");
+    }
+    if let Some((file, why)) = config_file {
+        let _ = writeln!(text, "config-file = \"{}\"   # {why}", file.word());
     }
     for (key, value) in keys {
         if let Some(value) = value {
             let _ = writeln!(text, "{key} = {value}");
         }
     }
-}
-
-/// `CONFIG REWRITE` changes a line where it stands, so a file that is included after it still overrides it.
-fn config_file(known: &RealCluster) -> Option<&'static str> {
-    if known
-        .all_answers()
-        .any(|answers| answers.field("config_file") == Some(""))
-    {
-        return Some("none");
-    }
-    let mut files = known.sources_of(SourceKind::File);
-    files
-        .any(|file| !file.settings.included.is_empty())
-        .then_some("read-only")
 }
 
 fn config_command(known: &RealCluster) -> Option<&'static str> {

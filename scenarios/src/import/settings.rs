@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Config, Directive, Engine, Values};
 
-use super::facts::logins::mark;
+use super::facts::logins::{DEFAULT_USER, UNREAD, mark, mark_of_rules};
 use crate::drill::is_simulated;
 
 /// Directives that would have an effect in a drill, but must not get there.
@@ -155,6 +155,10 @@ impl NodeSettings {
             "requirepass" => Some(("requirepass", mark(value))),
             "masterauth" | "primaryauth" => Some(("masterauth", mark(value))),
             "masteruser" | "primaryuser" => Some(("masteruser", mark(value))),
+            "aclfile" if !value.is_empty() => Some((DEFAULT_USER, UNREAD.to_owned())),
+            "user" => {
+                (value.strip_prefix("default ")).map(|rules| (DEFAULT_USER, mark_of_rules(rules)))
+            }
             _ => HOST_SETTINGS
                 .into_iter()
                 .find(|known| *known == name)

@@ -54,6 +54,7 @@ pub(super) fn drill(imported: &Imported<'_>, name: &str) -> (String, Vec<String>
     let zones: Vec<String> = imported.zones.iter().map(|zone| quoted(zone)).collect();
     let _ = writeln!(text, "\n[cluster]\nzones = [{}]", zones.join(", "));
     facts.write_replica_data(&mut text);
+    facts.config.write_unknown_logins(&mut text);
     let pods = imported.known.in_pods.as_ref();
     let by_id = |id: &NodeId| imported.nodes.iter().find(|it| it.node.id == *id);
     let members = Vec::from_iter(pods.iter().flat_map(|it| &it.ids).filter_map(by_id));

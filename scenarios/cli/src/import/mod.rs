@@ -9,7 +9,7 @@ mod tls;
 use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
-use redrill::import::{RealCluster, ZoneRule};
+use redrill::import::{Login, RealCluster, ZoneRule};
 use redrill::internal::{decode_text, read_file, read_stream};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::limits::TEXT_MB;
@@ -210,7 +210,13 @@ fn ask(
     let cluster =
         RealCluster::parse(&text, &shown).map_err(|error| error.explain(&shown, &text))?;
     let answers = running::answers(&cluster, address, &access);
-    Ok((shown, text, cluster.with_answers(answers).asked_at(address)))
+    let cluster = cluster.with_answers(answers).asked_at(address);
+    let cluster = match (&access.password, access.user.as_deref()) {
+        (None, _) => cluster,
+        (Some(_), None) => cluster.with_login(Login::DefaultUser),
+        (Some(_), Some(_)) => cluster.with_login(Login::OtherUser),
+    };
+    Ok((shown, text, cluster))
 }
 
 /// Reads a file or standard input.

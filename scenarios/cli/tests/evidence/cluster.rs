@@ -95,6 +95,8 @@ pub(super) struct Cluster {
     pub(super) engine: String,
     pub(super) nodes: Vec<Node>,
     pub(super) pods: Option<Pods>,
+    /// Whether `dir` is in memory, so that a restart loses all files.
+    pub(super) loses_files: bool,
     /// For the reader of a failure.
     pub(super) troubles: Vec<String>,
 }
@@ -106,7 +108,12 @@ impl Cluster {
             return Self::draw_with(dice, 6, Some(pods));
         }
         let size = if dice.one_in(12) { 9 } else { 6 };
-        Self::draw_with(dice, size, None)
+        let mut cluster = Self::draw_with(dice, size, None);
+        if dice.one_in(10) {
+            cluster.loses_files = true;
+            cluster.troubles.push("dir is in memory".to_owned());
+        }
+        cluster
     }
 
     pub(super) fn draw_with(dice: &mut Dice, size: usize, pods: Option<Pods>) -> Self {
@@ -132,6 +139,7 @@ impl Cluster {
             engine: "redis-7.0".to_owned(),
             nodes: nodes.collect(),
             pods,
+            loses_files: false,
             troubles: pods.iter().map(|pods| format!("{pods:?}")).collect(),
         };
         if dice.one_in(3) {

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::cluster::{Cluster, DEFAULTS, Node};
 use super::pods::Pods;
+use super::start::Start;
 use crate::support::dice::Dice;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,7 +48,10 @@ pub(super) struct Collection {
     node: usize,
     info: Asked,
     config: Asked,
+    /// Whether the replies to `INFO` are from a loop, without their senders, and all servers listen on one port.
+    is_behind_mapped_ports: bool,
     has_file: bool,
+    start: Start,
     pub(super) has_manifests: bool,
     /// redrill gets an address, and asks the nodes itself.
     is_live: bool,
@@ -71,6 +75,10 @@ impl Collection {
             has_manifests: cluster.pods.is_some() && (is_everything || !dice.one_in(5)),
             is_live: false,
             is_imported_first: dice.one_in(3),
+            is_behind_mapped_ports: dice.one_in(4),
+            start: cluster
+                .pods
+                .map_or_else(|| Start::draw(dice), |_| Start::OnlyFile),
         }
     }
 
@@ -78,6 +86,7 @@ impl Collection {
     pub(super) fn live(self) -> Self {
         Self {
             is_live: true,
+            is_behind_mapped_ports: false,
             info: Asked::All,
             config: Asked::All,
             ..self
@@ -111,6 +120,9 @@ impl Collection {
                 let text = match asked {
                     Asked::None => continue,
                     Asked::One => source.ask(node, question),
+                    Asked::All if question == Question::Info && self.is_behind_mapped_ports => {
+                        info_behind_mapped_ports(cluster, source)
+                    }
                     Asked::All => source.ask_all(node, question),
                 };
                 arguments.push(format!("--config={}", write(name, text)));
@@ -121,7 +133,9 @@ impl Collection {
             let manifests = pods.manifests(cluster, file.as_deref());
             arguments.push(format!("--kubernetes={}", write("pods.json", manifests)));
         } else if let Some(file) = file {
-            arguments.push(format!("--config={}", write("redis.conf", file)));
+            for (name, text) in self.start.files(&file, node) {
+                arguments.push(format!("--config={}", write(name, text)));
+            }
         }
         if self.info == Asked::None {
             arguments.push(format!("--engine={}", cluster.engine));
@@ -132,9 +146,20 @@ impl Collection {
     /// Whether it states every fact, so that no answer may be unknown.
     pub(super) fn is_complete(&self, cluster: &Cluster) -> bool {
         let shows_pods = |pods: Pods| self.has_manifests && !pods.has_unproven_hook();
+        // Servers are never asked for passwords, so only a file that they run with shows those.
+        let lacks_passwords = self.is_live
+            && !cluster.nodes[0].running["requirepass"].is_empty()
+            && cluster
+                .nodes
+                .iter()
+                .any(|node| node.running != node.next_start);
         self.info == Asked::All
+            && !self.is_behind_mapped_ports
             && self.config == Asked::All
             && self.has_file
+            && self.start.is_readable()
+            && !lacks_passwords
+            && !cluster.loses_files
             && cluster.pods.is_none_or(shows_pods)
             && self.false_fact(cluster).is_none()
     }
@@ -169,6 +194,9 @@ impl Collection {
     /// A fact on which the only word is false. redrill believes a file that nothing contradicts, and takes one node's
     /// reply for the nodes that have none, so it cannot be right then.
     pub(super) fn false_fact(&self, cluster: &Cluster) -> Option<String> {
+        if cluster.loses_files && !self.has_file && self.config == Asked::None {
+            return Some("the files, which redrill assumes to be on a disk,".to_owned());
+        }
         for node in cluster.alive() {
             for (name, _) in DEFAULTS {
                 let words = self.words_on_running(cluster, node, name);
@@ -219,4 +247,13 @@ impl Collection {
                 .collect()
         }
     }
+}
+
+fn info_behind_mapped_ports(cluster: &Cluster, source: &dyn Source) -> String {
+    let field = |node: &Node| format!("tcp_port:{}", node.port);
+    let reply = |node| {
+        let text = source.ask(node, Question::Info);
+        text.replace(&field(node), &field(&cluster.nodes[0]))
+    };
+    cluster.alive().map(reply).collect()
 }

@@ -14,6 +14,7 @@ mod printed;
 mod referee;
 mod rehearsal;
 mod servers;
+mod start;
 mod statistics;
 mod truth;
 

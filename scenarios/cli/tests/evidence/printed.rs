@@ -78,7 +78,12 @@ pub(super) fn directives(cluster: &Cluster, node: &Node) -> String {
 
 /// The directives that make it this node of a cluster.
 fn identity(cluster: &Cluster, node: &Node) -> [(&'static str, String); 4] {
-    let own_dir = format!("/var/lib/redis/{}", node.port);
+    let disk = if cluster.loses_files {
+        "/dev/shm"
+    } else {
+        "/var/lib"
+    };
+    let own_dir = format!("{disk}/redis/{}", node.port);
     let state_file = cluster.pods.map_or("nodes.conf", Pods::cluster_config_file);
     [
         ("port", node.port.to_string()),

@@ -63,11 +63,13 @@ fn config(cluster: &Cluster) -> String {
 fn next_start(cluster: &Cluster) -> String {
     let changes = |node: &Node| differences(&node.next_start, &node.running);
     let first = changes(&cluster.nodes[0]);
+    let mut common = Settings::from_iter(cluster.loses_files.then_some(("files", "lost")));
     if cluster.nodes.iter().all(|node| changes(node) == first) {
-        return table("next-start", &first);
+        common.extend(first);
+        return table("next-start", &common);
     }
     let own_table = |node: &Node| table(&format!("next-start.{}", node.name()), &changes(node));
-    cluster.nodes.iter().map(own_table).collect()
+    table("next-start", &common) + &cluster.nodes.iter().map(own_table).collect::<String>()
 }
 
 fn differences(settings: &Settings, base: &Settings) -> Settings {

@@ -1,5 +1,7 @@
 //! The keys of a drill that may be unknown, with the values that a rehearsal tries.
 
+use super::logins::{FAILS_AFTER_FAILOVER, FAILS_AFTER_RESTART, WORKS};
+
 /// Something about a real cluster that a key of the drill says.
 #[derive(PartialEq, Eq, Debug)]
 pub(crate) struct Fact {
@@ -119,6 +121,18 @@ pub(super) const FACTS: &[Fact] = &[
         assumed: Assumed::Default("yes"),
         tried: Tried::Last,
         command: INFO,
+    },
+    Fact {
+        key: "cluster.replica-login",
+        question: "whether each node has the right masterauth",
+        values: &[
+            (WORKS, "each node has the right masterauth"),
+            (FAILS_AFTER_FAILOVER, "the masters lack masterauth"),
+            (FAILS_AFTER_RESTART, "a node cannot log in after a restart"),
+        ],
+        assumed: Assumed::Default(WORKS),
+        tried: Tried::Alone,
+        command: CONFIG_GET,
     },
     Fact {
         key: "next-start.appendonly",

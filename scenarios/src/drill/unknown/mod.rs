@@ -4,6 +4,7 @@
 //! replace it with an assumed value before the drill is read, and the rest of the language never sees it.
 
 mod catalogue;
+pub(crate) mod logins;
 
 use super::diagnostic::{Diagnostics, Draft};
 use super::source::Span;
@@ -53,6 +54,7 @@ pub(super) fn assume(root: &mut Table, diagnostics: &mut Diagnostics) -> Vec<Unk
         diagnostics,
     };
     search.table(root);
+    logins::expand(root, search.diagnostics);
     search.found
 }
 

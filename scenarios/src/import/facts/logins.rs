@@ -4,22 +4,59 @@
 //! months with a wrong one. We keep a short mark of each password, which is enough to compare them.
 
 use redrill_node::NodeId;
-use xxhash_rust::xxh3::xxh3_64;
+use sha2::{Digest, Sha256};
 
-use super::{Claim, Fact};
+use super::gaps::{Cause, Gap};
+use super::{Claim, Fact, SourceKind};
 use crate::drill::stand_ins::{FIRST, SECOND};
+use crate::drill::unknown::logins::{FAILS_AFTER_FAILOVER, FAILS_AFTER_RESTART};
 use crate::import::RealCluster;
 
 /// The mark of a password that comes from a variable. It may equal any other.
 const UNSEEN: &str = "unseen";
 
-/// What we keep of a password. Sixteen bits do not reveal it.
+/// The mark of ACL rules that we do not read. It equals no password.
+pub(in crate::import) const UNREAD: &str = "unread";
+
+/// Where the settings have the mark of the default user's password, if ACL rules set it.
+pub(in crate::import) const DEFAULT_USER: &str = "user default";
+
+/// How redrill had to log in to the running nodes.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Login {
+    DefaultUser,
+    OtherUser,
+}
+
+/// What we keep of a password: the start of its hash in an ACL. Sixteen bits do not reveal it.
 pub(in crate::import) fn mark(password: &str) -> String {
     match password {
         "" => String::new(),
         _ if password.starts_with('$') => UNSEEN.to_owned(),
-        _ => format!("{:04x}", xxh3_64(password.as_bytes()) as u16),
+        _ => {
+            let hash = Sha256::digest(password);
+            format!("{:02x}{:02x}", hash[0], hash[1])
+        }
     }
+}
+
+/// We read only the rules that `CONFIG REWRITE` writes for `requirepass`: all rights, with one password or none.
+pub(in crate::import) fn mark_of_rules(rules: &str) -> String {
+    const NEEDED: [&str; 2] = ["on", "+@all"];
+    const USUAL: [&str; 4] = ["~*", "&*", "sanitize-payload", "alldbs"];
+    let rules: Vec<&str> = rules.split_whitespace().collect();
+    let mut others = rules.clone();
+    others.retain(|rule| !NEEDED.contains(rule) && !USUAL.contains(rule));
+    let has_rights = NEEDED.iter().all(|rule| rules.contains(rule));
+    let read = match others[..] {
+        ["nopass"] => Some(String::new()),
+        [rule] if rule.starts_with('#') => rule.get(1..5).map(str::to_owned),
+        [rule] => rule.strip_prefix('>').map(mark),
+        _ => None,
+    };
+    read.filter(|_| has_rights)
+        .unwrap_or_else(|| UNREAD.to_owned())
 }
 
 pub(super) fn may_be_equal(one: &str, other: &str) -> bool {
@@ -35,6 +72,81 @@ pub(in crate::import) struct LoginTroubles<'a> {
 }
 
 impl RealCluster {
+    /// Says that the nodes wanted a password. They are never asked for their own.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_login(mut self, login: Login) -> Self {
+        self.inputs.login = Some(login);
+        self
+    }
+
+    /// The values of `replica-login` other than "works" that the input leaves possible.
+    pub(in crate::import) fn possible_login_failures(&self) -> Vec<&'static str> {
+        let has_other_users = self.gap_in_logins().is_some();
+        let is_set = |name| {
+            let declared = self.declared(name);
+            self.is_set_somewhere(name)
+                || (declared.claims().iter()).any(|claim| !claim.value.is_empty())
+        };
+        let has_password = self.inputs.login.is_some()
+            || has_other_users
+            || is_set("requirepass")
+            || is_set("masterauth");
+        if !has_password || self.nodes.iter().all(|node| node.replica_of.is_none()) {
+            return Vec::new();
+        }
+        let is_start_unread = self.is_hidden("requirepass") || self.is_hidden("masterauth");
+        let after_failover = (!self.knows_masterauth_of_masters()).then_some(FAILS_AFTER_FAILOVER);
+        let after_restart = is_start_unread.then_some(FAILS_AFTER_RESTART);
+        after_failover.into_iter().chain(after_restart).collect()
+    }
+
+    /// A replica that is in sync has a `masterauth`, whatever its file says. That shows nothing about a master.
+    fn knows_masterauth_of_masters(&self) -> bool {
+        let mut masters = self.nodes.iter().filter(|node| !node.slots.is_empty());
+        let mut saved = self.sources_of(SourceKind::ConfigGet);
+        let is_declared = match self.running("masterauth") {
+            Fact::Declared(claim) => !claim.value.is_empty() || !self.has_replica_in_sync(),
+            Fact::Observed(_)
+            | Fact::Doubtful(_)
+            | Fact::Sampled(_)
+            | Fact::Conflict(_)
+            | Fact::Unknown => false,
+        };
+        is_declared
+            || masters.any(|node| self.observed_on(node.id, "masterauth") != Fact::Unknown)
+            || saved.any(|source| source.stated("masterauth").is_some())
+    }
+
+    /// Why the declared `requirepass` may not be the password that a master wants after its next start.
+    pub(super) fn gap_in_logins(&self) -> Option<Gap> {
+        let declared = |name| self.declared(name).value().unwrap_or_default();
+        let mut sources = self.sources.iter();
+        let rules = sources.find_map(|source| {
+            (source.stated(DEFAULT_USER)).filter(|_| source.kind != SourceKind::ConfigGet)
+        });
+        if let Some(rules) = rules {
+            let wanted = match declared("requirepass") {
+                "" => declared("masterauth"),
+                required => required,
+            };
+            let agrees = rules.value != UNREAD && may_be_equal(rules.value, wanted);
+            if !agrees {
+                return Some(Gap::in_source(rules.source, Cause::Users));
+            } else if !rules.value.is_empty() {
+                return None;
+            }
+        }
+        let Fact::Declared(required) = self.declared("requirepass") else {
+            return None;
+        };
+        // If a reply shows the running password, we know that a restart removes it.
+        let is_unexplained = required.value.is_empty()
+            && self.inputs.login == Some(Login::DefaultUser)
+            && self.observed("requirepass") == Fact::Unknown;
+        is_unexplained.then(|| Gap::in_source(required.source, Cause::NoPassword))
+    }
+
     /// `None` if nothing is wrong. A drill then needs no password.
     pub(in crate::import) fn login_troubles(&self) -> Option<LoginTroubles<'_>> {
         let required = self.running("requirepass").claims().first()?.value;

@@ -5,9 +5,16 @@
 //! not hold, because `CONFIG SET` changes no file.
 
 mod arguments;
+mod disks;
+#[cfg(test)]
+mod gap_tests;
+pub(super) mod gaps;
+mod includes;
 pub(super) mod logins;
 mod replicas;
+mod rewrites;
 pub(super) mod saved;
+mod senders;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +23,7 @@ use redrill_sim::scenario::passwords;
 
 use super::written::most_common;
 use super::{NodeAnswers, NodeSettings, RealCluster};
+use gaps::{Cause, Gap};
 pub(super) use replicas::ReplicaData;
 
 /// A whole `redis.conf` that lacks one of these declares its default. For the others it declares nothing, because their
@@ -56,6 +64,31 @@ pub(super) struct Source {
     pub(super) settings: NodeSettings,
 }
 
+/// What the readers keep besides the settings.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Inputs {
+    files: Vec<includes::GivenFile>,
+    /// A later file can close these.
+    gaps_of_files: Vec<Gap>,
+    gaps: Vec<Gap>,
+    /// The settings of each command line that starts a server.
+    commands: Vec<NodeSettings>,
+    login: Option<logins::Login>,
+}
+
+impl Inputs {
+    /// One gap of each kind is enough for a warning.
+    fn add_gap(&mut self, gap: Gap) {
+        if !self.has_gap(&gap.cause) {
+            self.gaps.push(gap);
+        }
+    }
+
+    fn has_gap(&self, cause: &Cause) -> bool {
+        self.gaps.iter().any(|gap| gap.cause == *cause)
+    }
+}
+
 /// What one source says about a setting. Of a password it is only the [`logins::mark`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Claim<'a> {
@@ -67,7 +100,7 @@ pub(super) struct Claim<'a> {
 pub(super) enum Fact<'a> {
     Observed(Claim<'a>),
     Declared(Claim<'a>),
-    /// Declared, but the nodes are seen to run with other settings than the declared ones.
+    /// The nodes are seen to run with other settings than the declared ones, or a [`Gap`] could change it.
     Doubtful(Claim<'a>),
     /// One node is seen to run with the first value, and the second is declared. The others can have either.
     Sampled([Claim<'a>; 2]),
@@ -192,6 +225,9 @@ impl RealCluster {
                 Fact::Doubtful(claim)
             }
             (Fact::Unknown, declared) => declared,
+            (Fact::Observed(seen), _) if self.inputs.has_gap(&Cause::OtherCluster) => {
+                Fact::Doubtful(seen)
+            }
             (Fact::Observed(seen), Fact::Declared(declared))
                 if self.has_one_witness(name) && !is_same(name, seen.value, declared.value) =>
             {
@@ -201,15 +237,16 @@ impl RealCluster {
         }
     }
 
-    /// Whether only one node, and a known one, has shown this important setting.
+    /// Whether only one node has shown this important setting. A reply without a sender speaks for all nodes, unless its
+    /// `run_id` makes it that of one process.
     fn has_one_witness(&self, name: &str) -> bool {
         let witnesses = self
-            .answers
-            .values()
+            .all_answers()
             .filter(|answers| answers.observed(name) != Fact::Unknown);
+        let mut without_sender = self.answers_of_unknown_nodes.iter();
         DECLARED_BY_OMISSION.contains(&name)
             && witnesses.count() == 1
-            && self.answers_of_unknown_nodes.is_empty()
+            && without_sender.all(|answers| answers.field("run_id").is_some())
     }
 
     /// The file or the single reply that we take for all nodes, because none has told its own settings.
@@ -267,6 +304,21 @@ impl RealCluster {
 
     /// What a node has when it starts again.
     pub(super) fn next_start(&self, name: &str) -> Fact<'_> {
+        match self.declared(name) {
+            Fact::Declared(claim) if self.is_hidden(name) => Fact::Doubtful(claim),
+            declared => declared,
+        }
+    }
+
+    /// Whether a part of the input that we have not understood could change a setting of the next start.
+    fn is_hidden(&self, name: &str) -> bool {
+        let mut arguments = self.sources_of(SourceKind::Arguments);
+        let is_argument = arguments.any(|source| source.stated(name).is_some());
+        self.gaps().iter().any(|gap| gap.hides(name, is_argument))
+    }
+
+    /// What the parts that we have understood say about the next start.
+    fn declared(&self, name: &str) -> Fact<'_> {
         let arguments = || self.sources_of(SourceKind::Arguments);
         let files = self
             .sources_of(SourceKind::ConfigMap)
@@ -325,23 +377,5 @@ impl RealCluster {
                 .any(is_first_process)
                 .then_some("INFO has process_id:1, as in a container")
         }
-    }
-
-    /// Why the files of a node may not survive its restart. The manifests of pods decide that by themselves.
-    pub(super) fn doubt_about_files(&self) -> Option<&'static str> {
-        const TEMPORARY: [&str; 3] = ["/tmp", "/run", "/dev/shm"];
-        let is_temporary = |claim: &Claim<'_>| {
-            TEMPORARY
-                .iter()
-                .any(|folder| std::path::Path::new(claim.value).starts_with(folder))
-        };
-        let is_at_risk = self.in_pods.is_none()
-            && self
-                .running("cluster-config-file")
-                .claims()
-                .iter()
-                .any(is_temporary);
-        self.sign_of_containers()
-            .or(is_at_risk.then_some("nodes.conf is in a temporary folder"))
     }
 }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use redrill_node::{NodeFlags, NodeId, SavedNode};
+use redrill_node::NodeId;
 
+use super::gaps::{Cause, Gap};
 use super::{Source, SourceKind, arguments};
-use crate::import::config_file::reply;
-use crate::import::{ImportError, NodeAnswers, NodeSettings, RealCluster, pasted};
+use crate::import::config_file::{is_directive_line, reply};
+use crate::import::{ImportError, NodeSettings, RealCluster, pasted};
 
 /// Each section of `INFO` that we read has one of these fields.
 const SIGNS_OF_INFO: [&str; 4] = ["redis_version", "used_memory", "aof_enabled", "role"];
@@ -26,36 +27,26 @@ impl RealCluster {
         name: &str,
     ) -> Result<(), ImportError> {
         let plain = pasted::plain(text);
+        let parts = parts(&plain);
         let mut has_replies = false;
-        for part in parts(&plain) {
-            has_replies |= self.read_replies(&part, name);
+        for part in &parts {
+            has_replies |= self.read_replies(part, name);
         }
-        if has_replies {
-            return Ok(());
+        if !has_replies && arguments::has_command(&plain) {
+            return self.read_commands(&plain, name);
+        } else if !has_replies {
+            return self.read_file(&plain, name);
         }
-        if let Some(settings) = arguments::read(&plain) {
-            self.sources.push(Source {
-                kind: SourceKind::Arguments,
-                name: format!("the arguments in {name}"),
-                settings: settings?,
-            });
-            return Ok(());
+        let is_of_start = |line: &str| is_directive_line(line) || arguments::starts_server(line);
+        if plain.lines().any(is_of_start) {
+            self.inputs.add_gap(Gap::in_source(name, Cause::Mixed));
         }
-        if let Some(files) = self
-            .sources
-            .iter_mut()
-            .find(|source| source.kind == SourceKind::File)
-        {
-            files.name = format!("{}, {name}", files.name);
-            return files.settings.read(text);
+        // `redis-cli` prints the first address as it was typed.
+        let mut later = parts.iter().filter_map(|part| part.sender).skip(1);
+        if later.any(|(host, port)| self.is_unlisted(host, port)) {
+            self.inputs
+                .add_gap(Gap::in_source(name, Cause::OtherCluster));
         }
-        let mut settings = NodeSettings::default();
-        settings.read(text)?;
-        self.sources.push(Source {
-            kind: SourceKind::File,
-            name: name.to_owned(),
-            settings,
-        });
         Ok(())
     }
 
@@ -63,16 +54,8 @@ impl RealCluster {
     fn read_replies(&mut self, part: &Part<'_>, name: &str) -> bool {
         let sender = part
             .sender
-            .and_then(|(host, port)| Some(self.only_node(|node| is_at(node, host, port))?.id));
-        let fields = part.lines.iter().filter_map(|line| line.split_once(':'));
-        let has_info = fields
-            .clone()
-            .any(|(field, _)| SIGNS_OF_INFO.contains(&field));
-        if has_info {
-            for fields in split_at_repetition(fields.filter(|(field, _)| is_field(field))) {
-                self.add_info(sender, &fields);
-            }
-        }
+            .and_then(|(host, port)| Some(self.node_at(host, port)?.id));
+        let has_info = self.read_infos(part, sender, name);
         let pairs = reply(&(part.lines.join("\n") + "\n")).unwrap_or_default();
         let mut has_settings = false;
         for pairs in split_at_repetition(pairs.into_iter()) {
@@ -96,50 +79,35 @@ impl RealCluster {
         has_info || has_settings
     }
 
-    fn add_info(&mut self, sender: Option<NodeId>, fields: &[(&str, &str)]) {
-        let mut answers = NodeAnswers::default();
-        answers.add_info(fields);
-        match sender.or_else(|| self.sender_of(&answers)) {
-            Some(node) => self.answers.entry(node).or_default().add_info(fields),
-            None => self.answers_of_unknown_nodes.push(answers),
+    /// Returns whether there were any.
+    fn read_infos(&mut self, part: &Part<'_>, sender: Option<NodeId>, name: &str) -> bool {
+        let fields = part.lines.iter().filter_map(|line| line.split_once(':'));
+        if !(fields.clone()).any(|(field, _)| SIGNS_OF_INFO.contains(&field)) {
+            return false;
         }
-    }
-
-    /// `INFO` has no node id. Its port or its peers can still leave only one node.
-    fn sender_of(&self, answers: &NodeAnswers) -> Option<NodeId> {
-        let port = |field| answers.field(field)?.parse::<u16>().ok();
-        let by_port = self.only_node(|node| Some(node.address.port) == port("tcp_port"));
-        let by_master = || {
-            let (host, port) = (answers.field("master_host")?, port("master_port")?);
-            let master = self.only_node(|node| is_at(node, host, port))?;
-            self.only_node(|node| node.replica_of == Some(master.id))
+        let replies = split_at_repetition(fields.filter(|(field, _)| is_field(field)));
+        let mut senders = match sender {
+            Some(node) => vec![node],
+            None => self.replies_to_myid(part),
         };
-        let by_replica = || {
-            let replica = answers.replicas().next()?;
-            self.only_node(|node| is_at(node, replica.host, replica.port))?
-                .replica_of
-        };
-        by_port
-            .or_else(by_master)
-            .map(|node| node.id)
-            .or_else(by_replica)
+        if senders.len() != replies.len() {
+            senders.clear();
+        }
+        self.add_infos(&replies, &senders);
+        if (replies.iter()).any(|fields| self.follows_unlisted_master(fields)) {
+            self.inputs
+                .add_gap(Gap::in_source(name, Cause::OtherCluster));
+        }
+        true
     }
 
-    fn only_node(&self, is_meant: impl Fn(&SavedNode) -> bool) -> Option<&SavedNode> {
-        let mut found = self
-            .nodes
-            .iter()
-            .filter(|node| !node.flags.contains(NodeFlags::NOADDR) && is_meant(node));
-        found.next().filter(|_| found.next().is_none())
+    /// A loop can print `CLUSTER MYID` before or after each `INFO`. The order of the nodes is the same either way.
+    fn replies_to_myid(&self, part: &Part<'_>) -> Vec<NodeId> {
+        let lines = part.lines.iter();
+        let ids = lines.filter_map(|line| NodeId::from_hex(line.as_bytes()).ok());
+        ids.filter(|id| self.nodes.iter().any(|node| node.id == *id))
+            .collect()
     }
-}
-
-fn is_at(node: &SavedNode, host: &str, port: u16) -> bool {
-    let has_ip = host
-        .trim_matches(['[', ']'])
-        .parse()
-        .is_ok_and(|ip| node.address.ip == Some(ip));
-    node.address.port == port && (has_ip || node.hostname.as_deref() == Some(host))
 }
 
 /// Whether a word can name a field of `INFO`. Prompts have colons too.

@@ -2,10 +2,10 @@
 
 use crate::import::tests::{cluster, list};
 
-const AOF: &str = "appendonly yes\ncluster-node-timeout 5000";
+pub(super) const AOF: &str = "appendonly yes\ncluster-node-timeout 5000";
 
 /// The drill for six healthy nodes with these texts for `--config`, which are called 1.txt and so on.
-fn drill(texts: &[&str]) -> String {
+pub(super) fn drill(texts: &[&str]) -> String {
     let mut cluster = cluster(&list(&[]));
     for (text, number) in texts.iter().zip(1..) {
         cluster = cluster.with_config(text, &format!("{number}.txt")).unwrap();
@@ -16,7 +16,7 @@ fn drill(texts: &[&str]) -> String {
 }
 
 /// The value of a key such as `config.save` in that drill, or `-`.
-fn value(texts: &[&str], key: &str) -> String {
+pub(super) fn value(texts: &[&str], key: &str) -> String {
     let keys = toml::Value::Table(drill(texts).parse().unwrap());
     let found = key
         .split('.')
@@ -196,5 +196,5 @@ fn one_node_that_differs_from_the_file_does_not_speak_for_the_others() {
 fn a_file_that_includes_another_is_not_left_to_config_rewrite() {
     let texts = ["appendonly yes\ninclude 2.txt", "appendonly no"];
     assert_eq!(value(&texts, "operations.config-file"), "read-only");
-    assert_eq!(value(&[AOF], "operations.config-file"), "-");
+    assert_eq!(value(&[AOF], "operations.config-file"), "unknown");
 }
