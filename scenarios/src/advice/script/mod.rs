@@ -65,7 +65,7 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
         ));
         let mut writer = Lines {
             layout: stage.prepared,
-            shell: stage.prepared.shell(),
+            shell: stage.prepared.shell().with_found_client(),
             functions: &mut functions,
         };
         for (node, act) in stage.change.acts() {
@@ -79,7 +79,7 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
         .flat_map(|stage| stage.change.all_steps())
         .collect();
     let names = used_nodes(layout, &steps);
-    let shell = layout.shell();
+    let shell = layout.shell().with_found_client();
     let cluster = variables(layout, &names, &steps)?
         + &facts::unchecked(stages)
         + &nodes(&shell, &names, &steps)?;
@@ -164,6 +164,7 @@ fn nodes(shell: &Shell<'_>, names: &[&str], steps: &[Step]) -> Result<String, Un
         }
     }
     let mut text = format!("nodes='{}'\n", handles.join(" "));
+    text.extend(shell.find_client().map(|lines| lines + "\n"));
     text.extend(
         shell
             .pod_functions()

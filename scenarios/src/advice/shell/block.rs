@@ -50,6 +50,7 @@ impl Shell<'_> {
             .iter()
             .any(|step| step.checks().next().is_some() || !step.words().is_empty())
         {
+            lines.extend(self.find_client());
             lines.push(WANT.to_owned());
             lines.extend(self.pod_functions());
         }

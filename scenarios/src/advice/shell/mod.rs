@@ -4,6 +4,7 @@
 //! pasted as it is does nothing rather than something wrong.
 
 mod block;
+mod client;
 mod parts;
 
 use std::collections::BTreeSet;
@@ -40,6 +41,7 @@ const NO_COMMAND: &str = "Error: this step names a node that the cluster does no
 #[error("a command is for the node `{0}`, which the cluster does not have")]
 pub(crate) struct UnknownNode(pub(crate) String);
 
+#[derive(Clone)]
 pub(crate) struct Shell<'a> {
     scenario: &'a Scenario,
     operations: &'a Operations,
@@ -49,6 +51,8 @@ pub(crate) struct Shell<'a> {
     pub(crate) lack_port: BTreeSet<String>,
     /// Nodes that have another id than at the start.
     pub(crate) have_new_id: BTreeSet<String>,
+    /// Whether commands call the client through a variable.
+    finds_client: bool,
 }
 
 pub(super) fn quoted(word: &str) -> String {
@@ -76,6 +80,7 @@ impl<'a> Shell<'a> {
             lack_address: BTreeSet::new(),
             lack_port: BTreeSet::new(),
             have_new_id: BTreeSet::new(),
+            finds_client: false,
         }
     }
 
@@ -90,7 +95,7 @@ impl<'a> Shell<'a> {
         notes: impl IntoIterator<Item = String>,
     ) -> Advice {
         let title = change.title.clone();
-        match self.block(change) {
+        match self.with_found_client().block(change) {
             Ok(lines) => Advice::new(
                 title,
                 change.cautions.iter().cloned().chain(notes).collect(),
@@ -197,12 +202,12 @@ impl<'a> Shell<'a> {
 
     /// With the options for the user and TLS.
     fn program(&self) -> String {
-        let name = if self.scenario.engine.name().starts_with("valkey") {
-            "valkey-cli"
-        } else {
-            "redis-cli"
-        };
-        command_line(&[&[name.to_owned()], &self.operations.cli_options[..]].concat())
+        let options = self.operations.cli_options.iter().map(|word| quoted(word));
+        let words: Vec<_> = [self.client().to_owned()]
+            .into_iter()
+            .chain(options)
+            .collect();
+        words.join(" ")
     }
 
     /// As a word for the shell. That of a pod is looked up, because each new pod has another one.
