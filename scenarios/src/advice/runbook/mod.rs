@@ -279,7 +279,7 @@ fn before(layout: &Layout, shell: &Shell<'_>) -> String {
         code(&if has_pods {
             shell.explained(checks)
         } else {
-            checks
+            shell.after_client_check(checks)
         })
     );
     text
