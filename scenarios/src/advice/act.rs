@@ -265,16 +265,20 @@ fn join(node: &str, member: &str) -> Step {
 }
 
 /// Until its copy ends, the node has the keys of another shard or none, and would still win an election. The old master
-/// must run too: otherwise the node may have the last copy of that shard.
+/// must have its keys: otherwise the node may have the last copy of that shard.
 fn begin_move(node: &str, from: Option<&str>, to: &str, is_barred: bool) -> Vec<Step> {
-    let bar = is_barred.then(|| Setting::new(NO_FAILOVER, "yes").step(node));
+    let bar = is_barred.then(|| Setting::new(NO_FAILOVER, "yes"));
     let replicate = Action::Send(words_with("CLUSTER REPLICATE", Word::Id(to.to_owned())));
-    let replicate = Step::new(node, replicate).until([Fact::Follows(to.to_owned())]);
+    let replicate = Step::new(node, replicate)
+        .only_if(bar.iter().flat_map(Setting::facts))
+        .only_if(from.map(|master| Fact::CopiedBy(master.to_owned())))
+        .until([Fact::Follows(to.to_owned())]);
+    let bar = bar.map(|setting| setting.step(node));
     let mut steps: Vec<_> = bar.into_iter().chain([replicate]).collect();
     for step in &mut steps {
         let masters = from.into_iter().chain([to]);
         step.before
-            .extend(masters.map(|master| Fact::IsMaster.on(master)));
+            .splice(..0, masters.map(|master| Fact::IsMaster.on(master)));
     }
     steps
 }
@@ -289,10 +293,12 @@ fn end_move(node: &str, master: &str, is_barred: bool) -> Vec<Step> {
 
 /// A replica that has not copied the data yet would win the failover too, and the shard would be empty.
 fn fail_over(node: &str, master: &str) -> Vec<Step> {
+    let mut ask = Step::new(node, Action::Send(words("CLUSTER FAILOVER")))
+        .only_if([Fact::Follows(master.to_owned()), Fact::InSync])
+        .until([Fact::IsMaster]);
+    ask.before.push(Fact::CopiedBy(node.to_owned()).on(master));
     vec![
-        Step::new(node, Action::Send(words("CLUSTER FAILOVER")))
-            .only_if([Fact::Follows(master.to_owned()), Fact::InSync])
-            .until([Fact::IsMaster]),
+        ask,
         Step::new(master, Action::None).until([Fact::Follows(node.to_owned()), Fact::InSync]),
     ]
 }

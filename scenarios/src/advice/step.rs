@@ -91,6 +91,10 @@ pub(crate) enum Fact {
     /// No rewrite is due, runs or has failed. That is also true without an append-only file.
     AofIsWritten,
     Guard(Guard),
+    /// This node has about as many keys, from the same replication stream. So they are not the last copy.
+    CopiedBy(String),
+    /// The same without the stream, for a replica that is out of sync.
+    KeysAreOn(String),
     /// No other node that it reaches owns the range that begins with this slot.
     OwnerIsGone(u16),
     NoOpenSlots,
@@ -200,7 +204,18 @@ impl Fact {
                 in_table(format!("((myself|,fail).* |dis)connected.* {slot}(-| |$)"))
             }
             Self::NoOpenSlots => in_table("myself[^[]*$".to_owned()),
-            Self::Guard(_) | Self::PodIsReady => Vec::new(),
+            Self::Guard(_) | Self::CopiedBy(_) | Self::KeysAreOn(_) | Self::PodIsReady => {
+                Vec::new()
+            }
+        }
+    }
+
+    /// The other node that must have the keys.
+    pub(crate) fn holder(&self) -> Option<&str> {
+        if let Self::CopiedBy(holder) | Self::KeysAreOn(holder) = self {
+            Some(holder)
+        } else {
+            None
         }
     }
 
@@ -309,11 +324,13 @@ impl Step {
             Word::Id(name) | Word::Address(name) => Some(name),
             Word::Text(_) | Word::Config | Word::OldId { .. } | Word::Password(_) => None,
         });
+        let holders = self.checks().filter_map(|check| check.fact.holder());
         [self.node.clone()]
             .into_iter()
             .chain(named)
             .chain(asked)
             .chain(compared.map(str::to_owned))
+            .chain(holders.map(str::to_owned))
             .collect()
     }
 

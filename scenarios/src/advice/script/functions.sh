@@ -61,6 +61,14 @@ owner_is_gone() {
   only "connected.* $1(-| |\$)"
   found "((myself|,fail).* |dis)connected.* $1(-| |\$)"
 }
+copies() { cli "$node" INFO; cli "$holder" INFO; }
+copied_by() { holder=$1; reply=$(compare); found '^a copy'; }
+keys_are_on() {
+  copied_by "$1" || found '^enough' || [ "${ACCEPT_LOSS-}" = yes ] && return
+  ! found '^only' || reply="$reply. A sync deletes them. If they may be lost,\
+ set ACCEPT_LOSS=yes"
+  return 1
+}
 # The value of a setting. It does not get into $reply, which messages show.
 value() { ask CONFIG GET "$1"; printf '%s\n' "$reply" | sed -n "/^$1\$/{n;p;}"; }
 master_user() {

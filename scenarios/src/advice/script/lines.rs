@@ -61,6 +61,8 @@ impl Lines<'_> {
             Fact::AofIsOn => "has aof_enabled:1".to_owned(),
             Fact::AofIsWritten => "aof_is_written".to_owned(),
             Fact::Guard(guard) => self.guard(&check.node, guard)?,
+            Fact::CopiedBy(holder) => format!("copied_by {}", handle(holder)),
+            Fact::KeysAreOn(holder) => format!("keys_are_on {}", handle(holder)),
             Fact::OwnerIsGone(slot) => format!("owner_is_gone {slot}"),
             Fact::NoOpenSlots => "no_open_slots".to_owned(),
             Fact::PodIsReady => {

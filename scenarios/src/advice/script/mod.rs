@@ -13,7 +13,7 @@ use redrill_reports::rehearsal::script_comment;
 use super::act::{Act, Work};
 use super::change::Change;
 use super::layout::Layout;
-use super::shell::{Shell, UnknownNode, Variable, quoted};
+use super::shell::{COMPARE, Shell, UnknownNode, Variable, quoted};
 use super::step::{Step, Word, short_limit_s};
 use crate::drill::operations::ConfigCommand;
 use lines::Lines;
@@ -87,7 +87,7 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
     let facts = facts::lines(stages, &names);
     let plan = xxhash_rust::xxh3::xxh3_64(format!("{cluster}{facts}{functions}{lines}").as_bytes());
     Ok(format!(
-        "{FUNCTIONS}\n# ---- Your cluster ----\n\nplan={plan:016x} steps={number}\nmovers='{movers}'\n{cluster}{functions}\n\
+        "{FUNCTIONS}\n{COMPARE}\n# ---- Your cluster ----\n\nplan={plan:016x} steps={number}\nmovers='{movers}'\n{cluster}{functions}\n\
          facts() {{\n{facts}}}\n\nway_back() {{\n{ways_back}}}\n\n\
          # ---- The steps ----\n\nbegin \"$@\"\n{lines}\n\
          say 'Done: the cluster is as the plan promised.'\n"

@@ -3,7 +3,7 @@
 //! The block is a subshell. A shell reads all of it before it runs the first line, and `exit` ends only the block. So no
 //! command runs after a refusal or after a condition that did not come true.
 
-use super::{COLUMNS, PASSWORD, Shell, UnknownNode, comment, folded, quoted, required};
+use super::{COLUMNS, COMPARE, PASSWORD, Shell, UnknownNode, comment, folded, quoted, required};
 use crate::advice::change::{Change, Task};
 use crate::advice::guard::{self, Guard};
 use crate::advice::kubectl;
@@ -56,6 +56,10 @@ impl Shell<'_> {
         }
         if steps.iter().any(|step| step.guards().next().is_some()) {
             lines.push(guard::FUNCTIONS.to_owned());
+        }
+        let mut checks = steps.iter().flat_map(Step::checks);
+        if checks.any(|check| check.fact.holder().is_some()) {
+            lines.push(COMPARE.to_owned());
         }
         for task in &change.tasks {
             lines.extend(self.task(task)?);
@@ -181,6 +185,9 @@ impl Lines<'_> {
         if let Fact::Guard(guard) = &check.fact {
             return self.guard(&check.node, guard);
         }
+        if let Some(holder) = check.fact.holder() {
+            return self.has_copy(check, holder, limit_s);
+        }
         if check.fact == Fact::PodIsReady
             && let Some((set, pod)) = self.shell.pod(self.shell.index(&check.node)?)
         {
@@ -199,6 +206,26 @@ impl Lines<'_> {
                 self.command(&check.node, &query.command)?,
             ));
         }
+        Ok(lines)
+    }
+
+    fn has_copy(
+        &self,
+        check: &Check,
+        holder: &str,
+        limit_s: u64,
+    ) -> Result<Vec<String>, UnknownNode> {
+        let mut lines = vec!["copies() {".to_owned()];
+        for node in [&check.node, holder] {
+            let ask = folded([self.cli(node)?, "INFO".to_owned()], self.columns - 2);
+            lines.extend(ask.iter().map(|line| format!("  {line}")));
+        }
+        lines.push("}".to_owned());
+        lines.push(if matches!(check.fact, Fact::KeysAreOn(_)) {
+            format!(r#"[ "${{ACCEPT_LOSS-}}" = yes ] || want {limit_s} '^(a copy|enough)' compare"#)
+        } else {
+            format!("want {limit_s} '^a copy' compare")
+        });
         Ok(lines)
     }
 

@@ -34,6 +34,11 @@ const SIGNAL_POD: &str = "signal_pod";
 const PASSWORD: &str = "PASSWORD_1";
 const CONFIG_COMMAND: &str = "CONFIG_COMMAND";
 
+/// Defines `compare`, which says whether the second of two nodes has the keys of the first. The function `copies` must
+/// print their `INFO`. The counts are not read at the same moment, so a tenth may be missing. A master that has restarted
+/// has another replication id than its replicas, even if they still report their link as up.
+pub(crate) const COMPARE: &str = include_str!("compare.sh");
+
 const NO_COMMAND: &str = "Error: this step names a node that the cluster does not have.";
 
 /// A command must never go to another node instead.

@@ -4,6 +4,7 @@
 //! search uses few seeds and built-in nodes. The plan as a whole is then applied once more, with all seeds and the servers
 //! of the rehearsal, and only that counts for what we promise.
 
+mod copies;
 mod goal;
 mod mishaps;
 mod pods;
@@ -174,11 +175,12 @@ impl<'a> Search<'a> {
 
     /// `results` are those of the cluster after it, if they are known.
     fn accept(&mut self, remedy: Remedy, helps: Vec<Subject>, results: Option<Vec<Tested>>) {
-        let advice = remedy.application.layout.shell().advice(&remedy.change, []);
+        let change = copies::checked(&remedy.change, &self.layout);
+        let advice = remedy.application.layout.shell().advice(&change, []);
         let before = std::mem::replace(&mut self.layout, remedy.applied.after.clone());
         self.results = results;
         self.accepted.push(Accepted {
-            change: remedy.change,
+            change,
             advice,
             before,
             prepared: remedy.application.layout,
