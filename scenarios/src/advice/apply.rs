@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
+use redrill_reports::measures::Exposure;
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::text::rough_time;
 use redrill_sim::dead_ends::unwritable;
@@ -45,7 +46,7 @@ pub(crate) struct Cost {
     pub(crate) took_ms: f64,
     /// `None` if the cluster was down before.
     stop_ms: Option<f64>,
-    without_replica_ms: f64,
+    exposure: Exposure,
     pub(crate) loss: Loss,
 }
 
@@ -112,7 +113,13 @@ impl Application {
         let cost = Cost {
             took_ms: most(|it| it.took_ms),
             stop_ms: (!was_down).then(|| most(|it| it.stop_ms)),
-            without_replica_ms: most(|it| it.without_replica_ms),
+            exposure: Exposure {
+                most_at_once: seen
+                    .iter()
+                    .map(|run| run.exposure.most_at_once)
+                    .fold(0, usize::max),
+                longest_ms: most(|run| run.exposure.longest_ms),
+            },
             loss: match self.has_unknown_past {
                 true => Loss::Unknown,
                 false => seen.iter().map(|it| it.loss).fold(Loss::Nothing, Loss::max),
@@ -379,11 +386,10 @@ impl Cost {
         } else {
             ""
         };
-        let exposed = (self.without_replica_ms >= 1000.0).then(|| {
-            format!(
-                " A master has no replica in sync for {}.",
-                rough_time(self.without_replica_ms)
-            )
+        let time = rough_time(self.exposure.longest_ms);
+        let exposed = (self.exposure.longest_ms >= 1000.0).then(|| match self.exposure.most_at_once {
+            0 | 1 => format!(" It leaves one shard at a time without a replica in sync, for up to {time}."),
+            shards => format!(" It leaves {shards} shards at once without a replica in sync, each for up to {time}."),
         });
         format!(
             "In the simulation, under load, applying this {}.{unknown}{}",

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-use redrill_reports::measures::{Aftermath, Measures, longest_without_replica_ms, lost_unsaved};
+use redrill_reports::measures::{Aftermath, Exposure, Measures, exposure, lost_unsaved};
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::summary::RunSummary;
 use redrill_sim::checkers::{Findings, LossCause};
@@ -56,7 +56,7 @@ pub(crate) struct Seen {
     pub(crate) obstacle: Option<String>,
     /// From the first step that waited to the last thing that an operator did.
     pub(crate) took_ms: f64,
-    pub(crate) without_replica_ms: f64,
+    pub(crate) exposure: Exposure,
     lasted_us: u64,
     /// The nodes that have got another address.
     pub(crate) moved: BTreeSet<String>,
@@ -173,7 +173,7 @@ impl Seen {
             loss: loss(scenario, trace, findings, measures),
             obstacle: obstacle(scenario, trace),
             took_ms: worked_us.map_or(0.0, |(from_us, to_us)| (to_us - from_us) as f64 / 1000.0),
-            without_replica_ms: longest_without_replica_ms(trace),
+            exposure: exposure(trace),
             lasted_us: trace.records.last()?.at_us,
             moved,
             hosts: supervised(trace)

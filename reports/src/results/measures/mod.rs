@@ -50,6 +50,8 @@ pub use outages::{OutageReason, ShardOutage};
 pub use side_effects::SideEffect;
 pub use unanswered::Unanswered;
 pub use unprotected::longest_without_replica_ms;
+#[doc(hidden)]
+pub use unprotected::{Exposure, exposure};
 
 use aftermath::States;
 use availability::Availability;

@@ -21,6 +21,20 @@ pub(super) struct Unprotected {
     since_start: BTreeSet<NodeNumber>,
     /// The longest uninterrupted time of any other master.
     longest_us: u64,
+    /// By a number of those other masters, the time in which exactly so many had no replica in sync, µs.
+    at_once_us: BTreeMap<usize, u64>,
+    updated_us: u64,
+}
+
+/// In a failover, both the old and the new master own the slots for a moment. That is one shard, not two.
+const LEAST_OVERLAP_US: u64 = 100_000;
+
+/// The shards that were without a replica in sync because of what happened in a drill.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Exposure {
+    pub most_at_once: usize,
+    /// The longest uninterrupted time of one shard.
+    pub longest_ms: f64,
 }
 
 impl Unprotected {
@@ -37,6 +51,13 @@ impl Unprotected {
     }
 
     fn update(&mut self, masters: &BTreeSet<NodeNumber>, at_us: u64) {
+        let exposed = self
+            .open
+            .keys()
+            .filter(|master| !self.since_start.contains(master));
+        *self.at_once_us.entry(exposed.count()).or_default() +=
+            at_us.saturating_sub(self.updated_us);
+        self.updated_us = at_us;
         for (master, since_us) in &self.open {
             let for_us = at_us.saturating_sub(*since_us);
             if !self.since_start.contains(master) {
@@ -84,13 +105,23 @@ impl Unprotected {
 /// The longest time in which a master was without a replica in sync because of what happened in the drill.
 #[must_use]
 pub fn longest_without_replica_ms(trace: &Trace) -> f64 {
+    exposure(trace).longest_ms
+}
+
+#[must_use]
+pub fn exposure(trace: &Trace) -> Exposure {
     let mut model = ClusterModel::new(&trace.header);
     let mut unprotected = Unprotected::default();
     for record in trace.records.iter().filter(|it| it.event.data().is_none()) {
         model.apply(record);
         unprotected.observe(&model, record);
     }
-    ms(unprotected.longest_us)
+    let mut counts = unprotected.at_once_us.into_iter();
+    let most = counts.rfind(|(_, for_us)| *for_us >= LEAST_OVERLAP_US);
+    Exposure {
+        most_at_once: most.map_or(0, |(count, _)| count),
+        longest_ms: ms(unprotected.longest_us),
+    }
 }
 
 fn changes_replicas(model: &ClusterModel<'_>, event: &Event) -> bool {
