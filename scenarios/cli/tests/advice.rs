@@ -123,7 +123,7 @@ fn shards_on_one_host_each_are_spread_with_the_nodes_that_exist() {
     );
     let cost = &rehearsal.plan.as_ref().unwrap().cost;
     assert!(
-        cost.contains("3 shards at once without a replica in sync"),
+        cost.contains("one shard at a time without a replica in sync"),
         "{cost}"
     );
     // With the plan, the replica of m1 is on another host.

@@ -10,6 +10,7 @@ use super::step::{Action, Fact, Step, Word, config, words, words_with};
 use crate::drill::written::NewStep;
 
 pub(crate) const NO_FAILOVER: &str = "cluster-replica-no-failover";
+pub(crate) const MIGRATION: &str = "cluster-allow-replica-migration";
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Act {

@@ -1,12 +1,19 @@
 //! The way from one placement of the nodes to another, by `CLUSTER FAILOVER` and `CLUSTER REPLICATE`.
 //!
 //! A replica that moves has no data until it has copied them, and its old shard has one replica less. So we move one at
-//! a time. Only if that leaves a shard without any does the replacement start at once: it has nothing to wait for, and
-//! otherwise the cluster would migrate a replica of its own choice.
+//! a time, and begin with those that their shards can spare. If only last replicas are left, they form cycles. The first
+//! move of a cycle leaves one shard without a replica. It gives the next shard one to spare, and so on, until the last
+//! move fills the gap.
+//!
+//! The cluster would fill that gap itself after 5 s, with a replica of its own choice that nothing bars from elections.
+//! So we turn replica migration off meanwhile. Without `CONFIG` we cannot, and swap the replicas of two shards at once.
+
+use std::cmp::Reverse;
 
 use redrill_sim::scenario::Scenario;
 use redrill_sim::words::list;
 
+use super::act::{Kept, MIGRATION, Setting};
 use super::change::{Act, Change};
 use super::layout::Layout;
 use super::step::Fact;
@@ -16,6 +23,8 @@ const BARRED: &str = "A node that moves has cluster-replica-no-failover yes unti
 
 const NOT_BARRED: &str = "CONFIG is disabled, so nothing bars a node from elections during its copy. If its new master fails \
                           then, the whole shard can be lost: make a backup first.";
+
+const PINNED: &str = "Until the moves end, some replicas have cluster-allow-replica-migration no, so that none moves by itself.";
 
 /// The place of a node in the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -41,6 +50,11 @@ struct Way {
     fresh: Vec<usize>,
     /// The nodes that have copied another shard. Their append-only files have the old keys until a rewrite ends.
     copied: Vec<usize>,
+    /// The nodes on which replica migration is on, and those on which we have turned it off.
+    migrating: Vec<usize>,
+    pinned: Vec<usize>,
+    /// The shard whose last replica has moved most recently.
+    orphan: Option<usize>,
     gossip_s: u64,
     has_config: bool,
     has_aof: bool,
@@ -60,10 +74,18 @@ pub(crate) fn gossip_s(scenario: &Scenario) -> u64 {
 /// `None` if there is no way, or nothing to do.
 pub(crate) fn change(nodes: &[Mover], layout: &Layout) -> Option<Change> {
     let scenario = &layout.scenario;
+    let may_migrate = |node: &usize| {
+        let known = layout.find(&nodes[*node].name);
+        let config = known.map_or(&scenario.config, |known| scenario.config_of(known));
+        config.cluster_allow_replica_migration
+    };
     let mut way = Way {
         nodes: nodes.to_vec(),
         fresh: Vec::new(),
         copied: Vec::new(),
+        migrating: (0..nodes.len()).filter(may_migrate).collect(),
+        pinned: Vec::new(),
+        orphan: None,
         gossip_s: gossip_s(scenario),
         has_config: layout.operations.has_config(),
         has_aof: (0..layout.nodes().len()).any(|node| scenario.config_of(node).appendonly),
@@ -71,6 +93,7 @@ pub(crate) fn change(nodes: &[Mover], layout: &Layout) -> Option<Change> {
     };
     for _ in 0..=4 * nodes.len() {
         if way.nodes.iter().all(|it| it.now == it.wanted) {
+            way.unpin();
             return Some(way.change);
         }
         way.next()?;
@@ -137,6 +160,12 @@ fn title(nodes: &[Mover]) -> Option<String> {
     }
 }
 
+impl Mover {
+    fn must_move(&self) -> bool {
+        !self.now.is_master && self.now.shard != self.wanted.shard
+    }
+}
+
 impl Way {
     fn find(&self, is_meant: impl Fn(&Mover) -> bool) -> Option<usize> {
         self.nodes.iter().position(is_meant)
@@ -165,61 +194,112 @@ impl Way {
             .count()
     }
 
+    /// Moves that leave a replica come first, so that the masters have heard of them all after one wait. A failover may
+    /// free the replacement for a last replica, so that one moves last.
     fn next(&mut self) -> Option<()> {
-        let can_move = |it: &Mover| !it.now.is_master && it.now.shard != it.wanted.shard;
-        // Moves come first, so that the masters have heard of them all after one wait.
-        let movable = (0..self.nodes.len())
-            .rev()
-            .filter(|it| can_move(&self.nodes[*it]));
-        let spared = |node: &usize| {
-            self.nodes[*node]
-                .now
-                .shard
-                .map_or(usize::MAX, |it| self.replicas(Some(it)))
-        };
-        let is_ready = |it: &Mover| {
-            it.wanted.is_master
-                && it.now
-                    == Seat {
-                        is_master: false,
-                        ..it.wanted
-                    }
-        };
-        // A shard without a replica attracts one from elsewhere. A failover may free its replacement first.
-        let can_wait = |node: &usize| {
-            let left = self.nodes[*node].now.shard;
-            let is_replaced = self
-                .find(|it| can_move(it) && it.wanted.shard == left)
-                .is_some();
-            spared(node) == 1 && !is_replaced && self.find(is_ready).is_some()
-        };
-        if let Some(first) = movable.filter(|it| !can_wait(it)).max_by_key(spared) {
-            let (mut batch, mut next) = (Vec::new(), Some(first));
-            while let Some(node) = next {
-                let left = self.nodes[node].now.shard;
-                batch.push((node, self.replicate(node)?));
-                next = self
-                    .find(|it| can_move(it) && it.wanted.shard == left && self.replicas(left) == 0);
-            }
-            batch
-                .into_iter()
-                .for_each(|(node, master)| self.wait_for_sync(node, master));
-            return Some(());
+        if let Some(node) = self.spare_replica() {
+            return self.move_alone(node);
         }
-        // To swap two masters, first promote a replica of one of them.
-        let leaving = |shard| {
-            self.master(shard)
-                .is_some_and(|it| self.nodes[it].wanted.shard != shard)
+        if let Some(node) = self.heir() {
+            return self.fail_over(node);
+        }
+        let node = self.find(Mover::must_move)?;
+        self.orphan = self.nodes[node].now.shard;
+        if self.has_config || self.migrating.is_empty() {
+            self.move_alone(node)
+        } else {
+            self.swap(node)
+        }
+    }
+
+    /// One for a shard without any comes first, and then one of the shard that has most.
+    fn spare_replica(&self) -> Option<usize> {
+        let in_shard = |mover: &Mover| match mover.now.shard {
+            Some(_) => self.replicas(mover.now.shard),
+            None => usize::MAX,
         };
-        let node = self.find(is_ready).or_else(|| {
-            self.find(|it| !it.now.is_master && it.now.shard.is_some() && leaving(it.now.shard))
-        })?;
-        self.fail_over(node)
+        let movers = self.nodes.iter().enumerate();
+        let spare = movers.filter(|(_, mover)| mover.must_move() && in_shard(mover) > 1);
+        let first = spare.min_by_key(|(_, mover)| {
+            (
+                self.replicas(mover.wanted.shard) > 0,
+                Reverse(in_shard(mover)),
+            )
+        });
+        first.map(|(node, _)| node)
+    }
+
+    /// A replica that is to be the master of its shard, or else one that stays while its master must leave.
+    fn heir(&self) -> Option<usize> {
+        let stays =
+            |mover: &Mover| !mover.now.is_master && mover.now.shard.is_some() && !mover.must_move();
+        let loses_master = |shard| {
+            self.master(shard)
+                .is_some_and(|master| self.nodes[master].wanted.shard != shard)
+        };
+        self.find(|mover| stays(mover) && mover.wanted.is_master)
+            .or_else(|| self.find(|mover| stays(mover) && loses_master(mover.now.shard)))
+    }
+
+    fn move_alone(&mut self, node: usize) -> Option<()> {
+        let master = self.replicate(node, self.nodes[node].wanted.shard)?;
+        self.wait_for_sync(node, master);
+        Some(())
+    }
+
+    /// The replica that must leave the new shard of `node` takes its place at once, and moves on later if it has to.
+    fn swap(&mut self, node: usize) -> Option<()> {
+        let (old, new) = (self.nodes[node].now.shard, self.nodes[node].wanted.shard);
+        let Some(other) = self.find(|mover| mover.must_move() && mover.now.shard == new) else {
+            return self.move_alone(node);
+        };
+        let master = self.replicate(node, new)?;
+        let master_of_other = self.replicate(other, old)?;
+        self.wait_for_sync(node, master);
+        self.wait_for_sync(other, master_of_other);
+        Some(())
+    }
+
+    /// Turns migration off on the replicas that the cluster could send to the orphan, once the nodes have their seats.
+    fn pin(&mut self) {
+        if !self.has_config || self.orphan.is_none() || self.replicas(self.orphan) > 0 {
+            return;
+        }
+        let is_spare = |node: &usize| {
+            let seat = self.nodes[*node].now;
+            !seat.is_master && seat.shard.is_some() && self.replicas(seat.shard) > 1
+        };
+        let (spare, others): (Vec<_>, _) = self.migrating.iter().copied().partition(is_spare);
+        self.set_migration(&spare, "no");
+        self.migrating = others;
+        self.pinned.extend(spare);
+    }
+
+    /// A node that has not heard of the last move would still see an orphan.
+    fn unpin(&mut self) {
+        let pinned = std::mem::take(&mut self.pinned);
+        let Some(first) = pinned.first() else {
+            return;
+        };
+        let seconds = self.gossip_s;
+        self.change
+            .on(&self.nodes[*first].name, [Act::Sleep { seconds }]);
+        self.set_migration(&pinned, "yes");
+        self.change.cautions.push(PINNED.to_owned());
+    }
+
+    fn set_migration(&mut self, nodes: &[usize], value: &str) {
+        let set = Act::Set {
+            setting: Setting::new(MIGRATION, value),
+            kept: Kept::No,
+        };
+        let names = nodes.iter().map(|node| self.nodes[*node].name.as_str());
+        self.change.on_each(names, [set]);
     }
 
     /// Returns the new master.
-    fn replicate(&mut self, node: usize) -> Option<usize> {
-        let master = self.master(self.nodes[node].wanted.shard)?;
+    fn replicate(&mut self, node: usize, shard: Option<usize>) -> Option<usize> {
+        let master = self.master(shard)?;
         let (name, of_master) = (
             self.nodes[node].name.clone(),
             self.nodes[master].name.clone(),
@@ -235,6 +315,11 @@ impl Way {
         let from = self
             .master(self.nodes[node].now.shard)
             .map(|old| self.nodes[old].name.clone());
+        self.nodes[node].now = Seat {
+            shard,
+            is_master: false,
+        };
+        self.pin();
         let is_barred = self.is_barred(node);
         self.change.on(
             &name,
@@ -247,10 +332,6 @@ impl Way {
         if self.nodes[node].may_stand {
             self.change.cautions = vec![if is_barred { BARRED } else { NOT_BARRED }.to_owned()];
         }
-        self.nodes[node].now = Seat {
-            is_master: false,
-            ..self.nodes[node].wanted
-        };
         self.fresh.push(node);
         Some(master)
     }
@@ -293,11 +374,10 @@ impl Way {
             .chain(sync)
             .chain(rewrite)
             .chain([Act::take_over_from(&self.nodes[old].name)]);
+        self.nodes[node].now.is_master = true;
+        self.nodes[old].now.is_master = false;
+        self.pin();
         self.change.on(&self.nodes[node].name, acts);
-        (
-            self.nodes[node].now.is_master,
-            self.nodes[old].now.is_master,
-        ) = (true, false);
         Some(())
     }
 }

@@ -10,18 +10,17 @@ use indexmap::{IndexMap, IndexSet};
 use redrill_sim::scenario::passwords;
 
 use super::{Stage, handle};
-use crate::advice::act::{Act, Kept, NO_FAILOVER, Work};
+use crate::advice::act::{Act, Kept, MIGRATION, NO_FAILOVER, Work};
 use crate::advice::layout::Layout;
 use crate::advice::shell::quoted;
 use crate::advice::step::Word;
 use crate::drill::unknown::Unknown;
 
 /// Besides those of persistence, the settings that decide what a failure does.
-const SETTINGS: [&str; 5] = [
+const SETTINGS: [&str; 4] = [
     "cluster-node-timeout",
     "cluster-replica-validity-factor",
     "cluster-require-full-coverage",
-    "cluster-allow-replica-migration",
     "min-replicas-to-write",
 ];
 
@@ -147,7 +146,7 @@ fn leaderless(layout: &Layout, least_replicas: usize) -> Vec<&str> {
     }))
 }
 
-/// The nodes of the shards in which a change does more than change settings.
+/// The nodes of the shards in which a change does more than change settings for good.
 fn disturbed<'s>(stage: &Stage<'s>) -> BTreeSet<&'s str> {
     let layout = stage.prepared;
     let shards = layout.shards();
@@ -157,7 +156,12 @@ fn disturbed<'s>(stage: &Stage<'s>) -> BTreeSet<&'s str> {
             touched.extend(shards.iter().copied());
         } else if !matches!(
             act,
-            Act::Set { .. } | Act::Rewrite | Act::Wait(_) | Act::ByHand(Work::Keep { .. })
+            Act::Set {
+                kept: Kept::ByRewrite | Kept::ByHand,
+                ..
+            } | Act::Rewrite
+                | Act::Wait(_)
+                | Act::ByHand(Work::Keep { .. })
         ) {
             let names = act.steps(node).into_iter().flat_map(|step| step.nodes());
             touched.extend(names.filter_map(|name| Some(shards[layout.find(&name)?])));
@@ -225,6 +229,7 @@ fn health(layout: &Layout, node: usize) -> Vec<String> {
     }
     // A drill may cause the state of a node with this setting.
     conditions.extend(setting(layout, node, NO_FAILOVER).filter(|_| layout.is_well(node)));
+    conditions.extend(setting(layout, node, MIGRATION));
     conditions
 }
 
@@ -238,6 +243,8 @@ fn settings(layout: &Layout, node: usize) -> Vec<String> {
         .map(Unknown::name);
     // Snapshots do not matter with an append-only file, nor its sync without one.
     let unknown = unknown.filter(|name| !["appendonly", "appendfsync", "save"].contains(name));
+    // Moves turn it off for a while, so `health` has it.
+    let unknown = unknown.filter(|name| *name != MIGRATION);
     let names: IndexSet<_> = [of_files]
         .into_iter()
         .chain(SETTINGS)

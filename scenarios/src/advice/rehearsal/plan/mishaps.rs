@@ -7,7 +7,7 @@ use std::mem::{Discriminant, discriminant};
 
 use redrill_sim::fault::Settling;
 
-use crate::advice::act::Act;
+use crate::advice::act::{Act, Kept};
 use crate::advice::change::first_step;
 use crate::advice::layout::Layout;
 use crate::advice::script::{Stage, label};
@@ -128,6 +128,7 @@ const fn urgency(act: &Act, is_last_step: bool, begins_wait: bool) -> usize {
         Act::BeginMove { .. } if is_last_step && begins_wait => 0,
         Act::BeginMove { .. } if is_last_step => 3,
         Act::Pod(_) | Act::ByHand(_) => 1,
+        Act::Set { kept: Kept::No, .. } => 10,
         Act::FailOver { .. } | Act::Repair(_) | Act::Import { .. } | Act::Set { .. } => 3,
         Act::BeginMove { .. }
         | Act::EndMove { .. }
