@@ -17,6 +17,7 @@ const USAGE: &str = "\
 #   sh plan.sh --check    checks access, ids, roles and settings; only reads
 #   sh plan.sh            checks the same, and runs the steps at the end
 #   sh plan.sh --done N   goes on after you have done step N by hand
+#   sh plan.sh --accept   goes on after an event that the plan did not cause
 #
 # A second start continues where the first one ended.
 #

@@ -126,13 +126,14 @@ holds() {
   done
 }
 
-# within SECONDS COMMAND: repeats it until it succeeds.
+# within SECONDS COMMAND: repeats it until it succeeds, and watches meanwhile.
 within() {
   end=$(($(date +%s) + $1))
   shift
   until "$@"; do
     [ "$(date +%s)" -lt "$end" ] || return 1
     sleep 1
+    look
   done
 }
 
@@ -148,50 +149,14 @@ fact() {
 }
 facts_hold() { wrong='' problems=''; facts; [ -z "$wrong" ]; }
 
-# A replica in sync has the data of its master, and must not stay barred.
-release() {
-  setting cluster-replica-no-failover yes || return 0
-  if [ "$mode" != --check ] && in_sync &&
-    send CONFIG SET cluster-replica-no-failover no; then
-    say "$node is in sync, and may be elected again."
-  else
-    say "$node is still barred from elections, and may lack its master's" \
-      'data. If that master is down, start it, and force no failover. If' \
-      "you do not go on, wait for master_link_status:up on $node, and" \
-      'then send it CONFIG SET cluster-replica-no-failover no.'
-  fi
-}
-
-stop() {
-  trap - INT TERM HUP
-  exec >&2
-  say "STOPPED. $1"
-  if [ "$begun" = 0 ]; then
-    say 'Nothing was changed. Remove the cause, or rehearse the running' \
-      'cluster again for a plan that fits.'
-    exit 2
-  fi
-  say "$finished of $steps steps are done. The nodes now:"
-  seconds=5
-  for node in $nodes; do
-    ask INFO
-    only '^(role|master_(host|port|link_status)|db0):'
-    say "  $node: $(printf %s "${reply:-no answer}" | cut -d, -f1 |
-      sed 's/^master_//' | tr '\n' ' ')"
-  done
-  for node in $movers; do release; done
-  say "To go on: remove the cause, and start $0 again. If roles have changed" \
-    "by themselves, delete $progress and rehearse again."
-  way_back
-  exit 1
-}
-back() { [ "$begun" -lt "$1" ] || say "To undo change $2: $3"; }
-
 record() {
-  { echo "$plan $1 $2 $$" >"$progress.new" && mv "$progress.new" "$progress"; } ||
+  { printf '%s\n' "$plan $1 $2 $$" "$seen" >"$progress.new" &&
+    mv "$progress.new" "$progress"; } ||
     stop "Cannot write $progress. Set PROGRESS to another file."
   finished=$1 begun=$2
 }
+
+is_safe() { all_answer && holds "$target" "$before"; }
 
 # step NUMBER NODE SECONDS [--if CONDITIONS] [--until CONDITIONS] [ACTION]
 # A second start repeats 3a if 3b is not done: a restart may have undone it.
@@ -201,12 +166,13 @@ step() {
   [ "$number" -gt "$finished" ] || return 0
   [ "${1-}" != --if ] || { before=$2; shift 2; }
   [ "${1-}" != --until ] || { after=$2; shift 2; }
+  look
   case ${1-} in
     by_hand | confirm) say "Step $label of $steps, $target:" ;;
     *) say "Step $label of $steps, $target: ${*:-wait for $after}" ;;
-  esac
+  esac || stop 'The output was closed.'
   if [ -z "$after" ] || ! holds "$target" "$after"; then
-    within "$limit" holds "$target" "$before" ||
+    within "$limit" is_safe ||
       stop "Step $label was not safe within $limit s. $problem"
     record "$finished" "$number"
     node=$target reply='' seconds=$limit
@@ -220,17 +186,30 @@ step() {
 
 # verify STEP SECONDS: checks all facts after the last step of a change.
 verify() {
-  [ "$begun" != "$1" ] || within "${PATIENCE:-$2}" facts_hold ||
+  [ "$begun" = "$1" ] || return 0
+  within "${PATIENCE:-$2}" facts_hold ||
     stop "The cluster is not as promised after step $1.$problems"
+  look_at_all
+}
+
+finish() {
+  if [ -n "$(seen_as accepted)" ]; then
+    say "All steps are done, but keys were lost on the way.$(explain accepted)" >&2
+    exit 1
+  fi
+  seen=''
+  record "$finished" "$begun"
+  say 'Done: the cluster is as the plan promised.'
 }
 
 needs() { [ -n "$2" ] || { say "Export $1: $3." >&2; exit 2; }; }
 
 begin() {
   progress=${PROGRESS:-$0.progress} finished=0 begun=0 mode=${1-} confirmed=${2-}
+  seen='' silent='' queue='' job=''
   case $#$mode in
-    0 | 1--check | 2--done) ;;
-    *) say "usage: sh $0 [--check | --done STEP]" >&2; exit 2 ;;
+    0 | 1--check | 1--accept | 2--done) ;;
+    *) say "usage: sh $0 [--check | --accept | --done STEP]" >&2; exit 2 ;;
   esac
   case ${PATIENCE:-1} in
     0* | *[!0-9]*) stop 'PATIENCE must be a number of seconds.' ;;
@@ -242,9 +221,15 @@ begin() {
       say "The plan runs already, as process $process: see $progress." >&2
       exit 2
     fi
+    seen=$(sed 1d "$progress")
   fi
-  trap 'stop Interrupted.' INT TERM HUP
+  [ "$mode" != --accept ] || seen=$(printf '%s\n' "$seen" |
+    sed -e 's/^event keys/accepted keys/' -e '/^event/d' -e '/^silent/d')
+  trap 'stop Interrupted.' INT TERM HUP QUIT PIPE
+  look_at_all
   facts_hold || stop "The cluster is not as the plan expects.$problems"
   say "The cluster is as the plan expects. $finished of $steps steps are done."
-  [ "$mode" != --check ] || exit 0
+  [ "$mode" = --check ] || return 0
+  for node in $(marked barred); do release; done
+  exit 0
 }

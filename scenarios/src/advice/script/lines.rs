@@ -121,7 +121,7 @@ impl Lines<'_> {
             Action::None => return Ok(None),
             Action::Send(command) => self.command("send", command)?,
             Action::Try(command) => self.command("try", command)?,
-            Action::Sleep { seconds } => format!("sleep {seconds}"),
+            Action::Sleep { seconds } => format!("pause {seconds}"),
             Action::Import { .. } => format!(
                 "fix_slots {}",
                 self.shell.address_for_cli(self.shell.index(&step.node)?)
@@ -155,7 +155,11 @@ impl Lines<'_> {
                 "if is_owned {set}; then\n    confirm {instead}\n  else\n    {edit}\n  fi"
             ));
         }
-        commands.extend(work.commands);
+        commands.extend(
+            work.commands
+                .iter()
+                .map(|command| format!("watching {command}")),
+        );
         match &commands[..] {
             [only] if !only.contains('\n') => Ok(only.clone()),
             [] => Err(UnknownNode(step.node.clone())),

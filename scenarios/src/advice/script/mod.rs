@@ -1,10 +1,11 @@
-//! `plan.sh`: the functions of `functions.sh`, the nodes, the facts to check, and one line for each step.
+//! `plan.sh`: the functions of the `.sh` files here, the nodes, the facts to check, and one line for each step.
 //!
 //! The cluster alone cannot tell how far a plan has come, because a plan may fail over and back. So the script keeps the
 //! number of its step in a file. It does not trust that file: each start checks the facts that belong to the number.
 
 mod facts;
 mod lines;
+mod meant;
 
 use std::fmt::Write;
 
@@ -13,12 +14,22 @@ use redrill_reports::rehearsal::script_comment;
 use super::act::{Act, Work};
 use super::change::Change;
 use super::layout::Layout;
+use super::moves::gossip_s;
 use super::shell::{COMPARE, Shell, UnknownNode, Variable, quoted};
 use super::step::{Step, Word, short_limit_s};
 use crate::drill::operations::ConfigCommand;
 use lines::Lines;
 
-const FUNCTIONS: &str = include_str!("functions.sh");
+const FUNCTIONS: &str = concat!(
+    include_str!("functions.sh"),
+    "\n",
+    include_str!("watch.sh"),
+    "\n",
+    include_str!("stop.sh"),
+);
+
+/// A slow fork or disk can block a healthy node for seconds, whatever its node-timeout is.
+const LEAST_GRACE_S: u64 = 10;
 
 /// A change of a plan, with the clusters that its runs began and ended with.
 pub(crate) struct Stage<'a> {
@@ -83,31 +94,27 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
     let cluster = variables(layout, &names, &steps)?
         + &facts::unchecked(stages)
         + &nodes(&shell, &names, &steps)?;
-    let movers = movers(stages);
+    let watch = watch(layout);
+    let meant = meant::lines(stages);
     let facts = facts::lines(stages, &names);
     let plan = xxhash_rust::xxh3::xxh3_64(format!("{cluster}{facts}{functions}{lines}").as_bytes());
     Ok(format!(
-        "{FUNCTIONS}\n{COMPARE}\n# ---- Your cluster ----\n\nplan={plan:016x} steps={number}\nmovers='{movers}'\n{cluster}{functions}\n\
-         facts() {{\n{facts}}}\n\nway_back() {{\n{ways_back}}}\n\n\
+        "{FUNCTIONS}\n{COMPARE}\n# ---- Your cluster ----\n\nplan={plan:016x} steps={number}\n{watch}\n{cluster}{functions}\n\
+         facts() {{\n{facts}}}\n\nmeant() {{\n{meant}}}\n\nway_back() {{\n{ways_back}}}\n\n\
          # ---- The steps ----\n\nbegin \"$@\"\n{lines}\n\
-         say 'Done: the cluster is as the plan promised.'\n"
+         finish\n"
     ))
 }
 
-/// The nodes that the plan bars from elections for a while.
-fn movers(stages: &[Stage<'_>]) -> String {
-    let acts = stages.iter().flat_map(|stage| stage.change.acts());
-    let barred = acts.filter(|(_, act)| {
-        matches!(
-            act,
-            Act::BeginMove {
-                is_barred: true,
-                ..
-            }
-        )
-    });
-    let handles: indexmap::IndexSet<_> = barred.map(|(node, _)| handle(node)).collect();
-    handles.into_iter().collect::<Vec<_>>().join(" ")
+/// The settings of `watch.sh`. Each `kubectl` takes longer and needs far more memory than `redis-cli`.
+fn watch(layout: &Layout) -> String {
+    let grace_s = LEAST_GRACE_S.max(gossip_s(&layout.scenario));
+    let looks = if layout.scenario.deployment.has_pods() {
+        "batch=12 probe_seconds=10"
+    } else {
+        "batch=50 probe_seconds=3"
+    };
+    format!("grace={grace_s} {looks}")
 }
 
 /// Those that run, or that the plan starts.
