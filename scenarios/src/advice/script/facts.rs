@@ -113,6 +113,7 @@ fn spans(stages: &[Stage<'_>]) -> IndexMap<Expected, Vec<Span>> {
     for expected in at_start
         .into_iter()
         .chain(rights(start, stages))
+        .chain(own_files(start, stages))
         .chain(logins(start, stages))
     {
         spans.insert(expected, vec![Span { first: 0, last: 0 }]);
@@ -285,16 +286,7 @@ fn rights(start: &Layout, stages: &[Stage<'_>]) -> IndexSet<Expected> {
         }
     };
     for (node, act) in stages.iter().flat_map(|stage| stage.change.acts()) {
-        if let Act::Rewrite
-        | Act::Set {
-            kept: Kept::ByRewrite,
-            ..
-        }
-        | Act::SetPassword {
-            kept: Kept::ByRewrite,
-            ..
-        } = act
-        {
+        if rewrites(act) {
             add(node, "has_config_file".to_owned());
         }
         for step in act
@@ -309,6 +301,51 @@ fn rights(start: &Layout, stages: &[Stage<'_>]) -> IndexSet<Expected> {
         }
     }
     all
+}
+
+const fn rewrites(act: &Act) -> bool {
+    matches!(
+        act,
+        Act::Rewrite
+            | Act::Set {
+                kept: Kept::ByRewrite,
+                ..
+            }
+            | Act::SetPassword {
+                kept: Kept::ByRewrite,
+                ..
+            }
+    )
+}
+
+/// That no node rewrites a file which another one reads. Nodes with one address can share a file, even if the user has
+/// named different hosts for them.
+fn own_files(start: &Layout, stages: &[Stage<'_>]) -> Vec<Expected> {
+    let acts = stages.iter().flat_map(|stage| stage.change.acts());
+    let rewritten: BTreeSet<_> = acts
+        .filter(|(_, act)| rewrites(act))
+        .filter_map(|(name, _)| start.find(name))
+        .collect();
+    let hosts = start
+        .places()
+        .into_iter()
+        .filter(|place| place.kind == "host");
+    let mut groups: BTreeSet<Vec<usize>> =
+        hosts.map(|host| host.nodes.into_iter().collect()).collect();
+    for ip in start.nodes().iter().filter_map(|node| node.ip) {
+        groups.insert(start.all(|node| start.nodes()[node].ip == Some(ip)));
+    }
+    let checks = groups.into_iter().filter_map(|mut group| {
+        group.retain(|node| start.runs(*node));
+        let writer = *group.iter().find(|node| rewritten.contains(node))?;
+        let handles: Vec<_> = start.names(&group).into_iter().map(handle).collect();
+        (group.len() > 1).then(|| Expected {
+            node: start.name(writer).to_owned(),
+            condition: format!("has_own_files {}", handles.join(" ")),
+            is_of_role: false,
+        })
+    });
+    checks.collect()
 }
 
 /// That each node can log in to its master afterwards. A missing password would show only when it is too late.

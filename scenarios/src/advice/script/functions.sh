@@ -38,6 +38,29 @@ has() { ask INFO; only "^${1%%:*}:"; only '^role:'; found "^$1\$"; }
 sees() { ask CLUSTER INFO; only "^${1%%:*}:"; found "^$1\$"; }
 has_id() { ask CLUSTER MYID; found "^$1\$"; }
 has_config_file() { has 'config_file:.+'; }
+# has_own_files NODES: they share a host. Two with the same process id or the
+# same nodes.conf are in different containers, where one path is two files.
+has_own_files() {
+  reply=$(for one; do
+    on "$one" ask INFO server
+    printf '%s\n' "node:$node" "$reply" "folder:$(value dir)" \
+      "state_file:$(value cluster-config-file)"
+  done | awk -F: '
+    { text = substr($0, length($1) + 2) }
+    $1 == "node" { name[++n] = text }
+    { of[n, $1] = text }
+    function same(key) { return of[a, key] != "" && of[a, key] == of[b, key] }
+    END {
+      for (a = 1; a <= n; a++) for (b = a + 1; b <= n; b++)
+        if (same("config_file") && !same("process_id") &&
+          !(same("folder") && same("state_file")))
+          print name[a], "and", name[b], "share", of[a, "config_file"] "."
+    }' | head -n 1)
+  [ -z "$reply" ] && return
+  reply="$reply CONFIG REWRITE would give both the settings and the id of one.\
+ Rehearse again with --set operations.config-file=read-only."
+  return 1
+}
 is_master() { has role:master; }
 in_sync() { has master_link_status:up; }
 is_master_or_in_sync() { is_master || in_sync; }
@@ -156,6 +179,14 @@ record() {
   finished=$1 begun=$2
 }
 
+failed() {
+  found '^ERR Rewriting config file' || stop "Step $label failed on $target. $reply"
+  [ "$confirmed" = "$begun" ] || stop "Step $label failed on $target. $reply.
+The setting is in effect, but a restart would undo it. Let the server write its \
+config file and the folder of that file. Or add the setting to the file \
+yourself, and go on with: sh $0 --done $begun"
+}
+
 is_safe() { all_answer && holds "$target" "$before"; }
 
 # step NUMBER NODE SECONDS [--if CONDITIONS] [--until CONDITIONS] [ACTION]
@@ -176,7 +207,7 @@ step() {
       stop "Step $label was not safe within $limit s. $problem"
     record "$finished" "$number"
     node=$target reply='' seconds=$limit
-    "$@" || stop "Step $label failed on $target. $reply"
+    "$@" || failed
     seconds=20
     within "$limit" holds "$target" "$after" ||
       stop "Step $label had no result within $limit s. $problem"
