@@ -62,7 +62,8 @@ pub(crate) struct Seen {
     pub(crate) moved: BTreeSet<String>,
     /// The last host of each node that has got a new pod.
     pub(crate) hosts: BTreeMap<String, String>,
-    pub(crate) has_stop_by_probe: bool,
+    /// The first time that a probe stopped a node, as a sentence without its full stop.
+    pub(crate) stop_by_probe: Option<String>,
     /// What Kubernetes was still at when the drill ended.
     pub(crate) unfinished: Option<String>,
 }
@@ -179,7 +180,9 @@ impl Seen {
             hosts: supervised(trace)
                 .filter_map(|(name, it)| Some((name.to_owned(), it.host.clone()?)))
                 .collect(),
-            has_stop_by_probe: supervised(trace).any(|it| it.1.what == Happening::ProbeFailed),
+            stop_by_probe: supervised(trace)
+                .find(|(_, event)| event.what == Happening::ProbeFailed)
+                .map(|(name, event)| format!("{name} {}", event.words)),
             unfinished: unfinished(scenario, trace),
         })
     }

@@ -193,8 +193,13 @@ impl Tested {
             .then(|| format!("This could not be finished: {obstacle}."))
     }
 
+    pub(super) fn stop_by_probe(&self) -> Option<&str> {
+        self.trials
+            .iter()
+            .find_map(|trial| trial.seen.as_ref()?.stop_by_probe.as_deref())
+    }
+
     pub(super) fn has_stop_by_probe(&self) -> bool {
-        let mut seen = self.trials.iter().filter_map(|it| it.seen.as_ref());
         let is_stall = matches!(
             self.failure.subject(),
             Subject::Node {
@@ -202,7 +207,7 @@ impl Tested {
                 ..
             }
         );
-        !is_stall && seen.any(|it| it.has_stop_by_probe)
+        !is_stall && self.stop_by_probe().is_some()
     }
 
     /// The harm that only pods can have: work that stops writes or loses some although it is planned, work that does not

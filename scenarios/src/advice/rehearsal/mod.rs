@@ -264,6 +264,7 @@ fn assumed(layout: &Layout, results: &[Tested]) -> Vec<String> {
 
 fn row(layout: &Layout, tested: &Tested, result: Runs) -> Rehearsed {
     let mut notes = not_simulated::notes(&layout.scenario.deployment, tested.failure.subject());
+    notes.extend(tested.stop_by_probe().map(|stop| format!("{stop}.")));
     notes.extend(tested.why_unknown());
     Rehearsed {
         name: tested.failure.name().to_owned(),
