@@ -3,9 +3,11 @@
 
 use redrill_reports::advice::Advice;
 use redrill_reports::rehearsal::{Afterwards, Emergency, Stop};
+use redrill_reports::text::rough_time;
 
 use super::bench::{Bench, Tested};
-use super::failures::{Failure, Fault, Subject};
+use super::failures::{self, Failure, Fault, Subject};
+use super::not_simulated;
 use crate::advice::apply::take_roles;
 use crate::advice::layout::Layout;
 use crate::advice::repair::{NONE_FOUND, Patient};
@@ -29,7 +31,8 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
         | Subject::RollingRestart
         | Subject::RollingUpdate
         | Subject::UpdateInTurn
-        | Subject::Drain => it.effect.stop.stays_down(),
+        | Subject::Drain
+        | Subject::AllPods => it.effect.stop.stays_down(),
     };
     let mut down = Vec::from_iter(results.iter().filter(has_way_out));
     down.sort_by_key(|it| !matches!(it.failure.subject(), Subject::Place(_)));
@@ -50,6 +53,54 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
         }
     }
     all
+}
+
+/// What happens if all pods restart at once, and the way out. `None` if that keeps their addresses, or after Ctrl-C.
+pub(super) fn of_all_pods(bench: Bench<'_>, layout: &Layout) -> Result<Option<Emergency>, String> {
+    let bench = Bench {
+        is_built_in: true,
+        ..bench
+    };
+    let failures = failures::of_all_pods(layout).into_iter().collect();
+    let Some(tested) = bench
+        .test("trying repairs", layout, failures, &|_| 1)?
+        .pop()
+    else {
+        return Ok(None);
+    };
+    let (mut advice, outcome) = match tested.effect.stop {
+        Stop::UntilRepaired | Stop::UntilItReturns => (
+            emergency(layout, &tested).advice,
+            "In the simulation, the cluster stayed down.".to_owned(),
+        ),
+        Stop::Ends { worst_ms, .. } => (
+            Advice::new("Wait".to_owned(), Vec::new(), Vec::new()),
+            format!(
+                "In the simulation, the cluster recovered by itself after {}.",
+                rough_time(worst_ms)
+            ),
+        ),
+        Stop::Unknown => (
+            Advice::new("The result is unknown".to_owned(), Vec::new(), Vec::new()),
+            "The simulation did not finish.".to_owned(),
+        ),
+    };
+    let loss = tested
+        .worst()
+        .destroyed()
+        .map(|lost| format!("It lost {lost}."));
+    let scope = "The table and the limits do not include this failure.".to_owned();
+    let lacking = not_simulated::notes(&layout.scenario.deployment, &Subject::AllPods);
+    let notes = [outcome]
+        .into_iter()
+        .chain(loss)
+        .chain([scope])
+        .chain(lacking);
+    advice.notes.splice(..0, notes);
+    Ok(Some(Emergency {
+        when: tested.failure.name().to_owned(),
+        advice,
+    }))
 }
 
 fn emergency(layout: &Layout, tested: &Tested) -> Emergency {

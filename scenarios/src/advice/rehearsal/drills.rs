@@ -57,6 +57,12 @@ pub(super) fn drill(layout: &Layout, (name, subject): &Named) -> NewDrill {
             let steps = sets.filter_map(|it| it.nodes.first().map(update));
             of_pods(layout, steps.collect(), layout.nodes().len())
         }
+        // A preStop hook could keep some old pods for long enough to meet the new ones.
+        Subject::AllPods => of_pods(
+            layout,
+            vec![NewStep::new("delete-pod", "all").set("how", "force")],
+            layout.nodes().len(),
+        ),
         Subject::Drain => {
             let drain = NewStep::new("drain", "all").set("for", seconds(MAINTENANCE_US));
             of_pods(layout, vec![drain], layout.nodes().len())

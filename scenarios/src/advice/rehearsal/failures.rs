@@ -5,7 +5,7 @@
 
 use redrill_node::SlotRange;
 use redrill_reports::rehearsal::{CAREFUL_RESTART, PLAIN_RESTART};
-use redrill_sim::scenario::deployment::Owner;
+use redrill_sim::scenario::deployment::{Address, Owner};
 
 use crate::advice::layout::{Layout, Place};
 
@@ -43,6 +43,8 @@ pub(super) enum Subject {
     UpdateInTurn,
     /// All hosts, one after another.
     Drain,
+    /// All pods are deleted at once. It is no usual failure: see [`of_all_pods`].
+    AllPods,
 }
 
 /// A subject with its name, such as `zone a fails`.
@@ -81,6 +83,7 @@ impl Subject {
                 | Self::RollingUpdate
                 | Self::UpdateInTurn
                 | Self::Drain
+                | Self::AllPods
         )
     }
 
@@ -300,6 +303,23 @@ fn of_all(layout: &Layout) -> Vec<Named> {
     possible
         .map(|(_, name, subject)| (name.to_owned(), subject))
         .collect()
+}
+
+/// `None` unless each node is a pod whose successor gets another address. No node can find another one then, and no plan
+/// can prevent that. As a row, it would make nearly every cluster in Kubernetes miss any limit on outages.
+pub(super) fn of_all_pods(layout: &Layout) -> Option<Failure> {
+    let gets_new_address = |node| {
+        let set = layout.scenario.deployment.stateful_set_of(node);
+        set.is_some_and(|set| set.template.address == Address::New)
+    };
+    let name = "all pods restart at once with new addresses";
+    layout
+        .running()
+        .into_iter()
+        .all(gets_new_address)
+        .then(|| Failure {
+            all: vec![(name.to_owned(), Subject::AllPods)],
+        })
 }
 
 /// `None` if the shard has no such node that runs.

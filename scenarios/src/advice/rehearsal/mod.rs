@@ -134,7 +134,7 @@ pub(crate) fn rehearse(layout: &Layout, options: &Options<'_>) -> Result<Finishe
         last = add_plan(&mut rehearsal, &mut folder, search, (bench, options), last)?;
     }
     if !is_down || !rehearsal.changes().is_empty() {
-        add_ways_out(&mut rehearsal, bench, &last);
+        add_ways_out(&mut rehearsal, bench, &last)?;
     }
     rehearsal.is_interrupted = bench.is_stopped();
     Ok(Finished {
@@ -358,13 +358,19 @@ fn add_plan(
 }
 
 /// They are for the cluster with the plan applied, if there is one.
-fn add_ways_out(rehearsal: &mut Rehearsal, bench: Bench<'_>, (layout, results): &Rehearsals) {
+fn add_ways_out(
+    rehearsal: &mut Rehearsal,
+    bench: Bench<'_>,
+    (layout, results): &Rehearsals,
+) -> Result<(), String> {
     let with_plan = if rehearsal.changes().is_empty() {
         ""
     } else {
         ", with the plan applied"
     };
-    let emergencies = afterwards::emergencies(bench, layout, results).into_iter();
+    let emergencies = afterwards::of_all_pods(bench, layout)?
+        .into_iter()
+        .chain(afterwards::emergencies(bench, layout, results));
     rehearsal.on_the_day.extend(emergencies.map(|mut it| {
         it.when += with_plan;
         it
@@ -383,4 +389,5 @@ fn add_ways_out(rehearsal: &mut Rehearsal, bench: Bench<'_>, (layout, results): 
             .into_iter()
             .for_each(|it| it.afterwards = risk.take());
     }
+    Ok(())
 }

@@ -46,7 +46,9 @@ fn reach(set: &Supervisor, subject: &Subject) -> Reach {
             Fault::DeletePod => Reach::NewPod,
         },
         Subject::Place(_) | Subject::PlainRestart | Subject::RollingRestart => Reach::Restart,
-        Subject::RollingUpdate | Subject::UpdateInTurn | Subject::Drain => Reach::NewPod,
+        Subject::RollingUpdate | Subject::UpdateInTurn | Subject::Drain | Subject::AllPods => {
+            Reach::NewPod
+        }
     }
 }
 

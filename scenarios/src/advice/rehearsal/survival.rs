@@ -44,7 +44,8 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<String, String> {
         | Subject::RollingRestart
         | Subject::RollingUpdate
         | Subject::UpdateInTurn
-        | Subject::Drain => false,
+        | Subject::Drain
+        | Subject::AllPods => false,
     });
     let scenarios = failures.iter().map(|it| {
         let mut scenario = layout.scenario_of("check", &drill(layout, &it.all[0]))?;
