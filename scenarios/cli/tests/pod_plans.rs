@@ -90,6 +90,7 @@ impl Rehearsal {
 }
 
 const UPDATE: &str = "a rolling update runs";
+const ALL_PODS: &str = "all pods restart at once with new addresses";
 
 fn pods_with_volumes_get_a_pre_stop_without_a_rolling_update() {
     let rehearsal = rehearsed(HOSTS);
@@ -100,6 +101,7 @@ fn pods_with_volumes_get_a_pre_stop_without_a_rolling_update() {
         "type: OnDelete",
         "that update takes",
         "type: RollingUpdate",
+        "'^a copy' compare",
     ];
     rehearsal.assert_plan(
         &has,
@@ -206,7 +208,26 @@ fn a_sample_of_deployments_gets_the_plan_that_helps() {
 #[test]
 fn pods_that_have_it_all_get_no_plan() {
     let keys = "pre-stop = 'failover'\nreadiness = { check = ['ping', 'in-sync'], period = '1s' }\n[[budget]]\n";
-    assert_eq!(rehearsed(&format!("{keys}{HOSTS}")).plan(), "[]");
+    let rehearsal = rehearsed(&format!("{keys}{HOSTS}"));
+    assert_eq!(rehearsal.plan(), "[]");
+    assert!(!rehearsal.0["failures"].to_string().contains("probe"));
+    let way_out = rehearsal.0["on_the_day"][0].to_string();
+    for part in [ALL_PODS, "the cluster stayed down", "CLUSTER MEET"] {
+        assert!(way_out.contains(part), "{part}: {way_out}");
+    }
+    assert!(!way_out.contains("It lost"), "{way_out}");
+}
+
+#[test]
+fn a_row_names_the_probe_that_stops_a_node_although_no_write_stops() {
+    let probe = "liveness = { check = 'answer', initial-delay = '60s', period = '1s' }";
+    let rehearsal = rehearsed(&format!(
+        "pod-address = 'kept'\n{probe}\n[data]\nsize = '2GB'"
+    ));
+    let notes = |name| rehearsal.failure(name)["notes"].to_string();
+    assert!(notes("r1 copies all data again").contains("r1 is stopped by its liveness probe"));
+    assert!(!notes("replica r1 is killed").contains("probe"));
+    assert!(!rehearsal.0.to_string().contains(ALL_PODS));
 }
 
 #[test]

@@ -381,3 +381,112 @@ impl Way {
         Some(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use indexmap::{IndexMap, IndexSet};
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// Follows the acts of a change on a cluster in which each shard has a master and at least one replica.
+    #[derive(Default)]
+    struct Model {
+        master_of: IndexMap<String, String>,
+        copying: IndexSet<String>,
+        pinned: IndexSet<String>,
+    }
+
+    impl Model {
+        fn replicas<'m>(&'m self, master: &'m str) -> impl Iterator<Item = &'m String> {
+            let own = self.master_of.iter().filter(move |(_, own)| *own == master);
+            own.map(|(replica, _)| replica)
+        }
+
+        fn apply(&mut self, node: &str, act: &Act) {
+            let node = node.to_owned();
+            if let Act::BeginMove { to, .. } = act {
+                self.master_of.insert(node.clone(), to.clone());
+                self.copying.insert(node);
+            } else if let Act::EndMove { .. } = act {
+                self.copying.shift_remove(&node);
+            } else if let Act::FailOver { master } = act {
+                self.master_of.shift_remove(&node);
+                let siblings = self.master_of.values_mut().filter(|own| *own == master);
+                siblings.for_each(|own| own.clone_from(&node));
+                self.master_of.insert(master.clone(), node);
+            } else if matches!(act, Act::Set { setting, .. } if setting.value == "no") {
+                self.pinned.insert(node);
+            } else if let Act::Set { .. } = act {
+                self.pinned.shift_remove(&node);
+            }
+        }
+
+        fn masters<'m>(&'m self, nodes: &'m [Mover]) -> impl Iterator<Item = &'m str> {
+            let names = nodes.iter().map(|node| node.name.as_str());
+            names.filter(|name| !self.master_of.contains_key(*name))
+        }
+
+        fn exposed(&self, nodes: &[Mover]) -> usize {
+            let lacks = |master: &&str| {
+                self.replicas(master)
+                    .all(|replica| self.copying.contains(replica))
+            };
+            self.masters(nodes).filter(lacks).count()
+        }
+
+        fn may_migrate(&self, nodes: &[Mover]) -> bool {
+            let has_spare = |master| {
+                self.replicas(master).count() > 1
+                    && self
+                        .replicas(master)
+                        .any(|replica| !self.pinned.contains(replica))
+            };
+            self.masters(nodes)
+                .any(|master| self.replicas(master).count() == 0)
+                && self.masters(nodes).any(has_spare)
+        }
+    }
+
+    /// The first seats are those of the masters, and the next ones those of their first replicas.
+    fn movers() -> impl Strategy<Value = Vec<Mover>> {
+        (3..10_usize, 0..4_usize).prop_flat_map(|(shards, more)| {
+            let seat = move |index: usize| Seat {
+                shard: Some(index % shards),
+                is_master: index < shards,
+            };
+            let seats: Vec<_> = (0..2 * shards + more).map(seat).collect();
+            Just(seats).prop_shuffle().prop_map(move |wanted| {
+                let each = wanted.into_iter().enumerate().map(|(index, wanted)| Mover {
+                    name: format!("n{index}"),
+                    now: seat(index),
+                    wanted,
+                    is_member: true,
+                    may_stand: true,
+                });
+                each.collect()
+            })
+        })
+    }
+
+    proptest! {
+        #[test]
+        fn one_shard_at_a_time_lacks_a_replica_and_two_without_config(nodes in movers(), has_config: bool) {
+            let command = if has_config { "available" } else { "disabled" };
+            let drill = crate::Drill::parse(&format!("operations.config-command = '{command}'")).unwrap();
+            prop_assume!(nodes.iter().any(|node| node.now != node.wanted));
+            let change = change(&nodes, &drill.layout(&[]).unwrap()).unwrap();
+            let mut model = Model::default();
+            for node in nodes.iter().filter(|node| !node.now.is_master) {
+                model.master_of.insert(node.name.clone(), format!("n{}", node.now.shard.unwrap()));
+            }
+            for (node, act) in change.acts() {
+                let begins_wait = matches!(act, Act::EndMove { .. });
+                prop_assert!(!(begins_wait && model.may_migrate(&nodes)), "{change:#?}");
+                model.apply(node, act);
+                prop_assert!(model.exposed(&nodes) <= if has_config { 1 } else { 2 }, "{change:#?}");
+            }
+            prop_assert!(model.pinned.is_empty() && model.copying.is_empty());
+        }
+    }
+}

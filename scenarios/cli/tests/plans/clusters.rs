@@ -89,3 +89,15 @@ fn config(dice: &mut Dice, replicas: usize) -> String {
         ""
     }
 }
+
+/// The same cluster without any files of its data.
+pub(super) fn as_cache(cluster: &str) -> String {
+    let lines = cluster.lines().map(|line| {
+        if line.starts_with("save") || line.starts_with("appendonly") {
+            "save = ''"
+        } else {
+            line
+        }
+    });
+    lines.collect::<Vec<_>>().join("\n")
+}

@@ -47,14 +47,14 @@ fn files_come_before_a_move_unless_the_limits_allow_the_loss() {
     let cache = format!("{SAME_HOST}save = ''");
     assert_plan(
         &plan(&cache),
-        &["1. Set appendonly", "2. Make r1"],
+        &["1. Set appendonly", "2. Make r1", "'has_own_files m1 r1'"],
         &["you lose a whole shard"],
     );
     let limited = plan_of(&[("mine.toml", &cache)], "mine.toml --require outage<30s");
     assert_plan(
         &limited,
         &["1. Make r1", "you lose a whole shard"],
-        &["SET appendonly"],
+        &["SET appendonly", "'has_own_files"],
     );
 }
 
@@ -71,11 +71,16 @@ fn without_config_a_setting_needs_restarts_and_a_move_risks_a_shard() {
         .split("With the plan")
         .next()
         .unwrap();
-    assert_plan(of_move, &["you lose a whole shard"], &[]);
+    assert_plan(
+        of_move,
+        &["you lose a whole shard", "leaves 2 shards at once"],
+        &["replica-migration"],
+    );
     assert_plan(
         &plan,
         &[
             "Restart r1, and no other node, with appendonly yes",
+            "step 1 r1 34 --until \"copied_by m1\"",
             "you lose a whole shard",
         ],
         &["\" send CONFIG", "'setting "],
@@ -181,4 +186,21 @@ fn an_open_slot_is_closed_although_replicas_of_valkey_show_it_too() {
         .replace("'0-5460'", "'0-5460', importing = '6000'");
     let plan = plan_of(&[("mine.toml", &cluster)], "mine.toml --require loss<=2h");
     assert_plan(&plan, &["1. Finish the migration"], &[]);
+}
+
+#[test]
+fn a_replica_that_is_out_of_sync_connects_only_if_its_master_has_its_keys() {
+    let cluster = format!("{SAME_HOST}appendonly = 'yes'\ncluster-allow-replica-migration = 'no'")
+        .replace(
+            "replica-of = 'm2'",
+            "replica-of = 'm2', state = 'out-of-sync'",
+        );
+    assert_plan(
+        &plan(&cluster),
+        &[
+            "step 1 r2 34 --until \"keys_are_on m2\"",
+            "one shard at a time",
+        ],
+        &["keys_are_on m1", "Until the moves end", "pinned:r"],
+    );
 }

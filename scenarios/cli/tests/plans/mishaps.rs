@@ -13,6 +13,15 @@ pub(super) enum Mishap {
         node: String,
         after: usize,
     },
+    /// The same for a master without files, which is back before a replica takes over.
+    EmptyMaster {
+        node: String,
+        after: usize,
+    },
+    Interruption {
+        signal: &'static str,
+        after: usize,
+    },
     Refusal {
         of: usize,
     },
@@ -27,14 +36,46 @@ pub(super) enum Mishap {
     },
 }
 
+/// A `CLUSTER REPLICATE` of a script for a node that has a master.
+pub(super) struct Move {
+    /// Its number among the commands.
+    pub(super) command: usize,
+    pub(super) node: String,
+    pub(super) from: String,
+    pub(super) to: String,
+}
+
+fn commands(script: &str) -> impl Iterator<Item = &str> {
+    script
+        .lines()
+        .filter(|line| line.starts_with("step ") && line.contains(" send "))
+}
+
+pub(super) fn moves(script: &str) -> Vec<Move> {
+    let each = (1..).zip(commands(script)).filter_map(|(command, line)| {
+        let (_, to) = line.split_once("REPLICATE id:")?;
+        let from = line.split_once("\"on ")?.1.split(' ').next()?;
+        let node = line.split(' ').nth(2)?;
+        (from != to).then(|| Move {
+            command,
+            node: node.to_owned(),
+            from: from.to_owned(),
+            to: to.to_owned(),
+        })
+    });
+    each.collect()
+}
+
 impl Mishap {
-    /// Six seeds in a row have all kinds, if their plans allow them.
+    /// Whether the mishap of this seed needs a cluster that saves nothing, before and after its plan.
+    pub(super) const fn needs_cache(seed: u64) -> bool {
+        seed % 8 == 6
+    }
+
+    /// Eight seeds in a row have all kinds, if their plans allow them.
     pub(super) fn draw(seed: u64, rehearsal: &Rehearsal, script: &str) -> Self {
         let dice = &mut Dice::new(!seed);
-        let commands = script
-            .lines()
-            .filter(|line| line.starts_with("step ") && line.contains(" send "))
-            .count();
+        let commands = commands(script).count();
         let number = 1 + dice.below(commands.max(1));
         let well: Vec<_> = rehearsal
             .nodes
@@ -49,7 +90,12 @@ impl Mishap {
             .iter()
             .find(|node| !node.is_master && has_master(node) && rehearsal.wrong_now.is_empty());
         let node = dice.pick(&well).name.clone();
-        match (seed % 6, replica) {
+        match (seed % 8, replica) {
+            (6, _) if commands > 0 => Self::empty_master(dice, &well, script, number),
+            (7, _) if commands > 0 => Self::Interruption {
+                signal: dice.pick(&["TERM", "HUP"]),
+                after: number,
+            },
             (1, _) if commands > 0 => Self::Crash {
                 node,
                 after: number,
@@ -61,6 +107,21 @@ impl Mishap {
             },
             (4 | 5, _) => Self::WrongAssumption { node },
             _ => Self::None,
+        }
+    }
+
+    /// The master that a replica has just left, if the plan moves any.
+    fn empty_master(dice: &mut Dice, well: &[&PlacedNode], script: &str, after: usize) -> Self {
+        let mut moves = moves(script);
+        if moves.is_empty() {
+            let master = well.iter().find(|node| node.is_master).unwrap();
+            let node = master.name.clone();
+            return Self::EmptyMaster { node, after };
+        }
+        let chosen = moves.remove(dice.below(moves.len()));
+        Self::EmptyMaster {
+            node: chosen.from,
+            after: chosen.command,
         }
     }
 
@@ -77,8 +138,25 @@ impl Mishap {
                 first.assert(1, "To go on");
                 operator.sleep(10);
                 operator.restart(node);
+                operator.start("", "").assert(1, node);
                 // It cannot reach the promise if a replica has taken over.
-                return operator.start("PATIENCE=60", "");
+                return operator.start("PATIENCE=60", "--accept");
+            }
+            Self::EmptyMaster { node, after } => {
+                let restart = operator.step_command(&format!("restart = \"{node}\""));
+                let first = operator.start(&around_command(*after, ":", &restart), "");
+                first.assert(1, "The plan did not cause this");
+                operator.sleep(10);
+                let second = operator.start("", "");
+                second.assert(1, &format!("{node} has restarted"));
+                return second;
+            }
+            Self::Interruption { signal, after } => {
+                let kill = format!("kill -{signal} $$");
+                operator
+                    .start(&around_command(*after, ":", &kill), "")
+                    .assert(1, "Interrupted");
+                operator.assert_no_node_stays_barred();
             }
             Self::Refusal { of } => {
                 let forbid = "ask ACL SETUSER default '-config|set' '-config|rewrite' '-cluster|replicate' '-cluster|failover' \
@@ -113,7 +191,7 @@ impl Mishap {
         second
     }
 
-    /// Whether the rehearsal has said that it can destroy old data.
+    /// Whether it destroys old data by itself, or the rehearsal has said that it can.
     pub(super) fn may_lose_keys(&self, rehearsal: &Rehearsal) -> bool {
         let windows = rehearsal
             .plan
@@ -127,12 +205,13 @@ impl Mishap {
         let mut effects = windows
             .map(|window| window.effect)
             .chain(kills.map(|failure| failure.result.effect));
-        matches!(self, Self::Crash { .. }) && effects.any(|effect| effect.loss.is_grave())
+        matches!(self, Self::EmptyMaster { .. })
+            || matches!(self, Self::Crash { .. }) && effects.any(|effect| effect.loss.is_grave())
     }
 }
 
 /// Lines for bash that do something before and after the script sends the command with this number.
-fn around_command(number: usize, before: &str, after: &str) -> String {
+pub(super) fn around_command(number: usize, before: &str, after: &str) -> String {
     format!(
         "eval \"real_$(declare -f send)\"; sent=0
         send() {{

@@ -6,10 +6,16 @@
 mod clusters;
 mod faults;
 mod fit;
+#[cfg(unix)]
+mod functions;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod interruptions;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod logins;
 mod mishaps;
 mod operator;
+#[cfg(unix)]
+mod staged;
 
 use std::ops::Range;
 use std::path::Path;
@@ -64,8 +70,9 @@ fn rehearse(folder: &Path, arguments: &[&str]) -> (Rehearsal, String) {
     let is_known = done.code == 102
         && !text.contains(", valkey-")
         && text.contains("replicates a node that is no master");
+    let is_missed = done.code == 100 && arguments.contains(&"--require");
     assert!(
-        [0, 103].contains(&done.code) || is_known,
+        [0, 103].contains(&done.code) || is_known || is_missed,
         "{}{}",
         done.out,
         done.err
@@ -77,9 +84,16 @@ fn rehearse(folder: &Path, arguments: &[&str]) -> (Rehearsal, String) {
 }
 
 fn planned(cluster: &str) -> (Rehearsal, String, tempfile::TempDir) {
+    planned_with(cluster, &[])
+}
+
+fn planned_with(cluster: &str, options: &[&str]) -> (Rehearsal, String, tempfile::TempDir) {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("mine.toml"), cluster).unwrap();
-    let (rehearsal, out) = rehearse(folder.path(), &["mine.toml", "--out", "o"]);
+    let (rehearsal, out) = rehearse(
+        folder.path(),
+        &[&["mine.toml", "--out", "o"], options].concat(),
+    );
     (rehearsal, out, folder)
 }
 
@@ -144,6 +158,7 @@ fn a_plan_runs_from_its_files_and_loses_no_key() {
         );
         if !plan.changes.is_empty() {
             assert_passes_shellcheck(&script(&folder));
+            assert!(!plan.cost.contains("shards at once"), "{out}");
             faults::assert_named(seed, &rehearsal, folder.path(), &out);
             // The search has only seen the seeds 0 and 1.
             let done = redrill(
@@ -181,9 +196,13 @@ fn a_plan_runs_from_its_files_and_loses_no_key() {
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn the_printed_plan_keeps_its_promises_on_real_servers() {
     needs!(RedisServer, RedisCli);
-    for_each_cluster("the_printed_plan", &[3], |seed, cluster| {
+    for_each_cluster("the_printed_plan", &[3, 6], |seed, cluster| {
         let server = server();
-        let (rehearsal, out, folder) = planned(cluster);
+        let (rehearsal, out, folder) = if Mishap::needs_cache(seed) {
+            planned_with(&clusters::as_cache(cluster), &["--require", "outage<60s"])
+        } else {
+            planned(cluster)
+        };
         if rehearsal.changes().is_empty() {
             assert!(
                 std::env::var("PLAN_SEEDS").is_ok(),
@@ -230,7 +249,7 @@ fn follow(rehearsal: &Rehearsal, out: &str, mut operator: Operator, mishap: &Mis
     let out = format!("{out}\n{mishap:?}\n{}", ended.printed);
     let lost = operator.lost_keys();
     assert!(
-        lost == 0 || mishap.may_lose_keys(rehearsal),
+        lost == 0 || mishap.may_lose_keys(rehearsal) && ended.code != Some(0),
         "{lost} keys are lost:\n{out}"
     );
     if ended.code == Some(0) {
@@ -335,7 +354,7 @@ fn a_failover_waits_until_the_owner_of_a_closed_slot_is_known() {
     );
 }
 
-/// Each shard is on one host, so the plan moves all three replicas at once. Keys of `[config]` can follow.
+/// Each shard is on one host, so the plan moves all three replicas. Keys of `[config]` can follow.
 const SAME_HOST: &str = "engine = 'redis-7.0'
 cluster.node = [
     { name = 'm1', address = '10.0.0.1:6379', slots = '0-5460' },
@@ -365,18 +384,33 @@ fn a_master_that_dies_while_its_new_replica_copies_keeps_its_keys() {
         .start("", "")
         .assert(2, "r3: expected 'may CLUSTER REPLICATE");
     operator.ask("r3", "ACL SETUSER default +@all");
-    operator
-        .start("", "--check")
-        .assert(0, "0 of 6 steps are done");
-    // However slow the script is, the copy of m2 has not ended when the third replica has moved.
-    operator.ask("m2", "CONFIG SET repl-diskless-sync-delay 10000");
+    operator.start("", "--check").assert(0, "0 of ");
+    // However slow the script is, the first copy has not ended when its master dies.
+    let first = mishaps::moves(&script(&folder)).remove(0);
+    operator.ask(&first.to, "CONFIG SET repl-diskless-sync-delay 10000");
     let crash = Mishap::Crash {
-        node: "m2".to_owned(),
-        after: 6,
+        node: first.to,
+        after: first.command,
     };
-    assert_eq!(
-        follow(&rehearsal, &out, operator, &crash),
-        "exit code Some(0), 0 of 300 keys lost"
+    let followed = follow(&rehearsal, &out, operator, &crash);
+    assert!(followed.ends_with(", 0 of 300 keys lost"), "{followed}");
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn a_plan_in_which_a_master_returns_empty_is_never_done() {
+    needs!(RedisServer, RedisCli);
+    let cache = format!("{SAME_HOST}save = ''");
+    let (rehearsal, out, folder) = planned_with(&cache, &["--require", "outage<60s"]);
+    let first = mishaps::moves(&script(&folder)).remove(0);
+    let restart = Mishap::EmptyMaster {
+        node: first.from,
+        after: first.command,
+    };
+    let followed = follow(&rehearsal, &out, operator(&folder), &restart);
+    assert!(
+        followed.starts_with("exit code Some(1)") && !followed.contains(" 0 of"),
+        "{followed}"
     );
 }
 

@@ -30,11 +30,16 @@ pub(super) struct Ended {
 }
 
 impl Ended {
+    /// Wherever the lines break.
+    pub(super) fn says(&self, text: &str) -> bool {
+        let words: Vec<_> = self.printed.split_whitespace().collect();
+        words.join(" ").contains(text)
+    }
+
     #[track_caller]
     pub(super) fn assert(&self, code: i32, says: &str) {
-        let words: Vec<_> = self.printed.split_whitespace().collect();
         assert!(
-            self.code == Some(code) && words.join(" ").contains(says),
+            self.code == Some(code) && self.says(says),
             "expected {code} and `{says}`, got {:?}:\n{}",
             self.code,
             self.printed
@@ -251,6 +256,21 @@ impl Operator {
         assert_eq!(self.served.post("/steps", step).0, 200);
         self.shell("sleep 3");
         self.served.wait("event = 'healthy'\ntimeout = '120s'");
+    }
+
+    pub(super) fn is_barred(&self, node: &str) -> bool {
+        self.ask(node, "CONFIG GET cluster-replica-no-failover")
+            .ends_with("\nyes\n")
+    }
+
+    /// A replica that copies has 30 s for that.
+    #[track_caller]
+    pub(super) fn assert_no_node_stays_barred(&self) {
+        let is_free = (0..30).any(|_| {
+            self.sleep(1);
+            !self.nodes.keys().any(|node| self.is_barred(node))
+        });
+        assert!(is_free, "a node stays barred from elections");
     }
 
     pub(super) fn ask(&self, node: &str, command: &str) -> String {
