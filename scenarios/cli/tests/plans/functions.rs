@@ -56,27 +56,27 @@ fn events_stop_the_plan(stage: &Stage) {
         "old roles",
     ];
     let cases = [
-        (M1, REFUSED.to_owned(), "m1 does not answer", Some(0)),
-        (R1, REFUSED.to_owned(), "r1 does not answer", Some(1)),
+        (M1, REFUSED.to_owned(), "m1 did not answer", Some(0)),
+        (R1, REFUSED.to_owned(), "r1 did not answer", Some(1)),
         (M1, restarted(MASTER), "m1 has restarted", Some(2)),
         (R1, restarted(REPLICA), "r1 has restarted", None),
-        (M1, emptied(MASTER), "had 1000 keys, and now has 3", Some(3)),
+        (M1, emptied(MASTER), "had 1000 keys, and then 3", Some(3)),
         (
             M1,
             emptied(MASTER).replace("expires=0", "expires=3"),
-            "now has 3",
+            "then 3",
             Some(3),
         ),
         (
             R1,
             REPLICA.replace("state:ok", "state:fail"),
-            "The cluster is down",
+            "The cluster went down",
             Some(4),
         ),
         (
             R1,
             REPLICA.replace("myself,slave", "myself,master"),
-            "it is a master now",
+            "it became a master",
             Some(5),
         ),
         (
@@ -134,7 +134,7 @@ fn normal_work_and_the_effects_of_a_step_are_no_events(stage: &Stage) {
         &emptied(&restarted(MASTER)),
         "restart:all role:all",
     )
-    .assert(1, "now has 3");
+    .assert(1, "then 3");
 }
 
 fn a_silent_node_holds_the_next_step(stage: &Stage) {
@@ -176,7 +176,7 @@ fn a_program_that_waits_is_watched(stage: &Stage) {
     stage.reset();
     stage.write("next", REFUSED);
     let step = format!("step 1 m1 600 watching sh -c 'mv next {M1}; exec sleep 60'");
-    stage.start("", &step, &[]).assert(1, "m1 does not answer");
+    stage.start("", &step, &[]).assert(1, "m1 did not answer");
 }
 
 fn no_node_drops_keys_that_its_master_lacks(stage: &Stage) {

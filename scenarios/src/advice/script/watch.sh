@@ -115,13 +115,14 @@ look() {
 look_at_all() { queue=''; look; while [ -n "$queue" ]; do look; done; }
 all_answer() { problem="No answer from $silent."; [ -z "$silent" ]; }
 
+# A later start repeats these sentences, so they are in the past tense.
 explain() {
   seen_as "$1" | while read -r kind name first second; do
     printf '\n  %s' "$("explain_$kind" "$name" "$first" "$second" | paste -s -d ' ' -)"
   done
 }
 explain_gone() {
-  echo "$1 does not answer."
+  echo "$1 did not answer."
   if [ "$2" = replica ]; then
     echo 'Bring this replica back before you restart another node of its shard.'
   else
@@ -136,15 +137,15 @@ explain_restart() {
     echo 'Check that its shard has all keys, before you restart another node.'
 }
 explain_role() {
-  echo "$1 has another role or shard: it is a $2 now. The later steps were" \
+  echo "$1 has another role or shard: it became a $2. The later steps were" \
     'made for the old roles, so do not send them by hand.'
 }
 explain_down() {
-  echo "The cluster is down: $2 has cluster_state:fail. Rehearse again to get" \
-    'a repair, and do not add or forget slots or nodes before that.'
+  echo "The cluster went down: $2 had cluster_state:fail. If it stays so," \
+    'rehearse again to get a repair. Add or forget no slot or node before that.'
 }
 explain_keys() {
-  echo "The shard of $1 had $2 keys, and now has $3. Copy the data files of" \
+  echo "The shard of $1 had $2 keys, and then $3. Copy the data files of" \
     'its nodes at once, because the next save replaces them. Restart none of' \
     'them before that.'
 }
