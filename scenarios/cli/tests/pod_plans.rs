@@ -212,7 +212,7 @@ fn pods_that_have_it_all_get_no_plan() {
     assert_eq!(rehearsal.plan(), "[]");
     assert!(!rehearsal.0["failures"].to_string().contains("probe"));
     let way_out = rehearsal.0["on_the_day"][0].to_string();
-    for part in [ALL_PODS, "the cluster stayed down", "CLUSTER MEET"] {
+    for part in [ALL_PODS, "did not recover by itself", "CLUSTER MEET"] {
         assert!(way_out.contains(part), "{part}: {way_out}");
     }
     assert!(!way_out.contains("It lost"), "{way_out}");

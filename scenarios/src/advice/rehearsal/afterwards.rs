@@ -71,7 +71,7 @@ pub(super) fn of_all_pods(bench: Bench<'_>, layout: &Layout) -> Result<Option<Em
     let (mut advice, outcome) = match tested.effect.stop {
         Stop::UntilRepaired | Stop::UntilItReturns => (
             emergency(layout, &tested).advice,
-            "In the simulation, the cluster stayed down.".to_owned(),
+            "The simulated cluster did not recover by itself.".to_owned(),
         ),
         Stop::Ends { worst_ms, .. } => (
             Advice::new("Wait".to_owned(), Vec::new(), Vec::new()),
