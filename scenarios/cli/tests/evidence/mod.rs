@@ -29,7 +29,7 @@ use servers::Servers;
 
 #[test]
 fn drawn_evidence_gives_no_wrong_answer() {
-    for_each_seed("evidence::drawn", &[4, 28, 39], |referee, case| {
+    for_each_seed("evidence::drawn", &[4, 28, 35, 39], |referee, case| {
         let cluster = Cluster::draw(&mut case.dice);
         let collection = Collection::draw(&mut case.dice, &cluster);
         referee.judge(case, &cluster, &collection, &cluster)
