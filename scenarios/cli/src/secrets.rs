@@ -92,7 +92,14 @@ fn values_with_use(matches: &ArgMatches) -> Vec<String> {
         raw.map(|value| value.to_string_lossy().into_owned())
             .collect()
     };
-    let mut needed = ["source", "pass", "client"].map(values).concat();
+    let mut needed = ["pass", "client"].map(values).concat();
+    // With this ending, it is read as a drill.
+    let is_drill = |source: &String| source.to_ascii_lowercase().ends_with(".toml");
+    needed.extend(
+        values("source")
+            .into_iter()
+            .filter(|source| !is_drill(source)),
+    );
     let sets_password = |change: &String| {
         let shown = shown_override(change);
         shown != *change && without_login(&shown).is_none()
@@ -120,7 +127,10 @@ fn without_login(text: &str) -> Option<String> {
     let is_port = |word: &str| word.parse::<u16>().is_ok();
     let Some((scheme, rest)) = text.split_once("://") else {
         let (login, host) = text.rsplit_once('@')?;
-        let has_port = host.rsplit_once(':').is_some_and(|(_, port)| is_port(port));
+        let address = host.split('/').next()?;
+        let has_port = address
+            .rsplit_once(':')
+            .is_some_and(|(_, port)| is_port(port));
         // `CLUSTER NODES` has the bus port after an `@`.
         let has_user = !is_port(host) && login.split('/').next()?.contains(':');
         let is_login = (has_port || has_user) && !text.contains(' ');

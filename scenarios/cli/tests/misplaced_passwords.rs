@@ -86,6 +86,7 @@ fn a_url_in_place_of_a_file_or_a_name_is_hidden() {
         "check kill-master --set engine=URL",
         "run URL",
         "runbook URL",
+        "rehearse URL/mine.toml",
         "incident URL",
         "replay URL",
         "explain URL",
