@@ -7,6 +7,7 @@ use redrill_node::Engine;
 use redrill_sim::scenario::servers::{Launch, Module, Server, Servers};
 use redrill_sim::{WorldKind, find_client, find_module, find_server, ignored_settings};
 
+use crate::drill::pasted_passwords::without_logins;
 use crate::drill::{Diagnostic, DrillFile, InvalidDrill, Nodes, ParsedDrill};
 
 /// The real servers that run a drill or a sweep. Without any, the built-in nodes run.
@@ -100,7 +101,7 @@ impl RealServers {
         self.clients
             .push(find_client(name, arguments).map_err(|error| refused(&error.to_string()))?);
         self.arguments
-            .extend(["--client".to_owned(), command.to_owned()]);
+            .extend(["--client".to_owned(), without_logins(command)]);
         Ok(self)
     }
 
