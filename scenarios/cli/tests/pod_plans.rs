@@ -219,15 +219,18 @@ fn pods_that_have_it_all_get_no_plan() {
 }
 
 #[test]
-fn a_row_names_the_probe_that_stops_a_node_although_no_write_stops() {
-    let probe = "liveness = { check = 'answer', initial-delay = '60s', period = '1s' }";
-    let rehearsal = rehearsed(&format!(
-        "pod-address = 'kept'\n{probe}\n[data]\nsize = '2GB'"
-    ));
+fn a_row_names_the_probe_that_stops_a_replica_late_in_its_copy() {
+    let folder = tempfile::tempdir().unwrap();
+    let probe = "liveness = { check = 'answer', period = '1s', failures = 1 }";
+    let drill = format!("{PODS}pod-address = 'kept'\n{probe}\n[data]\nsize = '10GB'");
+    std::fs::write(folder.path().join("mine.toml"), drill).unwrap();
+    let command = "rehearse mine.toml --seeds 1 --no-plan --format json";
+    let done = redrill(folder.path(), &command.split(' ').collect::<Vec<_>>());
+    let rehearsal = Rehearsal(serde_json::from_str(&done.out).unwrap());
     let notes = |name| rehearsal.failure(name)["notes"].to_string();
     assert!(notes("r1 copies all data again").contains("r1 is stopped by its liveness probe"));
     assert!(!notes("replica r1 is killed").contains("probe"));
-    assert!(!rehearsal.0.to_string().contains(ALL_PODS));
+    assert!(!done.out.contains(ALL_PODS));
 }
 
 #[test]

@@ -62,7 +62,9 @@ pub(crate) struct Seen {
     pub(crate) moved: BTreeSet<String>,
     /// The last host of each node that has got a new pod.
     pub(crate) hosts: BTreeMap<String, String>,
-    /// The first time that a probe stopped a node, as a sentence without its full stop.
+    pub(crate) has_stop_by_probe: bool,
+    /// The first time that a probe stopped a node, as a sentence without its full stop. It may be after the faults were
+    /// undone: a cluster counts as settled while a replica still copies.
     pub(crate) stop_by_probe: Option<String>,
     /// What Kubernetes was still at when the drill ended.
     pub(crate) unfinished: Option<String>,
@@ -180,9 +182,9 @@ impl Seen {
             hosts: supervised(trace)
                 .filter_map(|(name, it)| Some((name.to_owned(), it.host.clone()?)))
                 .collect(),
-            stop_by_probe: supervised(trace)
-                .find(|(_, event)| event.what == Happening::ProbeFailed)
-                .map(|(name, event)| format!("{name} {}", event.words)),
+            has_stop_by_probe: supervised(trace)
+                .any(|(_, event)| event.what == Happening::ProbeFailed),
+            stop_by_probe: stop_by_probe(trace),
             unfinished: unfinished(scenario, trace),
         })
     }
@@ -202,6 +204,16 @@ fn supervised(trace: &Trace) -> impl Iterator<Item = (&str, &Supervised)> {
             trace.header.nodes[usize::from(it.node)].name.as_str(),
             &**it,
         ))
+    })
+}
+
+fn stop_by_probe(trace: &Trace) -> Option<String> {
+    trace.records.iter().find_map(|record| {
+        let Event::Supervised(event) = &record.event else {
+            return None;
+        };
+        let name = &trace.header.nodes[usize::from(event.node)].name;
+        (event.what == Happening::ProbeFailed).then(|| format!("{name} {}", event.words))
     })
 }
 

@@ -200,6 +200,7 @@ impl Tested {
     }
 
     pub(super) fn has_stop_by_probe(&self) -> bool {
+        let mut seen = self.trials.iter().filter_map(|it| it.seen.as_ref());
         let is_stall = matches!(
             self.failure.subject(),
             Subject::Node {
@@ -207,7 +208,7 @@ impl Tested {
                 ..
             }
         );
-        !is_stall && self.stop_by_probe().is_some()
+        !is_stall && seen.any(|it| it.has_stop_by_probe)
     }
 
     /// The harm that only pods can have: work that stops writes or loses some although it is planned, work that does not
