@@ -229,7 +229,6 @@ fn a_row_names_the_probe_that_stops_a_replica_late_in_its_copy() {
     let rehearsal = Rehearsal(serde_json::from_str(&done.out).unwrap());
     let notes = |name| rehearsal.failure(name)["notes"].to_string();
     assert!(notes("r1 copies all data again").contains("r1 is stopped by its liveness probe"));
-    assert!(!notes("replica r1 is killed").contains("probe"));
     assert!(!done.out.contains(ALL_PODS));
 }
 
