@@ -117,6 +117,23 @@ pub fn run_live(
     .map_err(|failure| failure.error)
 }
 
+/// As [`run_live`], for a scenario without programs of users. Built-in nodes then run in the event world, which is much faster.
+///
+/// # Errors
+/// As [`crate::run()`].
+#[doc(hidden)]
+pub fn run_steered(
+    scenario: &Scenario,
+    seed: u64,
+    conductor: &mut dyn Conductor,
+) -> Result<Run, RunError> {
+    let world = match scenario.servers {
+        Some(_) => WorldKind::Real,
+        None => WorldKind::Event,
+    };
+    run_conducted(scenario, seed, world, &[], Some(conductor)).map_err(|failure| failure.error)
+}
+
 /// How long the cluster takes to form in [`run_live`], µs. `None` if it does not form.
 #[must_use]
 pub fn time_to_form_us(scenario: &Scenario, seed: u64) -> Option<u64> {

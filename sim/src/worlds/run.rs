@@ -138,7 +138,6 @@ fn without_faults(scenario: &Scenario, trace: &Trace) -> Scenario {
     calm
 }
 
-/// The event world has no conductor.
 pub(crate) fn run_conducted(
     scenario: &Scenario,
     seed: u64,
@@ -159,7 +158,7 @@ pub(crate) fn run_conducted(
     let passwords = passwords::of(scenario, &plan);
     let ended = match world {
         WorldKind::Event if !programs.is_empty() => return Err(RunError::NeedsSockets.into()),
-        WorldKind::Event => Ok(worlds::event::run(scenario, &plan, hosts)),
+        WorldKind::Event => Ok(worlds::event::run(scenario, &plan, hosts, conductor)),
         WorldKind::Turmoil => {
             worlds::turmoil::run(scenario, &plan, hosts, programs, conductor).map_err(Failure::from)
         }

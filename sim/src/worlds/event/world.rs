@@ -18,17 +18,39 @@ use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, Network};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::worlds::built_in;
+use crate::worlds::live::{Conductor, conduct};
 use crate::worlds::run::Ended;
 
+/// A conductor is called at least this often.
+const TICK_US: u64 = 1000;
+
 /// Runs a scenario to its end.
-pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Ended {
+pub(crate) fn run(
+    scenario: &Scenario,
+    plan: &Plan,
+    hosts: Hosts,
+    mut conductor: Option<&mut dyn Conductor>,
+) -> Ended {
     let mut world = EventWorld::new(scenario, plan, hosts);
     let recorder = Rc::clone(&world.recorder);
     let addresses = world.simulation.addresses.clone();
     let mut director = Director::new(scenario, plan, hosts, addresses, Rc::clone(&recorder));
     let most_events_per_s = most_events_per_s(scenario);
     while !director.is_done() {
-        let until_us = director.next_wake_us();
+        let mut tick_us = u64::MAX;
+        if let Some(conductor) = &mut conductor {
+            let now_us = world.simulation.now_us;
+            let address = |node| world.simulation.addresses.of(node);
+            conduct(
+                *conductor,
+                &mut director,
+                (&world, &address),
+                &recorder,
+                now_us,
+            );
+            tick_us = now_us + TICK_US;
+        }
+        let until_us = director.next_wake_us().min(tick_us);
         // The clock can stand still if something happens again and again in the same instant.
         let most = (until_us / 1_000_000)
             .saturating_add(2)
@@ -50,7 +72,9 @@ pub(crate) fn run(scenario: &Scenario, plan: &Plan, hosts: Hosts) -> Ended {
             director.stop(now_us, why);
             break;
         }
-        director.wake(now_us, &mut world);
+        if now_us < tick_us || director.is_due(now_us) {
+            director.wake(now_us, &mut world);
+        }
     }
     let not_formed = director.not_formed().map(str::to_owned);
     let records = recorder.borrow_mut().take_records();
