@@ -61,7 +61,7 @@ fn a_rehearsal_finds_the_shard_on_one_host_and_the_risk_that_remains() {
     );
     assert!(
         afterwards["restore"].as_array().unwrap().contains(&json!(
-            "want 0 '^OK' \"$cli\" -h 10.0.0.2 -p 6379 CLUSTER FAILOVER"
+            "want 0 '^OK' redis-cli -h 10.0.0.2 -p 6379 CLUSTER FAILOVER"
         )),
         "{afterwards}"
     );
@@ -123,7 +123,7 @@ fn a_runbook_has_the_real_addresses_what_to_expect_and_the_way_back() {
         "On 10.0.0.2:\n\n    pid1=$(redis-cli -h 10.0.0.2 -p 6379 INFO server",
         "### At 30 s: end step 1",
         " s | its log has `Failover election won`",
-        " \"$cli\" -h 10.0.0.2 -p 6379 CLUSTER FAILOVER\n",
+        " redis-cli -h 10.0.0.2 -p 6379 CLUSTER FAILOVER\n",
         "redrill incident logs --against debug-sleep-master --cluster mine.toml",
     ] {
         assert!(done.out.contains(part), "{part}\n{}{}", done.out, done.err);

@@ -107,7 +107,7 @@ fn an_import_gives_the_plan_its_options_and_bus_ports_but_no_secret() {
     assert_plan(
         &plan,
         &[
-            "\"$cli\" --user admin --tls --insecure -h 10.0.0.1",
+            "redis-cli --user admin --tls --insecure -h 10.0.0.1",
             "6379 7379",
             "needs CONFIG_COMMAND",
         ],

@@ -76,7 +76,7 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
         ));
         let mut writer = Lines {
             layout: stage.prepared,
-            shell: stage.prepared.shell().with_found_client(),
+            shell: stage.prepared.shell(),
             functions: &mut functions,
         };
         for (node, act) in stage.change.acts() {
@@ -90,7 +90,7 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
         .flat_map(|stage| stage.change.all_steps())
         .collect();
     let names = used_nodes(layout, &steps);
-    let shell = layout.shell().with_found_client();
+    let shell = layout.shell();
     let cluster = variables(layout, &names, &steps)?
         + &facts::unchecked(stages)
         + &nodes(&shell, &names, &steps)?;

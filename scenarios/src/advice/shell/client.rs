@@ -2,9 +2,6 @@
 
 use super::Shell;
 
-/// The word for the program in a block or script, after [`Shell::find_client`].
-const FOUND: &str = "\"$cli\"";
-
 impl Shell<'_> {
     /// The program of the engine, and the other one.
     fn clients(&self) -> [&'static str; 2] {
@@ -16,29 +13,19 @@ impl Shell<'_> {
     }
 
     pub(super) fn client(&self) -> &'static str {
-        if self.finds_client {
-            FOUND
-        } else {
-            self.clients()[0]
-        }
+        self.clients()[0]
     }
 
-    /// For commands that follow the lines of [`Self::find_client`].
-    pub(crate) fn with_found_client(&self) -> Self {
-        Self {
-            finds_client: true,
-            ..self.clone()
-        }
-    }
-
-    /// Lines that set `$cli`, or exit. `None` if all nodes are pods, which have a client of their own.
+    /// Lines for a block or script, which exit without a client. Later lines keep the familiar name: if necessary, a link
+    /// gives it to the other program. `None` if all nodes are pods, which have a client of their own.
     pub(crate) fn find_client(&self) -> Option<String> {
         let [own, other] = self.clients();
         let mut nodes = 0..self.scenario.cluster.nodes.len();
         nodes.any(|node| self.pod(node).is_none()).then(|| {
             format!(
-                "cli={own}; command -v {FOUND} >/dev/null || cli={other}\n\
-                 command -v {FOUND} >/dev/null ||\n  \
+                "command -v {own} >/dev/null || {{ other=$(command -v {other}) &&\n  \
+                 links=$(mktemp -d) && ln -s \"$other\" \"$links/{own}\" &&\n  \
+                 PATH=$PATH:$links; }} ||\n  \
                  {{ echo 'STOPPED: install redis-cli or valkey-cli.' >&2; exit 2; }}"
             )
         })

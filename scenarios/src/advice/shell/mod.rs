@@ -46,7 +46,6 @@ const NO_COMMAND: &str = "Error: this step names a node that the cluster does no
 #[error("a command is for the node `{0}`, which the cluster does not have")]
 pub(crate) struct UnknownNode(pub(crate) String);
 
-#[derive(Clone)]
 pub(crate) struct Shell<'a> {
     scenario: &'a Scenario,
     operations: &'a Operations,
@@ -56,8 +55,6 @@ pub(crate) struct Shell<'a> {
     pub(crate) lack_port: BTreeSet<String>,
     /// Nodes that have another id than at the start.
     pub(crate) have_new_id: BTreeSet<String>,
-    /// Whether commands call the client through a variable.
-    finds_client: bool,
 }
 
 pub(super) fn quoted(word: &str) -> String {
@@ -85,7 +82,6 @@ impl<'a> Shell<'a> {
             lack_address: BTreeSet::new(),
             lack_port: BTreeSet::new(),
             have_new_id: BTreeSet::new(),
-            finds_client: false,
         }
     }
 
@@ -100,7 +96,7 @@ impl<'a> Shell<'a> {
         notes: impl IntoIterator<Item = String>,
     ) -> Advice {
         let title = change.title.clone();
-        match self.with_found_client().block(change) {
+        match self.block(change) {
             Ok(lines) => Advice::new(
                 title,
                 change.cautions.iter().cloned().chain(notes).collect(),
