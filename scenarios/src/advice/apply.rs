@@ -387,7 +387,9 @@ impl Cost {
             ""
         };
         let time = rough_time(self.exposure.longest_ms);
-        let exposed = (self.exposure.longest_ms >= 1000.0).then(|| match self.exposure.most_at_once {
+        // After a repair, a shard may stay without a replica for longer than any run.
+        let is_exposed = self.stop_ms.is_some() && self.exposure.longest_ms >= 1000.0;
+        let exposed = is_exposed.then(|| match self.exposure.most_at_once {
             0 | 1 => format!(" It leaves one shard at a time without a replica in sync, for up to {time}."),
             shards => format!(" It leaves {shards} shards at once without a replica in sync, each for up to {time}."),
         });
