@@ -369,7 +369,11 @@ fn a_node_with_slots_needs_no_address() {
     );
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let done = import(&text, &[]);
-    assert!(done.err.contains("of m2 (noaddr)"), "{}", done.err);
+    assert!(
+        done.err.replace('\n', " ").contains("of m2 (noaddr)"),
+        "{}",
+        done.err
+    );
     let drill = redrill::parse("made.toml", "made", &done.out, &[]).unwrap();
     assert_eq!(nodes(&drill.scenario)[1], "m2 10.1.0.3:6379 5461-10922");
     let alone =

@@ -3,7 +3,8 @@
 //! A repair is tried on a cluster that we have rebuilt from a list, with the keys where we assume them. That run cannot
 //! show that the assumption is wrong. A guard can: it is a test for the shell, which a block and `plan.sh` share.
 
-use redrill_node::SlotRange;
+use redrill_node::{Slot, SlotRange};
+use redrill_sim::checkers::describe_slots;
 
 use super::shell::quoted;
 
@@ -21,37 +22,72 @@ pub(super) const FUNCTIONS: &str = r#"keys_in() {
 pub(crate) enum Guard {
     /// It has a key in one of these slots. A replica that never finished its copy has none.
     HasKeys(Vec<SlotRange>),
+    HasNoKeys(Vec<SlotRange>),
+    /// The other node has at least 90 % of its keys in these slots. Two replicas of one master differ a little.
+    HasNoMoreKeys {
+        slots: Vec<SlotRange>,
+        than: String,
+    },
+    /// No other node that answers it owns the range that begins with this slot. The slot may have no owner at all.
+    ReachesNoOwner(Slot),
 }
 
 impl Guard {
     /// The node that it asks besides its own.
-    pub(super) const fn other_node(&self) -> Option<&str> {
+    pub(super) fn other_node(&self) -> Option<&str> {
         match self {
-            Self::HasKeys(_) => None,
+            Self::HasNoMoreKeys { than, .. } => Some(than),
+            Self::HasKeys(_) | Self::HasNoKeys(_) | Self::ReachesNoOwner(_) => None,
         }
     }
 
-    /// The parts of a shell test for `node`. `cli` gives the start of a command for a node.
+    /// The parts of a shell test for `node`, between which a line may end. `cli` gives the start of a command for a node.
     pub(super) fn test<E>(
         &self,
         node: &str,
         cli: impl Fn(&str) -> Result<String, E>,
     ) -> Result<Vec<String>, E> {
+        let own = cli(node)?;
         Ok(match self {
             Self::HasKeys(slots) => vec![
                 format!("[ \"$(keys_in {}", ranges(slots)),
-                format!("{})\" -gt 0 ] ||", cli(node)?),
+                format!("{own})\" -gt 0 ] ||"),
                 r#"[ "${ACCEPT_EMPTY-}" = yes ]"#.to_owned(),
+            ],
+            Self::HasNoKeys(slots) => vec![
+                format!("[ \"$(keys_in {}", ranges(slots)),
+                format!("{own})\" = 0 ]"),
+            ],
+            Self::HasNoMoreKeys { slots, than } => vec![
+                format!("[ $(($(keys_in {}", ranges(slots)),
+                format!("{own}) * 9)) -le"),
+                format!("$(($(keys_in {}", ranges(slots)),
+                format!("{}) * 10)) ]", cli(than)?),
+            ],
+            Self::ReachesNoOwner(slot) => vec![
+                format!("! {own} CLUSTER NODES |"),
+                "grep -Ev 'myself|,fail|disconnected' |".to_owned(),
+                format!("grep -Eq 'connected.* {slot}(-| |$)'"),
             ],
         })
     }
 
-    /// What is wrong if the test fails, as a sentence.
+    /// What is wrong if the test fails, in sentences.
     pub(super) fn problem(&self, node: &str) -> String {
         match self {
-            Self::HasKeys(_) => format!(
-                "{node} has no key of its shard. If the shard is empty, set ACCEPT_EMPTY=yes."
+            Self::HasKeys(slots) => format!(
+                "{node} has no key in {}, or does not answer. If a node that is down has them in its files, start \
+                 that. If these slots are empty, set ACCEPT_EMPTY=yes.",
+                describe_slots(slots)
             ),
+            Self::HasNoKeys(slots) => format!(
+                "{node} has keys in {}, or does not answer. The next command could delete them.",
+                describe_slots(slots)
+            ),
+            Self::HasNoMoreKeys { than, .. } => {
+                format!("{node} has more keys than {than}, and the next command would delete them.")
+            }
+            Self::ReachesNoOwner(slot) => format!("{node} reaches a master that owns slot {slot}."),
         }
     }
 }

@@ -13,6 +13,7 @@ mod configure;
 pub(crate) mod conflicts;
 mod doubts;
 pub(crate) mod guard;
+pub(crate) mod heirs;
 pub(crate) mod kubectl;
 pub(crate) mod layout;
 pub(crate) mod moves;

@@ -8,6 +8,7 @@ use super::apply::{Application, Applied};
 use super::cases::other_cases;
 use super::change::{Act, Change, Work, meet};
 use super::doubts::{self, Doubts, gravity};
+use super::heirs::Hints;
 use super::layout::Layout;
 use super::moves::gossip_s;
 use super::repair::Patient;
@@ -166,6 +167,10 @@ impl AsItIs {
     /// The ways to bring back the nodes that are down. First the one that touches nothing else. If that destroys data
     /// which the other one keeps, it is only a warning.
     pub(crate) fn remedies(&self) -> Vec<Remedy> {
+        self.remedies_with(&Hints::default())
+    }
+
+    pub(crate) fn remedies_with(&self, hints: &Hints) -> Vec<Remedy> {
         let layout = &self.idle.layout;
         let patient = |after_healing| Patient {
             layout,
@@ -176,7 +181,7 @@ impl AsItIs {
         let has_stranger = self.has_stranger();
         let mut without = self
             .is_down()
-            .then(|| patient(has_stranger).repair(&self.trial))
+            .then(|| patient(has_stranger).repair_with(&self.trial, hints))
             .flatten();
         if let Some(repair) = without.as_mut().filter(|_| has_stranger) {
             let caution = "Check first that the replica has its keys (DBSIZE): it may have copied the empty node.";
@@ -187,28 +192,33 @@ impl AsItIs {
             !layout.runs(it)
                 && (is_master(it) || !layout.masters().iter().any(|it| !layout.runs(*it)))
         })));
-        let [with, otherwise] = match has_stranger {
-            true => [
-                format!("{nodes} runs at another address, with its files"),
-                format!("{nodes} came back without its nodes.conf"),
-            ],
-            false => [
-                format!("{nodes} can be started"),
-                format!("{nodes} cannot be started"),
-            ],
-        };
-        let mut start = bring_back(layout);
+        let [with, otherwise] = conditions(layout, &nodes);
+        let mut start = bring_back_with(layout, hints);
         let has_failed_over =
             !self.is_down() && layout.masters().iter().any(|it| !layout.runs(*it));
         if let Some(start) = start.as_mut().filter(|_| has_failed_over) {
             start.cautions.push(format!("Check first that a replica has taken over for {nodes} (CLUSTER NODES), as it had in the simulation."));
         }
-        let changes = [(with, start), (otherwise, without.map(|it| it.change))];
+        let changes = [
+            (Some(with), start),
+            (Some(otherwise), without.map(|it| it.change)),
+        ];
         let mut remedies = Vec::from_iter(
             changes
                 .into_iter()
-                .filter_map(|(when, change)| tried(layout, change?, Some(when)).ok()),
+                .filter_map(|(when, change)| tried(layout, change?, when).ok()),
         );
+        // Without a choice, a condition would only keep the reader from a harmless repair.
+        if let [only] = &mut remedies[..]
+            && !only
+                .change
+                .acts()
+                .any(|(_, act)| matches!(act, Act::ByHand(_)))
+            && !has_stranger
+            && (nodes.is_empty() || !only.applied.cost.loss.is_grave())
+        {
+            only.when = None;
+        }
         let cases = self
             .is_down()
             .then(|| other_cases(layout).ok())
@@ -226,39 +236,83 @@ impl AsItIs {
     }
 }
 
+/// When the nodes that do not run can come back, and when they cannot. Each completes "If ...".
+fn conditions(layout: &Layout, nodes: &str) -> [String; 2] {
+    let names = |is_meant: &dyn Fn(usize) -> bool| list(&layout.names(&layout.all(is_meant)));
+    let is_replaced = |node: usize| layout.troubles[node].condition == Some(Condition::Replaced);
+    let replaced = names(&is_replaced);
+    if replaced.is_empty() {
+        return [
+            format!("{nodes} can be started"),
+            format!("{nodes} cannot be started"),
+        ];
+    }
+    let mut with = format!("{replaced} runs at another address, with its files");
+    let mut otherwise = format!("{replaced} came back without its nodes.conf");
+    let dead = names(&|node| {
+        !layout.runs(node) && !is_replaced(node) && !layout.nodes()[node].slots.is_empty()
+    });
+    if !dead.is_empty() {
+        with += &format!(", and {dead} can be started");
+        otherwise += &format!(", and {dead} cannot be started");
+    }
+    [with, otherwise]
+}
+
 /// Nodes that have all got new addresses look dead to each other. We suspect that if only one node answers, and expect
 /// it if the others have the addresses of no pod.
 fn offer_new_addresses(layout: &Layout, remedies: &mut Vec<Remedy>, nodes: &str) {
     let down = layout.all(|node| layout.troubles[node].condition == Some(Condition::Down));
     let is_likely =
         layout.scenario.deployment.has_pods() && down.iter().all(|node| !layout.is_pod(*node));
-    if down.is_empty() || !is_likely && layout.running().len() > 1 {
+    if down.is_empty() {
         return;
     }
-    let caution = format!("Make sure first that {nodes} cannot be found at a new address.");
-    for other in remedies
-        .iter_mut()
-        .filter(|other| other.applied.cost.loss.is_grave())
-    {
-        other.change.cautions.insert(0, caution.clone());
-    }
-    let when = format!("{nodes} can be found at a new address");
-    // The node that printed the list shows its old address too.
-    let moved = layout.with_nodes(|all| {
-        for (_, trouble) in all {
-            trouble.lacks_address = true;
-        }
-    });
-    if let Ok(moved) = moved
-        && let Some(change) = start_and_meet(&moved, &[], &down)
-        && let Ok(mut remedy) = tried(&moved, change, Some(when))
-    {
-        remedy
+    let is_suspected = is_likely || layout.running().len() == 1;
+    for other in remedies.iter_mut() {
+        let starts = other
             .change
-            .cautions
-            .push("A replica may take over while the nodes find each other.".to_owned());
+            .acts()
+            .any(|(_, act)| *act == Act::ByHand(Work::Start));
+        if other.applied.cost.loss.is_grave() && !nodes.is_empty() && (is_suspected || !starts) {
+            let caution = format!("Make sure first that {nodes} cannot be found at a new address.");
+            other.change.cautions.insert(0, caution);
+        }
+    }
+    if is_suspected && let Some(remedy) = meet_at_new_addresses(layout, &down) {
         remedies.insert(usize::from(!is_likely).min(remedies.len()), remedy);
     }
+}
+
+/// For nodes that seem to be down, but run elsewhere. The node that printed the list shows its old address too.
+pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<Remedy> {
+    let layout = layout.with_nodes(|all| {
+        for (node, (_, trouble)) in all.iter_mut().enumerate() {
+            trouble.lacks_address = true;
+            if moved.contains(&node) {
+                trouble.condition = Some(Condition::Down);
+            }
+        }
+    });
+    let layout = layout.ok()?;
+    let when = format!(
+        "{} can be found at a new address",
+        list(&layout.names(moved))
+    );
+    let mut change = start_and_meet(&layout, &[], moved, &Hints::default())?;
+    change
+        .cautions
+        .push("A replica may take over while the nodes find each other.".to_owned());
+    let application = Application::new(&layout, &change).ok()?;
+    let mut trial = Trial::run(&application.scenario, 0).ok()?;
+    // The run starts the nodes that really run already. A bug of the server that shows then says nothing against MEET.
+    trial.summary.violations.clear();
+    Some(Remedy {
+        when: Some(when),
+        change,
+        applied: application.result(&[trial]).ok()?,
+        application,
+    })
 }
 
 /// If starting the `nodes` destroys data that the other remedy keeps, it stays only for the cases in which that one does harm.
@@ -316,11 +370,25 @@ pub(crate) fn tried(
 
 /// Starts the nodes that are down, masters first, and tells the cluster where those are that have moved.
 pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
-    let with = |condition| layout.all(|it| layout.troubles[it].condition == Some(condition));
-    start_and_meet(layout, &with(Condition::Down), &with(Condition::Replaced))
+    bring_back_with(layout, &Hints::default())
 }
 
-fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -> Option<Change> {
+fn bring_back_with(layout: &Layout, hints: &Hints) -> Option<Change> {
+    let with = |condition| layout.all(|it| layout.troubles[it].condition == Some(condition));
+    start_and_meet(
+        layout,
+        &with(Condition::Down),
+        &with(Condition::Replaced),
+        hints,
+    )
+}
+
+fn start_and_meet(
+    layout: &Layout,
+    down: &[usize],
+    moved: &[usize],
+    hints: &Hints,
+) -> Option<Change> {
     let titles = [
         (down, "Start"),
         (moved, "Tell the cluster the new address of"),
@@ -331,6 +399,9 @@ fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -> Option<Ch
         .map(|(nodes, verb)| format!("{verb} {}", list(&layout.names(nodes))));
     let mut change = Change::new(Vec::from_iter(titles).join(". "));
     change.on_each(layout.names(down), [Act::ByHand(Work::Start)]);
+    for &node in down {
+        change.tasks.extend(hints.rejoin(layout, node).tasks);
+    }
     let caution = "Check first that each has its old id (CLUSTER MYID) and its keys (DBSIZE): replicas copy what their master has.";
     change
         .cautions
@@ -338,8 +409,9 @@ fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -> Option<Ch
     // A replica that is met before the masters have found each other would stand for election.
     for are_masters in [true, false] {
         let is_meant = |node: &&usize| layout.nodes()[**node].replica_of.is_none() == are_masters;
-        for name in moved.iter().filter(is_meant).map(|node| layout.name(*node)) {
-            change.on(name, [Act::ByHand(Work::Find)]);
+        let found = moved.iter().filter(is_meant).map(|node| layout.name(*node));
+        change.on_each(found.clone(), [Act::ByHand(Work::Find)]);
+        for name in found {
             change.on(layout.name(*layout.running().first()?), [meet(name)]);
         }
         for &node in down.iter().chain(moved).filter(is_meant) {

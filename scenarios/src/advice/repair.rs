@@ -13,6 +13,7 @@ use redrill_sim::state::ClusterState;
 
 use super::apply::limit_us;
 use super::change::Change;
+use super::heirs::Hints;
 use super::layout::Layout;
 use super::repair_rules::Situation;
 use super::trial::{Seen, Trial};
@@ -102,6 +103,10 @@ impl Patient<'_> {
 
     /// `sick` is the run without a repair. `None` if it needs none, or if no commands give all slots a master again.
     pub(crate) fn repair(&self, sick: &Trial) -> Option<Repair> {
+        self.repair_with(sick, &Hints::default())
+    }
+
+    pub(super) fn repair_with(&self, sick: &Trial, hints: &Hints) -> Option<Repair> {
         let before = sick
             .seen
             .as_ref()
@@ -118,6 +123,7 @@ impl Patient<'_> {
                 state: self.state(seen),
                 infos: &seen.nodes,
                 passwords: logins.passwords(),
+                hints,
             };
             let mut proposals = situation
                 .proposals(self.after_healing)

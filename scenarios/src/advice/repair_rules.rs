@@ -1,21 +1,20 @@
 //! Proposes repairs for the state in which a run has left a cluster. Those that can do no harm come first.
 
-use redrill_node::{NodeId, SlotRange, SlotSet, Word, quoted};
+use redrill_node::{NodeId, Word, quoted};
 use redrill_sim::dead_ends::refused_replicas;
 use redrill_sim::scenario::deployment::Volume;
 use redrill_sim::state::{ClusterState, NodeState, Shortage};
-use redrill_sim::succession::quorum;
 use redrill_sim::trace::NodeInfo;
 use redrill_sim::words::list;
 
 use super::act::{Kept, Setting};
 use super::change::{Act, Change, meet};
 use super::configure::{set, set_masterauth};
-use super::guard::Guard;
+use super::heirs::{Failover, Hints};
 use super::layout::Layout;
 use super::moves::{self, Mover, Seat};
 use super::pods::PodAct;
-use super::step::{self, Action, Fact, Step, words_with};
+use super::step::Fact;
 
 pub(super) struct Situation<'a> {
     pub(super) layout: &'a Layout,
@@ -23,6 +22,7 @@ pub(super) struct Situation<'a> {
     pub(super) infos: &'a [NodeInfo],
     /// Every `requirepass` of the drill.
     pub(super) passwords: &'a [Word],
+    pub(super) hints: &'a Hints,
 }
 
 impl Situation<'_> {
@@ -30,10 +30,11 @@ impl Situation<'_> {
     pub(super) fn proposals(&self, restores_replicas: bool) -> Vec<Change> {
         let urgent = [
             self.meet_moved(),
-            self.promote("FORCE"),
+            self.promote(Failover::Force),
             self.free_pods(),
-            self.promote("TAKEOVER"),
+            self.promote(Failover::Takeover),
             self.close_slots(),
+            self.promote_empty(),
             self.give_away_slots(),
         ];
         let replicas = [
@@ -57,20 +58,20 @@ impl Situation<'_> {
             .collect()
     }
 
-    fn name(&self, node: u16) -> &str {
+    pub(super) fn name(&self, node: u16) -> &str {
         &self.infos[usize::from(node)].name
     }
 
-    fn masters(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
+    pub(super) fn masters(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
         self.state.members().filter(|it| !it.1.slots.is_empty())
     }
 
-    fn member_names(&self) -> Vec<&str> {
+    pub(super) fn member_names(&self) -> Vec<&str> {
         self.state.members().map(|it| self.name(it.0)).collect()
     }
 
     /// `None` for an id that a node has got and lost during the run.
-    fn name_of_old(&self, id: NodeId) -> Option<&str> {
+    pub(super) fn name_of_old(&self, id: NodeId) -> Option<&str> {
         self.infos
             .iter()
             .find(|it| it.id == id)
@@ -104,61 +105,6 @@ impl Situation<'_> {
                 .map(|it| meet(self.name(it)))
                 .chain([Act::until_serving()]),
         );
-        Some(change)
-    }
-
-    /// `FORCE` needs the votes of a majority. `TAKEOVER` needs none, so it gives slots two masters if the old one runs.
-    fn promote(&self, how: &'static str) -> Option<Change> {
-        let lost = self.state.lost_masters();
-        let has_majority = self.masters().count() >= quorum(self.masters().count() + lost.len());
-        let heir = |master: &NodeId| {
-            let replicas = self
-                .state
-                .members()
-                .filter(|it| it.1.replica_of == Some(*master));
-            replicas
-                .filter(|(replica, _)| !self.layout.lacks_data((*replica).into()))
-                .min_by_key(|it| (!self.layout.is_well(it.0.into()), !it.1.may_stand))
-                .map(|it| self.name(it.0))
-        };
-        let heirs = Vec::from_iter(lost.keys().filter_map(heir));
-        if heirs.is_empty() || how == "FORCE" && !has_majority {
-            return None;
-        }
-        let mut change = Change::new(format!("Promote {}", list(&heirs)));
-        if how == "TAKEOVER" {
-            let old = Vec::from_iter(
-                lost.keys()
-                    .filter(|it| heir(it).is_some())
-                    .filter_map(|it| self.name_of_old(*it)),
-            );
-            change.cautions.push(format!(
-                "Make sure first that {} cannot run: otherwise slots have two masters.",
-                list(&old)
-            ));
-        }
-        change.cautions.push(
-"Writes that a replica does not have are lost. The commands stop if it has no key of its shard; for a shard that \
-             is empty, set ACCEPT_EMPTY=yes.".to_owned());
-        let is_barred = |name: &&str| {
-            self.layout.find(name).is_some_and(|node| {
-                self.layout
-                    .scenario
-                    .config_of(node)
-                    .cluster_replica_no_failover
-            })
-        };
-        let doubt = "If a plan was moving it, it may lack the keys that the simulation assumes.";
-        for name in heirs.into_iter().filter(is_barred) {
-            change.cautions.push(format!(
-                "{name} has cluster-replica-no-failover yes. {doubt}"
-            ));
-        }
-        for (master, slots) in &lost {
-            if let Some(heir) = heir(master) {
-                change.on(heir, [promote(heir, how, slots)]);
-            }
-        }
         Some(change)
     }
 
@@ -209,78 +155,6 @@ impl Situation<'_> {
             change.import((self.name(target), !node.state_ok), &node.importing, owners);
         }
         (!change.tasks.is_empty()).then_some(change)
-    }
-
-    /// The last resort: slots without any copy of their data get another master.
-    fn give_away_slots(&self) -> Option<Change> {
-        let mut lost = self.state.lost_masters();
-        lost.retain(|id, _| self.state.members().all(|it| it.1.replica_of != Some(*id)));
-        let mut slots: SlotSet = self.infos.iter().flat_map(|it| &it.slots).collect();
-        let waiting = self
-            .state
-            .lost_masters()
-            .into_iter()
-            .filter(|it| !lost.contains_key(&it.0))
-            .flat_map(|it| it.1);
-        slots.remove_all(
-            &self
-                .masters()
-                .flat_map(|it| &it.1.slots)
-                .chain(waiting)
-                .collect(),
-        );
-        let size = |it: &(u16, &NodeState)| {
-            (
-                it.1.slots.is_empty(),
-                it.1.slots.iter().map(|it| it.count()).sum::<usize>(),
-            )
-        };
-        let heir = self
-            .state
-            .members()
-            .filter(|it| it.1.replica_of.is_none() && !slots.is_empty())
-            .min_by_key(size)?
-            .0;
-        let old = lost
-            .keys()
-            .map(|id| Some((self.name_of_old(*id)?, *id)))
-            .collect::<Option<Vec<_>>>()?;
-        let mut change = assign(self.layout, self.name(heir), &slots.ranges());
-        if !old.is_empty() {
-            let names = list(&Vec::from_iter(old.iter().map(|it| it.0)));
-            change.title = format!(
-                "Give the slots of {names} to {}, without their keys",
-                self.name(heir)
-            );
-            change.cautions.push(format!("This gives up all keys of {names}. Only their files or a backup have them, and redrill cannot try to restore one."));
-            // If the real node has kept its id, it may have its keys too.
-            let mut first = Change::default();
-            let alone = self
-                .state
-                .running()
-                .filter(|(_, node)| node.knows == 1)
-                .map(|(node, _)| self.name(node));
-            first.on_each(
-                alone.filter(|name| old.iter().any(|(lost, _)| lost == name)),
-                [Act::Wait(Fact::IsAlone)],
-            );
-            let forget = old.into_iter().map(|(name, id)| Act::Forget {
-                name: name.to_owned(),
-                old_id: self.runs_anew(name).then_some(id),
-            });
-            let ranges = lost.values().filter_map(|slots| slots.first());
-            first.on(
-                self.name(heir),
-                ranges.map(|range| Act::Wait(Fact::OwnerIsGone(range.first))),
-            );
-            first.on_each(self.member_names(), forget);
-            change.tasks.splice(..0, first.tasks);
-        }
-        Some(change)
-    }
-
-    fn runs_anew(&self, name: &str) -> bool {
-        self.state.running().any(|it| self.name(it.0) == name)
     }
 
     /// Moves nodes outside the cluster, and spare replicas, to shards with too few replicas.
@@ -504,41 +378,4 @@ impl Situation<'_> {
         );
         Some(change)
     }
-}
-
-/// Replaces the lost master of these slots. The command is refused if the node has won an election meanwhile.
-fn promote(node: &str, how: &str, slots: &[SlotRange]) -> Act {
-    let command = words_with("CLUSTER FAILOVER", step::Word::text(how));
-    let step = Step::new(node, Action::Try(command))
-        .only_if(slots.first().map(|range| Fact::OwnerIsGone(range.first)))
-        .only_if([Fact::Guard(Guard::HasKeys(slots.to_vec()))])
-        .until([Fact::IsMaster]);
-    Act::Repair(step)
-}
-
-/// Gives slots without an owner to a master.
-pub(crate) fn assign(layout: &Layout, master: &str, slots: &[SlotRange]) -> Change {
-    let mut change = Change::new(format!("Give the slots without an owner to {master}"));
-    let words = match layout
-        .scenario
-        .engines()
-        .iter()
-        .any(|it| it.version().starts_with("6."))
-    {
-        true => {
-            String::from("ADDSLOTS")
-                + &String::from_iter(
-                    slots
-                        .iter()
-                        .flat_map(|it| it.first..=it.last)
-                        .map(|it| format!(" {it}")),
-                )
-        }
-        false => {
-            String::from("ADDSLOTSRANGE")
-                + &String::from_iter(slots.iter().map(|it| format!(" {} {}", it.first, it.last)))
-        }
-    };
-    change.on(master, [Act::run(&format!("CLUSTER {words}"))]);
-    change
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Address, NodeFlags, SavedNode, ServerVersion};
+use redrill_node::{Address, ServerVersion};
 
 use super::NodeSettings;
 
@@ -17,8 +17,8 @@ pub struct NodeAnswers {
     pub writes_per_s: Option<f64>,
     /// What the node refused, or why it did not answer.
     pub problems: Vec<String>,
-    /// Its own line in `CLUSTER NODES`. Only that has its open slots.
-    pub(super) myself: Option<SavedNode>,
+    /// The reply to `CLUSTER NODES`, until it is joined with those of the other nodes.
+    pub(super) list: Option<String>,
 }
 
 /// A replica in the `INFO` of its master.
@@ -50,10 +50,7 @@ impl NodeAnswers {
 
     /// Takes the reply to `CLUSTER NODES`.
     pub fn set_nodes(&mut self, reply: &str) {
-        let nodes = super::lists::printed_nodes(reply).unwrap_or_default();
-        self.myself = nodes
-            .into_iter()
-            .find(|it| it.flags.contains(NodeFlags::MYSELF));
+        self.list = Some(reply.to_owned());
     }
 
     /// A number in the reply to `INFO`.
@@ -122,6 +119,19 @@ impl NodeAnswers {
     /// A server does so only with `min-replicas-to-write`.
     pub(super) fn counts_good_replicas(&self) -> bool {
         self.field("min_slaves_good_slaves").is_some()
+    }
+
+    /// The number of keys in its first database; `None` if the reply ends before that.
+    pub(super) fn keys(&self) -> Option<u64> {
+        let Some(database) = self.field("db0") else {
+            return self.field("cluster_enabled").map(|_| 0);
+        };
+        database
+            .strip_prefix("keys=")?
+            .split(',')
+            .next()?
+            .parse()
+            .ok()
     }
 
     /// Whether it has no key, and its link has not been up since its start.

@@ -2,28 +2,114 @@
 
 use std::net::IpAddr;
 
-use redrill_node::{NodeFlags, NodeId, SLOT_COUNT, Slot, SlotRange, SlotSet};
+use redrill_node::{NodeFlags, NodeId, SavedNode, Slot, SlotRange, SlotSet};
 use redrill_sim::dead_ends::{DeadEnd, dead_ends, unowned};
-use redrill_sim::state::{ClusterState, NodeState, SilentMaster};
+use redrill_sim::state::{ClusterState, NodeState, Shortage, SilentMaster};
 use redrill_sim::succession::quorum;
 use redrill_sim::trace::NodeInfo;
 
 use redrill_sim::words::list;
 
 use super::facts::ReplicaData;
-use super::{NamedNode, NodeAnswers, RealCluster};
+use super::{NamedNode, NodeAnswers, RealCluster, disagreements};
 use crate::drill::Condition;
+
+/// The default of `cluster-node-timeout`, in ms.
+const NODE_TIMEOUT_MS: u64 = 15_000;
+
+const ELECTION: &str = "an election is still running";
+const ONE_VIEW: &str = "the list is that of a node which is cut off or out of date";
+const PASSING: &str = "this lasts only a moment";
+
+/// Why slots have no master.
+pub(super) struct Problem {
+    pub(super) cause: Cause,
+    /// Without a full stop.
+    pub(super) sentence: String,
+    /// Completes "the cluster cannot recover, unless".
+    pub(super) unless: Option<&'static str>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cause {
+    NodesAreDown,
+    NoOwner,
+    Disagreement,
+}
 
 /// Marks the nodes that do not run. Only a majority of the masters turns `fail?` into `fail`, so without one, the suspected
 /// nodes count too, unless they are known to run.
 pub(super) fn mark_lost(nodes: &mut [NamedNode], known: &RealCluster) {
-    let has_failed = |named: &NamedNode| has_new_id(named) || named.has(NodeFlags::FAIL);
-    let is_silent = |named: &NamedNode| has_failed(named) || is_suspected(named, known);
+    let is_flagged = |named: &NamedNode| has_new_id(named) || named.has(NodeFlags::FAIL);
+    let is_silent = |named: &NamedNode| is_suspected(named, known) || is_disconnected(named, known);
+    let slots_of = |is_meant: &dyn Fn(&NamedNode) -> bool| -> usize {
+        let owners = nodes
+            .iter()
+            .filter(|named| named.owns_slots() && is_meant(named));
+        owners.map(|named| named.node.slots.len()).sum()
+    };
+    // CLUSTER INFO is then some seconds newer than the list.
+    let have_failed_since = known.cluster_info.failed_slots > slots_of(&is_flagged)
+        && known.cluster_info.failed_slots
+            == slots_of(&|named| is_flagged(named) || is_silent(named));
     let voters = || nodes.iter().filter(|named| named.owns_slots());
-    let has_majority = voters().filter(|it| !is_silent(it)).count() >= quorum(voters().count());
+    let reached = voters().filter(|named| !is_flagged(named) && !is_suspected(named, known));
+    let has_majority = reached.count() >= quorum(voters().count());
     for named in nodes {
-        named.is_lost = has_failed(named) || (is_silent(named) && !has_majority);
+        let was_tried = known.asked.is_some() && !is_known_to_run(named, known);
+        named.is_lost = is_flagged(named)
+            || is_silent(named) && (was_tried || have_failed_since && named.owns_slots())
+            || is_suspected(named, known) && (!has_majority || is_overdue(named, known));
     }
+}
+
+/// Whether the others have had the time to agree that it has failed.
+fn is_overdue(named: &NamedNode, known: &RealCluster) -> bool {
+    let timeout = known.running("cluster-node-timeout").value();
+    let timeout_ms = timeout
+        .and_then(|value| value.parse().ok())
+        .unwrap_or(NODE_TIMEOUT_MS);
+    silent_ms(named, known).is_some_and(|ms| ms > timeout_ms.saturating_mul(3) / 2)
+}
+
+/// For how long a ping to it had no answer when the list was printed, at least.
+pub(super) fn silent_ms(named: &NamedNode, known: &RealCluster) -> Option<u64> {
+    let printed_ms = known.views.iter().map(|view| view.last_pong_ms).max()?;
+    let sent_ms = Some(named.node.ping_sent_ms).filter(|ms| *ms > 0)?;
+    printed_ms.checked_sub(sent_ms)?.try_into().ok()
+}
+
+/// A `nodes.conf` shows the links of the moment when it was written, which is often the start of the node.
+pub(super) fn is_disconnected(named: &NamedNode, known: &RealCluster) -> bool {
+    !named.node.link_up && !named.has(NodeFlags::MYSELF) && !known.views.is_empty()
+}
+
+/// Whether the masters would refuse their votes to the replica of a lost master: they do not know it as the owner of its
+/// slots, or they have had the time to mark it as failed and have not.
+pub(super) fn lacks_votes(nodes: &[NamedNode], known: &RealCluster) -> bool {
+    let is_voter = |id| {
+        nodes
+            .iter()
+            .any(|named| named.node.id == id && named.owns_slots())
+    };
+    let of_voters = || {
+        known
+            .views
+            .iter()
+            .filter(|view| view.observer().is_some_and(is_voter))
+    };
+    let mut lost = nodes
+        .iter()
+        .filter(|named| named.is_lost && named.owns_slots());
+    lost.any(|named| {
+        let has_slots =
+            |line: &SavedNode| line.id == named.node.id && line.slots == named.node.slots;
+        !known.nodes.iter().any(has_slots)
+            || of_voters().any(|view| !view.nodes.iter().any(|line| line.id == named.node.id))
+            || of_voters().next().is_none()
+                && is_suspected(named, known)
+                && is_overdue(named, known)
+    })
 }
 
 fn is_suspected(named: &NamedNode, known: &RealCluster) -> bool {
@@ -31,7 +117,7 @@ fn is_suspected(named: &NamedNode, known: &RealCluster) -> bool {
 }
 
 /// It has answered, or its pod is ready at its address.
-fn is_known_to_run(named: &NamedNode, known: &RealCluster) -> bool {
+pub(super) fn is_known_to_run(named: &NamedNode, known: &RealCluster) -> bool {
     let pod = known
         .in_pods
         .as_ref()
@@ -60,16 +146,19 @@ pub(super) fn cut_off(nodes: &[NamedNode], known: &RealCluster) -> Option<String
 /// Gives the nodes the `state` and the open slots that they have in the drill.
 pub(super) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster) {
     let lost = Vec::from_iter(nodes.iter().filter(|it| it.is_lost).map(|it| it.node.id));
-    let open = open_slots(nodes, known);
+    let open = open_slots(nodes);
+    let behind = with_fewer_keys(nodes, known);
     for named in nodes {
         named.condition = match named.node.replica_of.filter(|_| named.master.is_some()) {
+            _ if named.is_added => Some(Condition::Gone),
             _ if has_new_id(named) && named.owns_slots() => Some(Condition::Replaced),
             _ if named.is_lost => Some(Condition::Down),
             Some(_) if is_suspected(named, known) => Some(Condition::Down),
             Some(master) => match known.data_of(&named.node) {
                 ReplicaData::CannotLogIn => Some(Condition::NoMasterauth),
                 ReplicaData::None => Some(Condition::Empty),
-                _ if lost.contains(&master) => Some(Condition::Stuck),
+                _ if behind.contains(&named.node.id) => Some(Condition::OutOfSync),
+                _ if lost.contains(&master) || named.follows.is_some() => Some(Condition::Stuck),
                 ReplicaData::Old => Some(Condition::OutOfSync),
                 ReplicaData::InSync | ReplicaData::Unknown => None,
             },
@@ -83,20 +172,33 @@ pub(super) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster) {
     }
 }
 
+/// The replicas of lost masters that have clearly fewer keys than another one, and so must not be promoted.
+fn with_fewer_keys(nodes: &[NamedNode], known: &RealCluster) -> Vec<NodeId> {
+    let mut behind = Vec::new();
+    for master in nodes.iter().filter(|named| named.is_lost) {
+        let replicas = nodes
+            .iter()
+            .filter(|named| named.node.replica_of == Some(master.node.id));
+        let keys = replicas
+            .filter_map(|named| Some((named.node.id, known.answers.get(&named.node.id)?.keys()?)));
+        let most = keys.clone().map(|(_, keys)| keys).max();
+        behind.extend(
+            keys.filter(|(_, keys)| most.is_some_and(|most| most - most / 20 > *keys))
+                .map(|(id, _)| id),
+        );
+    }
+    behind
+}
+
 /// Each slot that moves, with its target. A node lists only its own, so a list of one node can lack some.
-fn open_slots(nodes: &[NamedNode], known: &RealCluster) -> Vec<(Slot, NodeId)> {
-    let own_lines = known.answers.values().filter_map(|it| it.myself.as_ref());
-    let open = nodes
-        .iter()
-        .map(|it| &it.node)
-        .chain(own_lines)
-        .flat_map(|node| {
-            let importing = node.importing.iter().map(|it| (it.0, node.id));
-            node.migrating
-                .iter()
-                .map(|it| (it.0, it.1))
-                .chain(importing)
-        });
+fn open_slots(nodes: &[NamedNode]) -> Vec<(Slot, NodeId)> {
+    let open = nodes.iter().map(|it| &it.node).flat_map(|node| {
+        let importing = node.importing.iter().map(|it| (it.0, node.id));
+        node.migrating
+            .iter()
+            .map(|it| (it.0, it.1))
+            .chain(importing)
+    });
     let can_move = |(slot, target): &(Slot, NodeId)| {
         nodes
             .iter()
@@ -105,47 +207,83 @@ fn open_slots(nodes: &[NamedNode], known: &RealCluster) -> Vec<(Slot, NodeId)> {
     open.filter(can_move).collect()
 }
 
-/// Why slots have no master, as sentences without a full stop. The list shows what one node thinks.
-pub(super) fn diagnose(nodes: &[NamedNode], known: &RealCluster) -> Vec<String> {
+/// `presumed` are the slots that a lost master has only in the drill.
+pub(super) fn diagnose(
+    nodes: &[NamedNode],
+    known: &RealCluster,
+    presumed: &SlotSet,
+) -> Vec<Problem> {
     if known.is_partial() {
         return Vec::new();
     }
-    let replaced = Vec::from_iter(
-        nodes
-            .iter()
-            .filter(|it| it.condition == Some(Condition::Replaced))
-            .map(|it| &it.name),
-    );
-    let without_address = (!replaced.is_empty()).then(|| {
-        format!(
-            "Another node answers at the old address of {} (noaddr)",
-            list(&replaced)
-        )
+    let one_view = (known.views.len() <= 1 && known.asked.is_none()).then_some(ONE_VIEW);
+    let mut missing = super::unowned::slots(nodes.iter().map(|named| &named.node));
+    missing.insert_all(presumed);
+    let without_owner = unowned(&missing.ranges()).map(|dead_end| Problem {
+        cause: Cause::NoOwner,
+        sentence: dead_end.problem,
+        unless: one_view,
     });
-    // The sentences of dead ends would claim that the files are lost.
-    let mut others = if replaced.is_empty() {
-        dead_ends_of(nodes)
-    } else {
-        Vec::new()
-    };
-    others.extend(unowned(&without_owner(nodes)));
-    without_address
+    let found = disagreements::find(nodes, known);
+    let disagreements = found
+        .iter()
+        .filter(|found| found.stops_clients())
+        .take(3)
+        .map(|found| Problem {
+            cause: Cause::Disagreement,
+            sentence: found.sentence(),
+            unless: Some(PASSING),
+        });
+    let unless = doubt_about_lost(nodes, known);
+    let of_lost = of_lost_nodes(nodes, known)
         .into_iter()
-        .chain(others.into_iter().map(|dead_end| dead_end.problem))
-        .collect()
+        .map(|sentence| Problem {
+            cause: Cause::NodesAreDown,
+            sentence,
+            unless,
+        });
+    of_lost.chain(without_owner).chain(disagreements).collect()
 }
 
-/// The slots that no node has.
-pub(super) fn without_owner(nodes: &[NamedNode]) -> Vec<SlotRange> {
-    let mut missing = SlotSet::from(SlotRange {
-        first: 0,
-        last: SLOT_COUNT as u16 - 1,
-    });
-    nodes
+fn of_lost_nodes(nodes: &[NamedNode], known: &RealCluster) -> Vec<String> {
+    let replaced = nodes
         .iter()
-        .filter(|it| it.owns_slots())
-        .for_each(|it| missing.remove_all(&it.node.slots));
-    missing.ranges()
+        .filter(|named| named.condition == Some(Condition::Replaced));
+    let replaced: Vec<_> = replaced.map(|named| &named.name).collect();
+    if replaced.is_empty() {
+        let found = dead_ends_of(nodes, known).into_iter();
+        return found.map(|dead_end| dead_end.problem).collect();
+    }
+    // The sentences of dead ends would claim that the files are lost.
+    vec![format!(
+        "Another node answers at the old address of {} (noaddr)",
+        list(&replaced)
+    )]
+}
+
+/// What could still bring the slots of the lost masters back.
+fn doubt_about_lost(nodes: &[NamedNode], known: &RealCluster) -> Option<&'static str> {
+    let lost: Vec<_> = nodes
+        .iter()
+        .filter(|named| named.is_lost && named.owns_slots())
+        .collect();
+    let is_doubtful =
+        |named: &&NamedNode| named.is_added || named.node.link_up || !named.has(NodeFlags::FAIL);
+    if known.asked.is_none() && lost.iter().any(is_doubtful) {
+        return Some(ONE_VIEW);
+    }
+    let voters = nodes.iter().filter(|named| named.owns_slots()).count();
+    let may_be_replaced = |master: &&NamedNode| {
+        nodes.iter().any(|named| {
+            named.node.replica_of == Some(master.node.id)
+                && !named.is_lost
+                && !named.has(NodeFlags::NOFAILOVER)
+        })
+    };
+    let has_election = !lost.is_empty()
+        && voters - lost.len() >= quorum(voters)
+        && lost.iter().all(may_be_replaced);
+    (has_election && !lacks_votes(nodes, known)).then_some(ELECTION)
 }
 
 /// The way out if several nodes are known by an address that only their own host can reach.
@@ -159,7 +297,7 @@ pub(super) fn unreachable_addresses(text: &str) -> Option<&'static str> {
     )
 }
 
-fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
+fn dead_ends_of(nodes: &[NamedNode], known: &RealCluster) -> Vec<DeadEnd> {
     let index = |name: &String| nodes.iter().position(|it| it.name == *name);
     let infos: Vec<NodeInfo> = (nodes.iter())
         .map(|named| NodeInfo {
@@ -188,7 +326,7 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
         is_refused: false,
         has_wrong_address: false,
         may_stand: false,
-        lacks: None,
+        lacks: needed_replicas(named, known).map(Shortage::Replicas),
         has_evicted: false,
         was_forgotten: false,
         importing: Vec::new(),
@@ -206,6 +344,14 @@ fn dead_ends_of(nodes: &[NamedNode]) -> Vec<DeadEnd> {
             .collect(),
     };
     dead_ends(&state, &infos)
+}
+
+/// `min-replicas-to-write`, if the node is known to have it.
+fn needed_replicas(named: &NamedNode, known: &RealCluster) -> Option<u16> {
+    const NAME: &str = "min-replicas-to-write";
+    let own = known.observed_on(named.node.id, NAME).value();
+    let count = own.or_else(|| known.running(NAME).value())?.parse().ok()?;
+    (count > 0).then_some(count)
 }
 
 fn slots(named: &NamedNode) -> Vec<SlotRange> {

@@ -15,13 +15,19 @@ use super::{
 pub(super) struct NodeList {
     pub(super) nodes: Vec<SavedNode>,
     pub(super) doubts: Vec<Doubt>,
+    /// The lists of `CLUSTER NODES` that count.
+    pub(super) views: Vec<merged::View>,
 }
 
 impl NodeList {
     /// Adds [`Doubt::about_slots`].
     pub(super) fn new(nodes: Vec<SavedNode>, mut doubts: Vec<Doubt>, needs_myself: bool) -> Self {
         doubts.extend(Doubt::about_slots(&nodes, needs_myself));
-        Self { nodes, doubts }
+        Self {
+            nodes,
+            doubts,
+            views: Vec::new(),
+        }
     }
 }
 

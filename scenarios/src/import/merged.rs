@@ -15,16 +15,23 @@ use super::names;
 const TOGETHER_MS: u64 = 10_000;
 
 /// What one node knew at one time.
-struct View {
-    nodes: Vec<SavedNode>,
+#[derive(Clone, Debug)]
+pub(super) struct View {
+    pub(super) nodes: Vec<SavedNode>,
     myself: Option<NodeId>,
     /// The highest config epoch. Each failover raises it, whatever the clocks say.
     epoch: u64,
-    last_pong_ms: i64,
+    pub(super) last_pong_ms: i64,
 }
 
 impl View {
-    fn new(nodes: Vec<SavedNode>) -> Option<Self> {
+    /// The node that has printed it.
+    pub(super) const fn observer(&self) -> Option<NodeId> {
+        self.myself
+    }
+
+    /// `None` without nodes.
+    pub(super) fn new(nodes: Vec<SavedNode>) -> Option<Self> {
         Some(Self {
             myself: nodes
                 .iter()
@@ -73,8 +80,7 @@ pub(super) fn newest(lists: Vec<Vec<SavedNode>>) -> NodeList {
     {
         doubts.push(Doubt::SeveralLists(count));
     }
-    let mut claims: Vec<&SavedNode> = current.iter().flat_map(|view| &view.nodes).collect();
-    claims.sort_by_key(|node| Reverse((node.config_epoch, is_myself(node))));
+    let mut claims = claims(&current);
     for node in older.iter().flat_map(|view| &view.nodes) {
         if !nodes.contains_key(&node.id) && !node.flags.contains(NodeFlags::HANDSHAKE) {
             doubts.push(Doubt::OnlyInOlderList(names::shown(node)));
@@ -85,7 +91,31 @@ pub(super) fn newest(lists: Vec<Vec<SavedNode>>) -> NodeList {
     if count > 1 {
         assign_slots(&mut nodes, &claims);
     }
-    NodeList::new(nodes.into_values().collect(), doubts, true)
+    NodeList {
+        views: current.into_iter().cloned().collect(),
+        ..NodeList::new(nodes.into_values().collect(), doubts, true)
+    }
+}
+
+/// Merges lists that we have just asked for, each of another node.
+pub(super) fn of_running(views: Vec<View>) -> NodeList {
+    let current: Vec<&View> = views.iter().collect();
+    let mut nodes = of_one_moment(&current);
+    assign_slots(&mut nodes, &claims(&current));
+    let doubts = two_masters(&views).into_iter().collect();
+    let list = NodeList::new(nodes.into_values().collect(), doubts, true);
+    NodeList { views, ..list }
+}
+
+/// The lines with slots, the strongest first. What others say about a node that has spoken for itself does not count.
+fn claims<'a>(views: &[&'a View]) -> Vec<&'a SavedNode> {
+    let observers: BTreeSet<NodeId> = views.iter().filter_map(|view| view.myself).collect();
+    let mut claims: Vec<&SavedNode> = views.iter().flat_map(|view| &view.nodes).collect();
+    claims.retain(|node| {
+        !node.slots.is_empty() && (is_myself(node) || !observers.contains(&node.id))
+    });
+    claims.sort_by_key(|node| Reverse((node.config_epoch, is_myself(node))));
+    claims
 }
 
 /// For formats without epochs and times. `nodes` are those of all lists; a new list starts with a repeated node.
@@ -107,18 +137,50 @@ pub(super) fn last(nodes: Vec<SavedNode>) -> NodeList {
     NodeList::new(last, doubt.into_iter().collect(), false)
 }
 
-/// Each node knows its own role best.
 fn of_one_moment(views: &[&View]) -> IndexMap<NodeId, SavedNode> {
-    let mut nodes: IndexMap<NodeId, SavedNode> = IndexMap::new();
+    let mut lines: IndexMap<NodeId, Vec<&SavedNode>> = IndexMap::new();
     for node in views.iter().flat_map(|view| &view.nodes) {
-        let known = nodes.entry(node.id).or_insert_with(|| node.clone());
-        if is_myself(node) {
-            *known = node.clone();
-        } else if !is_myself(known) {
-            known.flags |= node.flags & NodeFlags::FAIL;
-        }
+        lines.entry(node.id).or_default().push(node);
     }
-    nodes
+    let merged = lines
+        .into_iter()
+        .filter_map(|(id, lines)| Some((id, of_lines(&lines)?)));
+    merged.collect()
+}
+
+/// Each node knows its own role best, and the nodes that reach it know its address best. A node that has not spoken is
+/// only suspected if no list reaches it.
+fn of_lines(lines: &[&SavedNode]) -> Option<SavedNode> {
+    let silent = NodeFlags::FAIL | NodeFlags::PFAIL | NodeFlags::NOADDR;
+    // A link also counts as connected while the node tries to connect.
+    let is_reached = |line: &SavedNode| {
+        !is_myself(line) && line.link_up && line.ping_sent_ms == 0 && !line.flags.intersects(silent)
+    };
+    let best = lines.iter().rev().max_by_key(|line| {
+        (
+            is_myself(line),
+            is_reached(line),
+            !line.slots.is_empty(),
+            line.config_epoch,
+            !line.flags.contains(NodeFlags::NOADDR),
+        )
+    })?;
+    let mut node = (*best).clone();
+    if let Some(reached) = lines
+        .iter()
+        .find(|line| is_reached(line) && line.address.ip.is_some())
+    {
+        node.address = reached.address;
+    }
+    if is_myself(&node) {
+        return Some(node);
+    }
+    let is_silent = !is_reached(&node);
+    for line in lines {
+        node.flags |= line.flags & if is_silent { silent } else { NodeFlags::FAIL };
+        node.link_up &= line.link_up || !is_silent;
+    }
+    Some(node)
 }
 
 /// The first claim to a slot wins.

@@ -1,20 +1,28 @@
 //! Creates a drill from what is known of a real cluster: its list of nodes, its `redis.conf`, or its own answers.
 
 mod answers;
+mod assignments;
 mod cluster_check;
+mod cluster_info;
 mod config_file;
 mod config_section;
+mod damage;
+#[cfg(test)]
+mod damage_tests;
 mod diagnosis;
+mod disagreements;
 mod doubts;
 mod facts;
 mod former_masters;
 mod kubernetes;
 mod lists;
+mod live;
 mod merged;
 mod names;
 mod next_start_section;
 mod notes;
 mod operations_section;
+mod orphans;
 mod passwords;
 #[cfg(test)]
 mod paste_tests;
@@ -27,6 +35,7 @@ mod short_ids;
 #[cfg(test)]
 mod tests;
 mod text;
+mod unowned;
 mod views;
 mod wrapped;
 mod written;
@@ -48,6 +57,8 @@ pub use answers::NodeAnswers;
 pub use facts::logins::Login;
 #[doc(hidden)]
 pub use kubernetes::Kubernetes;
+#[doc(hidden)]
+pub use live::RunningNodes;
 #[allow(deprecated, reason = "the old name stays")]
 pub use settings::SETTINGS;
 pub use settings::{AVAILABILITY_ZONE, HOST_SETTINGS, NodeSettings, settings};
@@ -185,6 +196,11 @@ pub struct RealCluster {
     source: String,
     nodes: Vec<SavedNode>,
     doubts: Vec<doubts::Doubt>,
+    /// The lists of one moment from which `nodes` is made. A `nodes.conf` is no such list: its node may be down.
+    views: Vec<merged::View>,
+    cluster_info: cluster_info::ClusterInfo,
+    /// `None` unless all nodes that run have counted them.
+    unowned_keys: Option<unowned::KeyCounts>,
     /// The zones that the list of nodes names.
     zones: BTreeMap<NodeId, String>,
     /// The addresses of nodes that are missing in the list.
@@ -247,7 +263,11 @@ impl RealCluster {
         is_state_file: bool,
         source: &str,
     ) -> Result<Self, ImportError> {
-        let lists::NodeList { nodes, doubts } = lists::nodes(text, is_state_file)?;
+        let lists::NodeList {
+            nodes,
+            doubts,
+            views,
+        } = lists::nodes(text, is_state_file)?;
         let unreached = lists::unreached(&text.text());
         // Otherwise their slots would seem to have no owner.
         let owned: usize = nodes.iter().map(|node| node.slots.iter().count()).sum();
@@ -258,6 +278,9 @@ impl RealCluster {
             source: source.to_owned(),
             nodes,
             doubts,
+            views,
+            cluster_info: cluster_info::ClusterInfo::in_text(&text.text()),
+            unowned_keys: None,
             zones: lists::zones(&text.text()),
             unreached,
             asked: None,
@@ -304,7 +327,17 @@ impl RealCluster {
     /// Adds what the nodes said about themselves.
     #[must_use]
     pub fn with_answers(mut self, answers: BTreeMap<NodeId, NodeAnswers>) -> Self {
-        self.answers.extend(answers);
+        for (id, mut answers) in answers {
+            // Only its own line has the open slots of a node.
+            let list = answers.list.take().unwrap_or_default();
+            let lines = lists::printed_nodes(&list).unwrap_or_default();
+            let own = lines.into_iter().find(|line| line.id == id);
+            if let Some((node, own)) = self.nodes.iter_mut().find(|node| node.id == id).zip(own) {
+                node.migrating = own.migrating;
+                node.importing = own.importing;
+            }
+            self.answers.insert(id, answers);
+        }
         self
     }
 
@@ -323,6 +356,11 @@ impl RealCluster {
         nodes.filter_map(|node| Some((node.id, names::reachable(node)?)))
     }
 
+    /// Whether a node has printed one of the lists, and so runs.
+    fn has_view_of(&self, node: NodeId) -> bool {
+        self.views.iter().any(|view| view.observer() == Some(node))
+    }
+
     /// The zone of a node's host, or its `availability-zone`.
     fn zone_of(&self, node: NodeId) -> Option<&str> {
         let answered = || self.answers.get(&node).and_then(NodeAnswers::zone);
@@ -337,6 +375,16 @@ impl RealCluster {
     #[must_use]
     pub fn kubernetes_summary(&self) -> Option<String> {
         Some(self.in_pods.as_ref()?.deployed.summary())
+    }
+
+    /// Whether the cluster is down for a reason that its drill cannot have, so that results of the drill would mislead.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_down_unlike_its_drill(&self, zones: &[ZoneRule]) -> bool {
+        Imported::new(self, zones).is_ok_and(|imported| {
+            let mut problems = imported.problems.iter();
+            problems.any(|problem| problem.cause != diagnosis::Cause::NodesAreDown)
+        })
     }
 
     /// Creates the drill. It kills a master that can be replaced, if there is one.
@@ -392,7 +440,9 @@ struct Imported<'a> {
     zones: Vec<String>,
     notes: Vec<String>,
     /// Why slots have no master.
-    problems: Vec<String>,
+    problems: Vec<diagnosis::Problem>,
+    /// See [`orphans::Families::presumed`].
+    presumed: SlotSet,
 }
 
 struct NamedNode {
@@ -409,19 +459,22 @@ struct NamedNode {
     /// Whether `master` is only assumed, see [`former_masters`].
     lacks_shard: bool,
     is_pod: bool,
+    /// The replica that it follows instead of `master`.
+    follows: Option<NodeId>,
+    /// Whether it only stands for the missing master of some replicas.
+    is_added: bool,
 }
 
 impl<'a> Imported<'a> {
     fn new(known: &'a RealCluster, rules: &[ZoneRule]) -> Result<Self, ImportError> {
-        let (mut kept, left_out): (Vec<_>, Vec<_>) =
-            known.nodes.iter().cloned().partition(is_member);
-        let mut notes: Vec<String> = left_out.iter().map(notes::skipped).collect();
+        let families = orphans::Families::of(known)?;
+        let mut kept = families.nodes;
         if kept.is_empty() {
             return Err(ImportError::NoNodes);
         }
         let former = former_masters::find(&known.nodes);
         former_masters::demote(&former, &mut kept);
-        let names = names(&kept)?;
+        let names = names(&kept);
         let mut nodes: Vec<NamedNode> = (kept.into_iter())
             .map(|node| NamedNode {
                 name: names.get(&node.id).cloned().unwrap_or_default(),
@@ -433,7 +486,9 @@ impl<'a> Imported<'a> {
                 condition: None,
                 importing: SlotSet::new(),
                 lacks_address: node.address.ip.is_none(),
-                lacks_id: known.has_invented(node.id),
+                lacks_id: known.has_invented(node.id) || families.added.contains(&node.id),
+                follows: families.chained.get(&node.id).copied(),
+                is_added: families.added.contains(&node.id),
                 lacks_shard: former
                     .iter()
                     .any(|former| former.node.id == node.id && former.is_assumed),
@@ -446,12 +501,9 @@ impl<'a> Imported<'a> {
         let zones = zones::assign(&mut nodes, rules)?;
         diagnosis::mark_lost(&mut nodes, known);
         diagnosis::mark_conditions(&mut nodes, known);
-        let problems = diagnosis::diagnose(&nodes, known);
-        notes.extend(
-            problems
-                .iter()
-                .map(|it| format!("This cluster cannot recover by itself. {it}.")),
-        );
+        let problems = diagnosis::diagnose(&nodes, known, &families.presumed);
+        let mut notes =
+            Vec::from_iter((!problems.is_empty()).then(|| repairs::headline(&problems)));
         notes.extend(
             known
                 .in_pods
@@ -467,7 +519,17 @@ impl<'a> Imported<'a> {
             zones,
             notes,
             problems,
+            presumed: families.presumed,
         })
+    }
+
+    fn find(&self, id: NodeId) -> Option<&NamedNode> {
+        self.nodes.iter().find(|named| named.node.id == id)
+    }
+
+    /// Those that have none in the drill either.
+    fn unowned_slots(&self) -> SlotSet {
+        unowned::slots(self.nodes.iter().map(|named| &named.node))
     }
 
     /// The master that the drill kills: the first one with a replica that can replace it. Without

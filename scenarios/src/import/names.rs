@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use redrill_node::{Address, NodeId, SavedNode};
 
-use super::{ImportError, NamedNode, RealCluster};
+use super::{NamedNode, RealCluster};
 
 /// Gives a free address to each node without one: the next addresses after the lowest one.
 pub(super) fn assign_addresses(nodes: &mut [NamedNode]) {
@@ -51,7 +51,7 @@ fn after(ip: IpAddr) -> IpAddr {
 
 /// Names the masters `m1`, `m2`, ... in the order of their first slot, and the replica of `m1`
 /// `r1`, or `r1a`, `r1b`, ... if there are several.
-pub(super) fn names(nodes: &[SavedNode]) -> Result<BTreeMap<NodeId, String>, ImportError> {
+pub(super) fn names(nodes: &[SavedNode]) -> BTreeMap<NodeId, String> {
     let mut masters: Vec<&SavedNode> = nodes
         .iter()
         .filter(|node| node.replica_of.is_none())
@@ -81,15 +81,7 @@ pub(super) fn names(nodes: &[SavedNode]) -> Result<BTreeMap<NodeId, String>, Imp
             names.insert(replica.id, format!("r{}{letter}", index + 1));
         }
     }
-    // Its master is a replica or unknown.
-    let lost = nodes.iter().find(|node| !names.contains_key(&node.id));
-    match lost.and_then(|node| Some((node, node.replica_of?))) {
-        Some((replica, master)) => Err(ImportError::MasterMissing {
-            replica: address(replica),
-            master,
-        }),
-        None => Ok(names),
-    }
+    names
 }
 
 pub(super) fn name_after_pods(nodes: &mut [NamedNode], known: &RealCluster) {

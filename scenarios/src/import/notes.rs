@@ -1,18 +1,8 @@
 //! What the list of nodes shows, but the drill cannot have.
 
-use redrill_node::{Address, NodeFlags, SavedNode};
+use redrill_node::Address;
 
 use super::{NamedNode, RealCluster, zones};
-
-pub(super) fn skipped(node: &SavedNode) -> String {
-    let why = match node.flags.contains(NodeFlags::HANDSHAKE) {
-        true => {
-            "it has not joined the cluster (handshake). If that stays so, the other nodes cannot reach its cluster bus port"
-        }
-        false => "its address is not known, and it owns no slots",
-    };
-    format!("{} was skipped: {why}.", node.id)
-}
 
 /// A `redis.conf` has the zone of one node, and we do not know of which.
 pub(super) fn of_zone_setting(known: &RealCluster) -> Option<String> {
@@ -38,24 +28,12 @@ pub(super) fn of_nodes(nodes: &[NamedNode]) -> Vec<String> {
             "no IP address in the list. The drill uses free ones, and commands have a variable for it",
         ),
         note(
-            |it| it.is_lost && !it.has(NodeFlags::NOADDR),
-            "marked as failing, and so down in the drill",
-        ),
-        note(
-            |it| it.has(NodeFlags::PFAIL) && !(it.is_lost && it.owns_slots()),
-            "suspected (fail?), because the node that gave the list gets no answer",
-        ),
-        note(
             |it| it.zone == zones::UNKNOWN,
             "the availability-zone is unknown. Set their zone below",
         ),
         note(
             has_other_bus_port,
             "in the drill, the cluster bus port is the client port + 10000",
-        ),
-        note(
-            |it| !it.importing.is_empty(),
-            "the migration of slots to it is not finished",
         ),
     ];
     notes.into_iter().flatten().collect()

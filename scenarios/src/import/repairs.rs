@@ -1,101 +1,192 @@
 //! Tries the repairs of a cluster that is down now. A list of nodes can fit several causes, and each gets its own.
 
-use redrill_node::NodeFlags;
+use indexmap::IndexSet;
+use redrill_node::SlotSet;
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
-use super::Imported;
-use super::diagnosis::without_owner;
+use super::diagnosis::{Cause, Problem};
+use super::disagreements::{self, Mistake};
+use super::{Imported, assignments};
+use crate::advice::change::Change;
+use crate::advice::heirs::Hints;
+use crate::advice::layout::Layout;
 use crate::advice::now::{self, AsItIs, Remedy};
 use crate::advice::repair::MOST_NODES;
-use crate::advice::repair_rules::assign;
 use crate::builder::Drill;
 use crate::drill::written::NewDrill;
+
+const PARTIAL: &str = "This list may not be the whole cluster, so redrill proposes no repair. Do not assign the missing \
+                       slots: other nodes may have their keys.";
+
+const SLOTS_ARE_LEFT: &str =
+    "Afterwards, import the cluster again: some slots may still have no owner.";
+
+const ASK_ALL: &str = "import the address of a node instead of a list. redrill then asks all nodes, and counts their keys.";
 
 /// The texts for people, and the steps of a repair for the drill, which has this text so far.
 pub(super) fn tried(imported: &Imported<'_>, drill: &str) -> (Vec<String>, String) {
     if imported.known.is_partial() {
-        let text = "This list may not be the whole cluster, so redrill proposes no repair. Do not assign the missing slots: \
-                    other nodes may have their keys.";
-        return (vec![wrapped(text, TERMINAL_WIDTH)], String::new());
+        return (vec![wrapped(PARTIAL, TERMINAL_WIDTH)], String::new());
     }
     if imported.problems.is_empty() {
         return (Vec::new(), String::new());
     }
-    let is_suspected = imported
-        .nodes
-        .iter()
-        .any(|it| it.is_lost && it.owns_slots() && it.has(NodeFlags::PFAIL));
-    let doubt = is_suspected.then_some(
-        " This is the view of one node. If these masters do run, repair the network instead.",
-    );
-    let head = format!(
-        "This cluster cannot recover by itself. {}.{}",
-        imported.problems.join(". "),
-        doubt.unwrap_or_default()
-    );
-    let mut text = wrapped(&head, TERMINAL_WIDTH) + "\n";
-    let remedies = (imported.nodes.len() <= MOST_NODES)
-        .then(|| remedies(imported, drill))
-        .flatten()
+    let mut text = wrapped(&headline(&imported.problems), TERMINAL_WIDTH) + "\n";
+    let layout = layout(imported, drill);
+    let remedies = layout.as_ref().map(|layout| remedies(imported, layout));
+    let remedies = remedies.unwrap_or_default();
+    // These come first, because a node that starts waits for all slots to have an owner.
+    let after = remedies
+        .first()
+        .map(|remedy| &remedy.applied.after)
+        .or(layout.as_ref());
+    let mut blocks = after
+        .map(|after| of_slots(imported, after))
         .unwrap_or_default();
-    for remedy in &remedies {
-        text += &remedy.advice().text(
-            &remedy
-                .when
-                .as_ref()
-                .map_or_else(String::new, |it| format!("If {it}: ")),
-        );
-    }
-    if remedies.is_empty() {
+    let are_slots_left =
+        blocks.is_empty() && !remedies.is_empty() && !imported.unowned_slots().is_empty();
+    blocks.extend(
+        remedies
+            .iter()
+            .map(|remedy| remedy.advice().text(&label(remedy))),
+    );
+    blocks.extend(are_slots_left.then(|| format!("{}\n", wrapped(SLOTS_ARE_LEFT, TERMINAL_WIDTH))));
+    if blocks.is_empty() {
         text += "  redrill has found no commands that repair this.\n";
     }
-    // The others are for another cause than the one that the drill has.
-    let fitting = remedies
+    text += &blocks.concat();
+    if imported.known.asked.is_none() {
+        let when = if blocks.is_empty() {
+            "To learn more"
+        } else {
+            "If the commands stop, or the cluster stays down"
+        };
+        text += &format!(
+            "{}\n",
+            wrapped(&format!("{when}, {ASK_ALL}"), TERMINAL_WIDTH)
+        );
+    }
+    (vec![text], steps(imported, &remedies).unwrap_or_default())
+}
+
+/// One certain problem is enough to say that the cluster stays down.
+pub(super) fn headline(problems: &[Problem]) -> String {
+    let doubts: Option<IndexSet<&str>> = problems.iter().map(|problem| problem.unless).collect();
+    let unless = doubts.map(|doubts| format!(", unless {}", Vec::from_iter(doubts).join(" or ")));
+    let sentences: Vec<&str> = problems
         .iter()
-        .find(|it| imported.has_lost_master() && !it.change.has_guess());
-    let steps = fitting.and_then(|remedy| {
-        let layout = &remedy.application.layout;
-        let (first, steps) = remedy.change.steps(layout.name(*layout.running().first()?));
-        Some(
-            steps
-                .into_iter()
-                .fold(NewDrill::new().step(first.at("2s")), NewDrill::step)
-                .text(),
-        )
-    });
-    (
-        vec![text],
-        steps.map_or_else(String::new, |it| format!("\n{it}")),
+        .map(|problem| problem.sentence.as_str())
+        .collect();
+    format!(
+        "This cluster cannot recover by itself{}. {}.",
+        unless.unwrap_or_default(),
+        sentences.join(". ")
     )
 }
 
-fn remedies(imported: &Imported<'_>, drill: &str) -> Option<Vec<Remedy>> {
-    let unowned = without_owner(&imported.nodes);
+/// The other remedies are for another cause than the one that the drill has.
+fn steps(imported: &Imported<'_>, remedies: &[Remedy]) -> Option<String> {
+    let mut fitting = remedies.iter().filter(|_| imported.has_lost_master());
+    let remedy = fitting.find(|remedy| !remedy.change.has_guess())?;
+    let layout = &remedy.application.layout;
+    let (first, steps) = remedy.change.steps(layout.name(*layout.running().first()?));
+    let drill = NewDrill::new().step(first.at("2s"));
+    Some(format!(
+        "\n{}",
+        steps.into_iter().fold(drill, NewDrill::step).text()
+    ))
+}
+
+fn layout(imported: &Imported<'_>, drill: &str) -> Option<Layout> {
+    if imported.nodes.len() > MOST_NODES {
+        return None;
+    }
     // With slots that have no owner, no drill could begin otherwise.
-    let overrides = Vec::from_iter(
-        (!unowned.is_empty()).then(|| "config.cluster-require-full-coverage=no".to_owned()),
-    );
-    let layout = Drill::parse_with(drill, &overrides)
-        .ok()?
-        .layout(&[])
-        .ok()?;
-    let mut remedies = match imported.has_lost_master() {
-        true => AsItIs::run(&layout).ok()?.remedies(),
-        false => Vec::new(),
+    let has_gaps = !imported.unowned_slots().is_empty();
+    let overrides =
+        Vec::from_iter(has_gaps.then(|| "config.cluster-require-full-coverage=no".to_owned()));
+    Drill::parse_with(drill, &overrides).ok()?.layout(&[]).ok()
+}
+
+/// Those for nodes that are down, or seem to be.
+fn remedies(imported: &Imported<'_>, layout: &Layout) -> Vec<Remedy> {
+    if let Some(remedy) = meet_all(imported, layout) {
+        return vec![remedy];
+    }
+    let has_dead_nodes = imported
+        .problems
+        .iter()
+        .any(|problem| problem.cause == Cause::NodesAreDown);
+    let Some(Ok(as_it_is)) = has_dead_nodes.then(|| AsItIs::run(layout)) else {
+        return Vec::new();
     };
-    let after = remedies.first().map_or(&layout, |it| &it.applied.after);
-    let masters = after.all(|it| after.runs(it) && after.nodes()[it].replica_of.is_none());
-    let heir = masters.into_iter().min_by_key(|it| {
-        after.nodes()[*it]
-            .slots
-            .iter()
-            .map(|it| it.count())
-            .sum::<usize>()
+    as_it_is.remedies_with(&Hints {
+        lacks_votes: super::diagnosis::lacks_votes(&imported.nodes, imported.known),
+        unowned: unowned_somewhere(imported),
+    })
+}
+
+/// The slots of lost masters that some node does not list as theirs.
+fn unowned_somewhere(imported: &Imported<'_>) -> SlotSet {
+    let mut unowned = imported.presumed.clone();
+    for master in imported
+        .nodes
+        .iter()
+        .filter(|named| named.is_lost && named.owns_slots())
+    {
+        let lines = imported.known.views.iter().flat_map(|view| &view.nodes);
+        for line in lines.filter(|line| line.id == master.node.id) {
+            let mut missing = (*master.node.slots).clone();
+            missing.remove_all(&line.slots);
+            unowned.insert_all(&missing);
+        }
+    }
+    unowned
+}
+
+/// If each list shows all other nodes as failing, their addresses may be old. Those at which we were answered are not.
+fn meet_all(imported: &Imported<'_>, layout: &Layout) -> Option<Remedy> {
+    let found = disagreements::find(&imported.nodes, imported.known);
+    let isolated = found
+        .iter()
+        .find(|found| found.isolates_all() && imported.known.asked.is_none())?;
+    let others = isolated.subjects.iter().skip(1);
+    let moved: Option<Vec<usize>> = others.map(|other| layout.find(&other.named.name)).collect();
+    now::meet_at_new_addresses(layout, &moved?)
+}
+
+/// The repairs of slots, tried in a cluster in which all masters run. Their runs do not have the keys, so we quote no cost.
+fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<String> {
+    let assignments = assignments::find(imported).into_iter();
+    let assignments =
+        assignments.map(|assignment| (assignment.change(layout), assignment.condition()));
+    let changes = assignments.chain(end_of_imports(imported).map(|change| (change, None)));
+    let remedies = changes.filter_map(|(change, when)| now::tried(layout, change, when).ok());
+    let texts = remedies.map(|remedy| {
+        let advice = remedy.application.layout.shell().advice(&remedy.change, []);
+        advice.text(&label(&remedy))
     });
-    let change = heir
-        .filter(|_| !unowned.is_empty())
-        .map(|it| assign(after, after.name(it), &unowned));
-    let assigned = change.and_then(|it| now::tried(after, it, None).ok());
-    remedies.extend(assigned);
-    Some(remedies)
+    texts.collect()
+}
+
+fn label(remedy: &Remedy) -> String {
+    let label = remedy.when.as_ref().map(|when| format!("If {when}: "));
+    label.unwrap_or_default()
+}
+
+/// A master that imports a slot does not learn that the slot has a new owner.
+fn end_of_imports(imported: &Imported<'_>) -> Option<Change> {
+    let mut change = Change::new("Finish the migration of the open slots");
+    let found = disagreements::find(&imported.nodes, imported.known);
+    for found in found.iter().filter(|found| found.mistake == Mistake::Slots) {
+        let slots = found.slots.ranges();
+        for target in found.observers.iter().map(|observer| observer.named) {
+            let owners = found
+                .subjects
+                .iter()
+                .map(|owner| (owner.named.name.as_str(), &slots[..]));
+            change.import((&target.name, true), &target.importing.ranges(), owners);
+        }
+    }
+    (!change.tasks.is_empty()).then_some(change)
 }

@@ -5,7 +5,7 @@ use redrill_sim::scenario::Scenario;
 use super::*;
 use crate::drill::TextStyle;
 
-fn id(node: u8) -> String {
+pub(super) fn id(node: u8) -> String {
     format!("a{node}").repeat(20)
 }
 
@@ -61,17 +61,17 @@ fn answering(
     cluster(text).with_answers(answers.collect())
 }
 
-struct Made {
-    scenario: Scenario,
+pub(super) struct Made {
+    pub(super) scenario: Scenario,
     /// The drill in one line, without the marks of comments.
     words: String,
-    warnings: String,
+    pub(super) warnings: String,
     problems: String,
 }
 
 /// Imports a cluster. The drill must be valid.
 #[track_caller]
-fn made(cluster: &RealCluster) -> Made {
+pub(super) fn made(cluster: &RealCluster) -> Made {
     let drill = cluster.drill("made", &[]).unwrap();
     let parsed = crate::drill::parse("made.toml", "made", &drill.text, &[]);
     let parsed = parsed.unwrap_or_else(|bad| panic!("{}", bad.render(TextStyle::default())));
@@ -96,7 +96,7 @@ impl Made {
 }
 
 #[track_caller]
-fn says(text: &str, words: &str) {
+pub(super) fn says(text: &str, words: &str) {
     assert!(text.contains(words), "`{words}` is not in: {text}");
 }
 
@@ -295,7 +295,7 @@ fn a_suspected_master_that_answers_gets_no_takeover() {
     let text = list(&[(2, ",fail?"), (3, ",fail?")]);
     let made = made(&answering(&text, |_| Some(("hz:10".into(), Vec::new()))));
     assert_eq!(made.problems, "");
-    says(&made.words, "m2, m3: suspected");
+    says(&made.words, "m2 and m3: suspected");
 }
 
 #[test]

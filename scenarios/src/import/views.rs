@@ -13,6 +13,8 @@ use super::merged;
 /// Length of a node id, in hexadecimal digits.
 const ID_LENGTH: usize = 40;
 
+const MYSELF: &str = "myself,";
+
 /// The nodes in all lists of the text.
 ///
 /// # Errors
@@ -20,9 +22,13 @@ const ID_LENGTH: usize = 40;
 pub(super) fn parse(text: &str) -> Result<NodeList, NodesConfError> {
     let (text, names) = without_names(text);
     let mut views = Vec::new();
-    for view in views_of(&text) {
+    let mut seen = BTreeSet::new();
+    let ranges = views_of(&text);
+    for view in &ranges {
+        check_one_cluster(&text, view.clone(), &mut seen)?;
+    }
+    for view in ranges {
         let start = view.start;
-        check_one_observer(&text, view.clone())?;
         views.push(
             parse_cluster_nodes(text[view].as_bytes()).map_err(|error| NodesConfError {
                 span: error.span.start + start..error.span.end + start,
@@ -39,31 +45,43 @@ pub(super) fn parse(text: &str) -> Result<NodeList, NodesConfError> {
     Ok(list)
 }
 
-/// Where each list is. A new one starts with a node that the current one already has.
+/// Where each list is. A new one starts with a node that the current one already has, or with a second `myself`.
 fn views_of(text: &str) -> Vec<Range<usize>> {
     let mut views = Vec::new();
     let mut seen = BTreeSet::new();
     let (mut start, mut end) = (0, 0);
     for line in text.split_inclusive('\n') {
-        let id = line
-            .split_whitespace()
-            .next()
-            .filter(|word| word.len() == ID_LENGTH);
-        if id.is_some_and(|id| !seen.insert(id)) {
+        let marks = id_of(line)
+            .into_iter()
+            .chain(line.contains(MYSELF).then_some(MYSELF));
+        if marks.clone().any(|mark| seen.contains(mark)) {
             views.push(start..end);
             start = end;
-            seen = id.into_iter().collect();
+            seen.clear();
         }
+        seen.extend(marks);
         end += line.len();
     }
     views.push(start..end);
     views
 }
 
-/// Lists without a common node look like one list, in which two nodes have the flag `myself`.
-fn check_one_observer(text: &str, view: Range<usize>) -> Result<(), NodesConfError> {
-    const FLAG: &str = "myself,";
-    let Some((offset, _)) = text[view.clone()].match_indices(FLAG).nth(1) else {
+fn id_of(line: &str) -> Option<&str> {
+    line.split_whitespace()
+        .next()
+        .filter(|word| word.len() == ID_LENGTH)
+}
+
+/// A list must have a node in common with those before it, whose ids are `seen`.
+fn check_one_cluster<'a>(
+    text: &'a str,
+    view: Range<usize>,
+    seen: &mut BTreeSet<&'a str>,
+) -> Result<(), NodesConfError> {
+    let ids = || text[view.clone()].lines().filter_map(id_of);
+    let is_foreign = !seen.is_empty() && !ids().any(|id| seen.contains(id));
+    seen.extend(ids());
+    let Some(offset) = text[view.clone()].find(MYSELF).filter(|_| is_foreign) else {
         return Ok(());
     };
     let start = view.start + offset;
@@ -71,7 +89,7 @@ fn check_one_observer(text: &str, view: Range<usize>) -> Result<(), NodesConfErr
                    nodes.conf";
     Err(damage(
         text,
-        start..start + FLAG.len(),
+        start..start + MYSELF.len(),
         "flags",
         problem.to_owned(),
     ))

@@ -163,6 +163,7 @@ impl<'a> Facts<'a> {
                 engine.name()
             ));
         }
+        warnings.extend(super::damage::warnings(self.imported));
         warnings.extend(super::diagnosis::cut_off(&self.imported.nodes, known));
         warnings.extend(known.list_warnings());
         warnings.extend(known.unreached.iter().map(|address| {
@@ -240,17 +241,6 @@ impl<'a> Facts<'a> {
         let mut notes: Vec<String> = problems
             .map(|(problem, names)| format!("{}: {problem}.", names.join(", ")))
             .collect();
-        let is_cut = |named: &&NamedNode| {
-            self.answers(named).and_then(NodeAnswers::link_is_up) == Some(false)
-        };
-        let cut: Vec<&str> = nodes
-            .iter()
-            .filter(is_cut)
-            .map(|named| named.name.as_str())
-            .collect();
-        if !cut.is_empty() {
-            notes.push(format!("No connection to the master: {}.", cut.join(", ")));
-        }
         let lags = nodes.iter().filter_map(|named| self.answers(named)?.lag());
         if let Some((bytes, seconds)) = lags.max() {
             let bytes = grouped(bytes);

@@ -5,8 +5,8 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
 use bytes::BytesMut;
-use redrill_node::Reply;
 use redrill_node::formats::resp::{ReplyDecoder, encode_command};
+use redrill_node::{Reply, Slot};
 
 use super::access::Access;
 
@@ -22,6 +22,7 @@ pub(super) enum Question<'a> {
     ClusterNodes,
     Info,
     ConfigGet(&'a str),
+    CountKeysInSlot(Slot),
 }
 
 impl Question<'_> {
@@ -30,6 +31,7 @@ impl Question<'_> {
             Self::ClusterNodes => &["CLUSTER", "NODES"],
             Self::Info => &["INFO"],
             Self::ConfigGet(name) => &["CONFIG", "GET", name],
+            Self::CountKeysInSlot(slot) => &["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()],
         };
         words.iter().map(|word| (*word).to_owned()).collect()
     }
@@ -75,12 +77,35 @@ impl Connection {
         self.send(&question.words())
     }
 
+    /// Sends all questions at once, and returns the words of each reply.
+    ///
+    /// # Errors
+    /// As [`Self::ask`]. The connection is useless then.
+    pub(super) fn ask_all<'a>(
+        &mut self,
+        questions: impl Iterator<Item = Question<'a>>,
+    ) -> Result<Vec<Vec<String>>, String> {
+        let commands: Vec<_> = questions.map(Question::words).collect();
+        self.write(&commands)?;
+        commands.iter().map(|_| self.read()).collect()
+    }
+
     fn send(&mut self, words: &[String]) -> Result<Vec<String>, String> {
+        self.write(&[words.to_vec()])?;
+        self.read()
+    }
+
+    fn write(&mut self, commands: &[Vec<String>]) -> Result<(), String> {
         let mut request = BytesMut::new();
-        encode_command(words, &mut request);
+        for words in commands {
+            encode_command(words, &mut request);
+        }
         let sent = self.stream.write_all(&request);
         sent.and_then(|()| self.stream.flush())
-            .map_err(|error| no_reply(&error))?;
+            .map_err(|error| no_reply(&error))
+    }
+
+    fn read(&mut self) -> Result<Vec<String>, String> {
         let mut reply = Vec::new();
         flatten(self.receive()?, &mut reply)?;
         Ok(reply)

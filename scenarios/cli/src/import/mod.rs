@@ -24,7 +24,8 @@ use target::Target;
 /// Create a drill from a real cluster.
 ///
 /// HOST:PORT is any node of a running cluster. The command asks it for the other nodes, and each of them for its version,
-/// settings and load, with CLUSTER NODES, INFO and CONFIG GET. It changes nothing.
+/// settings and load, with CLUSTER NODES, INFO and CONFIG GET. If slots have no owner, it counts their keys. It
+/// changes nothing.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ImportArguments {
     #[command(flatten)]
@@ -124,7 +125,7 @@ pub(crate) fn drill_text(
             .because("only one of the nodes and --kubernetes can come from standard input"));
     }
     let target = running_node(arguments).or_exit(Exit::Usage)?;
-    Ok(imported(arguments, target.as_ref(), name, prints_repairs)?)
+    imported(arguments, target.as_ref(), name, prints_repairs)
 }
 
 fn imported(
@@ -132,7 +133,7 @@ fn imported(
     target: Option<&Target>,
     name: &str,
     prints_repairs: bool,
-) -> Result<String, InvalidDrill> {
+) -> Result<String, Exit> {
     let pods = arguments.kubernetes.read()?;
     let (shown, text, mut cluster) = match (target, &arguments.source, &pods) {
         (Some(target), ..) => ask(target, arguments)?,
@@ -166,13 +167,18 @@ fn imported(
         .chain(&drill.warnings)
         .map(|it| wrapped(&format!("warning: {it}"), TERMINAL_WIDTH));
     let parsed = redrill::parse("the imported drill", name, &drill.text, &[]);
+    let cannot_rehearse = !prints_repairs && cluster.is_down_unlike_its_drill(&arguments.zone);
     let problems = drill
         .problems
         .into_iter()
-        .filter(|_| prints_repairs || parsed.is_err());
+        .filter(|_| prints_repairs || cannot_rehearse || parsed.is_err());
     for problem in warnings.chain(problems) {
         // A problem has its lines already, and some are commands.
         output::message(problem.trim_end());
+    }
+    if cannot_rehearse {
+        let why = "a rehearsal cannot begin from this state: repair the cluster first, as the lines above say";
+        return Err(Exit::InvalidDrill.because(why));
     }
     // A real cluster can be in a state that no drill can start from, for example with slots that
     // have no owner.
@@ -209,8 +215,7 @@ fn ask(
     let shown = format!("the cluster of {address}");
     let cluster =
         RealCluster::parse(&text, &shown).map_err(|error| error.explain(&shown, &text))?;
-    let answers = running::answers(&cluster, address, &access);
-    let cluster = cluster.with_answers(answers).asked_at(address);
+    let cluster = cluster.with_running(address, &mut running::Nodes(&access));
     let cluster = match (&access.password, access.user.as_deref()) {
         (None, _) => cluster,
         (Some(_), None) => cluster.with_login(Login::DefaultUser),

@@ -1,12 +1,11 @@
 //! Asks a running cluster for its nodes, its settings and its load.
 
-use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use redrill::import::{AVAILABILITY_ZONE, HOST_SETTINGS, NodeAnswers, RealCluster, settings};
-use redrill_node::NodeId;
+use redrill::import::{AVAILABILITY_ZONE, HOST_SETTINGS, NodeAnswers, RunningNodes, settings};
+use redrill_node::Slot;
 
 use super::access::Access;
 use super::connection::{Connection, Question};
@@ -16,6 +15,9 @@ const MEASURED: Duration = Duration::from_secs(1);
 
 /// How many nodes are asked at the same time.
 const AT_ONCE: usize = 64;
+
+/// How many questions are sent before their replies are read. Both must fit into the buffers of a socket.
+const PIPELINED: usize = 512;
 
 /// The output of `CLUSTER NODES` of one node.
 ///
@@ -27,33 +29,41 @@ pub(super) fn nodes(address: &str, access: &Access) -> Result<String, String> {
     Ok(reply.concat())
 }
 
-/// Asks all nodes about themselves. `asked` is the address of the node that listed the others.
-pub(super) fn answers(
-    cluster: &RealCluster,
-    asked: &str,
-    access: &Access,
-) -> BTreeMap<NodeId, NodeAnswers> {
-    let myself = cluster.myself();
-    let mut addresses: BTreeMap<NodeId, String> = cluster.addresses().collect();
-    // A node does not always know its own address.
-    addresses.extend(myself.map(|id| (id, asked.to_owned())));
-    let threads = addresses.len().min(AT_ONCE);
-    let waiting = Mutex::new(addresses);
-    let answers = Mutex::new(BTreeMap::new());
-    let next = || locked(&waiting).pop_first();
-    thread::scope(|scope| {
-        for _ in 0..threads {
-            scope.spawn(|| {
-                while let Some((id, address)) = next() {
-                    let answer = answer(&address, access);
-                    locked(&answers).insert(id, answer);
-                }
-            });
+/// The nodes that let us in with this access.
+pub(super) struct Nodes<'a>(pub(super) &'a Access);
+
+impl RunningNodes for Nodes<'_> {
+    fn answers(&mut self, addresses: &[String]) -> Vec<NodeAnswers> {
+        let access = self.0;
+        let waiting = Mutex::new(addresses.iter().enumerate());
+        let answers = Mutex::new(vec![NodeAnswers::default(); addresses.len()]);
+        let next = || locked(&waiting).next();
+        thread::scope(|scope| {
+            for _ in 0..addresses.len().min(AT_ONCE) {
+                scope.spawn(|| {
+                    while let Some((index, address)) = next() {
+                        let answer = answer(address, access);
+                        locked(&answers)[index] = answer;
+                    }
+                });
+            }
+        });
+        answers
+            .into_inner()
+            .unwrap_or_else(std::sync::PoisonError::into_inner)
+    }
+
+    fn count_keys(&mut self, address: &str, slots: &[Slot]) -> Option<Vec<u64>> {
+        let mut connection = Connection::open(address, self.0).ok()?;
+        let mut counts = Vec::new();
+        for slots in slots.chunks(PIPELINED) {
+            let questions = slots.iter().map(|slot| Question::CountKeysInSlot(*slot));
+            for reply in connection.ask_all(questions).ok()? {
+                counts.push(reply.concat().parse().ok()?);
+            }
         }
-    });
-    answers
-        .into_inner()
-        .unwrap_or_else(std::sync::PoisonError::into_inner)
+        Some(counts)
+    }
 }
 
 fn locked<T>(shared: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
@@ -71,10 +81,7 @@ fn answer(address: &str, access: &Access) -> NodeAnswers {
         if let Ok(reply) = &info {
             answers.set_info(reply);
         }
-        if let Some(Ok(reply)) = answers
-            .is_master()
-            .then(|| connection.ask(Question::ClusterNodes))
-        {
+        if let Ok(reply) = connection.ask(Question::ClusterNodes) {
             answers.set_nodes(&reply.concat());
         }
         read_settings(&mut connection, &mut answers);

@@ -93,7 +93,8 @@ pub use occasions::RuleResult;
 #[doc(hidden)]
 pub use old_names::{Code, Exposure, Ledger};
 pub use slot_coverage::{SlotCoverage, UnservedSlots};
-pub(crate) use slot_map::describe_slots;
+#[doc(hidden)]
+pub use slot_map::describe_slots;
 
 use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, NodeNumber, Phase, ProcessChange, Record, Trace};

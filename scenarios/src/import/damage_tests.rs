@@ -1,0 +1,250 @@
+//! What an import says about a damaged cluster, and what it must not say about a healthy one.
+
+use redrill_node::Slot;
+
+use super::tests::{cluster, id, list, made, says};
+use super::*;
+
+fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The warnings and problems in one line. The drill need not be valid.
+fn answer(cluster: &RealCluster) -> String {
+    let drill = cluster.drill("made", &[]).unwrap();
+    one_line(
+        &[drill.warnings, drill.problems]
+            .concat()
+            .join(" ")
+            .replace("\\\n", ""),
+    )
+}
+
+fn with(text: &str, node: u8, edit: impl Fn(&str) -> String) -> String {
+    let lines = text.lines().map(|line| {
+        let is_meant = line.starts_with(&id(node));
+        (if is_meant {
+            edit(line)
+        } else {
+            line.to_owned()
+        }) + "\n"
+    });
+    lines.collect()
+}
+
+/// The same list, printed by another node.
+fn seen_by(text: &str, node: u8) -> String {
+    with(&text.replace("myself,", ""), node, |line| {
+        line.replacen("@16379 ", "@16379 myself,", 1)
+    })
+}
+
+/// The list of m2, which has forgotten the dead m1 and got it back from gossip.
+fn forgotten() -> String {
+    seen_by(&list(&[(1, ",fail")]), 2).replace("connected 0-5460", "connected")
+}
+
+/// Nodes by the last number of their address, each with its list and a slot in which it has keys.
+struct Running(Vec<(u8, String, Option<Slot>)>);
+
+impl Running {
+    fn at(&self, address: &str) -> Option<&(u8, String, Option<Slot>)> {
+        self.0
+            .iter()
+            .find(|(node, ..)| address == format!("10.0.0.{node}:6379"))
+    }
+
+    fn imported(mut self) -> RealCluster {
+        let (first, text, _) = self.0[0].clone();
+        cluster(&text).with_running(&format!("10.0.0.{first}:6379"), &mut self)
+    }
+}
+
+impl RunningNodes for Running {
+    fn answers(&mut self, addresses: &[String]) -> Vec<NodeAnswers> {
+        let each = addresses.iter().map(|address| {
+            let mut answers = NodeAnswers::default();
+            if let Some((_, text, _)) = self.at(address) {
+                answers.set_info("hz:10");
+                answers.set_nodes(text);
+            }
+            answers
+        });
+        each.collect()
+    }
+
+    fn count_keys(&mut self, address: &str, slots: &[Slot]) -> Option<Vec<u64>> {
+        let (_, _, with_keys) = self.at(address)?;
+        Some(
+            slots
+                .iter()
+                .map(|slot| u64::from(Some(*slot) == *with_keys))
+                .collect(),
+        )
+    }
+}
+
+/// All six nodes print this list. `holder` has keys in a slot.
+fn running(text: &str, holder: (u8, Slot)) -> Running {
+    let each = (1..=6).map(|node| {
+        (
+            node,
+            seen_by(text, node),
+            (node == holder.0).then_some(holder.1),
+        )
+    });
+    Running(each.collect())
+}
+
+#[test]
+fn a_healthy_cluster_has_no_warning_from_any_evidence() {
+    let text = list(&[]);
+    let all: String = (1..=6).map(|node| seen_by(&text, node)).collect();
+    let with_info = format!("{text}cluster_state:ok\ncluster_slots_fail:0\n");
+    for known in [
+        cluster(&text),
+        cluster(&all),
+        cluster(&with_info),
+        running(&text, (1, 0)).imported(),
+    ] {
+        assert_eq!(answer(&known), "");
+    }
+}
+
+#[test]
+fn each_sign_of_damage_is_reported() {
+    let healthy = list(&[]);
+    let follows = |master: String| with(&healthy, 5, |line| line.replace(&id(2), &master));
+    let handshake = format!(
+        "{healthy}{} 10.0.0.9:6379@16379 handshake - 1 0 0 disconnected\n",
+        id(9)
+    );
+    for (text, words) in [
+        (list(&[(5, ",fail")]), "r2: marked as failed"),
+        (
+            list(&[(2, ",fail?")]),
+            "If m2 stays silent, its slots are down",
+        ),
+        (
+            healthy.replace("2 connected 5461", "2 disconnected 5461"),
+            "m2: no link on the cluster bus",
+        ),
+        (list(&[(5, ",noaddr")]), "(noaddr)"),
+        (handshake, "(handshake)"),
+        (
+            healthy.replace("0-5460", &format!("0-5460 [7->-{}]", id(2))),
+            "slot 7 is open on m1",
+        ),
+        (
+            follows(id(4)),
+            "r1b (10.0.0.5:6379) is a replica of the replica r1a",
+        ),
+        (
+            follows("-".to_owned()),
+            "(10.0.0.5:6379) is a replica of no master",
+        ),
+        (follows(id(9)), "(10.0.0.5:6379) is a replica of no master"),
+        (
+            format!("{healthy}cluster_state:fail\n"),
+            "says cluster_state:fail",
+        ),
+        (
+            healthy.clone() + &seen_by(&list(&[(1, ",fail?")]), 2),
+            "m1 runs, but cannot be reached",
+        ),
+    ] {
+        says(&one_line(&made(&cluster(&text)).warnings), words);
+    }
+}
+
+#[test]
+fn a_silent_master_is_down_when_the_others_have_had_the_time_to_agree() {
+    let silent_for = |seconds: u64| {
+        let text = list(&[(2, ",fail?")]).replace(" 0 0 ", " 0 1000000 ");
+        let ping = format!(" {} 1 ", 1_000_000 - seconds * 1000);
+        answer(&cluster(&with(&text, 2, |line| {
+            line.replace(" 0 1000000 ", &ping)
+        })))
+    };
+    says(&silent_for(26), "cannot recover by itself, unless");
+    assert!(!silent_for(16).contains("cannot recover"));
+}
+
+#[test]
+fn a_disconnected_master_is_down_if_cluster_info_counts_its_slots_as_failed() {
+    let text = list(&[(5, ",fail")]).replace("2 connected 5461", "2 disconnected 5461");
+    let with_count = |count| answer(&cluster(&format!("{text}cluster_slots_fail:{count}\n")));
+    says(&with_count(5462), "m2 does not run");
+    assert!(!with_count(0).contains("does not run"));
+}
+
+#[test]
+fn the_replica_of_a_forgotten_master_is_promoted_instead_of_giving_its_slots_away() {
+    let without_line = forgotten().lines().skip(1).collect::<Vec<_>>().join("\n");
+    for text in [forgotten(), without_line.replace(&id(1), "-")] {
+        let answer = answer(&cluster(&text));
+        says(&answer, "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER TAKEOVER");
+        says(&answer, "m2 has keys in slots 0-5460, or does not answer");
+        assert!(!answer.contains("Give "), "{answer}");
+    }
+}
+
+#[test]
+fn slots_without_an_owner_go_to_the_node_that_has_their_keys() {
+    let text = list(&[]).replace("0-5460", "1000-5460");
+    let guessed = answer(&cluster(&text));
+    says(
+        &guessed,
+        "Give slots 0-999 to m1. Their keys may be on any node",
+    );
+    says(&guessed, "m3 has keys in slots 0-999, or does not answer");
+    assert!(!guessed.contains("loses no key"), "{guessed}");
+    says(
+        &answer(&running(&text, (3, 7)).imported()),
+        "Give slots 0-999 to m3. m3 has keys",
+    );
+    says(
+        &answer(&running(&text, (3, 12_000)).imported()),
+        "No node that answers has a key",
+    );
+}
+
+#[test]
+fn a_failed_master_that_answers_gets_no_failover() {
+    let mut nodes = running(&list(&[(1, ",fail")]), (1, 0));
+    nodes.0[0].1 = list(&[]);
+    let answer = answer(&nodes.imported());
+    says(&answer, "m1 runs, but cannot be reached by the other nodes");
+    assert!(!answer.contains("CLUSTER FAILOVER"), "{answer}");
+}
+
+#[test]
+fn an_answer_belongs_to_the_id_of_the_node_and_not_to_its_address() {
+    let mut swapped = running(&list(&[]), (1, 0));
+    swapped.0[1].0 = 3;
+    swapped.0[2].0 = 2;
+    let nodes = made(&swapped.imported()).scenario.cluster.nodes;
+    assert_eq!(nodes[1].ip.unwrap().to_string(), "10.0.0.3");
+
+    let mut replaced = running(&list(&[]), (1, 0));
+    replaced.0[1].1 = format!("{} :6379@16379 myself,master - 0 0 0 connected\n", id(9));
+    says(
+        &answer(&replaced.imported()),
+        "Another node answers at the old address of m2",
+    );
+}
+
+#[test]
+fn the_list_of_a_node_that_the_others_have_forgotten_is_not_of_another_cluster() {
+    let text = list(&[]);
+    let without_m1 = seen_by(&text, 2)
+        .lines()
+        .skip(1)
+        .collect::<Vec<_>>()
+        .join("\n");
+    let both = format!("{}\n{text}", without_m1.replace(&id(1), "-"));
+    says(
+        &answer(&cluster(&both)),
+        "m1 runs, but cannot be found in the list",
+    );
+}
