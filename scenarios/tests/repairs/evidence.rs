@@ -1,0 +1,103 @@
+//! What an operator can collect from a broken cluster.
+
+use redrill::import::{
+    HOST_SETTINGS, ImportError, NodeAnswers, RealCluster, RunningNodes, settings,
+};
+use redrill_node::Slot;
+
+use crate::cluster::Cluster;
+use crate::keys;
+use crate::troubles::Case;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Evidence {
+    /// `CLUSTER NODES` of one node.
+    OneList,
+    /// That of each node that answers.
+    Lists,
+    /// All that `redrill import HOST:PORT` asks for.
+    Live,
+}
+
+pub(crate) struct Collected {
+    /// The lists among it.
+    pub(crate) text: String,
+    pub(crate) known: Result<RealCluster, ImportError>,
+}
+
+/// `None` if no node answers. An operator would pass over a node that knows no other one.
+pub(crate) fn collect(
+    cluster: &mut Cluster<'_>,
+    evidence: Evidence,
+    case: &Case,
+) -> Option<Collected> {
+    let mut nodes = cluster.members();
+    nodes.retain(|node| cluster.state_of(*node).unwrap().knows > 1);
+    nodes.sort_by_key(|node| *node < case.witness);
+    let mut lists = nodes
+        .into_iter()
+        .filter_map(|node| Some((node, cluster.ask(node, "CLUSTER NODES").ok()?)));
+    let (asked, mut text) = lists.next()?;
+    if evidence == Evidence::Lists {
+        text.extend(lists.map(|(_, list)| list));
+    }
+    let known = RealCluster::parse(&text, "nodes.txt").map(|known| match evidence {
+        Evidence::OneList | Evidence::Lists => known.with_engine(cluster.scenario.engine),
+        Evidence::Live => live(cluster, known, asked, &mut text),
+    });
+    let known = known.map(|known| match &case.config {
+        Some(config) => known.with_config(config, "redis.conf").unwrap(),
+        None => known,
+    });
+    Some(Collected { text, known })
+}
+
+fn live(
+    cluster: &mut Cluster<'_>,
+    known: RealCluster,
+    asked: usize,
+    text: &mut String,
+) -> RealCluster {
+    let asked = cluster.last_address(asked).unwrap().to_string();
+    known.with_running(&asked, &mut Connections { cluster, text })
+}
+
+struct Connections<'a, 'c> {
+    cluster: &'a mut Cluster<'c>,
+    text: &'a mut String,
+}
+
+impl RunningNodes for Connections<'_, '_> {
+    fn answers(&mut self, addresses: &[String]) -> Vec<NodeAnswers> {
+        let each = addresses
+            .iter()
+            .map(|address| answers(self.cluster, address, self.text));
+        each.collect()
+    }
+
+    fn count_keys(&mut self, address: &str, slots: &[Slot]) -> Option<Vec<u64>> {
+        let node = self.cluster.at(address)?;
+        keys::count(self.cluster, node, slots)
+    }
+}
+
+fn answers(cluster: &mut Cluster<'_>, address: &str, text: &mut String) -> NodeAnswers {
+    let mut answers = NodeAnswers::default();
+    let node = cluster.at(address);
+    let Some((node, Ok(info))) = node.map(|node| (node, cluster.ask(node, "INFO"))) else {
+        answers.problems.push("cannot connect".to_owned());
+        return answers;
+    };
+    answers.set_info(&info);
+    let list = cluster.ask(node, "CLUSTER NODES").unwrap_or_default();
+    answers.set_nodes(&list);
+    *text += &format!("\n{address}:\n{list}");
+    let config = cluster.ask(node, "CONFIG GET *").unwrap_or_default();
+    let lines: Vec<&str> = config.split('\n').collect();
+    for pair in lines.chunks_exact(2) {
+        if settings().chain(HOST_SETTINGS).any(|name| name == pair[0]) {
+            let _ = answers.settings.set(pair[0], pair[1]);
+        }
+    }
+    answers
+}

@@ -1,0 +1,104 @@
+//! The keys of the referee, and where their copies are.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use redrill::sim::scenario::{Selector, StepAction};
+use redrill_node::{SLOT_COUNT, Slot, key_slot};
+
+use crate::cluster::Cluster;
+
+pub(crate) type Keys = BTreeSet<String>;
+
+/// The slots that the drills of the hunt move most, and the first slots of its masters.
+const SPECIAL_SLOTS: [Slot; 6] = [2592, 6657, 14_915, 0, 5461, 10_923];
+
+static NAMES: LazyLock<Vec<String>> = LazyLock::new(|| {
+    let names = || (0..).map(|number| format!("key{number}"));
+    let special = SPECIAL_SLOTS.map(|wanted| names().find(|key| slot(key) == wanted).unwrap());
+    names().take(90).chain(special).collect()
+});
+
+pub(crate) fn slot(key: &str) -> Slot {
+    key_slot(key.as_bytes())
+}
+
+pub(crate) fn write(cluster: &mut Cluster<'_>) {
+    for key in NAMES.iter() {
+        if let Some(owner) = owner(cluster, slot(key)) {
+            let _ = cluster.ask(owner, &format!("SET {key} x"));
+        }
+    }
+}
+
+/// The running master that claims the slot.
+pub(crate) fn owner(cluster: &Cluster<'_>, slot: Slot) -> Option<usize> {
+    cluster.members().into_iter().find(|node| {
+        let slots = &cluster.state_of(*node).unwrap().slots;
+        slots.iter().any(|range| range.contains(slot))
+    })
+}
+
+/// `None` if it does not answer.
+pub(crate) fn on(cluster: &mut Cluster<'_>, node: usize) -> Option<Keys> {
+    let reply = cluster.ask(node, "KEYS key*").ok()?;
+    let keys = reply.lines().filter(|line| line.starts_with("key"));
+    Some(keys.map(str::to_owned).collect())
+}
+
+/// For each of these slots. One step for each of thousands of slots would be slow, so we count ourselves.
+pub(crate) fn count(cluster: &mut Cluster<'_>, node: usize, slots: &[Slot]) -> Option<Vec<u64>> {
+    let mut counts = vec![0; SLOT_COUNT];
+    for key in on(cluster, node)? {
+        counts[usize::from(slot(&key))] += 1;
+    }
+    Some(
+        slots
+            .iter()
+            .map(|slot| counts[usize::from(*slot)])
+            .collect(),
+    )
+}
+
+pub(crate) struct Copies {
+    /// In the memory of any node.
+    pub(crate) anywhere: Keys,
+    /// On the master that owns their slot, or imports it.
+    pub(crate) with_owner: Keys,
+}
+
+pub(crate) fn copies(cluster: &mut Cluster<'_>) -> Copies {
+    let (mut anywhere, mut with_owner) = (Keys::new(), Keys::new());
+    for node in cluster.members() {
+        for key in on(cluster, node).unwrap_or_default() {
+            let state = cluster.state_of(node).into_iter();
+            let mut ranges = state.flat_map(|state| state.slots.iter().chain(&state.importing));
+            if ranges.any(|range| range.contains(slot(&key))) {
+                with_owner.insert(key.clone());
+            }
+            anywhere.insert(key);
+        }
+    }
+    Copies {
+        anywhere,
+        with_owner,
+    }
+}
+
+/// Starts these nodes without a network, and reads what their files have. That ruins the run for anything else.
+pub(crate) fn in_files(cluster: &mut Cluster<'_>, nodes: &[usize]) -> Keys {
+    let mut keys = Keys::new();
+    cluster.act(StepAction::Block {
+        from: Selector::All,
+        to: Selector::All,
+        port: None,
+    });
+    for &node in nodes {
+        cluster.start(node);
+    }
+    cluster.sleep(5000);
+    for &node in nodes {
+        keys.extend(on(cluster, node).unwrap_or_default());
+    }
+    keys
+}

@@ -1,0 +1,169 @@
+//! Pastes a block into bash. Its `redis-cli`, `sleep` and `date` are functions that ask the simulated cluster.
+
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Command, Stdio};
+
+use redrill::sim::scenario::StepAction;
+use redrill_node::{Slot, SlotRange};
+
+use crate::answer::Answer;
+use crate::cluster::Cluster;
+use crate::keys;
+
+/// A request is one line of words with US between them. A reply ends with NUL, and its first character is the status.
+const FUNCTIONS: &str = r#"
+exec 8<&0 9>&1 </dev/null >"$OUTPUT" 2>&1
+request() {
+  { printf '%s\037' "$@"; echo; } >&9
+  IFS= read -r -d '' simulated <&8
+  printf %s "${simulated:1}"
+  return "${simulated:0:1}"
+}
+redis-cli() {
+  if [ $# = 4 ] && [ "$1" = -h ]; then request pipe "$@" "$(tr '\n' '\036')"; else request cli "$@"; fi
+}
+valkey-cli() { redis-cli "$@"; }
+sleep() { request sleep "$1"; }
+date() { request date; }
+"#;
+
+pub(crate) struct Pasted {
+    pub(crate) has_stopped: bool,
+    pub(crate) output: String,
+    /// The slots whose keys the block has counted last.
+    pub(crate) counted: Vec<Slot>,
+}
+
+struct Terminal<'a, 'c> {
+    cluster: &'a mut Cluster<'c>,
+    answer: &'a Answer,
+    counted: Vec<Slot>,
+}
+
+pub(crate) fn paste(cluster: &mut Cluster<'_>, answer: &Answer, block: &str) -> Pasted {
+    let output = tempfile::NamedTempFile::new().unwrap();
+    let lines: Vec<String> = block.lines().map(by_hand).collect();
+    let mut bash = Command::new("bash")
+        .args(["-c", &format!("{FUNCTIONS}{}", lines.join("\n"))])
+        .env("OUTPUT", output.path())
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut replies = bash.stdin.take().unwrap();
+    let mut terminal = Terminal {
+        cluster,
+        answer,
+        counted: Vec::new(),
+    };
+    for request in BufReader::new(bash.stdout.take().unwrap()).lines() {
+        let request = request.unwrap();
+        let words: Vec<&str> = request.split_terminator('\x1f').collect();
+        let reply = match terminal.serve(&words) {
+            Ok(text) => format!("0{text}\n\0"),
+            Err(text) => format!("1{text}\n\0"),
+        };
+        replies.write_all(reply.as_bytes()).unwrap();
+    }
+    Pasted {
+        has_stopped: !bash.wait().unwrap().success(),
+        output: std::fs::read_to_string(output.path()).unwrap(),
+        counted: terminal.counted,
+    }
+}
+
+/// Turns the comments that ask for work into requests.
+fn by_hand(line: &str) -> String {
+    match line.split(' ').collect::<Vec<_>>()[..] {
+        ["#", "Start", name, "as", ..] => format!("request start {name}"),
+        ["#", "Set", variable, "to", ..] => format!("{variable}=$(request variable {variable})"),
+        _ => line.to_owned(),
+    }
+}
+
+impl Terminal<'_, '_> {
+    /// An error is a status other than 0.
+    fn serve(&mut self, words: &[&str]) -> Result<String, String> {
+        match words {
+            ["date"] => return Ok((self.cluster.now_ms() / 1000).to_string()),
+            ["sleep", seconds] => self.cluster.sleep(seconds.parse::<u64>().unwrap() * 1000),
+            ["start", name] => {
+                let node = self.answer.node(name, self.cluster);
+                node.into_iter().for_each(|node| self.cluster.start(node));
+            }
+            ["variable", variable] => return Ok(self.variable(variable)),
+            ["pipe", "-h", host, "-p", port, lines] => {
+                return self.pipe(&format!("{host}:{port}"), lines);
+            }
+            ["cli", "-h", host, "-p", port, command @ ..] => {
+                return self.send(&format!("{host}:{port}"), command);
+            }
+            ["cli", "-u", url, command @ ..] => {
+                return self.send(url.trim_start_matches("redis://"), command);
+            }
+            _ => panic!("the test cannot do this: {words:?}"),
+        }
+        Ok(String::new())
+    }
+
+    /// A node that is down has the address of its last start, as far as the operator knows.
+    fn variable(&self, variable: &str) -> String {
+        let (what, name) = variable.split_once("_OF_").expect(variable);
+        let node = self.answer.node(name, self.cluster);
+        let address = node.and_then(|node| self.cluster.last_address(node));
+        match (what, address) {
+            ("IP", Some(address)) => address.ip().to_string(),
+            ("PORT", Some(address)) => address.port().to_string(),
+            _ => String::new(),
+        }
+    }
+
+    fn node_at(&self, address: &str) -> Result<usize, String> {
+        let refused = || format!("Could not connect to Redis at {address}: Connection refused");
+        self.cluster.at(address).ok_or_else(refused)
+    }
+
+    fn send(&mut self, address: &str, command: &[&str]) -> Result<String, String> {
+        let node = self.node_at(address)?;
+        if command[0] == "--cluster" {
+            return self.finish_imports(node);
+        }
+        let command = shlex::try_join(command.iter().copied()).unwrap();
+        Ok(self
+            .cluster
+            .ask(node, &command)
+            .unwrap_or_else(|error| error))
+    }
+
+    /// The input has a `CLUSTER COUNTKEYSINSLOT` for each of some slots, and then other commands.
+    fn pipe(&mut self, address: &str, input: &str) -> Result<String, String> {
+        let node = self.node_at(address)?;
+        let slot = |line: &str| line.strip_prefix("CLUSTER COUNTKEYSINSLOT ")?.parse().ok();
+        let lines: Vec<&str> = input.split_terminator('\x1e').collect();
+        self.counted = lines.iter().copied().map_while(slot).collect();
+        let counts = keys::count(self.cluster, node, &self.counted).ok_or("no reply")?;
+        let mut replies: Vec<String> = counts.iter().map(u64::to_string).collect();
+        for line in &lines[self.counted.len()..] {
+            replies.push(self.cluster.ask(node, line).unwrap_or_else(|error| error));
+        }
+        Ok(replies.join("\n"))
+    }
+
+    /// `redis-cli --cluster fix`, as far as it moves the keys of open slots to this node.
+    fn finish_imports(&mut self, target: usize) -> Result<String, String> {
+        let open = self.cluster.state_of(target).unwrap().importing.clone();
+        for slot in open.iter().flat_map(|range| range.first..=range.last) {
+            let source = keys::owner(self.cluster, slot).ok_or("the slot has no owner")?;
+            self.cluster.act(StepAction::MoveSlots {
+                slots: vec![SlotRange {
+                    first: slot,
+                    last: slot,
+                }],
+                from: self.cluster.selector(source),
+                to: self.cluster.selector(target),
+            });
+            self.cluster.sleep(1000);
+        }
+        Ok(String::new())
+    }
+}

@@ -1,0 +1,215 @@
+//! Draws a broken cluster: a drill of the hunt that stops at a random moment, and what goes wrong for good then.
+
+use proptest::prelude::Rng;
+use proptest::test_runner::{RngAlgorithm, TestRng};
+use redrill::hunt::{Hunt, Servers};
+use redrill::sim::scenario::{Scenario, StepAction};
+use redrill::{Drill, RealServers};
+use redrill_node::Engine;
+use toml::{Table, Value};
+
+use crate::evidence::Evidence;
+
+/// Longer than any wait of the referee.
+const DURATION: &str = "3h";
+
+/// Larger clusters break in the same ways, and their repairs take much longer to try.
+const MOST_NODES: usize = 12;
+
+pub(crate) struct Case {
+    pub(crate) drill: String,
+    pub(crate) scenario: Scenario,
+    pub(crate) seed: u64,
+    /// When the operator collects the evidence, ms.
+    pub(crate) looks_at_ms: u64,
+    pub(crate) evidence: Evidence,
+    /// The `redis.conf` of the nodes, if the operator adds it to the evidence.
+    pub(crate) config: Option<String>,
+    /// The operator asks the first node that answers, from this one on.
+    pub(crate) witness: usize,
+    /// By node, whether it can be started if it is down.
+    pub(crate) can_start: Vec<bool>,
+}
+
+struct Dice(TestRng);
+
+impl Dice {
+    fn new(seed: u64) -> Self {
+        let bytes = seed.to_le_bytes().repeat(4);
+        Self(TestRng::from_seed(RngAlgorithm::ChaCha, &bytes))
+    }
+
+    fn below(&mut self, end: usize) -> usize {
+        (self.0.next_u64() % end as u64) as usize
+    }
+
+    fn one_of<T: Clone>(&mut self, all: &[T]) -> T {
+        all[self.below(all.len())].clone()
+    }
+
+    fn one_in(&mut self, count: usize) -> bool {
+        self.below(count) == 0
+    }
+}
+
+impl Case {
+    pub(crate) fn drawn(seed: u64, server: Option<&str>) -> Self {
+        let servers = server.map(|path| RealServers::default().server(path).unwrap());
+        let mut hunt = Hunt::new(Engine::ALL).in_servers(Servers::Released);
+        if let Some(servers) = &servers {
+            hunt = hunt.on(servers.clone()).unwrap();
+        }
+        let mut dice = Dice::new(seed);
+        let drills = (0..).map(|draw: u64| {
+            let drill = without_eviction(hunt.case(seed ^ draw << 48).drill, &mut dice);
+            let healthy = scenario(&drill.to_string(), servers.as_ref());
+            (drill, healthy)
+        });
+        let mut small = drills.filter(|(_, healthy)| healthy.cluster.nodes.len() <= MOST_NODES);
+        let (mut drill, healthy) = small.next().unwrap();
+        let config = config_file(&drill);
+        let timeout_ms = healthy.config.cluster_node_timeout_ms.unsigned_abs();
+        let (mut steps, end_ms) = first_steps(&drill, &mut dice);
+        let mut at_ms = end_ms;
+        for _ in 0..dice.one_of(&[0, 1, 1, 1, 2]) {
+            for step in trouble(&healthy, &mut dice) {
+                at_ms += dice.one_of(&[10, 200, 2 * timeout_ms]);
+                let step = format!("at = '{at_ms}ms'\noptional = true\n{step}");
+                steps.push(step.parse().unwrap());
+            }
+        }
+        drill.insert("step".into(), steps.into());
+        drill.insert("duration".into(), DURATION.into());
+        let drill = drill.to_string();
+        let delay_ms = dice.one_of(&[timeout_ms, 3 * timeout_ms, 10 * timeout_ms, 80_000]);
+        let nodes = healthy.cluster.nodes.len();
+        Self {
+            scenario: scenario(&drill, servers.as_ref()),
+            drill,
+            seed,
+            looks_at_ms: at_ms + delay_ms / 2 + dice.below(delay_ms as usize) as u64,
+            evidence: dice.one_of(&[Evidence::OneList, Evidence::Lists, Evidence::Live]),
+            config: (!dice.one_in(3)).then_some(config),
+            witness: dice.below(nodes),
+            can_start: (0..nodes).map(|_| dice.one_in(2)).collect(),
+        }
+    }
+
+    /// Whether a fault of the network never ends.
+    pub(crate) fn has_lasting_cut(&self) -> bool {
+        let mut lasting = self
+            .scenario
+            .steps
+            .iter()
+            .filter(|step| step.lasts_us.is_none());
+        lasting.any(|step| {
+            matches!(
+                step.action,
+                StepAction::Isolate { .. }
+                    | StepAction::Partition { .. }
+                    | StepAction::Block { .. }
+            )
+        })
+    }
+}
+
+/// It has no clients, so the only keys are those of the referee.
+pub(crate) fn scenario(text: &str, servers: Option<&RealServers>) -> Scenario {
+    let drill = Drill::parse(text).and_then(|drill| match servers {
+        Some(servers) => drill.servers(servers.clone()),
+        None => Ok(drill),
+    });
+    let drill = drill.unwrap_or_else(|bad| panic!("{bad}\n{text}"));
+    let mut scenario = drill.scenario().clone();
+    scenario.workload.clients.clear();
+    scenario
+}
+
+/// Keys must leave only by a mistake, and the operator must reach the nodes at their listed addresses. Few drills of
+/// the hunt have an append-only file, but many clusters do.
+fn without_eviction(mut drill: Table, dice: &mut Dice) -> Table {
+    drill.remove("exam");
+    let config = drill["config"].as_table_mut().unwrap();
+    config
+        .retain(|name, _| !name.starts_with("maxmemory") && name != "cluster-announce-client-ipv4");
+    if dice.one_in(2) {
+        config.insert("appendonly".into(), "yes".into());
+    }
+    drill
+}
+
+/// Unlike a server, a drill saves no snapshots by default.
+fn config_file(drill: &Table) -> String {
+    let config = drill["config"].as_table().unwrap();
+    let lines = config.iter().map(|(name, value)| match value {
+        Value::String(text) => format!("{name} {text}\n"),
+        number => format!("{name} {number}\n"),
+    });
+    let lines: String = lines.filter(|line| !line.contains("{node}")).collect();
+    format!("cluster-enabled yes\nsave \"\"\n{lines}")
+}
+
+/// The steps up to a random one, and its time in ms. Half of the nodes that crash do not come back by themselves.
+fn first_steps(drill: &Table, dice: &mut Dice) -> (Vec<Table>, u64) {
+    let all = drill["step"].as_array().unwrap().iter();
+    let all: Vec<Table> = all.filter_map(Value::as_table).cloned().collect();
+    let at_ms = |step: &Table| step.get("at")?.as_str()?.strip_suffix("ms")?.parse().ok();
+    let times: Vec<u64> = all.iter().filter_map(at_ms).chain([1000]).collect();
+    let end_ms = dice.one_of(&times).max(1000);
+    let mut steps = all;
+    steps.retain(|step| at_ms(step).is_none_or(|at_ms| at_ms <= end_ms));
+    for step in &mut steps {
+        let returns_changed = ["address", "disk", "engine", "while-forming"]
+            .iter()
+            .any(|key| step.contains_key(*key));
+        if !returns_changed && dice.one_in(2) {
+            step.remove("restart-after");
+        }
+    }
+    (steps, end_ms)
+}
+
+/// Failures and mistakes of operators that no cluster gets over by itself. The hunt avoids most of them.
+fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
+    let nodes = &healthy.cluster.nodes;
+    let masters: Vec<usize> = healthy.cluster.masters().collect();
+    let master = dice.one_of(&masters);
+    let replicas = nodes.iter().filter(|node| node.replica_of == Some(master));
+    let replicas: Vec<&str> = replicas.map(|node| node.name.as_str()).collect();
+    let replica = dice.one_of(&replicas);
+    let other = &nodes[dice.one_of(&masters)].name;
+    let (range, master) = (nodes[master].slots[0], &nodes[master].name);
+    let slots = format!("{} {}", range.first, range.last.min(range.first + 999));
+    let run = |command: &str, on: &str| format!("run = '{command}'\non = '{on}'");
+    let crash = |nodes: &str| format!("crash = '{nodes}'");
+    let restart =
+        |nodes: &str, how: &str| format!("crash = '{nodes}'\nrestart-after = '2s'\n{how}");
+    let bar = run(
+        "CONFIG SET cluster-replica-no-failover yes",
+        &replicas.join(","),
+    );
+    let forget = run(&format!("CLUSTER FORGET {{id:{master}}}"), "all");
+    let delete = format!("CLUSTER DELSLOTSRANGE {slots}");
+    let open =
+        |word: &str, peer: &str| format!("CLUSTER SETSLOT {} {word} {{id:{peer}}}", range.first);
+    let both = format!("{master},{other}");
+    dice.one_of(&[
+        vec![crash(&both)],
+        vec![crash(&format!("{master},{replica}"))],
+        vec![bar.clone(), crash(master)],
+        vec![crash(master), restart(replica, "")],
+        vec![crash(master), forget.clone()],
+        vec![bar, crash(master), forget.clone()],
+        vec![forget],
+        vec![restart(&both, "disk = 'empty'")],
+        vec![restart("all", "address = 'new'")],
+        vec![run(&delete, "all")],
+        vec![run(&delete, master)],
+        vec![
+            run(&open("IMPORTING", master), other),
+            run(&open("MIGRATING", other), master),
+            crash(master),
+        ],
+        vec![format!("cut = '{both}'")],
+    ])
+}
