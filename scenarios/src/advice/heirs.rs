@@ -27,6 +27,8 @@ pub(crate) struct Hints {
 /// Where the keys of slots without an owner are.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Keys {
+    /// The other nodes still list the heir as their owner, so clients have sent them to no other node.
+    AsListed,
     OnHeir,
     /// No node that runs has one.
     Nowhere,
@@ -85,7 +87,7 @@ impl Hints {
                 name,
                 [Act::Repair(step.only_if([
                     Fact::Answers,
-                    Fact::Guard(Guard::HasKeys(unowned)),
+                    Fact::Guard(Guard::MayHaveKeys(unowned)),
                 ]))],
             );
         }
@@ -229,9 +231,13 @@ impl Situation<'_> {
             Failover::Takeover => "CLUSTER FAILOVER TAKEOVER",
         };
         let has_data = !self.layout.lacks_data(succession.heir.into());
+        let has_keys = match unowned {
+            [] => Guard::HasKeys(slots.to_vec()),
+            [..] => Guard::MayHaveKeys(slots.to_vec()),
+        };
         let mut step = Step::new(heir, Action::Try(words(command)))
             .only_if(self.hints.owner_is_gone(slots))
-            .only_if(has_data.then(|| Fact::Guard(Guard::HasKeys(slots.to_vec()))))
+            .only_if(has_data.then_some(Fact::Guard(has_keys)))
             .until([Fact::IsMaster]);
         for &sibling in &succession.siblings {
             let guard = Guard::HasNoMoreKeys {
@@ -299,6 +305,9 @@ impl Situation<'_> {
         let mut change = Change::new(format!(
             "Give the slots of {names} to {name}, without their keys"
         ));
+        change.cautions.push(format!(
+"Make sure first that {names} cannot run: a master that is only paused or cut off would delete its keys."
+));
         change.cautions.push(giving_up(&names));
         change
             .cautions
@@ -372,6 +381,14 @@ impl Situation<'_> {
     }
 }
 
+/// Stops unless this master has about the keys of the node, which will copy it.
+pub(super) fn keys_are_on(master: &str, slots: &[SlotRange]) -> Act {
+    Act::Wait(Fact::Guard(Guard::HasNoMoreKeys {
+        slots: slots.to_vec(),
+        than: master.to_owned(),
+    }))
+}
+
 fn giving_up(masters: &str) -> String {
     format!(
         "This gives up all keys of {masters}. Only their files or a backup have them, and redrill cannot try to restore one."
@@ -396,6 +413,7 @@ pub(crate) fn assign(
 ) -> Change {
     let mut change = Change::new(format!("Give {} to {master}", describe_slots(slots)));
     change.cautions.push(match keys {
+        Keys::AsListed => format!("Other nodes still list {master} as their owner."),
         Keys::OnHeir => format!("{master} has keys in them."),
         Keys::Nowhere => "No node that answers has a key in them. This gives up any that a node which is down has in its files: \
                           start such a node first, and ask again."
@@ -406,8 +424,11 @@ pub(crate) fn assign(
         ),
     });
     let mut step = Step::new(master, Action::Send(add_slots(layout, slots)));
-    step.before = have_no_keys(others.iter().copied(), slots);
-    let has_keys = (keys != Keys::Nowhere).then(|| Fact::Guard(Guard::HasKeys(slots.to_vec())));
+    if keys != Keys::AsListed {
+        step.before = have_no_keys(others.iter().copied(), slots);
+    }
+    let has_keys = matches!(keys, Keys::OnHeir | Keys::Unknown)
+        .then(|| Fact::Guard(Guard::MayHaveKeys(slots.to_vec())));
     change.on(master, [Act::Repair(step.only_if(has_keys))]);
     change
 }

@@ -24,6 +24,7 @@ mod pods;
 pub mod rehearsal;
 pub(crate) mod repair;
 pub(crate) mod repair_rules;
+mod returns;
 pub(crate) mod runbook;
 pub(crate) mod script;
 pub(crate) mod settings;

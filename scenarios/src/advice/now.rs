@@ -6,14 +6,14 @@ use redrill_sim::words::list;
 
 use super::apply::{Application, Applied};
 use super::cases::other_cases;
-use super::change::{Act, Change, Work, meet};
+use super::change::{Act, Change, Work};
 use super::doubts::{self, Doubts, gravity};
 use super::heirs::Hints;
 use super::layout::Layout;
 use super::moves::gossip_s;
 use super::repair::Patient;
+use super::returns::{bring_back_with, start_and_meet};
 use super::settings::masters_without_password;
-use super::step::Fact;
 use super::trial::Trial;
 use crate::drill::Condition;
 
@@ -247,8 +247,17 @@ fn conditions(layout: &Layout, nodes: &str) -> [String; 2] {
             format!("{nodes} cannot be started"),
         ];
     }
-    let mut with = format!("{replaced} runs at another address, with its files");
-    let mut otherwise = format!("{replaced} came back without its nodes.conf");
+    let [mut with, mut otherwise] = match layout.all(is_replaced)[..] {
+        [_] => [
+            "runs at another address, with its files",
+            "came back without its nodes.conf",
+        ],
+        [..] => [
+            "run at other addresses, with their files",
+            "came back without their nodes.conf",
+        ],
+    }
+    .map(|ending| format!("{replaced} {ending}"));
     let dead = names(&|node| {
         !layout.runs(node) && !is_replaced(node) && !layout.nodes()[node].slots.is_empty()
     });
@@ -366,95 +375,6 @@ pub(crate) fn tried(
         application,
         applied,
     })
-}
-
-/// Starts the nodes that are down, masters first, and tells the cluster where those are that have moved.
-pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
-    bring_back_with(layout, &Hints::default())
-}
-
-fn bring_back_with(layout: &Layout, hints: &Hints) -> Option<Change> {
-    let with = |condition| layout.all(|it| layout.troubles[it].condition == Some(condition));
-    start_and_meet(
-        layout,
-        &with(Condition::Down),
-        &with(Condition::Replaced),
-        hints,
-    )
-}
-
-fn start_and_meet(
-    layout: &Layout,
-    down: &[usize],
-    moved: &[usize],
-    hints: &Hints,
-) -> Option<Change> {
-    let titles = [
-        (down, "Start"),
-        (moved, "Tell the cluster the new address of"),
-    ];
-    let titles = titles
-        .iter()
-        .filter(|it| !it.0.is_empty())
-        .map(|(nodes, verb)| format!("{verb} {}", list(&layout.names(nodes))));
-    let mut change = Change::new(Vec::from_iter(titles).join(". "));
-    change.on_each(layout.names(down), [Act::ByHand(Work::Start)]);
-    for &node in down {
-        change.tasks.extend(hints.rejoin(layout, node).tasks);
-    }
-    let caution = "Check first that each has its old id (CLUSTER MYID) and its keys (DBSIZE): replicas copy what their master has.";
-    change
-        .cautions
-        .extend((!moved.is_empty()).then(|| caution.to_owned()));
-    // A replica that is met before the masters have found each other would stand for election.
-    for are_masters in [true, false] {
-        let is_meant = |node: &&usize| layout.nodes()[**node].replica_of.is_none() == are_masters;
-        let found = moved.iter().filter(is_meant).map(|node| layout.name(*node));
-        change.on_each(found.clone(), [Act::ByHand(Work::Find)]);
-        for name in found {
-            change.on(layout.name(*layout.running().first()?), [meet(name)]);
-        }
-        for &node in down.iter().chain(moved).filter(is_meant) {
-            confirm_shard(layout, node, &mut change);
-            change.on(
-                layout.name(node),
-                until_well(layout, node, moved.contains(&node)),
-            );
-        }
-    }
-    (!change.tasks.is_empty()).then_some(change)
-}
-
-fn until_well(layout: &Layout, node: usize, has_moved: bool) -> Vec<Act> {
-    let Some(master) = layout.nodes()[node].replica_of else {
-        return vec![Act::until_serving()];
-    };
-    let mut acts = Vec::new();
-    // A replica of Redis keeps trying the old address of its master, even after it has heard of a new one.
-    if has_moved {
-        let seconds = gossip_s(&layout.scenario);
-        acts.extend([Act::until_serving(), Act::Sleep { seconds }]);
-        acts.extend(Act::replicate_again(layout.name(master)));
-    }
-    acts.push(Act::until_in_sync());
-    acts
-}
-
-/// Later steps rely on the shard that the drill assumes for a former master, so they wait until the real node shows it.
-fn confirm_shard(layout: &Layout, node: usize, change: &mut Change) {
-    let Some(master) = layout.nodes()[node]
-        .replica_of
-        .filter(|_| layout.troubles[node].lacks_shard)
-    else {
-        return;
-    };
-    let name = layout.name(node);
-    let master = layout.name(master);
-    change.cautions.push(format!(
-        "{name} follows the node that has its old slots. If that is not {master}, the wait fails: rehearse again with a \
-         new list."
-    ));
-    change.on(name, [Act::Wait(Fact::Follows(master.to_owned()))]);
 }
 
 pub(crate) fn reconnect(layout: &Layout) -> Option<Change> {

@@ -10,7 +10,7 @@ use redrill_sim::words::list;
 use super::act::{Kept, Setting};
 use super::change::{Act, Change, meet};
 use super::configure::{set, set_masterauth};
-use super::heirs::{Failover, Hints};
+use super::heirs::{Failover, Hints, keys_are_on};
 use super::layout::Layout;
 use super::moves::{self, Mover, Seat};
 use super::pods::PodAct;
@@ -78,6 +78,12 @@ impl Situation<'_> {
             .map(|it| it.name.as_str())
     }
 
+    /// `None` for a master without slots.
+    fn keys_are_on(&self, master: u16) -> Option<Act> {
+        let (_, state) = self.masters().find(|(node, _)| *node == master)?;
+        Some(keys_are_on(self.name(master), &state.slots))
+    }
+
     fn meet_moved(&self) -> Option<Change> {
         let silent = self
             .state
@@ -140,6 +146,7 @@ impl Situation<'_> {
             .filter(|it| restores_replicas && !it.1.in_sync)
         {
             if let Some(master) = node.replica_of.and_then(|it| self.state.find(it)) {
+                change.on(self.name(replica), self.keys_are_on(master));
                 let acts = Act::replicate_again(self.name(master)).into_iter();
                 change.on(self.name(replica), acts.chain([Act::until_in_sync()]));
             }
@@ -265,11 +272,16 @@ impl Situation<'_> {
     fn give_password(&self, password: &Word) -> Option<Change> {
         let (_, master) = refused_replicas(self.state).next()?;
         let own = refused_replicas(self.state).filter(|it| it.1 == master);
-        let (replicas, master) = (
-            Vec::from_iter(own.map(|it| self.name(it.0))),
-            self.name(master),
-        );
-        let mut change = set_masterauth(self.layout, &replicas, &replicas, &quoted(password));
+        let replicas = Vec::from_iter(own.map(|it| self.name(it.0)));
+        let mut checks = Change::default();
+        checks.on_each(replicas.iter().copied(), self.keys_are_on(master));
+        let mut change = checks.then(&set_masterauth(
+            self.layout,
+            &replicas,
+            &replicas,
+            &quoted(password),
+        ));
+        let master = self.name(master);
         change.title = format!("Give {} the password of {master}", list(&replicas));
         change.cautions.push(format!(
             "The password is the requirepass that {master} has now. Check masterauth on all other nodes too: a wrong one \

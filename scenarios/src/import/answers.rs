@@ -17,6 +17,9 @@ pub struct NodeAnswers {
     pub writes_per_s: Option<f64>,
     /// What the node refused, or why it did not answer.
     pub problems: Vec<String>,
+    /// Whether connections to it open, and stay silent.
+    #[doc(hidden)]
+    pub hangs: bool,
     /// The reply to `CLUSTER NODES`, until it is joined with those of the other nodes.
     pub(super) list: Option<String>,
 }

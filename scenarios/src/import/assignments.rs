@@ -2,8 +2,6 @@
 //!
 //! A live import has counted their keys. From a list we can only guess, and the commands count before they act.
 
-use std::collections::BTreeMap;
-
 use redrill_node::{NodeId, SlotRange, SlotSet};
 use redrill_sim::words::list;
 
@@ -19,53 +17,101 @@ pub(super) struct Assignment<'a> {
     keys: Keys,
 }
 
-/// One for each master that gets slots.
+/// One for each master that gets slots, and for each reason.
 pub(super) fn find<'a>(imported: &'a Imported<'a>) -> Vec<Assignment<'a>> {
     let mut missing = imported.unowned_slots();
-    let masters = imported
-        .nodes
-        .iter()
-        .filter(|named| named.master.is_none() && !named.is_lost);
-    let masters: Vec<&NamedNode> = masters.collect();
+    let masters = running_masters(imported);
+    let mut assignments = Vec::new();
+    let mut assign = |heir, slots: SlotSet, keys, missing: &mut SlotSet| {
+        missing.remove_all(&slots);
+        assignments.extend((!slots.is_empty()).then_some(Assignment {
+            imported,
+            heir,
+            slots,
+            keys,
+        }));
+    };
+    for master in masters.iter().copied() {
+        assign(
+            master,
+            still_listed(imported, master, &missing),
+            Keys::AsListed,
+            &mut missing,
+        );
+    }
+    let counts = imported.known.unowned_keys.as_ref();
     let is_master = |id: NodeId| {
         masters
             .iter()
             .any(|named| named.node.id == id)
             .then_some(id)
     };
-    let counts = imported.known.unowned_keys.as_ref();
-    let counted = counts
+    let mut counted = counts
         .map(|counts| unowned::by_keys(&missing, counts, is_master))
         .unwrap_or_default();
-    counted.values().for_each(|share| missing.remove_all(share));
-    let mut guessed: BTreeMap<NodeId, SlotSet> = BTreeMap::new();
-    // A master that seems dead may have the keys that no running node has.
-    let may_guess = counts.is_none() || !imported.has_lost_master();
-    for range in missing.ranges().into_iter().filter(|_| may_guess) {
-        if let Some(master) = likely_owner(imported, &masters, range) {
-            guessed
-                .entry(master.node.id)
-                .or_default()
-                .insert_range(range);
-        }
+    for master in masters.iter().copied() {
+        assign(
+            master,
+            counted.remove(&master.node.id).unwrap_or_default(),
+            Keys::OnHeir,
+            &mut missing,
+        );
     }
-    let of_rest = if counts.is_some() {
-        Keys::Nowhere
-    } else {
-        Keys::Unknown
+    // A master that seems dead may have the keys that no running node shows.
+    let of_rest = match counts {
+        None => Keys::Unknown,
+        Some(counts) if counts.hiding.is_empty() && !imported.has_lost_master() => Keys::Nowhere,
+        Some(_) => return assignments,
     };
-    let shares = [(counted, Keys::OnHeir), (guessed, of_rest)].into_iter();
-    let shares = shares
-        .flat_map(|(shares, keys)| shares.into_iter().map(move |(id, slots)| (id, slots, keys)));
-    let assignments = shares.filter_map(|(id, slots, keys)| {
-        Some(Assignment {
-            imported,
-            heir: imported.find(id)?,
-            slots,
-            keys,
-        })
-    });
-    assignments.collect()
+    let ranges = missing.ranges();
+    for master in masters.iter().copied() {
+        let is_likely = |range: &&SlotRange| {
+            likely_owner(imported, &masters, **range).is_some_and(|owner| owner.name == master.name)
+        };
+        assign(
+            master,
+            ranges.iter().filter(is_likely).collect(),
+            of_rest,
+            &mut missing,
+        );
+    }
+    assignments
+}
+
+/// Why redrill cannot say who gets the slots, if several masters hide keys.
+pub(super) fn obstacle(imported: &Imported<'_>) -> Option<String> {
+    let counts = imported.known.unowned_keys.as_ref()?;
+    let mut hiding = running_masters(imported);
+    hiding.retain(|named| counts.hiding.contains(&named.node.id));
+    let names: Vec<&str> = hiding.iter().map(|named| named.name.as_str()).collect();
+    (names.len() > 1).then(|| {
+        format!(
+            "{} have keys in slots that they do not own, and do not show in which. Find the slots that each had in an \
+             older list, and give them back with CLUSTER ADDSLOTS. Do not guess, and restart none of these nodes: a node \
+             that starts deletes its keys in the slots of others.",
+            list(&names)
+        )
+    })
+}
+
+fn running_masters<'a>(imported: &'a Imported<'a>) -> Vec<&'a NamedNode> {
+    let nodes = imported.nodes.iter();
+    nodes
+        .filter(|named| named.master.is_none() && !named.is_lost)
+        .collect()
+}
+
+/// The `missing` slots that some list has for this master. They stay there if only the master has deleted them.
+fn still_listed(imported: &Imported<'_>, master: &NamedNode, missing: &SlotSet) -> SlotSet {
+    let mut listed = SlotSet::new();
+    let lines = imported.known.views.iter().flat_map(|view| &view.nodes);
+    for line in lines.filter(|line| line.id == master.node.id) {
+        listed.insert_all(&line.slots);
+    }
+    listed
+        .iter()
+        .filter(|slot| missing.contains(*slot))
+        .collect()
 }
 
 /// A master with replicas and without slots has most likely lost them. Otherwise it is the smallest neighbour.
@@ -115,8 +161,8 @@ impl Assignment<'_> {
         let mut change = heirs::assign(layout, heir, &self.slots.ranges(), self.keys, &others);
         if !losers.is_empty() {
             change.cautions.push(format!(
-                "This gives up the keys in these slots on {}, where there are fewer than on {heir}. Copy them first if \
-                 you need them.",
+                "This gives up the keys in these slots on {}, because {heir} gets them. Copy them first if you \
+                 need them.",
                 list(&losers)
             ));
         }
@@ -131,7 +177,7 @@ impl Assignment<'_> {
 
     fn has_keys(&self, named: &NamedNode) -> bool {
         let counts = self.imported.known.unowned_keys.as_ref();
-        let own = counts.and_then(|counts| counts.get(&named.node.id));
+        let own = counts.and_then(|counts| counts.by_node.get(&named.node.id));
         own.is_some_and(|own| own.keys().any(|slot| self.slots.contains(*slot)))
     }
 }

@@ -6,7 +6,7 @@ use redrill_sim::checkers::describe_slots;
 use redrill_sim::words::list;
 
 use super::disagreements::{self, Mistake};
-use super::{Imported, NamedNode, NodeAnswers, diagnosis, is_member, names};
+use super::{Imported, NamedNode, NodeAnswers, is_member, names, silence};
 
 /// Of nodes or sentences of one kind, the rest is counted.
 const MOST_NAMED: usize = 8;
@@ -62,7 +62,7 @@ impl Silence {
             Self::NoAddress => named.has(NodeFlags::NOADDR),
             Self::Failed => named.has(NodeFlags::FAIL),
             Self::Suspected => named.has(NodeFlags::PFAIL),
-            Self::Disconnected => diagnosis::is_disconnected(named, imported.known),
+            Self::Disconnected => silence::is_disconnected(named, imported.known),
         })
     }
 
@@ -92,7 +92,7 @@ fn silent(imported: &Imported<'_>) -> Vec<String> {
         };
         let times = nodes
             .iter()
-            .map(|named| diagnosis::silent_ms(named, imported.known));
+            .map(|named| silence::silent_ms(named, imported.known));
         let since = times
             .min()
             .flatten()
@@ -105,9 +105,7 @@ fn silent(imported: &Imported<'_>) -> Vec<String> {
             since.unwrap_or_default()
         );
         let doubtful = names(&|named| {
-            named.owns_slots()
-                && !named.is_lost
-                && !diagnosis::is_known_to_run(named, imported.known)
+            named.owns_slots() && !named.is_lost && !silence::is_known_to_run(named, imported.known)
         });
         if !doubtful.is_empty() {
             sentence += &format!(
@@ -183,9 +181,20 @@ fn open_slots(imported: &Imported<'_>) -> Option<String> {
         names.extend((!open.is_empty()).then_some(named.name.as_str()));
         slots.insert_all(&open);
     }
+    let targets = imported
+        .nodes
+        .iter()
+        .flat_map(|named| &named.node.migrating);
+    let mut targets = targets.map(|(_, target)| imported.find(*target));
+    let of_target = if targets.any(|target| target.is_none_or(|target| target.is_lost)) {
+        " Its target is down, so clients fail for the keys that have moved, and for new ones."
+    } else {
+        ""
+    };
     (!names.is_empty()).then(|| {
         format!(
-            "A migration is not finished: {} open on {}.",
+            "A migration is not finished: {} open on {}.{of_target} If no resharding runs, finish it with redis-cli \
+             --cluster fix, once the cluster is up.",
             describe_slots(&slots.ranges()) + if slots.len() == 1 { " is" } else { " are" },
             some_of(&names)
         )

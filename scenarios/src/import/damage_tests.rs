@@ -44,6 +44,9 @@ fn forgotten() -> String {
     seen_by(&list(&[(1, ",fail")]), 2).replace("connected 0-5460", "connected")
 }
 
+/// A node with keys in this slot shows them in `INFO` only.
+const HIDDEN: Slot = Slot::MAX;
+
 /// Nodes by the last number of their address, each with its list and a slot in which it has keys.
 struct Running(Vec<(u8, String, Option<Slot>)>);
 
@@ -64,8 +67,8 @@ impl RunningNodes for Running {
     fn answers(&mut self, addresses: &[String]) -> Vec<NodeAnswers> {
         let each = addresses.iter().map(|address| {
             let mut answers = NodeAnswers::default();
-            if let Some((_, text, _)) = self.at(address) {
-                answers.set_info("hz:10");
+            if let Some((_, text, with_keys)) = self.at(address) {
+                answers.set_info(&format!("db0:keys={}", u8::from(with_keys.is_some())));
                 answers.set_nodes(text);
             }
             answers
@@ -184,7 +187,10 @@ fn the_replica_of_a_forgotten_master_is_promoted_instead_of_giving_its_slots_awa
     for text in [forgotten(), without_line.replace(&id(1), "-")] {
         let answer = answer(&cluster(&text));
         says(&answer, "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER TAKEOVER");
-        says(&answer, "m2 has keys in slots 0-5460, or does not answer");
+        says(
+            &answer,
+            "m2 may have keys in slots 0-5460, or does not answer",
+        );
         assert!(!answer.contains("Give "), "{answer}");
     }
 }
@@ -197,7 +203,10 @@ fn slots_without_an_owner_go_to_the_node_that_has_their_keys() {
         &guessed,
         "Give slots 0-999 to m1. Their keys may be on any node",
     );
-    says(&guessed, "m3 has keys in slots 0-999, or does not answer");
+    says(
+        &guessed,
+        "m3 may have keys in slots 0-999, or does not answer",
+    );
     assert!(!guessed.contains("loses no key"), "{guessed}");
     says(
         &answer(&running(&text, (3, 7)).imported()),
@@ -247,4 +256,71 @@ fn the_list_of_a_node_that_the_others_have_forgotten_is_not_of_another_cluster()
         &answer(&cluster(&both)),
         "m1 runs, but cannot be found in the list",
     );
+}
+
+#[test]
+fn a_dead_replica_is_started_only_after_its_master_has_shown_keys() {
+    let both_dead = answer(&cluster(&list(&[(2, ",fail"), (5, ",fail")])));
+    let position = |words| both_dead.find(words).expect(&both_dead);
+    assert!(position("# Start m2") < position("STOPPED: m2 has no key"));
+    assert!(position("STOPPED: m2 has no key") < position("# Start r2"));
+}
+
+#[test]
+fn a_master_at_a_new_address_is_met_only_if_it_has_the_keys_of_its_replica() {
+    let moved = answer(&cluster(&list(&[(2, ",fail,noaddr")])));
+    let position = |words| moved.find(words).expect(&moved);
+    assert!(position("STOPPED: r2 has more keys than m2") < position("CLUSTER MEET"));
+}
+
+#[test]
+fn slots_go_to_the_only_master_that_hides_keys_and_to_none_of_two() {
+    let text = list(&[]).replace("0-5460", "1000-5460");
+    says(
+        &answer(&running(&text, (3, HIDDEN)).imported()),
+        "Give slots 0-999 to m3",
+    );
+    let mut two = running(&text, (3, HIDDEN));
+    two.0[0].2 = Some(HIDDEN);
+    let answer = answer(&two.imported());
+    says(&answer, "m1 and m3 have keys in slots that they do not own");
+    assert!(!answer.contains("Give slots"), "{answer}");
+}
+
+#[test]
+fn slots_that_only_their_owners_have_deleted_go_back_to_these() {
+    let mut nodes = running(&list(&[]), (1, 2000));
+    nodes.0[0].1 = nodes.0[0].1.replace("0-5460", "0-1999");
+    nodes.0[1].1 = nodes.0[1].1.replace("5461-10922", "9501-10922");
+    let answer = answer(&nodes.imported());
+    says(&answer, "Give slots 2000-5460 to m1");
+    says(&answer, "Give slots 5461-9500 to m2");
+}
+
+#[test]
+fn a_paused_master_is_not_called_dead_and_keeps_its_slots() {
+    let with_master_that = |hangs| {
+        let mut answers = NodeAnswers::default();
+        answers.hangs = hangs;
+        let id = NodeId::from_hex(id(2).as_bytes()).unwrap();
+        answer(&cluster(&list(&[(2, ",fail"), (5, ",fail")])).with_answers([(id, answers)].into()))
+    };
+    let paused = with_master_that(true);
+    says(&paused, "Look at the process of m2 first");
+    assert!(
+        !paused.contains("does not run") && !paused.contains("FORGET"),
+        "{paused}"
+    );
+    assert!(!with_master_that(false).contains("Look at the process"));
+}
+
+#[test]
+fn a_migration_says_if_its_target_is_down() {
+    let open = |flags| {
+        answer(&cluster(
+            &list(flags).replace("0-5460", &format!("0-5460 [7->-{}]", id(2))),
+        ))
+    };
+    says(&open(&[(2, ",fail")]), "Its target is down");
+    assert!(!open(&[]).contains("target is down"));
 }

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use redrill_node::{NodeFlags, NodeId, SavedNode, Slot, SlotRange, SlotSet};
+use redrill_node::{NodeFlags, NodeId, Slot, SlotRange, SlotSet};
 use redrill_sim::dead_ends::{DeadEnd, dead_ends, unowned};
 use redrill_sim::state::{ClusterState, NodeState, Shortage, SilentMaster};
 use redrill_sim::succession::quorum;
@@ -10,15 +10,16 @@ use redrill_sim::trace::NodeInfo;
 
 use redrill_sim::words::list;
 
+use super::disagreements::{self, Mistake};
 use super::facts::ReplicaData;
-use super::{NamedNode, NodeAnswers, RealCluster, disagreements};
+use super::silence::{hanging, has_new_id, is_suspected, lacks_votes};
+use super::{NamedNode, RealCluster};
 use crate::drill::Condition;
-
-/// The default of `cluster-node-timeout`, in ms.
-const NODE_TIMEOUT_MS: u64 = 15_000;
 
 const ELECTION: &str = "an election is still running";
 const ONE_VIEW: &str = "the list is that of a node which is cut off or out of date";
+const CONTINUES: &str = "a paused process continues";
+const GOSSIP: &str = "gossip brings a forgotten node back, which takes a minute";
 const PASSING: &str = "this lasts only a moment";
 
 /// Why slots have no master.
@@ -33,114 +34,9 @@ pub(super) struct Problem {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cause {
     NodesAreDown,
+    MastersHang,
     NoOwner,
     Disagreement,
-}
-
-/// Marks the nodes that do not run. Only a majority of the masters turns `fail?` into `fail`, so without one, the suspected
-/// nodes count too, unless they are known to run.
-pub(super) fn mark_lost(nodes: &mut [NamedNode], known: &RealCluster) {
-    let is_flagged = |named: &NamedNode| has_new_id(named) || named.has(NodeFlags::FAIL);
-    let is_silent = |named: &NamedNode| is_suspected(named, known) || is_disconnected(named, known);
-    let slots_of = |is_meant: &dyn Fn(&NamedNode) -> bool| -> usize {
-        let owners = nodes
-            .iter()
-            .filter(|named| named.owns_slots() && is_meant(named));
-        owners.map(|named| named.node.slots.len()).sum()
-    };
-    // CLUSTER INFO is then some seconds newer than the list.
-    let have_failed_since = known.cluster_info.failed_slots > slots_of(&is_flagged)
-        && known.cluster_info.failed_slots
-            == slots_of(&|named| is_flagged(named) || is_silent(named));
-    let voters = || nodes.iter().filter(|named| named.owns_slots());
-    let reached = voters().filter(|named| !is_flagged(named) && !is_suspected(named, known));
-    let has_majority = reached.count() >= quorum(voters().count());
-    for named in nodes {
-        let was_tried = known.asked.is_some() && !is_known_to_run(named, known);
-        named.is_lost = is_flagged(named)
-            || is_silent(named) && (was_tried || have_failed_since && named.owns_slots())
-            || is_suspected(named, known) && (!has_majority || is_overdue(named, known));
-    }
-}
-
-/// Whether the others have had the time to agree that it has failed.
-fn is_overdue(named: &NamedNode, known: &RealCluster) -> bool {
-    let timeout = known.running("cluster-node-timeout").value();
-    let timeout_ms = timeout
-        .and_then(|value| value.parse().ok())
-        .unwrap_or(NODE_TIMEOUT_MS);
-    silent_ms(named, known).is_some_and(|ms| ms > timeout_ms.saturating_mul(3) / 2)
-}
-
-/// For how long a ping to it had no answer when the list was printed, at least.
-pub(super) fn silent_ms(named: &NamedNode, known: &RealCluster) -> Option<u64> {
-    let printed_ms = known.views.iter().map(|view| view.last_pong_ms).max()?;
-    let sent_ms = Some(named.node.ping_sent_ms).filter(|ms| *ms > 0)?;
-    printed_ms.checked_sub(sent_ms)?.try_into().ok()
-}
-
-/// A `nodes.conf` shows the links of the moment when it was written, which is often the start of the node.
-pub(super) fn is_disconnected(named: &NamedNode, known: &RealCluster) -> bool {
-    !named.node.link_up && !named.has(NodeFlags::MYSELF) && !known.views.is_empty()
-}
-
-/// Whether the masters would refuse their votes to the replica of a lost master: they do not know it as the owner of its
-/// slots, or they have had the time to mark it as failed and have not.
-pub(super) fn lacks_votes(nodes: &[NamedNode], known: &RealCluster) -> bool {
-    let is_voter = |id| {
-        nodes
-            .iter()
-            .any(|named| named.node.id == id && named.owns_slots())
-    };
-    let of_voters = || {
-        known
-            .views
-            .iter()
-            .filter(|view| view.observer().is_some_and(is_voter))
-    };
-    let mut lost = nodes
-        .iter()
-        .filter(|named| named.is_lost && named.owns_slots());
-    lost.any(|named| {
-        let has_slots =
-            |line: &SavedNode| line.id == named.node.id && line.slots == named.node.slots;
-        !known.nodes.iter().any(has_slots)
-            || of_voters().any(|view| !view.nodes.iter().any(|line| line.id == named.node.id))
-            || of_voters().next().is_none()
-                && is_suspected(named, known)
-                && is_overdue(named, known)
-    })
-}
-
-fn is_suspected(named: &NamedNode, known: &RealCluster) -> bool {
-    named.has(NodeFlags::PFAIL) && !is_known_to_run(named, known)
-}
-
-/// It has answered, or its pod is ready at its address.
-pub(super) fn is_known_to_run(named: &NamedNode, known: &RealCluster) -> bool {
-    let pod = known
-        .in_pods
-        .as_ref()
-        .and_then(|pods| pods.pod(named.node.id));
-    let is_ready = pod
-        .zip(named.node.address.ip)
-        .is_some_and(|(pod, ip)| pod.ready_at.contains(&ip));
-    is_ready
-        || known
-            .answers
-            .get(&named.node.id)
-            .is_some_and(NodeAnswers::runs)
-}
-
-/// A warning about nodes that run, although the list suspects them.
-pub(super) fn cut_off(nodes: &[NamedNode], known: &RealCluster) -> Option<String> {
-    let running = nodes
-        .iter()
-        .filter(|named| named.has(NodeFlags::PFAIL) && is_known_to_run(named, known));
-    let names: Vec<_> = running.map(|named| &named.name).collect();
-    (!names.is_empty()).then(|| format!(
-  "The node that printed the list cannot reach {} (fail?), although they answer or their pods are ready. If that \
-             lasts, check the network for the cluster bus port. The drill does not have this partition.", list(&names)))
 }
 
 /// Gives the nodes the `state` and the open slots that they have in the drill.
@@ -232,20 +128,40 @@ pub(super) fn diagnose(
         .map(|found| Problem {
             cause: Cause::Disagreement,
             sentence: found.sentence(),
-            unless: Some(PASSING),
+            unless: Some(if found.mistake == Mistake::Unknown {
+                GOSSIP
+            } else {
+                PASSING
+            }),
         });
+    let of_lost = of_lost_nodes(nodes, known).into_iter();
+    of_lost.chain(without_owner).chain(disagreements).collect()
+}
+
+fn of_lost_nodes(nodes: &[NamedNode], known: &RealCluster) -> Vec<Problem> {
+    let hanging = hanging(nodes, known);
+    if !hanging.is_empty() {
+        return vec![Problem {
+            cause: Cause::MastersHang,
+            sentence: format!(
+                "Connections to {} open, but no answer comes",
+                list(&hanging)
+            ),
+            unless: Some(CONTINUES),
+        }];
+    }
     let unless = doubt_about_lost(nodes, known);
-    let of_lost = of_lost_nodes(nodes, known)
+    let problems = of_dead_nodes(nodes, known)
         .into_iter()
         .map(|sentence| Problem {
             cause: Cause::NodesAreDown,
             sentence,
             unless,
         });
-    of_lost.chain(without_owner).chain(disagreements).collect()
+    problems.collect()
 }
 
-fn of_lost_nodes(nodes: &[NamedNode], known: &RealCluster) -> Vec<String> {
+fn of_dead_nodes(nodes: &[NamedNode], known: &RealCluster) -> Vec<String> {
     let replaced = nodes
         .iter()
         .filter(|named| named.condition == Some(Condition::Replaced));
@@ -359,9 +275,4 @@ fn slots(named: &NamedNode) -> Vec<SlotRange> {
         true => named.node.slots.ranges(),
         false => Vec::new(),
     }
-}
-
-/// Another node answers at its address. It has moved, or it came back without its `nodes.conf`.
-fn has_new_id(named: &NamedNode) -> bool {
-    named.node.flags.contains(NodeFlags::NOADDR)
 }

@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{Address, NodeFlags, NodeId, Slot};
+use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, Slot};
 
 use super::merged::{self, View};
+use super::unowned::{self, KeyCounts};
 use super::{NodeAnswers, RealCluster, lists};
 
 /// A second round asks the nodes and addresses that only the lists of the first one have.
@@ -124,21 +125,29 @@ impl RealCluster {
 
     /// Slots without an owner may have keys on any node.
     fn count_keys(&mut self, contacts: &BTreeMap<String, Contact>, running: &mut dyn RunningNodes) {
-        let slots: Vec<Slot> = super::unowned::slots(&self.nodes).iter().collect();
-        if slots.is_empty() {
+        let unowned = unowned::slots(&self.nodes);
+        if unowned.is_empty() {
             return;
         }
-        let mut by_node = BTreeMap::new();
+        let all: Vec<Slot> = (0..SLOT_COUNT as Slot).collect();
+        let mut found = KeyCounts::default();
         for (address, contact) in contacts {
             if !self.has_view_of(contact.id()) {
                 continue;
             }
-            let Some(counts) = running.count_keys(address, &slots) else {
+            let Some(counts) = running.count_keys(address, &all) else {
                 return;
             };
-            let counts = slots.iter().copied().zip(counts);
-            by_node.insert(contact.id(), counts.filter(|(_, keys)| *keys > 0).collect());
+            let shown: u64 = counts.iter().sum();
+            let counts = all.iter().copied().zip(counts);
+            let counts: BTreeMap<_, _> = counts
+                .filter(|(slot, keys)| *keys > 0 && unowned.contains(*slot))
+                .collect();
+            if counts.is_empty() && contact.answers.keys().is_some_and(|keys| keys > shown) {
+                found.hiding.insert(contact.id());
+            }
+            found.by_node.insert(contact.id(), counts);
         }
-        self.unowned_keys = Some(by_node);
+        self.unowned_keys = Some(found);
     }
 }

@@ -32,6 +32,7 @@ mod repairs;
 mod settings;
 mod shards;
 mod short_ids;
+mod silence;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -450,7 +451,7 @@ struct NamedNode {
     node: SavedNode,
     master: Option<String>,
     zone: String,
-    /// Whether we take it for down, see [`diagnosis::mark_lost`].
+    /// Whether we take it for down, see [`silence::mark_lost`].
     is_lost: bool,
     condition: Option<Condition>,
     importing: SlotSet,
@@ -499,7 +500,7 @@ impl<'a> Imported<'a> {
         nodes.sort_by_key(|named| (named.master.is_some(), order(&named.name)));
         names::name_after_pods(&mut nodes, known);
         let zones = zones::assign(&mut nodes, rules)?;
-        diagnosis::mark_lost(&mut nodes, known);
+        silence::mark_lost(&mut nodes, known);
         diagnosis::mark_conditions(&mut nodes, known);
         let problems = diagnosis::diagnose(&nodes, known, &families.presumed);
         let mut notes =

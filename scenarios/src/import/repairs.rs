@@ -6,7 +6,7 @@ use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::diagnosis::{Cause, Problem};
 use super::disagreements::{self, Mistake};
-use super::{Imported, assignments};
+use super::{Imported, assignments, silence};
 use crate::advice::change::Change;
 use crate::advice::heirs::Hints;
 use crate::advice::layout::Layout;
@@ -52,7 +52,11 @@ pub(super) fn tried(imported: &Imported<'_>, drill: &str) -> (Vec<String>, Strin
     );
     blocks.extend(are_slots_left.then(|| format!("{}\n", wrapped(SLOTS_ARE_LEFT, TERMINAL_WIDTH))));
     if blocks.is_empty() {
-        text += "  redrill has found no commands that repair this.\n";
+        let why = silence::of_hanging(&imported.nodes, imported.known)
+            .or_else(|| assignments::obstacle(imported));
+        let why =
+            why.unwrap_or_else(|| "redrill has found no commands that repair this.".to_owned());
+        text += &(wrapped(&format!("  {why}"), TERMINAL_WIDTH) + "\n");
     }
     text += &blocks.concat();
     if imported.known.asked.is_none() {
@@ -121,7 +125,7 @@ fn remedies(imported: &Imported<'_>, layout: &Layout) -> Vec<Remedy> {
         return Vec::new();
     };
     as_it_is.remedies_with(&Hints {
-        lacks_votes: super::diagnosis::lacks_votes(&imported.nodes, imported.known),
+        lacks_votes: silence::lacks_votes(&imported.nodes, imported.known),
         unowned: unowned_somewhere(imported),
     })
 }

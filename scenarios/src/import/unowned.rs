@@ -3,12 +3,28 @@
 //! They can be on any node: on a master after `CLUSTER DELSLOTS`, or on the replica of a master that the others have
 //! forgotten. A new owner without them hides them, and makes such a replica delete them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{NodeId, SLOT_COUNT, SavedNode, Slot, SlotRange, SlotSet};
 
-/// By node, its numbers of keys in the slots without an owner. Slots without a key are left out.
-pub(super) type KeyCounts = BTreeMap<NodeId, BTreeMap<Slot, u64>>;
+/// The keys that the running nodes have in slots without an owner.
+#[derive(Clone, Default, Debug)]
+pub(super) struct KeyCounts {
+    /// Slots without a key are left out.
+    pub(super) by_node: BTreeMap<NodeId, BTreeMap<Slot, u64>>,
+    /// The nodes with more keys than their slots show. Redis 8.8 counts none in a slot that the node does not own.
+    pub(super) hiding: BTreeSet<NodeId>,
+}
+
+impl KeyCounts {
+    /// The masters of the nodes that hide keys. `master_of` is `None` for a node whose keys do not count.
+    pub(super) fn hiding_shards(
+        &self,
+        master_of: impl Fn(NodeId) -> Option<NodeId>,
+    ) -> BTreeSet<NodeId> {
+        self.hiding.iter().copied().filter_map(master_of).collect()
+    }
+}
 
 /// The slots that no master has.
 pub(super) fn slots<'a>(nodes: impl IntoIterator<Item = &'a SavedNode>) -> SlotSet {
@@ -25,7 +41,7 @@ pub(super) fn slots<'a>(nodes: impl IntoIterator<Item = &'a SavedNode>) -> SlotS
 }
 
 /// By master, the slots in which its shard has the most keys. `master_of` is `None` for a node whose keys do not count.
-/// An empty slot goes with its neighbours, unless its whole range is empty.
+/// An empty slot goes with its neighbours. A range that seems empty goes to the only shard that hides keys, if any.
 pub(super) fn by_keys(
     unowned: &SlotSet,
     counts: &KeyCounts,
@@ -33,13 +49,16 @@ pub(super) fn by_keys(
 ) -> BTreeMap<NodeId, SlotSet> {
     let holder = |slot: Slot| {
         let holders = counts
+            .by_node
             .iter()
             .filter_map(|(node, keys)| Some((keys.get(&slot)?, master_of(*node)?)));
         holders.max().map(|(_, master)| master)
     };
+    let hiding = counts.hiding_shards(&master_of);
+    let only_hiding = hiding.first().copied().filter(|_| hiding.len() == 1);
     let mut shares: BTreeMap<NodeId, SlotSet> = BTreeMap::new();
     for range in unowned.ranges() {
-        let Some(mut master) = (range.first..=range.last).find_map(holder) else {
+        let Some(mut master) = (range.first..=range.last).find_map(holder).or(only_hiding) else {
             continue;
         };
         for slot in range.first..=range.last {

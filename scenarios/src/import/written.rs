@@ -164,7 +164,7 @@ impl<'a> Facts<'a> {
             ));
         }
         warnings.extend(super::damage::warnings(self.imported));
-        warnings.extend(super::diagnosis::cut_off(&self.imported.nodes, known));
+        warnings.extend(super::silence::cut_off(&self.imported.nodes, known));
         warnings.extend(known.list_warnings());
         warnings.extend(known.unreached.iter().map(|address| {
             format!("redis-cli could not reach {address}, so this node may be missing. CLUSTER NODES lists all nodes.")

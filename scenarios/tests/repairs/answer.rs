@@ -108,6 +108,8 @@ impl Answer {
         all_are(" can be started", &[Fate::CanStart])
             || is_lost(" cannot be started")
             || is_lost(" came back without its nodes.conf")
+            || is_lost(" came back without their nodes.conf")
+            || all_are(" run at other addresses, with their files", &[Fate::Runs])
             || all_are(" runs at another address, with its files", &[Fate::Runs])
             || all_are(" can be found at a new address", &[Fate::Runs])
     }

@@ -50,7 +50,7 @@ pub(crate) fn on(cluster: &mut Cluster<'_>, node: usize) -> Option<Keys> {
 pub(crate) fn count(cluster: &mut Cluster<'_>, node: usize, slots: &[Slot]) -> Option<Vec<u64>> {
     let mut counts = vec![0; SLOT_COUNT];
     for key in on(cluster, node)? {
-        counts[usize::from(slot(&key))] += 1;
+        counts[usize::from(slot(&key))] += u64::from(!hides(cluster, node, slot(&key)));
     }
     Some(
         slots
@@ -58,6 +58,24 @@ pub(crate) fn count(cluster: &mut Cluster<'_>, node: usize, slots: &[Slot]) -> O
             .map(|slot| counts[usize::from(*slot)])
             .collect(),
     )
+}
+
+/// Unlike a built-in node, a real Redis 8.8 counts no key in a slot that its shard does not have.
+fn hides(cluster: &Cluster<'_>, node: usize, slot: Slot) -> bool {
+    let own = cluster.state_of(node);
+    let master = own
+        .and_then(|own| own.replica_of)
+        .map_or(Some(node), |id| cluster.with_id(id));
+    let lacks_slot = master
+        .and_then(|master| cluster.state_of(master))
+        .is_some_and(|master| {
+            !master
+                .slots
+                .iter()
+                .chain(&master.importing)
+                .any(|range| range.contains(slot))
+        });
+    lacks_slot && cluster.scenario.engine.name() == "redis-8.8"
 }
 
 pub(crate) struct Copies {

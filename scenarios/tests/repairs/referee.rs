@@ -34,7 +34,11 @@ pub(crate) struct Judged {
 }
 
 /// The words by which a repair says that it gives up keys.
-const NAMED_LOSSES: [&str; 2] = ["gives up", "leaves a shard without its keys"];
+const NAMED_LOSSES: [&str; 3] = [
+    "This gives up all keys",
+    "This gives up the keys",
+    "leaves a shard without its keys",
+];
 
 /// A caution that names a loss for a setting that the evidence does not show.
 const POSSIBLE_LOSS: &str = "If so, this loses";

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
 use redrill::sim::scenario::StepAction;
-use redrill_node::{Slot, SlotRange};
+use redrill_node::{SLOT_COUNT, Slot, SlotRange};
 
 use crate::answer::Answer;
 use crate::cluster::Cluster;
@@ -135,16 +135,23 @@ impl Terminal<'_, '_> {
             .unwrap_or_else(|error| error))
     }
 
-    /// The input has a `CLUSTER COUNTKEYSINSLOT` for each of some slots, and then other commands.
+    /// No client writes, so we need no transaction.
     fn pipe(&mut self, address: &str, input: &str) -> Result<String, String> {
         let node = self.node_at(address)?;
-        let slot = |line: &str| line.strip_prefix("CLUSTER COUNTKEYSINSLOT ")?.parse().ok();
-        let lines: Vec<&str> = input.split_terminator('\x1e').collect();
-        self.counted = lines.iter().copied().map_while(slot).collect();
-        let counts = keys::count(self.cluster, node, &self.counted).ok_or("no reply")?;
-        let mut replies: Vec<String> = counts.iter().map(u64::to_string).collect();
-        for line in &lines[self.counted.len()..] {
-            replies.push(self.cluster.ask(node, line).unwrap_or_else(|error| error));
+        let all: Vec<Slot> = (0..SLOT_COUNT as Slot).collect();
+        let counts = keys::count(self.cluster, node, &all).ok_or("no reply")?;
+        let (mut replies, mut counted) = (Vec::new(), Vec::new());
+        for line in input.split_terminator('\x1e') {
+            if let Some(slot) = line.strip_prefix("CLUSTER COUNTKEYSINSLOT ") {
+                let slot: Slot = slot.parse().unwrap();
+                counted.push(slot);
+                replies.push(counts[usize::from(slot)].to_string());
+            } else if !["MULTI", "EXEC"].contains(&line) {
+                replies.push(self.cluster.ask(node, line).unwrap_or_else(|error| error));
+            }
+        }
+        if !input.starts_with("MULTI") {
+            self.counted = counted;
         }
         Ok(replies.join("\n"))
     }

@@ -205,6 +205,32 @@ fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
         vec![restart("all", "address = 'new'")],
         vec![run(&delete, "all")],
         vec![run(&delete, master)],
+        vec![run(
+            &format!(
+                "CLUSTER DELSLOTSRANGE {} {}",
+                range.last.saturating_sub(999),
+                (range.last + 1000).min(16_383)
+            ),
+            "all",
+        )],
+        vec![
+            run(
+                &format!(
+                    "CLUSTER DELSLOTSRANGE {} {}",
+                    range.last.saturating_sub(999).max(range.first),
+                    range.last
+                ),
+                master,
+            ),
+            run(
+                &format!(
+                    "CLUSTER DELSLOTSRANGE {} {}",
+                    range.last + 1,
+                    range.last + 1000
+                ),
+                "masters",
+            ),
+        ],
         vec![
             run(&open("IMPORTING", master), other),
             run(&open("MIGRATING", other), master),

@@ -135,6 +135,22 @@ impl Connection {
     }
 }
 
+/// Whether a connection opens and stays silent. The kernel accepts connections for a paused process too.
+pub(super) fn hangs(address: &str) -> bool {
+    let Ok(mut stream) = connect(address) else {
+        return false;
+    };
+    let read = stream
+        .write_all(b"PING\r\n")
+        .and_then(|()| stream.read(&mut [0]));
+    read.is_err_and(|error| {
+        matches!(
+            error.kind(),
+            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut
+        )
+    })
+}
+
 /// A server that does not know `AUTH` repeats its arguments, and cuts off long ones.
 fn without_arguments(refused: &str, password: &str) -> String {
     let refused = refused.split(", with args").next().unwrap_or_default();

@@ -8,7 +8,7 @@ use redrill::import::{AVAILABILITY_ZONE, HOST_SETTINGS, NodeAnswers, RunningNode
 use redrill_node::Slot;
 
 use super::access::Access;
-use super::connection::{Connection, Question};
+use super::connection::{self, Connection, Question};
 
 /// The time between two replies to `INFO`, from which the write rate follows.
 const MEASURED: Duration = Duration::from_secs(1);
@@ -88,6 +88,9 @@ fn answer(address: &str, access: &Access) -> NodeAnswers {
         info?;
         measure_writes(&mut connection, &mut answers, started)
     });
+    answers.hangs = asked.is_err()
+        && answers.number("uptime_in_seconds").is_none()
+        && connection::hangs(address);
     answers.problems.extend(asked.err());
     answers
 }

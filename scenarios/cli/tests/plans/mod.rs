@@ -437,7 +437,7 @@ fn a_pasted_repair_promotes_a_replica_only_if_it_has_keys() {
         if has_keys {
             ended.assert(0, "OK")
         } else {
-            ended.assert(1, "has no key of its shard")
+            ended.assert(1, "has no key in slots")
         }
         assert_eq!(operator.ask("r1", "ROLE").starts_with("master"), has_keys);
     }

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::handle;
-use crate::advice::guard::{self, Guard};
+use crate::advice::guard::Guard;
 use crate::advice::kubectl;
 use crate::advice::layout::Layout;
 use crate::advice::shell::{Shell, UnknownNode, quoted};
@@ -84,9 +84,15 @@ impl Lines<'_> {
 
     /// Defines a function for the guard, and returns its name.
     fn guard(&mut self, node: &str, guard: &Guard) -> Result<String, UnknownNode> {
-        let earlier = self.functions.matches("\nguard_").count();
-        if earlier == 0 {
-            let _ = writeln!(self.functions, "{}", guard::FUNCTIONS);
+        let earlier = self
+            .functions
+            .lines()
+            .filter(|line| line.starts_with("guard_"))
+            .count();
+        for function in guard.functions() {
+            if !self.functions.contains(function) {
+                let _ = writeln!(self.functions, "{function}");
+            }
         }
         let name = format!("guard_{}", earlier + 1);
         let test = guard.test(node, |asked| {

@@ -3,9 +3,11 @@
 //! The block is a subshell. A shell reads all of it before it runs the first line, and `exit` ends only the block. So no
 //! command runs after a refusal or after a condition that did not come true.
 
+use indexmap::IndexSet;
+
 use super::{COLUMNS, COMPARE, PASSWORD, Shell, UnknownNode, comment, folded, quoted, required};
 use crate::advice::change::{Change, Task};
-use crate::advice::guard::{self, Guard};
+use crate::advice::guard::Guard;
 use crate::advice::kubectl;
 use crate::advice::step::{Action, Check, Fact, Step, Wanted, Word};
 
@@ -54,9 +56,12 @@ impl Shell<'_> {
             lines.push(WANT.to_owned());
             lines.extend(self.pod_functions());
         }
-        if steps.iter().any(|step| step.guards().next().is_some()) {
-            lines.push(guard::FUNCTIONS.to_owned());
-        }
+        let functions = steps
+            .iter()
+            .flat_map(Step::guards)
+            .flat_map(Guard::functions);
+        let functions: IndexSet<_> = functions.map(|function| (*function).to_owned()).collect();
+        lines.extend(functions);
         let mut checks = steps.iter().flat_map(Step::checks);
         if checks.any(|check| check.fact.holder().is_some()) {
             lines.push(COMPARE.to_owned());

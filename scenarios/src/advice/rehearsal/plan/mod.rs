@@ -22,7 +22,7 @@ use crate::advice::change::Change;
 use crate::advice::layout::Layout;
 use crate::advice::now::{self, AsItIs, Remedy};
 use crate::advice::script::{self, Stage};
-use crate::advice::{next_start, placement, settings};
+use crate::advice::{next_start, placement, returns, settings};
 
 /// Of the failures that a change helps with, the rest is counted.
 const MOST_NAMED: usize = 3;
@@ -153,7 +153,7 @@ impl<'a> Search<'a> {
             advice: it.advice(),
         }));
         for rule in [
-            now::bring_back,
+            returns::bring_back,
             settings::masterauth,
             now::reconnect,
             now::close_slots,
