@@ -110,8 +110,8 @@ impl Guard {
     pub(super) fn problem(&self, node: &str) -> String {
         match self {
             Self::HasKeys(slots) | Self::MayHaveKeys(slots) => format!(
-                "{node} has no key in {}, or does not answer. If a node that is down has them in its files, start \
-                 that. If these slots are empty, set ACCEPT_EMPTY=yes.",
+                "{node} has no key in {}, or does not answer. If a node that is down or forgotten has them, \
+                 bring that back. If these slots are empty, set ACCEPT_EMPTY=yes.",
                 describe_slots(slots)
             ),
             Self::HasKeysFor { replica, .. } => format!(

@@ -3,6 +3,8 @@
 //! When a node takes slots, the replicas of their old master copy it, and other nodes no longer serve the keys that they
 //! have in them. Our run only assumes where the keys are. So each such step first counts them on the real nodes.
 
+use std::collections::BTreeSet;
+
 use redrill_node::{NodeId, SlotRange, SlotSet};
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::state::NodeState;
@@ -108,14 +110,38 @@ impl Situation<'_> {
                 (condition, !node.may_stand)
             });
             let mut replicas = replicas.into_iter().map(|(replica, _)| replica);
+            let heir = replicas.next()?;
+            let siblings: BTreeSet<u16> = replicas.chain(self.listed_replicas(master)).collect();
             Some(Succession {
                 master,
                 slots,
-                heir: replicas.next()?,
-                siblings: replicas.collect(),
+                heir,
+                siblings: siblings
+                    .into_iter()
+                    .filter(|sibling| *sibling != heir)
+                    .collect(),
             })
         });
         each.collect()
+    }
+
+    /// The node of the layout, if it was down before the run.
+    fn down_in_layout(&self, id: NodeId) -> Option<usize> {
+        let node = self.layout.find(self.name_of_old(id)?)?;
+        (!self.layout.runs(node)).then_some(node)
+    }
+
+    /// The running replicas of a master that is down in the real cluster. In our run, one may have migrated away.
+    fn listed_replicas(&self, master: NodeId) -> Vec<u16> {
+        let master = self.down_in_layout(master);
+        let is_replica = |node: &u16| {
+            master.is_some() && self.layout.nodes()[usize::from(*node)].replica_of == master
+        };
+        self.state
+            .members()
+            .map(|(node, _)| node)
+            .filter(is_replica)
+            .collect()
     }
 
     fn has_votes(&self) -> bool {
@@ -133,7 +159,20 @@ impl Situation<'_> {
              that is empty, set ACCEPT_EMPTY=yes."
                 .to_owned(),
         );
-        for Succession { heir, .. } in successions {
+        for Succession { heir, siblings, .. } in successions {
+            let siblings: Vec<&str> = siblings
+                .into_iter()
+                .map(|sibling| self.name(sibling))
+                .collect();
+            if !siblings.is_empty() {
+                change.cautions.push(format!(
+                    "{0} will overwrite the data of {1}, and equal numbers of keys do not show which are newer. Check \
+                     that {0} has the highest master_repl_offset in INFO. If one of them has restarted, that does not \
+                     tell either: copy the files of {1} first.",
+                    self.name(heir),
+                    list(&siblings)
+                ));
+            }
             if self
                 .layout
                 .scenario
@@ -152,15 +191,10 @@ impl Situation<'_> {
 
     /// For the shards in which no replica has data. For a failure that is only rehearsed, the advice is to let one sync.
     pub(super) fn promote_empty(&self) -> Option<Change> {
-        let is_down_now = |master| {
-            let node = self
-                .name_of_old(master)
-                .and_then(|name| self.layout.find(name));
-            node.is_some_and(|node| !self.layout.runs(node))
-        };
         let mut successions = self.successions();
         successions.retain(|succession| {
-            self.layout.lacks_data(succession.heir.into()) && is_down_now(succession.master)
+            self.layout.lacks_data(succession.heir.into())
+                && self.down_in_layout(succession.master).is_some()
         });
         let how = if self.has_votes() {
             Failover::Force
@@ -237,7 +271,6 @@ impl Situation<'_> {
         };
         let mut step = Step::new(heir, Action::Try(words(command)))
             .only_if(self.hints.owner_is_gone(slots))
-            .only_if(has_data.then_some(Fact::Guard(has_keys)))
             .until([Fact::IsMaster]);
         for &sibling in &succession.siblings {
             let guard = Guard::HasNoMoreKeys {
@@ -255,7 +288,8 @@ impl Situation<'_> {
             });
             step.before.extend(have_no_keys(others, unowned));
         }
-        step
+        // This comes last, because the other checks name the node that has the keys.
+        step.only_if(has_data.then_some(Fact::Guard(has_keys)))
     }
 
     /// The other nodes whose keys are no copy of a running master's.
@@ -309,6 +343,11 @@ impl Situation<'_> {
 "Make sure first that {names} cannot run: a master that is only paused or cut off would delete its keys."
 ));
         change.cautions.push(giving_up(&names));
+        if self.layout.lacks_engine() {
+            change.cautions.push(
+                "The commands need Redis 7 or Valkey. For Redis 6.2, give --engine.".to_owned(),
+            );
+        }
         change
             .cautions
             .extend(self.of_dead_replicas(old.iter().map(|(_, id)| *id)));
@@ -415,8 +454,9 @@ pub(crate) fn assign(
     change.cautions.push(match keys {
         Keys::AsListed => format!("Other nodes still list {master} as their owner."),
         Keys::OnHeir => format!("{master} has keys in them."),
-        Keys::Nowhere => "No node that answers has a key in them. This gives up any that a node which is down has in its files: \
-                          start such a node first, and ask again."
+        Keys::Nowhere => "No node of the cluster that answers has a key in them. A master that is down, or that all others \
+                          have forgotten, may still have some, and would lose them. So the commands stop until you have \
+                          checked that, and set ACCEPT_EMPTY=yes."
             .to_owned(),
         Keys::Unknown => format!(
             "Their keys may be on any node. So the commands count them first, and stop unless only {master} has some. If \
@@ -426,10 +466,9 @@ pub(crate) fn assign(
     let mut step = Step::new(master, Action::Send(add_slots(layout, slots)));
     if keys != Keys::AsListed {
         step.before = have_no_keys(others.iter().copied(), slots);
+        step = step.only_if([Fact::Guard(Guard::MayHaveKeys(slots.to_vec()))]);
     }
-    let has_keys = matches!(keys, Keys::OnHeir | Keys::Unknown)
-        .then(|| Fact::Guard(Guard::MayHaveKeys(slots.to_vec())));
-    change.on(master, [Act::Repair(step.only_if(has_keys))]);
+    change.on(master, [Act::Repair(step)]);
     change
 }
 

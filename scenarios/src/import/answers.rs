@@ -137,6 +137,21 @@ impl NodeAnswers {
             .ok()
     }
 
+    /// Whether it has missed writes that another replica has. Offsets can be compared only within one replication id.
+    pub(super) fn is_behind(&self, other: &Self) -> bool {
+        let offsets = self
+            .number("master_repl_offset")
+            .zip(other.number("master_repl_offset"));
+        let keys = self.keys().zip(other.keys());
+        let is_clearly_less = |own: u64, more: u64| own < more - more / 20;
+        let has_same_history = self.field("master_replid") == other.field("master_replid");
+        match keys {
+            Some((own, more)) if is_clearly_less(own, more) => true,
+            Some((more, fewer)) if is_clearly_less(fewer, more) => false,
+            Some(_) | None => has_same_history && offsets.is_some_and(|(own, other)| own < other),
+        }
+    }
+
     /// Whether it has no key, and its link has not been up since its start.
     pub(super) fn has_never_synced(&self) -> bool {
         // Without keys, the last section is empty. The one before it shows that the reply is complete.

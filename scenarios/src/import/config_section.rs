@@ -18,7 +18,7 @@ use crate::drill::unknown::{self, CONFLICT, Tried, UNKNOWN, one_of};
 const HOSTNAME: &str = "cluster-announce-hostname";
 const ENDPOINT_TYPE: &str = "cluster-preferred-endpoint-type";
 
-const UNREAD_MASTERAUTH: &str = "The cluster has a password, and no source shows the masterauth of the masters. \
+const UNREAD_MASTERAUTH: &str = "The cluster seems to have a password, and no source shows the masterauth of the masters. \
     Without it, a master cannot sync after a failover. Give --config the saved output of \
     `redis-cli --cluster call HOST:PORT CONFIG GET '*'`.";
 

@@ -214,7 +214,7 @@ fn slots_without_an_owner_go_to_the_node_that_has_their_keys() {
     );
     says(
         &answer(&running(&text, (3, 12_000)).imported()),
-        "No node that answers has a key",
+        "all others have forgotten, may still have some",
     );
 }
 
@@ -252,10 +252,11 @@ fn the_list_of_a_node_that_the_others_have_forgotten_is_not_of_another_cluster()
         .collect::<Vec<_>>()
         .join("\n");
     let both = format!("{}\n{text}", without_m1.replace(&id(1), "-"));
-    says(
-        &answer(&cluster(&both)),
-        "m1 runs, but cannot be found in the list",
-    );
+    let forgotten = answer(&cluster(&both));
+    says(&forgotten, "m1 runs, but cannot be found in the list");
+    says(&forgotten, "-h 10.0.0.2 -p 6379 CLUSTER MEET 10.0.0.1 6379");
+    let given_away = answer(&cluster(&both.replacen("5461-10922", "0-10922", 1)));
+    assert!(!given_away.contains("6379 CLUSTER MEET"), "{given_away}");
 }
 
 #[test]
@@ -323,4 +324,34 @@ fn a_migration_says_if_its_target_is_down() {
     };
     says(&open(&[(2, ",fail")]), "Its target is down");
     assert!(!open(&[]).contains("target is down"));
+}
+
+#[test]
+fn of_two_replicas_with_as_many_keys_the_one_with_later_writes_is_promoted() {
+    let text = with(&list(&[(2, ",fail")]), 6, |line| {
+        line.replace(&id(3), &id(2))
+    });
+    let answers = [(5, 10), (6, 20)].map(|(node, offset)| {
+        let mut answers = NodeAnswers::default();
+        answers.set_info(&format!(
+            "master_replid:a\nmaster_repl_offset:{offset}\ndb0:keys=9"
+        ));
+        (NodeId::from_hex(id(node).as_bytes()).unwrap(), answers)
+    });
+    says(
+        &answer(&cluster(&text).with_answers(answers.into())),
+        "r2b will overwrite the data of r2a",
+    );
+    assert!(!answer(&cluster(&list(&[(2, ",fail")]))).contains("will overwrite"));
+}
+
+#[test]
+fn the_list_after_that_of_a_reset_node_keeps_its_first_lines() {
+    let alone = format!(
+        "{} 10.0.0.4:6379@16379 myself,master - 0 0 0 connected\n",
+        id(4)
+    );
+    let text = list(&[]) + &alone + &seen_by(&list(&[]), 3);
+    let warnings = one_line(&made(&cluster(&text)).warnings);
+    assert!(!warnings.contains("list of m3"), "{warnings}");
 }

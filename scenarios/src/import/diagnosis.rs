@@ -13,7 +13,7 @@ use redrill_sim::words::list;
 use super::disagreements::{self, Mistake};
 use super::facts::ReplicaData;
 use super::silence::{hanging, has_new_id, is_suspected, lacks_votes};
-use super::{NamedNode, RealCluster};
+use super::{NamedNode, NodeAnswers, RealCluster};
 use crate::drill::Condition;
 
 const ELECTION: &str = "an election is still running";
@@ -43,8 +43,15 @@ pub(super) enum Cause {
 pub(super) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster) {
     let lost = Vec::from_iter(nodes.iter().filter(|it| it.is_lost).map(|it| it.node.id));
     let open = open_slots(nodes);
-    let behind = with_fewer_keys(nodes, known);
+    let behind = behind_a_sibling(nodes, known);
+    let found = disagreements::find(nodes, known).into_iter();
+    let unknown = found.filter(|found| found.mistake == Mistake::Unknown && found.is_unanimous);
+    let forgotten: Vec<NodeId> = unknown
+        .flat_map(|found| found.subjects)
+        .map(|subject| subject.named.node.id)
+        .collect();
     for named in nodes {
+        let cannot_stand = named.follows.is_some() || forgotten.contains(&named.node.id);
         named.condition = match named.node.replica_of.filter(|_| named.master.is_some()) {
             _ if named.is_added => Some(Condition::Gone),
             _ if has_new_id(named) && named.owns_slots() => Some(Condition::Replaced),
@@ -54,7 +61,7 @@ pub(super) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster) {
                 ReplicaData::CannotLogIn => Some(Condition::NoMasterauth),
                 ReplicaData::None => Some(Condition::Empty),
                 _ if behind.contains(&named.node.id) => Some(Condition::OutOfSync),
-                _ if lost.contains(&master) || named.follows.is_some() => Some(Condition::Stuck),
+                _ if lost.contains(&master) || cannot_stand => Some(Condition::Stuck),
                 ReplicaData::Old => Some(Condition::OutOfSync),
                 ReplicaData::InSync | ReplicaData::Unknown => None,
             },
@@ -68,18 +75,20 @@ pub(super) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster) {
     }
 }
 
-/// The replicas of lost masters that have clearly fewer keys than another one, and so must not be promoted.
-fn with_fewer_keys(nodes: &[NamedNode], known: &RealCluster) -> Vec<NodeId> {
+/// The replicas of lost masters that must not be promoted, because another one has clearly more keys or later writes.
+fn behind_a_sibling(nodes: &[NamedNode], known: &RealCluster) -> Vec<NodeId> {
     let mut behind = Vec::new();
     for master in nodes.iter().filter(|named| named.is_lost) {
         let replicas = nodes
             .iter()
             .filter(|named| named.node.replica_of == Some(master.node.id));
-        let keys = replicas
-            .filter_map(|named| Some((named.node.id, known.answers.get(&named.node.id)?.keys()?)));
-        let most = keys.clone().map(|(_, keys)| keys).max();
+        let replicas =
+            replicas.filter_map(|named| Some((named.node.id, known.answers.get(&named.node.id)?)));
+        let is_behind = |own: &NodeAnswers| replicas.clone().any(|(_, other)| own.is_behind(other));
         behind.extend(
-            keys.filter(|(_, keys)| most.is_some_and(|most| most - most / 20 > *keys))
+            replicas
+                .clone()
+                .filter(|(_, own)| is_behind(own))
                 .map(|(id, _)| id),
         );
     }
@@ -185,7 +194,11 @@ fn doubt_about_lost(nodes: &[NamedNode], known: &RealCluster) -> Option<&'static
         .collect();
     let is_doubtful =
         |named: &&NamedNode| named.is_added || named.node.link_up || !named.has(NodeFlags::FAIL);
-    if known.asked.is_none() && lost.iter().any(is_doubtful) {
+    let has_asked_a_master = known.asked.is_some()
+        && nodes
+            .iter()
+            .any(|named| named.owns_slots() && !named.is_lost);
+    if !has_asked_a_master && lost.iter().any(is_doubtful) {
         return Some(ONE_VIEW);
     }
     let voters = nodes.iter().filter(|named| named.owns_slots()).count();

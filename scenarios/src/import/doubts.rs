@@ -128,6 +128,12 @@ impl RealCluster {
         self.doubts.iter().any(Doubt::forbids_repair)
     }
 
+    pub(super) fn has_two_masters(&self) -> bool {
+        self.doubts
+            .iter()
+            .any(|doubt| matches!(doubt, Doubt::TwoMasters(_)))
+    }
+
     pub(super) fn has_invented(&self, id: NodeId) -> bool {
         self.doubts
             .iter()

@@ -19,7 +19,7 @@ const TOGETHER_MS: u64 = 10_000;
 pub(super) struct View {
     pub(super) nodes: Vec<SavedNode>,
     myself: Option<NodeId>,
-    /// The highest config epoch. Each failover raises it, whatever the clocks say.
+    /// The highest config epoch of a master with slots. Each failover raises it, whatever the clocks say.
     epoch: u64,
     pub(super) last_pong_ms: i64,
 }
@@ -30,6 +30,21 @@ impl View {
         self.myself
     }
 
+    /// Whether it has missed a failover. A node that it has forgotten says nothing about its age.
+    fn is_behind(&self, newest: &Self) -> bool {
+        let epochs: BTreeMap<_, _> = self
+            .nodes
+            .iter()
+            .map(|node| (node.id, node.config_epoch))
+            .collect();
+        let is_newer = |node: &SavedNode| {
+            epochs
+                .get(&node.id)
+                .is_some_and(|own| *own < epoch_as_owner(node))
+        };
+        newest.nodes.iter().any(is_newer)
+    }
+
     /// `None` without nodes.
     pub(super) fn new(nodes: Vec<SavedNode>) -> Option<Self> {
         Some(Self {
@@ -37,10 +52,19 @@ impl View {
                 .iter()
                 .find(|node| is_myself(node))
                 .map(|node| node.id),
-            epoch: nodes.iter().map(|node| node.config_epoch).max()?,
+            epoch: nodes.iter().map(epoch_as_owner).max()?,
             last_pong_ms: nodes.iter().map(|node| node.pong_received_ms).max()?,
             nodes,
         })
+    }
+}
+
+/// The line of a replica whose master was forgotten has an epoch of its own.
+fn epoch_as_owner(node: &SavedNode) -> u64 {
+    if node.slots.is_empty() {
+        0
+    } else {
+        node.config_epoch
     }
 }
 
@@ -64,7 +88,7 @@ pub(super) fn newest(lists: Vec<Vec<SavedNode>>) -> NodeList {
     views.sort_by_key(|view| Reverse((view.epoch, view.last_pong_ms)));
     let mut observers = BTreeSet::new();
     let (current, older): (Vec<&View>, Vec<&View>) = views.iter().partition(|view| {
-        view.epoch == views[0].epoch
+        !view.is_behind(&views[0])
             && view.last_pong_ms.abs_diff(views[0].last_pong_ms) <= TOGETHER_MS
             && observers.insert(view.myself)
     });

@@ -62,10 +62,10 @@ fn changed_settings<'a>(config: &ConfigSection<'a>) -> Vec<(&'static str, Fact<'
         .iter()
         .filter(|(name, _)| **name != "maxclients")
     {
-        let next = match known.next_start(name) {
-            Fact::Doubtful(_) if *name == "appendonly" => Fact::Unknown,
-            next => next,
-        };
+        let mut next = known.next_start(name);
+        if matches!(next, Fact::Doubtful(_)) && *name == "appendonly" {
+            next = Fact::Unknown;
+        }
         let running = of_nodes
             .iter()
             .filter_map(|own| own.get(name))

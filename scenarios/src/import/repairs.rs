@@ -3,11 +3,12 @@
 use indexmap::IndexSet;
 use redrill_node::SlotSet;
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
+use redrill_sim::words::list;
 
 use super::diagnosis::{Cause, Problem};
 use super::disagreements::{self, Mistake};
-use super::{Imported, assignments, silence};
-use crate::advice::change::Change;
+use super::{Imported, NamedNode, assignments, silence};
+use crate::advice::change::{Change, meet};
 use crate::advice::heirs::Hints;
 use crate::advice::layout::Layout;
 use crate::advice::now::{self, AsItIs, Remedy};
@@ -17,6 +18,8 @@ use crate::drill::written::NewDrill;
 
 const PARTIAL: &str = "This list may not be the whole cluster, so redrill proposes no repair. Do not assign the missing \
                        slots: other nodes may have their keys.";
+
+const NONE_FITS: &str = "If no condition fits, bring back the masters that you can, and ask again.";
 
 const SLOTS_ARE_LEFT: &str =
     "Afterwards, import the cluster again: some slots may still have no owner.";
@@ -35,42 +38,48 @@ pub(super) fn tried(imported: &Imported<'_>, drill: &str) -> (Vec<String>, Strin
     let layout = layout(imported, drill);
     let remedies = layout.as_ref().map(|layout| remedies(imported, layout));
     let remedies = remedies.unwrap_or_default();
+    let after = remedies.first().map(|remedy| &remedy.applied.after);
+    let of_slots = after
+        .or(layout.as_ref())
+        .map(|after| of_slots(imported, after));
+    let of_slots = of_slots.unwrap_or_default();
     // These come first, because a node that starts waits for all slots to have an owner.
-    let after = remedies
-        .first()
-        .map(|remedy| &remedy.applied.after)
-        .or(layout.as_ref());
-    let mut blocks = after
-        .map(|after| of_slots(imported, after))
-        .unwrap_or_default();
-    let are_slots_left =
-        blocks.is_empty() && !remedies.is_empty() && !imported.unowned_slots().is_empty();
-    blocks.extend(
+    text += &of_slots.concat();
+    text.extend(
         remedies
             .iter()
             .map(|remedy| remedy.advice().text(&label(remedy))),
     );
-    blocks.extend(are_slots_left.then(|| format!("{}\n", wrapped(SLOTS_ARE_LEFT, TERMINAL_WIDTH))));
-    if blocks.is_empty() {
-        let why = silence::of_hanging(&imported.nodes, imported.known)
-            .or_else(|| assignments::obstacle(imported));
-        let why =
-            why.unwrap_or_else(|| "redrill has found no commands that repair this.".to_owned());
-        text += &(wrapped(&format!("  {why}"), TERMINAL_WIDTH) + "\n");
-    }
-    text += &blocks.concat();
-    if imported.known.asked.is_none() {
-        let when = if blocks.is_empty() {
-            "To learn more"
-        } else {
-            "If the commands stop, or the cluster stays down"
-        };
-        text += &format!(
-            "{}\n",
-            wrapped(&format!("{when}, {ASK_ALL}"), TERMINAL_WIDTH)
-        );
+    for sentence in next_steps(imported, &remedies, !of_slots.is_empty()) {
+        text += &(wrapped(&sentence, TERMINAL_WIDTH) + "\n");
     }
     (vec![text], steps(imported, &remedies).unwrap_or_default())
+}
+
+/// What to do if there are no blocks, or if they are not enough.
+fn next_steps(imported: &Imported<'_>, remedies: &[Remedy], repairs_slots: bool) -> Vec<String> {
+    let is_list = imported.known.asked.is_none();
+    if remedies.is_empty() && !repairs_slots {
+        let why = silence::of_hanging(&imported.nodes, imported.known)
+            .or_else(|| assignments::obstacle(imported));
+        let why = why
+            .as_deref()
+            .unwrap_or("redrill has found no commands that repair this.");
+        let more = is_list.then(|| format!("To learn more, {ASK_ALL}"));
+        return [format!("  {why}")].into_iter().chain(more).collect();
+    }
+    let are_slots_left = !repairs_slots && !imported.unowned_slots().is_empty();
+    let lost = imported
+        .nodes
+        .iter()
+        .filter(|named| named.is_lost && named.owns_slots());
+    let may_not_fit = lost.count() > 1 && remedies.iter().all(|remedy| remedy.when.is_some());
+    let sentences = [
+        may_not_fit.then(|| NONE_FITS.to_owned()),
+        are_slots_left.then(|| SLOTS_ARE_LEFT.to_owned()),
+        is_list.then(|| format!("If the commands stop, or the cluster stays down, {ASK_ALL}")),
+    ];
+    sentences.into_iter().flatten().collect()
 }
 
 /// One certain problem is enough to say that the cluster stays down.
@@ -164,7 +173,10 @@ fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<String> {
     let assignments = assignments::find(imported).into_iter();
     let assignments =
         assignments.map(|assignment| (assignment.change(layout), assignment.condition()));
-    let changes = assignments.chain(end_of_imports(imported).map(|change| (change, None)));
+    let others = return_of_forgotten(imported)
+        .into_iter()
+        .chain(end_of_imports(imported));
+    let changes = assignments.chain(others.map(|change| (change, None)));
     let remedies = changes.filter_map(|(change, when)| now::tried(layout, change, when).ok());
     let texts = remedies.map(|remedy| {
         let advice = remedy.application.layout.shell().advice(&remedy.change, []);
@@ -176,6 +188,43 @@ fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<String> {
 fn label(remedy: &Remedy) -> String {
     let label = remedy.when.as_ref().map(|when| format!("If {when}: "));
     label.unwrap_or_default()
+}
+
+/// Masters, present or future, that others have forgotten. If two nodes claim a slot, one would lose its keys when they meet.
+fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
+    if imported.known.has_two_masters() {
+        return None;
+    }
+    let mut change = Change::default();
+    let mut names = IndexSet::new();
+    let found = disagreements::find(&imported.nodes, imported.known);
+    for found in found
+        .iter()
+        .filter(|found| found.mistake == Mistake::Unknown)
+    {
+        let is_needed = |named: &&NamedNode| {
+            let master = named.node.replica_of.and_then(|id| imported.find(id));
+            named.owns_slots() || master.is_some_and(|master| master.is_lost)
+        };
+        let [subjects, observers] = [&found.subjects, &found.observers].map(|witnesses| {
+            let nodes = witnesses.iter().map(|witness| witness.named);
+            nodes.filter(is_needed).collect::<Vec<_>>()
+        });
+        for forgotten in subjects {
+            for observer in observers
+                .iter()
+                .filter(|observer| observer.name != forgotten.name)
+            {
+                change.on(&observer.name, [meet(&forgotten.name)]);
+                names.insert(&forgotten.name);
+            }
+        }
+    }
+    change.title = format!(
+        "Let the other nodes meet {} again",
+        list(&Vec::from_iter(names))
+    );
+    (!change.tasks.is_empty()).then_some(change)
 }
 
 /// A master that imports a slot does not learn that the slot has a new owner.

@@ -63,7 +63,26 @@ fn views_of(text: &str) -> Vec<Range<usize>> {
         end += line.len();
     }
     views.push(start..end);
+    for next in 1..views.len() {
+        let start = true_start(text, &views[next - 1], &views[next]);
+        views[next - 1].end = start;
+        views[next].start = start;
+    }
     views
+}
+
+/// A list that only its `myself` has begun may begin earlier: the lines before it are its own if it lacks their nodes.
+fn true_start(text: &str, earlier: &Range<usize>, next: &Range<usize>) -> usize {
+    let [before, after] = [earlier, next].map(|view| &text[view.clone()]);
+    let first_id = after.lines().next().and_then(id_of);
+    if before.lines().any(|line| id_of(line) == first_id) {
+        return next.start;
+    }
+    let ids: BTreeSet<&str> = after.lines().filter_map(id_of).collect();
+    let is_own =
+        |line: &&str| !line.contains(MYSELF) && id_of(line).is_none_or(|id| !ids.contains(id));
+    let own = before.split_inclusive('\n').rev().take_while(is_own);
+    next.start - own.map(str::len).sum::<usize>()
 }
 
 fn id_of(line: &str) -> Option<&str> {

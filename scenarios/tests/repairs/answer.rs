@@ -69,6 +69,11 @@ impl Answer {
         self.problems.contains("Afterwards, import")
     }
 
+    /// Whether each repair of the nodes that are down has a condition.
+    pub(crate) fn has_alternatives(&self) -> bool {
+        self.problems.contains("If no condition fits")
+    }
+
     pub(crate) fn node(&self, name: &str, cluster: &Cluster<'_>) -> Option<usize> {
         cluster.with_id(*self.ids.get(name)?)
     }

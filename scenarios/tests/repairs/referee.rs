@@ -46,6 +46,11 @@ const POSSIBLE_LOSS: &str = "If so, this loses";
 /// No evidence shows what a dead node has on its disk, or at which address it will start.
 const OTHER_FILES: &str = "the repair stops after it has started a node, and has lost nothing";
 
+const NONE_FITS: &str = "it is called down, and no alternative fits";
+
+/// No evidence shows a node that all others have forgotten.
+const OUTSIDE: &str = "the repair asks for keys outside the cluster, which exist";
+
 struct Operator<'a, 'c> {
     case: &'a Case,
     cluster: &'a mut Cluster<'c>,
@@ -253,6 +258,13 @@ impl Operator<'_, '_> {
             (false, _) if !NAMED_LOSSES.into_iter().any(says) && !says(POSSIBLE_LOSS) => {
                 Harmful("keys are lost, and the answer does not say so")
             }
+            (_, false)
+                if answer.has_alternatives()
+                    && chosen.iter().all(|repair| repair.condition().is_none()) =>
+            {
+                Unknown(NONE_FITS)
+            }
+            (_, false) if has_stopped && says("all others have forgotten") => Unknown(OUTSIDE),
             (_, false) if has_stopped && says("can be started: Start") => Unknown(OTHER_FILES),
             (_, false) if has_stopped => Unknown("the repair stops, and has lost nothing"),
             (_, false) => Wrong("the repair ends, and the cluster is still down"),
@@ -299,10 +311,12 @@ struct Repairing {
 /// The cluster is down, and redrill has asked all nodes.
 fn with_all_evidence(answer: &Answer, followed: Option<Verdict>) -> Verdict {
     match followed {
-        Some(Unknown(why)) if why != OTHER_FILES => Wrong("with all evidence, the repair stops"),
+        Some(Unknown(why)) if ![OTHER_FILES, NONE_FITS, OUTSIDE].contains(&why) => {
+            Wrong("with all evidence, the repair stops")
+        }
         Some(verdict) => verdict,
         None if answer.problems.is_empty() => Wrong("it stays down, and that is not said"),
         None if answer.repairs.is_empty() => Unknown("it is called down, and has no repair"),
-        None => Unknown("it is called down, and no alternative fits"),
+        None => Unknown(NONE_FITS),
     }
 }

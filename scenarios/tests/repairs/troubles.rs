@@ -200,7 +200,15 @@ fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
         vec![crash(master), restart(replica, "")],
         vec![crash(master), forget.clone()],
         vec![bar, crash(master), forget.clone()],
-        vec![forget],
+        vec![forget.clone()],
+        vec![
+            run(&format!("CLUSTER FORGET {{id:{replica}}}"), "all"),
+            crash(&both),
+        ],
+        vec![
+            run(&format!("CLUSTER FORGET {{id:{replica}}}"), "all"),
+            forget,
+        ],
         vec![restart(&both, "disk = 'empty'")],
         vec![restart("all", "address = 'new'")],
         vec![run(&delete, "all")],

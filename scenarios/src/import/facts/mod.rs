@@ -304,10 +304,13 @@ impl RealCluster {
 
     /// What a node has when it starts again.
     pub(super) fn next_start(&self, name: &str) -> Fact<'_> {
-        match self.declared(name) {
-            Fact::Declared(claim) if self.is_hidden(name) => Fact::Doubtful(claim),
-            declared => declared,
+        let declared = self.declared(name);
+        if let Fact::Declared(claim) = declared
+            && self.is_hidden(name)
+        {
+            return Fact::Doubtful(claim);
         }
+        declared
     }
 
     /// Whether a part of the input that we have not understood could change a setting of the next start.
