@@ -272,6 +272,11 @@ impl Situation<'_> {
         let mut step = Step::new(heir, Action::Try(words(command)))
             .only_if(self.hints.owner_is_gone(slots))
             .until([Fact::IsMaster]);
+        // Without an election, nothing else would show that the others have forgotten the replica.
+        if let Some((master, _)) = self.masters().next().filter(|_| how == Failover::Takeover) {
+            step.before
+                .push(Fact::Knows(heir.to_owned()).on(self.name(master)));
+        }
         for &sibling in &succession.siblings {
             let guard = Guard::HasNoMoreKeys {
                 slots: slots.to_vec(),
@@ -371,7 +376,8 @@ impl Situation<'_> {
             old_id: self.runs_anew(name).then_some(id),
         });
         change.on_each(self.member_names(), forget);
-        change.on(name, [Act::Send(add_slots(self.layout, &slots.ranges()))]);
+        let add = Step::new(name, Action::Send(add_slots(self.layout, &slots.ranges())));
+        change.on(name, [Act::Repair(add.only_if([Fact::IsMaster]))]);
         Some(change)
     }
 
@@ -468,7 +474,8 @@ pub(crate) fn assign(
         step.before = have_no_keys(others.iter().copied(), slots);
         step = step.only_if([Fact::Guard(Guard::MayHaveKeys(slots.to_vec()))]);
     }
-    change.on(master, [Act::Repair(step)]);
+    // A node that has become a replica since the list would take the slots too, and serve none of them.
+    change.on(master, [Act::Repair(step.only_if([Fact::IsMaster]))]);
     change
 }
 

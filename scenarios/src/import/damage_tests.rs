@@ -207,6 +207,7 @@ fn slots_without_an_owner_go_to_the_node_that_has_their_keys() {
         &guessed,
         "m3 may have keys in slots 0-999, or does not answer",
     );
+    says(&guessed, "role:master redis-cli -h 10.0.0.1");
     assert!(!guessed.contains("loses no key"), "{guessed}");
     says(
         &answer(&running(&text, (3, 7)).imported()),

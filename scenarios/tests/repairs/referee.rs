@@ -110,10 +110,10 @@ impl Operator<'_, '_> {
     }
 
     fn look(&mut self) -> Option<Look> {
-        keys::write(self.cluster);
         let healthy =
             collect(self.cluster, Evidence::OneList, self.case).map(|all| Answer::to(&all));
         let usual = healthy.map(|answer| answer.warnings).unwrap_or_default();
+        keys::write(self.cluster);
         while self.cluster.now_ms() < self.case.looks_at_ms {
             self.cluster.sleep(100);
         }
@@ -311,6 +311,9 @@ struct Repairing {
 /// The cluster is down, and redrill has asked all nodes.
 fn with_all_evidence(answer: &Answer, followed: Option<Verdict>) -> Verdict {
     match followed {
+        Some(Wrong(_)) if answer.asks_to_look_again() => {
+            Unknown("the repair is called a first step")
+        }
         Some(Unknown(why)) if ![OTHER_FILES, NONE_FITS, OUTSIDE].contains(&why) => {
             Wrong("with all evidence, the repair stops")
         }

@@ -9,7 +9,8 @@ use super::operator::Ended;
 use super::{SAME_HOST, planned, script};
 
 /// All that the script may need. The `PATH` has no real client.
-const TOOLS: &str = "awk cat cut date fold grep head mv paste sed sh sleep sort tail timeout tr";
+const TOOLS: &str =
+    "awk cat cut date fold grep head ln mktemp mv paste sed sh sleep sort tail timeout tr";
 
 /// It is called with `-h HOST -p PORT COMMAND`.
 const CLIENT: &str = r#"#!/bin/sh
