@@ -152,6 +152,10 @@ fn each_sign_of_damage_is_reported() {
             "says cluster_state:fail",
         ),
         (
+            healthy.clone() + &seen_by(&healthy.replace("connected 0-", "disconnected 0-"), 2),
+            "m1 runs, but without a link",
+        ),
+        (
             healthy.clone() + &seen_by(&list(&[(1, ",fail?")]), 2),
             "m1 runs, but cannot be reached",
         ),

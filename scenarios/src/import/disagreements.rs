@@ -17,6 +17,8 @@ pub(super) enum Mistake {
     /// The line lacks slots that the node claims.
     Slots,
     Role,
+    /// The link is down, and the node is not suspected yet.
+    Disconnected,
 }
 
 /// A node that has printed a list.
@@ -96,8 +98,11 @@ fn compare(own: &SavedNode, line: Option<&SavedNode>) -> Option<(Mistake, SlotSe
         Mistake::Unreachable
     } else if !missing.is_empty() {
         Mistake::Slots
+    } else if line.replica_of != own.replica_of {
+        Mistake::Role
     } else {
-        (line.replica_of != own.replica_of).then_some(Mistake::Role)?
+        (!line.link_up && !line.flags.contains(NodeFlags::MYSELF))
+            .then_some(Mistake::Disconnected)?
     };
     Some((mistake, missing))
 }
@@ -131,7 +136,8 @@ impl Disagreement<'_> {
                 .filter(|other| other.own.id != subject.own.id);
             subject.claims_slots() && (self.is_unanimous || others.any(Witness::claims_slots))
         };
-        self.mistake != Mistake::Role && self.subjects.iter().any(misses)
+        !matches!(self.mistake, Mistake::Role | Mistake::Disconnected)
+            && self.subjects.iter().any(misses)
     }
 
     /// Whether no node reaches any other one.
@@ -168,6 +174,9 @@ impl Disagreement<'_> {
                 "{subjects} owns {}, but not according to {observers}",
                 describe_slots(&self.slots.ranges())
             ),
+            Mistake::Disconnected => {
+                format!("{subjects} {run}, but without a link from {observers} (disconnected)")
+            }
             Mistake::Role => format!("{subjects} {run} in another role according to {observers}"),
         }
     }

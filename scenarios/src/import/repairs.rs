@@ -8,11 +8,12 @@ use redrill_sim::words::list;
 use super::diagnosis::{Cause, Problem};
 use super::disagreements::{self, Mistake};
 use super::{Imported, NamedNode, assignments, silence};
-use crate::advice::change::{Change, meet};
+use crate::advice::change::{Act, Change, meet};
 use crate::advice::heirs::Hints;
 use crate::advice::layout::Layout;
 use crate::advice::now::{self, AsItIs, Remedy};
 use crate::advice::repair::MOST_NODES;
+use crate::advice::step::Fact;
 use crate::builder::Drill;
 use crate::drill::written::NewDrill;
 
@@ -206,16 +207,23 @@ fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
             let master = named.node.replica_of.and_then(|id| imported.find(id));
             named.owns_slots() || master.is_some_and(|master| master.is_lost)
         };
-        let [subjects, observers] = [&found.subjects, &found.observers].map(|witnesses| {
-            let nodes = witnesses.iter().map(|witness| witness.named);
-            nodes.filter(is_needed).collect::<Vec<_>>()
-        });
+        let subjects = found
+            .subjects
+            .iter()
+            .map(|subject| subject.named)
+            .filter(is_needed);
+        // A node that was reset is a master without slots, and a later block may make it a replica.
+        let observers = found.observers.iter().map(|observer| observer.named);
+        let observers: Vec<_> = observers
+            .filter(|named| is_needed(named) || named.master.is_none())
+            .collect();
         for forgotten in subjects {
             for observer in observers
                 .iter()
                 .filter(|observer| observer.name != forgotten.name)
             {
-                change.on(&observer.name, [meet(&forgotten.name)]);
+                let knows = Act::Wait(Fact::Knows(forgotten.name.clone()));
+                change.on(&observer.name, [meet(&forgotten.name), knows]);
                 names.insert(&forgotten.name);
             }
         }

@@ -185,14 +185,17 @@ impl Operator<'_, '_> {
         }
     }
 
-    /// Whether a list cannot show why the cluster is down: it is the network, or a setting.
+    /// Whether lists could not show why the cluster is down: it is the network, a setting, or the table of another node.
     fn has_hidden_cause(&self) -> bool {
-        let mut nodes = self
-            .cluster
-            .nodes()
-            .filter_map(|node| self.cluster.state_of(node));
+        let nodes = || {
+            self.cluster
+                .nodes()
+                .filter_map(|node| self.cluster.state_of(node))
+        };
+        let is_table_of_some = nodes().any(|node| node.state_ok && !node.misplaced.is_empty());
         self.case.has_lasting_cut()
-            || self.case.config.is_none() && nodes.any(|node| node.lacks.is_some())
+            || self.case.config.is_none() && nodes().any(|node| node.lacks.is_some())
+            || self.case.evidence == Evidence::OneList && is_table_of_some
     }
 
     /// A list may be too little, or from too early. A live import must then do.
