@@ -13,6 +13,7 @@ use redrill_sim::words::list;
 use super::disagreements::{self, Mistake};
 use super::facts::ReplicaData;
 use super::silence::{hanging, has_new_id, is_suspected, lacks_votes};
+use super::unowned::KeyCounts;
 use super::{NamedNode, NodeAnswers, RealCluster};
 use crate::drill::Condition;
 
@@ -127,7 +128,11 @@ pub(super) fn diagnose(
     let without_owner = unowned(&missing.ranges()).map(|dead_end| Problem {
         cause: Cause::NoOwner,
         sentence: dead_end.problem,
-        unless: one_view,
+        unless: one_view.or(known
+            .unowned_keys
+            .as_ref()
+            .is_some_and(KeyCounts::is_empty)
+            .then_some(GOSSIP)),
     });
     let found = disagreements::find(nodes, known);
     let disagreements = found

@@ -171,6 +171,9 @@ fn meet_all(imported: &Imported<'_>, layout: &Layout) -> Option<Remedy> {
 
 /// The repairs of slots, tried in a cluster in which all masters run. Their runs do not have the keys, so we quote no cost.
 fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<String> {
+    // A master that lacks replicas has a repair of its own, and must not fail these runs.
+    let writable = layout.with_setting(None, "min-replicas-to-write", "0");
+    let layout = writable.as_ref().unwrap_or(layout);
     let assignments = assignments::find(imported).into_iter();
     let assignments =
         assignments.map(|assignment| (assignment.change(layout), assignment.condition()));

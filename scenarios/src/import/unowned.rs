@@ -17,6 +17,10 @@ pub(super) struct KeyCounts {
 }
 
 impl KeyCounts {
+    pub(super) fn is_empty(&self) -> bool {
+        self.hiding.is_empty() && self.by_node.values().all(BTreeMap::is_empty)
+    }
+
     /// The masters of the nodes that hide keys. `master_of` is `None` for a node whose keys do not count.
     pub(super) fn hiding_shards(
         &self,

@@ -142,6 +142,11 @@ enum Fate {
 }
 
 impl Repair {
+    /// With its condition.
+    pub(crate) fn title(&self) -> &str {
+        self.words.split(". ").next().unwrap()
+    }
+
     pub(crate) fn condition(&self) -> Option<&str> {
         Some(self.words.strip_prefix("If ")?.split_once(": ")?.0)
     }

@@ -172,37 +172,29 @@ impl Operator<'_, '_> {
         {
             return Right("the network is named, which no command repairs");
         }
-        let has_said_too_little = look.answer.asks_to_look_again()
-            || self.case.evidence != Evidence::Live && self.has_hidden_cause();
+        let is_outdated = look.is_disturbed || look.has_new_masters;
+        let is_complete = self.case.evidence == Evidence::Live && !look.answer.asks_to_look_again();
         match first {
             Some(verdict @ Right(_)) => verdict,
-            _ if look.is_disturbed || look.has_new_masters || has_said_too_little => {
-                self.look_again(&mut repairing)
-            }
-            _ if self.case.evidence == Evidence::Live => with_all_evidence(&look.answer, first),
-            Some(verdict @ Wrong(_)) => verdict,
-            _ => self.look_again(&mut repairing),
+            _ if is_complete && !is_outdated => with_all_evidence(&look.answer, first),
+            Some(Wrong(_)) if !is_outdated => self.look_again(Some(&look.answer), &mut repairing),
+            _ => self.look_again(None, &mut repairing),
         }
     }
 
-    /// Whether lists could not show why the cluster is down: it is the network, a setting, or the table of another node.
-    fn has_hidden_cause(&self) -> bool {
-        let nodes = || {
-            self.cluster
-                .nodes()
-                .filter_map(|node| self.cluster.state_of(node))
-        };
-        let is_table_of_some = nodes().any(|node| node.state_ok && !node.misplaced.is_empty());
-        self.case.has_lasting_cut()
-            || self.case.config.is_none() && nodes().any(|node| node.lacks.is_some())
-            || self.case.evidence == Evidence::OneList && is_table_of_some
-    }
-
-    /// A list may be too little, or from too early. A live import must then do.
-    fn look_again(&mut self, repairing: &mut Repairing) -> Verdict {
+    /// A list may be too little, or from too early. A live import must then do. If the repairs of an answer have `ended`
+    /// in vain, it must find another trouble than that one.
+    fn look_again(&mut self, ended: Option<&Answer>, repairing: &mut Repairing) -> Verdict {
         let Some((answer, _)) = self.ask_redrill(Evidence::Live) else {
             return Skipped("no node of a cluster answers");
         };
+        let is_old = |repair: &Repair| {
+            let mut earlier = ended.iter().flat_map(|ended| &ended.repairs);
+            earlier.any(|earlier| earlier.title() == repair.title())
+        };
+        if answer.repairs.iter().any(is_old) {
+            return Wrong("the repair ends, and is needed again");
+        }
         let followed = self.follow(&answer, repairing);
         match with_all_evidence(&answer, followed) {
             Right(_) => Unknown("repaired after a second look, with a live import"),
