@@ -231,11 +231,35 @@ impl AsItIs {
             .iter_mut()
             .map(|remedy| doubts::add_to(remedy, &cases));
         let doubts: Vec<Doubts> = doubts.collect();
+        if let [only] = &mut remedies[..] {
+            warn_of_last_copies(layout, only);
+        }
         prefer_what_keeps_data(&mut remedies, &doubts, &nodes);
         if self.is_down() && !has_stranger {
             offer_new_addresses(layout, &mut remedies, &nodes);
         }
         remedies
+    }
+}
+
+/// For a start of masters that loses data, if we know no other way. Their running replicas may have what the files lack.
+fn warn_of_last_copies(layout: &Layout, remedy: &mut Remedy) {
+    let is_started = |master: usize| {
+        let mut acts = remedy.change.acts();
+        acts.any(|(name, act)| name == layout.name(master) && *act == Act::ByHand(Work::Start))
+    };
+    let replicas = layout.all(|node| {
+        layout.runs(node)
+            && !layout.lacks_data(node)
+            && layout.nodes()[node].replica_of.is_some_and(is_started)
+    });
+    if remedy.applied.cost.loss.is_grave() && !replicas.is_empty() {
+        let caution = format!(
+            "This gives up the keys that are only on {}, because a replica copies its master. Send SAVE there first, and \
+             copy the file.",
+            list(&layout.names(&replicas))
+        );
+        remedy.change.cautions.insert(0, caution);
     }
 }
 

@@ -360,3 +360,10 @@ fn the_list_after_that_of_a_reset_node_keeps_its_first_lines() {
     let warnings = one_line(&made(&cluster(&text)).warnings);
     assert!(!warnings.contains("list of m3"), "{warnings}");
 }
+
+#[test]
+fn a_start_that_has_a_safer_alternative_needs_no_warning_about_last_copies() {
+    let dead = answer(&cluster(&list(&[(2, ",fail")])));
+    says(&dead, "Do not start m2 before this");
+    assert!(!dead.contains("Send SAVE"), "{dead}");
+}

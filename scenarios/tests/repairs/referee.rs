@@ -51,6 +51,9 @@ const NONE_FITS: &str = "it is called down, and no alternative fits";
 /// No evidence shows a node that all others have forgotten.
 const OUTSIDE: &str = "the repair asks for keys outside the cluster, which exist";
 
+/// Some steps of a drill wait for a line in the log, such as that of a failover.
+const DISTURBED: &str = "a further fault came during the repair";
+
 struct Operator<'a, 'c> {
     case: &'a Case,
     cluster: &'a mut Cluster<'c>,
@@ -210,6 +213,7 @@ impl Operator<'_, '_> {
     fn follow(&mut self, answer: &Answer, repairing: &mut Repairing) -> Option<Verdict> {
         let chosen = answer.chosen(self.cluster, &self.case.can_start);
         chosen.first()?;
+        let began_ms = self.cluster.now_ms();
         let before = keys::copies(self.cluster);
         let mut at_stake = before.anywhere.clone();
         at_stake.extend(
@@ -249,16 +253,19 @@ impl Operator<'_, '_> {
             *self.story += &lists.unwrap_or_default();
         }
         let says = |words: &str| chosen.iter().any(|repair| repair.words.contains(words));
+        let were_only_in_files = lost.is_disjoint(&before.anywhere);
+        let is_named = NAMED_LOSSES.into_iter().any(says)
+            || says(POSSIBLE_LOSS)
+            || were_only_in_files && says("Writes that a replica does not have are lost");
         Some(match (lost.is_empty(), is_up) {
-            (false, _) if !NAMED_LOSSES.into_iter().any(says) && !says(POSSIBLE_LOSS) => {
-                Harmful("keys are lost, and the answer does not say so")
-            }
+            (false, _) if !is_named => Harmful("keys are lost, and the answer does not say so"),
             (_, false)
                 if answer.has_alternatives()
                     && chosen.iter().all(|repair| repair.condition().is_none()) =>
             {
                 Unknown(NONE_FITS)
             }
+            (_, false) if self.cluster.disturbed_ms() > began_ms => Unknown(DISTURBED),
             (_, false) if has_stopped && says("all others have forgotten") => Unknown(OUTSIDE),
             (_, false) if has_stopped && says("can be started: Start") => Unknown(OTHER_FILES),
             (_, false) if has_stopped => Unknown("the repair stops, and has lost nothing"),
@@ -309,7 +316,7 @@ fn with_all_evidence(answer: &Answer, followed: Option<Verdict>) -> Verdict {
         Some(Wrong(_)) if answer.asks_to_look_again() => {
             Unknown("the repair is called a first step")
         }
-        Some(Unknown(why)) if ![OTHER_FILES, NONE_FITS, OUTSIDE].contains(&why) => {
+        Some(Unknown(why)) if ![OTHER_FILES, NONE_FITS, OUTSIDE, DISTURBED].contains(&why) => {
             Wrong("with all evidence, the repair stops")
         }
         Some(verdict) => verdict,
