@@ -46,14 +46,17 @@ enum Silence {
     Failed,
     Suspected,
     Disconnected,
+    /// It has only just gone silent, so no list has a flag for it yet.
+    NoAnswer,
 }
 
 impl Silence {
-    const ALL: [Self; 4] = [
+    const ALL: [Self; 5] = [
         Self::NoAddress,
         Self::Failed,
         Self::Suspected,
         Self::Disconnected,
+        Self::NoAnswer,
     ];
 
     fn of(named: &NamedNode, imported: &Imported<'_>) -> Option<Self> {
@@ -62,6 +65,11 @@ impl Silence {
             Self::NoAddress => named.has(NodeFlags::NOADDR),
             Self::Failed => named.has(NodeFlags::FAIL),
             Self::Suspected => named.has(NodeFlags::PFAIL),
+            Self::NoAnswer => {
+                imported.known.asked.is_some()
+                    && named.node.ping_sent_ms > 0
+                    && !silence::is_known_to_run(named, imported.known)
+            }
             Self::Disconnected => silence::is_disconnected(named, imported.known),
         })
     }
@@ -71,6 +79,7 @@ impl Silence {
             Self::NoAddress => "another node answers at the old address (noaddr)",
             Self::Failed => "marked as failed (fail)",
             Self::Suspected => "suspected to be down (fail?)",
+            Self::NoAnswer => "no answer to redrill, nor to the last ping",
             Self::Disconnected => "no link on the cluster bus (disconnected)",
         }
     }

@@ -367,3 +367,15 @@ fn a_start_that_has_a_safer_alternative_needs_no_warning_about_last_copies() {
     says(&dead, "Do not start m2 before this");
     assert!(!dead.contains("Send SAVE"), "{dead}");
 }
+
+#[test]
+fn a_master_that_has_just_gone_silent_is_named_unless_the_others_reach_it() {
+    let without_m2 = |ping: &str| {
+        let text = with(&list(&[]), 2, |line| line.replace(" - 0 ", ping));
+        let mut nodes = running(&text, (1, 0));
+        nodes.0.remove(1);
+        answer(&nodes.imported())
+    };
+    says(&without_m2(" - 5 "), "m2: no answer to redrill");
+    assert_eq!(without_m2(" - 0 "), "");
+}
