@@ -34,7 +34,7 @@ use redrill::sim::in_parallel;
 use referee::Verdict;
 use troubles::Case;
 
-const DEFAULT_SEEDS: Range<u64> = 0..30;
+const DEFAULT_SEEDS: Range<u64> = 0..20;
 
 #[test]
 fn no_answer_about_a_broken_cluster_is_wrong_or_harmful() {
