@@ -1,4 +1,4 @@
-//! No message and no file quotes a password that stands in the wrong place.
+//! If a user types a password in the wrong place, redrill prints it in no message and writes it to no file.
 //!
 //! Each form of a password goes to each place. The options come from `--help`, so a new one is tried too.
 

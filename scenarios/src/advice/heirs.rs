@@ -400,7 +400,7 @@ impl Situation<'_> {
         best.map(|(number, _)| number)
     }
 
-    /// A replica that starts copies whoever has its slots, or the address of its master.
+    /// When a dead replica starts, it syncs from the new owner of its slots, or from the node at the address of its master.
     fn of_dead_replicas(&self, masters: impl Iterator<Item = NodeId>) -> Option<String> {
         let masters: Vec<NodeId> = masters.collect();
         let dead = self

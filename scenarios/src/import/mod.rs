@@ -462,7 +462,7 @@ struct NamedNode {
     is_pod: bool,
     /// The replica that it follows instead of `master`.
     follows: Option<NodeId>,
-    /// Whether it only stands for the missing master of some replicas.
+    /// Whether we added it as a placeholder for the missing master of some replicas.
     is_added: bool,
 }
 

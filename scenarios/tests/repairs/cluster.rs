@@ -1,4 +1,4 @@
-//! A run that stands still between the requests of the test, so that a seed repeats however long the test thinks.
+//! Pauses the simulation between the requests of the test, so that a seed repeats however long the test takes.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -31,8 +31,8 @@ impl Shell<'_> {
         })
     }
 
-    /// The first lines for a terminal. Later ones keep the familiar name, which then stands for the other program if
-    /// necessary. Without `eval`, dash would refuse the name of the function even where it is not needed.
+    /// Puts a check before these lines for a terminal. If only the other client is installed, it defines a function with
+    /// the usual name that calls it. Without `eval`, dash would refuse that name even where the function is not needed.
     pub(crate) fn after_client_check(&self, lines: Vec<String>) -> Vec<String> {
         let [own, other] = self.clients();
         let check = vec![

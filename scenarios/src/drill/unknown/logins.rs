@@ -1,7 +1,7 @@
 //! `replica-login` in `[cluster]`: whether a node can log in to its master after a failover or a restart.
 //!
-//! An import cannot write `masterauth = "unknown"`, because that is a valid password. This key stands for the
-//! directives instead, so a drill needs passwords only in the cases in which a login fails.
+//! An import cannot write `masterauth = "unknown"`, because that is a valid password. The import writes this key
+//! instead, and we expand it to directives. So a drill needs passwords only in the cases in which a login fails.
 
 use crate::drill::diagnostic::{Diagnostics, Draft};
 use crate::drill::source::{Span, Spanned};
@@ -13,7 +13,7 @@ pub(crate) const WORKS: &str = "works";
 pub(crate) const FAILS_AFTER_FAILOVER: &str = "fails-after-failover";
 pub(crate) const FAILS_AFTER_RESTART: &str = "fails-after-restart";
 
-/// A directive that a value of the key stands for. It does not replace one that the drill has.
+/// A directive that we add for a value of the key. It does not replace one that the drill has.
 struct Directive<'a> {
     tables: Vec<&'a str>,
     name: &'static str,
