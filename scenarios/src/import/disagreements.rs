@@ -7,6 +7,7 @@ use redrill_node::{NodeFlags, SavedNode, SlotSet};
 use redrill_sim::checkers::describe_slots;
 
 use super::damage::some_of;
+use super::silence::SILENT;
 use super::{NamedNode, RealCluster};
 
 /// What is wrong with the line of a running node in the list of another one.
@@ -91,10 +92,7 @@ fn compare(own: &SavedNode, line: Option<&SavedNode>) -> Option<(Mistake, SlotSe
         missing.insert_all(&own.slots);
         missing.remove_all(&line.slots);
     }
-    let mistake = if line
-        .flags
-        .intersects(NodeFlags::FAIL | NodeFlags::PFAIL | NodeFlags::NOADDR)
-    {
+    let mistake = if line.flags.intersects(SILENT) {
         Mistake::Unreachable
     } else if !missing.is_empty() {
         Mistake::Slots

@@ -10,6 +10,7 @@ use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
 use super::doubts::Doubt;
 use super::lists::NodeList;
 use super::names;
+use super::silence::SILENT;
 
 /// Lists whose last pongs are within this time, ms, count as lists of one moment.
 const TOGETHER_MS: u64 = 10_000;
@@ -175,10 +176,9 @@ fn of_one_moment(views: &[&View]) -> IndexMap<NodeId, SavedNode> {
 /// Each node knows its own role best, and the nodes that reach it know its address best. A node that has not spoken is
 /// only suspected if no list reaches it.
 fn of_lines(lines: &[&SavedNode]) -> Option<SavedNode> {
-    let silent = NodeFlags::FAIL | NodeFlags::PFAIL | NodeFlags::NOADDR;
     // A link also counts as connected while the node tries to connect.
     let is_reached = |line: &SavedNode| {
-        !is_myself(line) && line.link_up && line.ping_sent_ms == 0 && !line.flags.intersects(silent)
+        !is_myself(line) && line.link_up && line.ping_sent_ms == 0 && !line.flags.intersects(SILENT)
     };
     let best = lines.iter().rev().max_by_key(|line| {
         (
@@ -201,7 +201,7 @@ fn of_lines(lines: &[&SavedNode]) -> Option<SavedNode> {
     }
     let is_silent = !is_reached(&node);
     for line in lines {
-        node.flags |= line.flags & if is_silent { silent } else { NodeFlags::FAIL };
+        node.flags |= line.flags & if is_silent { SILENT } else { NodeFlags::FAIL };
         node.link_up &= line.link_up || !is_silent;
     }
     Some(node)

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use redrill_node::{Address, NodeFlags, NodeId, SavedNode, SlotSet};
 
+use super::silence::SILENT;
 use super::{ImportError, RealCluster, is_member, names, unowned};
 
 /// The members of a cluster, in which each replica follows a master.
@@ -117,10 +118,6 @@ impl Families {
         }
     }
 }
-
-const SILENT: NodeFlags = NodeFlags::FAIL
-    .union(NodeFlags::PFAIL)
-    .union(NodeFlags::NOADDR);
 
 /// A node that has forgotten a master lists its replicas with `-`.
 fn is_replica(node: &SavedNode) -> bool {

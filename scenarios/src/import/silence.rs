@@ -9,6 +9,11 @@ use super::{NamedNode, NodeAnswers, RealCluster};
 /// The default of `cluster-node-timeout`, in ms.
 const NODE_TIMEOUT_MS: u64 = 15_000;
 
+/// The flags of a node that does not answer the node which printed the list.
+pub(super) const SILENT: NodeFlags = NodeFlags::FAIL
+    .union(NodeFlags::PFAIL)
+    .union(NodeFlags::NOADDR);
+
 /// Marks the nodes that do not run. Only a majority of the masters turns `fail?` into `fail`, so without one, the suspected
 /// nodes count too, unless they are known to run.
 pub(super) fn mark_lost(nodes: &mut [NamedNode], known: &RealCluster) {
