@@ -448,17 +448,17 @@ fn table(configuration: &ConfigurationComparison) -> String {
 
 fn shown(value: f64, unit: Unit) -> String {
     match (value.is_finite(), unit) {
-        (false, _) => "never".to_owned(),
+        (false, _) => "unfinished".to_owned(),
         (true, Unit::Number) if value >= 100.0 => grouped(value.round() as u64),
         (true, Unit::Number) => format!("{value:.2}"),
         (true, Unit::Time | Unit::Share | Unit::ByteRate) => in_unit(value, unit),
     }
 }
 
-/// An infinite difference: only one side has an event that never happened.
+/// An infinite difference: only one side has an event that had not ended when its run did.
 pub(super) fn endless(difference: f64) -> String {
     String::from(if difference > 0.0 {
-        "never ends"
+        "now unfinished"
     } else {
         "now ends"
     })

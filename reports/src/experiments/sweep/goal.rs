@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Independence;
 use super::statistics::{
-    PerDay, QuantileEstimate, has_independent_events, independence_of, values_in,
+    PerDay, QuantileEstimate, has_independent_events, independence_of, least_values_in, values_in,
 };
 use crate::results::measures::{Measures, Scope};
 use crate::statistics::{Bound, first_where, lower_bound, poisson_rate, upper_bound};
@@ -140,17 +140,32 @@ impl Goal {
         } else {
             Scope::Failures
         };
-        let mut sorted = values_in(scope, self.measure, runs);
-        sorted.sort_unstable_by(f64::total_cmp);
-        match self.statistic {
-            GoalStatistic::Quantile(share) => {
-                self.judge_quantile(&sorted, share, runs.len(), independence)
+        let judge = |mut sorted: Vec<f64>| {
+            sorted.sort_unstable_by(f64::total_cmp);
+            match self.statistic {
+                GoalStatistic::Quantile(share) => {
+                    self.judge_quantile(&sorted, share, runs.len(), independence)
+                }
+                GoalStatistic::Max => self.judge_max(&sorted),
+                GoalStatistic::PerDay => {
+                    let rate = PerDay::of(self.measure, runs, independence);
+                    self.judge_rate(rate, runs.len(), independence)
+                }
             }
-            GoalStatistic::Max => self.judge_max(&sorted),
-            GoalStatistic::PerDay => {
-                let rate = PerDay::of(self.measure, runs, independence);
-                self.judge_rate(rate, runs.len(), independence)
-            }
+        };
+        // An event that had not ended may have lasted for ever, or have ended a moment later.
+        let at_worst = judge(values_in(scope, self.measure, runs));
+        let at_best = judge(least_values_in(scope, self.measure, runs));
+        if at_worst.judgement == Judgement::Missed && at_best.judgement != Judgement::Missed {
+            return Judged {
+                judgement: Judgement::Inconclusive,
+                low: at_best.low,
+                ..at_worst
+            };
+        }
+        Judged {
+            low: at_best.low,
+            ..at_worst
         }
     }
 

@@ -119,6 +119,12 @@ pub(super) fn values_in(scope: Scope, measure: Measure, runs: &[&Measures]) -> V
     }
 }
 
+/// The same values with what is known of those that had not ended.
+pub(super) fn least_values_in(scope: Scope, measure: Measure, runs: &[&Measures]) -> Vec<f64> {
+    let values = runs.iter().flat_map(|run| run.values_in(scope, measure));
+    values.map(|it| it.value).collect()
+}
+
 impl Statistics {
     /// `recorded_ms` is the length of the recording that the runs replay, if there is one.
     #[doc(hidden)]

@@ -224,7 +224,7 @@ fn numbers(it: &Difference, unit: Unit) -> String {
     };
     let end = |value: f64| match value.is_finite() {
         true => short_number(value / divisor),
-        false => "never".to_owned(),
+        false => "?".to_owned(),
     };
     match it.has_interval() {
         true => format!("{sign}{estimate} [{}, {}]", end(it.low), end(it.high)),
@@ -236,7 +236,7 @@ fn verdict(theme: Theme, it: &Difference) -> (&'static str, Shape, Colour) {
     let is_never = it.estimate.is_infinite();
     match compare::verdict(it) {
         BetterOrWorse::Better if is_never => ("now ends", Shape::Disc, theme.good),
-        BetterOrWorse::Worse if is_never => ("never ends", Shape::Square, theme.bad),
+        BetterOrWorse::Worse if is_never => ("now unfinished", Shape::Square, theme.bad),
         BetterOrWorse::Better => ("better", Shape::Disc, theme.good),
         BetterOrWorse::Worse => ("worse", Shape::Square, theme.bad),
         BetterOrWorse::Same => ("same in these runs", Shape::Diamond, theme.soft_ink),

@@ -165,10 +165,7 @@ fn key(frame: &mut Frame, shown: HeatMapStatistic, high: f64, cells: &[Vec<Cell>
     let mut x = right + style.space(&most, (0.0, 0.0)).right + 24.0;
     let mut y = y;
     for (wanted, words) in [
-        (
-            Cell::Never,
-            "never: did not happen before the end of the run",
-        ),
+        (Cell::Never, "open: had not ended when the run did"),
         (Cell::Nothing, "nothing measured"),
     ] {
         if cells.iter().flatten().any(|cell| *cell == wanted) {
@@ -268,7 +265,7 @@ impl Map {
             }
             Cell::Never | Cell::Nothing => {
                 without_value(frame, area, cell);
-                let words = if cell == Cell::Never { "never" } else { "" };
+                let words = if cell == Cell::Never { "open" } else { "" };
                 (words.to_owned(), frame.text_style(12.0).bold())
             }
         };

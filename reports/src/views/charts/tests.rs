@@ -236,9 +236,9 @@ fn a_trade_off_shows_limits_and_the_current_and_recommended_settings() {
     }
     assert!(says(&charts, "pareto", "3000 (recommended)"));
     assert!(says(&charts, "phases", "failovers did not happen"));
-    for words in ["better", "worse", "never ends"] {
+    for words in ["better", "worse", "now unfinished"] {
         let says = says(&charts, "differences", words);
-        assert_eq!(says, words != "never ends", "{words}");
+        assert_eq!(says, words != "now unfinished", "{words}");
     }
 }
 

@@ -33,6 +33,9 @@ const RED: &str = "1;31";
 /// Maximum number of reasons for invalid or unknown runs. `sweep.json` contains all of them.
 const MAX_REASONS: usize = 5;
 
+/// A value that only has a lower bound, for example because the run ended first.
+const UNFINISHED: &str = "unfinished";
+
 /// An empty cell.
 const NONE: &str = "-";
 
@@ -332,8 +335,9 @@ impl<'a> Page<'a> {
                 continue;
             }
             self.details(title, about);
-            self.table(&["n", "never", "p50", "p95", "p99", "max"], |it| {
-                match it.measure(measure) {
+            self.table(
+                &["n", "unfinished", "p50", "p95", "p99", "max"],
+                |it| match it.measure(measure) {
                     Some(it) => vec![
                         grouped(it.values as u64),
                         count_or_dash(it.censored as u64),
@@ -343,8 +347,8 @@ impl<'a> Page<'a> {
                         it.max.map_or_else(|| NONE.to_owned(), time),
                     ],
                     None => vec![NONE.to_owned(); 6],
-                }
-            });
+                },
+            );
             let mut all = self
                 .sweep
                 .statistics
@@ -370,7 +374,7 @@ impl<'a> Page<'a> {
              or replaced without a failure. Objectives for gaps and failover times do not include \
              them.",
         );
-        self.table(&["n", "never", "p50", "p95", "max"], |it| {
+        self.table(&["n", "unfinished", "p50", "p95", "max"], |it| {
             let Some(it) = &it.survived else {
                 return vec![NONE.to_owned(); 5];
             };
@@ -633,7 +637,7 @@ impl<'a> Page<'a> {
             .any(|section| section.role == Role::Detail);
         if has_censored && has_details {
             self.line(
-                "never: had not happened when the run ended; counts as longer than all other values",
+                "unfinished: only a lower bound is known. The tables count it as longer than all other values",
             );
         }
         if let Some(missing) = self.sweep.data.missing_parts() {
@@ -742,13 +746,18 @@ fn median(it: Option<&MeasureStatistics>) -> String {
 }
 
 fn estimate(quantile: &QuantileEstimate) -> String {
-    quantile.estimate.map_or_else(|| "never".to_owned(), time)
+    quantile
+        .estimate
+        .map_or_else(|| UNFINISHED.to_owned(), time)
 }
 
 /// Formats a quantile with its bounds in the same unit: `3.49 s [3.41, 3.60]`.
 fn quantile(quantile: &QuantileEstimate) -> String {
     let Some(value) = quantile.estimate else {
-        return format!("never [{}, never]", end(quantile.low, f64::INFINITY));
+        return match quantile.low {
+            Bound::At(low) => format!(">= {}", time(low)),
+            Bound::Censored | Bound::TooFew { .. } => UNFINISHED.to_owned(),
+        };
     };
     let (low, high) = (end(quantile.low, value), end(quantile.high, value));
     format!("{} [{low}, {high}]", time(value))
@@ -758,7 +767,7 @@ fn quantile(quantile: &QuantileEstimate) -> String {
 fn end(bound: Bound, reference: f64) -> String {
     match bound {
         Bound::At(value) => bare_time(value, reference),
-        Bound::Censored => "never".to_owned(),
+        Bound::Censored => UNFINISHED.to_owned(),
         Bound::TooFew { .. } => "?".to_owned(),
     }
 }
@@ -766,7 +775,7 @@ fn end(bound: Bound, reference: f64) -> String {
 /// Formats a time without its unit, which is that of `reference`.
 fn bare_time(ms: f64, reference: f64) -> String {
     if ms.is_infinite() {
-        return "never".to_owned();
+        return UNFINISHED.to_owned();
     }
     let text = match reference.abs() {
         long if long >= 1000.0 => format!("{:.2}", ms / 1000.0),
@@ -857,10 +866,8 @@ fn judgement(color: bool, judged: &Judged, goal: &Goal) -> String {
     match judged.judgement {
         Judgement::Met => format!("{} ({high})", paint(color, GREEN, "met")),
         Judgement::Missed => {
-            let low = judged
-                .low
-                .map_or_else(|| "never".to_owned(), |it| format!(">= {}", value(it)));
-            format!("{} ({low})", paint(color, RED, "missed"))
+            let low = judged.low.map(|it| format!(" (>= {})", value(it)));
+            paint(color, RED, "missed") + &low.unwrap_or_default()
         }
         Judgement::Inconclusive => format!("{} ({high})", paint(color, YELLOW, "open")),
     }

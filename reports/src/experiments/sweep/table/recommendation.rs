@@ -207,7 +207,9 @@ impl Page<'_> {
         let mut open = goals.filter(|(_, it)| it.judgement == Judgement::Inconclusive);
         let of_measure = open.find_map(|(goal, judged)| match statistics.measure(goal.measure) {
             None => Some(Lack::Values(goal.measure)),
-            Some(it) if it.lower_bounds > 0 => Some(Lack::CompleteRuns(goal.measure)),
+            Some(it) if it.lower_bounds > 0 || it.censored > 0 && judged.estimate.is_none() => {
+                Some(Lack::CompleteRuns(goal.measure))
+            }
             Some(_) => (goal.statistic == GoalStatistic::PerDay && judged.high.is_none())
                 .then_some(Lack::Events(goal.measure)),
         });
