@@ -163,7 +163,7 @@ impl Sweep {
 
     /// Completes the advice.
     pub(super) fn choose(&mut self) {
-        if !self.advice.not_tested.is_empty() {
+        if !self.advice.not_tested.is_empty() || self.data.varied_fault().is_some() {
             return;
         }
         let mut met = self.candidates(Judgement::Met);

@@ -33,7 +33,10 @@ impl Sweep {
     #[must_use]
     pub fn between(&self) -> Option<Between> {
         let Self { data, advice, .. } = self;
-        if advice.best()? == Judgement::Met || !advice.not_tested.is_empty() {
+        if advice.best()? == Judgement::Met
+            || !advice.not_tested.is_empty()
+            || data.varied_fault().is_some()
+        {
             return None;
         }
         let (timeouts, _) = node_timeouts(data)?;

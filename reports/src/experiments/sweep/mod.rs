@@ -191,6 +191,12 @@ impl Axis {
     pub fn name(&self) -> &str {
         self.path.rsplit('.').next().unwrap_or(&self.path)
     }
+
+    /// Whether it varies what happens to the cluster, which nobody can choose.
+    pub(crate) fn is_fault(&self) -> bool {
+        let table = self.path.split('.').next();
+        self.values.len() > 1 && matches!(table, Some("step" | "weather" | "duration"))
+    }
 }
 
 impl Configuration {
@@ -230,6 +236,10 @@ const fn is_dead_end(issue: Issue<'_>) -> bool {
 }
 
 impl SweepData {
+    pub(crate) fn varied_fault(&self) -> Option<&Axis> {
+        self.axes.iter().find(|axis| axis.is_fault())
+    }
+
     fn rules_out_all(&self) -> bool {
         let all = &self.configurations;
         !all.is_empty() && all.iter().all(Configuration::is_ruled_out)
@@ -326,8 +336,8 @@ impl Sweep {
             }
         });
         let advice = &self.advice;
-        let is_untested =
-            !advice.not_tested.is_empty() || advice.chosen.is_none() && advice.record.is_none();
+        let lacks_choice = advice.chosen.is_none() && self.data.varied_fault().is_none();
+        let is_untested = !advice.not_tested.is_empty() || lacks_choice && advice.record.is_none();
         let best = advice.best().map_or(DrillOutcome::Pass, |best| match best {
             Judgement::Met if is_untested => DrillOutcome::Inconclusive,
             Judgement::Met => DrillOutcome::Pass,

@@ -9,7 +9,9 @@ use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::record::{limits_false_failovers, needed_ms};
 use crate::experiments::sweep::tested::not_tested;
 use crate::experiments::sweep::total::Cost;
-use crate::experiments::sweep::{Faults, NODE_TIMEOUT, Sweep, SweepData};
+use crate::experiments::sweep::{
+    Axis, AxisValue, Faults, GoalStatistic, NODE_TIMEOUT, Sweep, SweepData,
+};
 use crate::results::lead::Lead;
 use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
@@ -21,9 +23,13 @@ const AMONG_MET: &str = "of those that are shown to meet every objective";
 pub fn answer(sweep: &Sweep) -> Lead {
     let page = Page::new(sweep, false);
     let value = sweep.advice.recommended();
+    let is_met = match sweep.data.varied_fault() {
+        Some(_) => sweep.advice.best() == Some(Judgement::Met),
+        None => sweep.advice.chosen.is_some(),
+    };
     let mut lead = Lead {
         headline: page.choice(),
-        is_alarm: sweep.advice.chosen.is_none() && !sweep.data.goals.is_empty(),
+        is_alarm: !is_met && !sweep.data.goals.is_empty(),
         writes_stopped: value.map_or_else(|| "see the table".to_owned(), |it| page.outages(it)),
         data_lost: value.map_or_else(|| "see the table".to_owned(), |it| page.losses(it)),
         to_do: page.to_do(),
@@ -151,6 +157,9 @@ impl Page<'_> {
             };
             return format!("{missed}Not tested: {}.{nothing}", names.join(", "));
         }
+        if data.varied_fault().is_some() && advice.best() != Some(Judgement::Missed) {
+            return self.met_with();
+        }
         if let Some(chosen) = advice.chosen {
             return format!("Take {}: {}.", self.words(chosen), self.why(chosen));
         }
@@ -176,6 +185,44 @@ impl Page<'_> {
             }
         };
         format!("Do not lower cluster-node-timeout yet. {why}")
+    }
+
+    /// What a sweep over a fault has found.
+    fn met_with(&self) -> String {
+        const MOST_NAMED: usize = 6;
+        let met = self.sweep.judged(Judgement::Met);
+        let all = self.sweep.data.configurations.len();
+        let paths = self.sweep.data.axes.iter().map(|axis| axis.path.as_str());
+        let paths = paths.collect::<Vec<_>>().join(", ");
+        match met.len() {
+            0 => "Undecided: no value is shown to meet every objective.".to_owned(),
+            count if count == all => format!("Every objective is met with all values of {paths}."),
+            count @ MOST_NAMED.. => {
+                format!("Every objective is met with {count} of {all} values of {paths}.")
+            }
+            _ => format!("Every objective is met with {paths} {}.", self.names(&met)),
+        }
+    }
+
+    /// Only a limit for single runs has a breaking point.
+    fn how_to_find(&self, fault: &Axis) -> String {
+        let advice = "A fault is no setting, so no value is recommended.";
+        let position = |value: &&AxisValue| value.position.unwrap_or(0.0);
+        let order =
+            |one: &&AxisValue, other: &&AxisValue| position(one).total_cmp(&position(other));
+        let is_number = fault.values.iter().all(|value| value.position.is_some());
+        let mut goals = self.sweep.data.goals.iter();
+        let can_search = is_number && goals.all(|goal| goal.statistic == GoalStatistic::Max);
+        let values = fault.values.iter();
+        let ends = values.clone().min_by(order).zip(values.max_by(order));
+        let Some((low, high)) = ends.filter(|_| can_search) else {
+            return advice.to_owned();
+        };
+        let [low, high] = [low, high].map(|value| value.text.trim_matches('"'));
+        format!(
+            "{advice} To find its limit, use --find {}={low}..{high}",
+            fault.path
+        )
     }
 
     fn why(&self, chosen: usize) -> String {
@@ -217,6 +264,9 @@ impl Page<'_> {
 
     fn to_do(&self) -> String {
         let Sweep { data, advice, .. } = self.sweep;
+        if let Some(fault) = data.varied_fault().filter(|_| !data.goals.is_empty()) {
+            return self.how_to_find(fault);
+        }
         let today = data.current.and_then(|index| {
             let name = self.values(index).join(", ");
             match advice.judgement(index)? {

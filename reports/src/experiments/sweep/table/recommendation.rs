@@ -136,9 +136,18 @@ impl Page<'_> {
             self.line(&format!("      {line}"));
         }
         self.line("  `redrill drills tune-three-zones` has more examples.");
+        if self
+            .sweep
+            .data
+            .axes
+            .iter()
+            .any(|axis| axis.path == NODE_TIMEOUT)
+        {
+            self.line("  `redrill tune` needs no weather. It shows the pause that each node-timeout tolerates.");
+        }
     }
 
-    fn names(&self, configurations: &[usize]) -> String {
+    pub(super) fn names(&self, configurations: &[usize]) -> String {
         let names = configurations.iter();
         let names: Vec<String> = names.map(|index| self.values(*index).join(", ")).collect();
         names.join("; ")
@@ -268,7 +277,8 @@ impl Page<'_> {
     pub(super) fn trade_offs(&mut self) {
         let pareto = &self.sweep.advice.pareto;
         let mut all = self.sweep.data.configurations.iter();
-        if pareto.rate_not_tested || all.any(Configuration::is_ruled_out) {
+        let varies_fault = self.sweep.data.varied_fault().is_some();
+        if varies_fault || pareto.rate_not_tested || all.any(Configuration::is_ruled_out) {
             // These sentences compare all configurations in both measures.
             return;
         }

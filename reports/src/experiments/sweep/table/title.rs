@@ -61,6 +61,12 @@ impl Title {
                 "UNDECIDED",
                 "This drill does not test all that the advice needs",
             )
+        } else if sweep.data.varied_fault().is_some() {
+            let (met, all) = (sweep.judged(Judgement::Met).len(), sweep.statistics.len());
+            Self::new(
+                "MEASURED",
+                format!("Every objective is met with {met} of {all} values"),
+            )
         } else if let Some(chosen) = advice.chosen {
             let values = Page::new(sweep, false).words(chosen);
             if values.len() <= MOST_VALUE_COLUMNS {
