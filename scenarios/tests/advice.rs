@@ -93,7 +93,7 @@ fn rounds_give_their_seeds_to_the_value_that_is_taken_and_none_to_one_that_clear
     let swept = run();
     assert_advice(&swept, "2000");
     let seeds = Vec::from_iter(swept.data.configurations.iter().map(|it| it.runs.len()));
-    assert_eq!(seeds, [24, 48, 24]);
+    assert_eq!(seeds, [20, 40, 20]);
     let text = table::render_advice(&swept, false);
     let first: String = text.lines().take(10).collect();
     assert!(

@@ -1,8 +1,10 @@
 //! A sweep advises only on what it measured, and says what its advice rests on.
 
+use std::sync::atomic::AtomicBool;
+
 use redrill::reports::html::sweep_report;
 use redrill::reports::summary::DrillOutcome;
-use redrill::reports::sweep::{Sweep as SweepResult, table};
+use redrill::reports::sweep::{Judgement, Sweep as SweepResult, table};
 use redrill::sweep::{Finished, Options, Sweep};
 
 const FAILURE: &str = "
@@ -150,4 +152,143 @@ fn too_few_runs_to_see_a_false_failover_justify_no_lower_node_timeout() {
     assert_says(&swept(PAUSES, TIMEOUTS, &[GAP]), &[advice], &[refusal]);
     let limited = swept(&risky, TIMEOUTS, &[GAP, "false-failovers < 1000/day"]);
     assert_says(&limited, &[advice], &[refusal]);
+}
+
+#[test]
+fn the_length_of_a_fault_is_never_advised_as_a_setting() {
+    let swept = swept("", "step.1.restart-after=100ms,5s", &["failovers max <= 0"]);
+    let said = [
+        "met with step.1.restart-after 100ms.",
+        "--find step.1.restart-after=100ms..5s",
+    ];
+    assert_says(&swept, &said, &["Take ", "Change to"]);
+    assert_eq!(
+        (swept.advice.chosen, swept.outcome()),
+        (None, DrillOutcome::Pass)
+    );
+}
+
+#[test]
+fn a_lower_bound_misses_only_the_limits_below_it() {
+    // Nobody takes over, and the drill ends 7 s after the crash.
+    let judgement = |objective: String| {
+        let more = "[config.r1]\ncluster-replica-no-failover = 'yes'";
+        let drill = format!("{FAILURE}{more}").replace("restart-after = '5s'\n", "");
+        let options = Options {
+            set: vec!["config.hz=10,20".to_owned()],
+            slo: vec![objective.clone()],
+            seeds: Some(0..8),
+            ..Options::default()
+        };
+        let sweep = Sweep::parse(&drill, &options).unwrap();
+        let swept = sweep.run(&Finished::default(), |_, _| Ok(())).unwrap();
+        assert!(
+            !table::render(&swept, false).contains(" never"),
+            "{objective}"
+        );
+        swept.advice.judgement(0).unwrap()
+    };
+    for statistic in ["max", "median"] {
+        assert_eq!(
+            judgement(format!("write-gap {statistic} < 5s")),
+            Judgement::Missed
+        );
+        assert_eq!(
+            judgement(format!("write-gap {statistic} < 20s")),
+            Judgement::Inconclusive
+        );
+    }
+}
+
+#[test]
+fn the_same_cuts_cause_as_many_false_failovers_however_the_weather_spells_them() {
+    let spellings = [
+        "[[weather.zone-outage]]\nzone = 'a'\nlength",
+        "[[weather.fault]]\npartition = ['zone:a', 'rest']\nfor",
+        "[[weather.spell]]\nbetween = ['zone:a', 'zone:b,c']\nloss = 1.0\nfor",
+    ];
+    for spelling in spellings {
+        let more = format!(
+            "{spelling} = 'uniform(4s, 6s)'\nrate = '1/day'\n[cluster]\nzones = ['a', 'b', 'c']"
+        );
+        let swept = swept(&more, TIMEOUTS, &[GAP, "false-failovers < 1/month"]);
+        for costs in &swept.advice.costs {
+            assert_eq!(
+                costs.false_failovers.map(f64::round),
+                Some(365.0),
+                "{spelling}"
+            );
+        }
+        assert_says(&swept, &["None of these configurations"], &["Take "]);
+    }
+}
+
+#[test]
+fn rounds_give_no_more_seeds_to_a_missed_value_and_no_more_weather_to_a_settled_rate() {
+    let pauses = PAUSES.replace("100ms", "exponential(200ms)");
+    let options = Options {
+        set: vec!["config.cluster-node-timeout=1000,4000".to_owned()],
+        slo: vec!["write-gap p95 < 4500ms, false-failovers < 1/h".to_owned()],
+        ..Options::default()
+    };
+    let sweep = Sweep::parse(&format!("{FAILURE}{pauses}"), &options).unwrap();
+    let (mut finished, stop) = (Finished::default(), AtomicBool::new(false));
+    let in_rounds = sweep.for_rounds().unwrap();
+    let swept = in_rounds.run_in_rounds(&mut finished, &stop, |_| (), |_, _| Ok(()));
+    let swept = swept.unwrap().unwrap();
+    let counts = |swept: &SweepResult, index: usize| {
+        let runs = &swept.data.configurations[index].runs;
+        (
+            runs.len(),
+            runs.iter()
+                .filter(|run| !run.weather_runs.is_empty())
+                .count(),
+        )
+    };
+    assert_eq!([counts(&swept, 0), counts(&swept, 1)], [(80, 20), (20, 20)]);
+    assert_eq!(
+        (swept.advice.chosen, swept.data.schema_version),
+        (Some(0), 3)
+    );
+
+    let with_seeds = |seeds| {
+        let options = Options {
+            seeds: Some(0..seeds),
+            ..options.clone()
+        };
+        let sweep = Sweep::parse(&format!("{FAILURE}{pauses}"), &options).unwrap();
+        sweep.run(&finished, |_, _| Ok(())).unwrap()
+    };
+    let rate = |swept: &SweepResult| swept.advice.costs[0].false_failovers;
+    assert_eq!(
+        rate(&swept),
+        rate(&with_seeds(20)),
+        "seeds without weather do not dilute the rate"
+    );
+    assert_eq!(
+        counts(&with_seeds(22), 0),
+        (22, 22),
+        "a fixed number of seeds adds the weather"
+    );
+}
+
+#[test]
+fn losses_that_few_runs_did_not_see_are_no_advantage() {
+    let mut data = swept(&PAUSES.replace("100ms", "3s"), TIMEOUTS, &[GAP]).data;
+    for (configuration, lost) in data.configurations.iter_mut().zip([1, 0]) {
+        for run in &mut configuration.runs {
+            run.measures.as_mut().unwrap().lost_acked_writes = 0;
+            let harms = run
+                .weather_runs
+                .iter_mut()
+                .filter_map(|run| run.harm.as_mut());
+            harms.for_each(|harm| harm.lost_acked_writes = lost * u64::from(run.seed == 0));
+        }
+    }
+    let not_said = ["losses are rarer", "Lost writes per year, where any"];
+    assert_says(
+        &SweepResult::new(data),
+        &["no clear difference from today's 1000"],
+        &not_said,
+    );
 }

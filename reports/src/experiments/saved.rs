@@ -63,7 +63,7 @@ pub fn check_version(file: &Value, known: u32) -> Result<(), BadResults> {
 /// # Errors
 /// [`BadResults`] if it is something else.
 pub fn sweep(mut sweep: Value) -> Result<SweepData, BadResults> {
-    check_version(&sweep, sweep::SCHEMA_VERSION_OF_ROUNDS)?;
+    check_version(&sweep, sweep::SCHEMA_VERSION_OF_OMISSIONS)?;
     let configurations = sweep
         .get_mut("configurations")
         .and_then(Value::as_array_mut);

@@ -1,6 +1,7 @@
 //! Many runs that answer one question: which setting is best, what an upgrade changes, how true and how fast the simulation is.
 
 pub(crate) mod bench;
+mod breaking_point;
 pub mod calibration;
 pub mod sweep;
 pub mod upgrade;

@@ -9,6 +9,7 @@ use super::record::{RecordEvidence, is_too_short, limits_false_failovers, node_t
 use super::statistics::Statistics;
 use super::tested::{can_miss, not_tested};
 use super::total::Cost;
+use super::weather_runs::by_seed;
 use super::{Configuration, Goal, GoalStatistic, Independence, Sweep, SweepData, YearlyCosts};
 use crate::results::summary::measures_of;
 
@@ -133,7 +134,8 @@ fn judge(
     let mut judged = if !can_miss(goal, data) {
         Judged::NOT_TESTED
     } else if data.has_yearly_rates && goal.statistic == GoalStatistic::PerDay {
-        goal.judge_rate(statistics.rate(goal.measure), measures.len(), independence)
+        let seeds = by_seed(&configuration.runs).len();
+        goal.judge_rate(statistics.rate(goal.measure), seeds, independence)
     } else {
         goal.judge(&measures, independence)
     };

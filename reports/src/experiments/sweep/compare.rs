@@ -249,11 +249,16 @@ fn configuration(
     let is_per_day = has_rates(first) || has_rates(second);
     let days = is_per_day.then_some(1.0);
     let values = |measure: Measure, runs: &[RunSummary]| {
-        Vec::from_iter(runs.iter().map(|run| values_of_run(measure, run, days)))
+        let counts = super::is_sampled(measure, runs);
+        let runs = runs.iter().filter(|run| counts(run));
+        Vec::from_iter(runs.map(|run| values_of_run(measure, run, days)))
     };
     let mut measures = Vec::new();
     let is_complete = |it: &Measure| super::is_complete(*it, first.iter().chain(second));
     for (measure, list) in compared().filter(|it| is_complete(&it.0)) {
+        let counts = [first, second].map(|runs| super::is_sampled(measure, runs));
+        let mut common = common.clone();
+        common.retain(|(one, other)| counts[0](one) && counts[1](other));
         let difference = |compared: Compared| match not_paired {
             None => paired(measure, compared, &common, days, common.len()),
             Some(_) => {

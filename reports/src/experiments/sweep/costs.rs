@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::Harm;
 use super::failures::{failures, survived_gaps};
 use super::statistics::Statistics;
-use super::weather_runs::{DAYS_PER_YEAR, share_of_failures};
+use super::weather_runs::{DAYS_PER_YEAR, by_seed, share_of_failures};
 use super::{PerDay, SweepData};
 use crate::results::measures::{Measures, Scope};
 use crate::results::summary::RunSummary;
@@ -74,10 +74,11 @@ impl YearlyCosts {
         if !data.has_yearly_rates {
             return costs.with_observed_weather(&measured, statistics, data);
         }
+        let seeds = by_seed(runs);
         let yearly_ms = |of: fn(&Harm) -> f64| {
-            let runs_of_weather = runs.iter().flat_map(|run| &run.weather_runs);
+            let runs_of_weather = seeds.iter().copied().flatten();
             let harm = runs_of_weather.filter_map(|run| Some(run.per_year * of(&run.harm?)));
-            harm.sum::<f64>() / runs.len().max(1) as f64
+            harm.sum::<f64>() / seeds.len().max(1) as f64
         };
         let crashes_ms = yearly_ms(|harm| harm.failure_ms);
         let false_failovers_ms = yearly_ms(|harm| harm.false_failover_ms);

@@ -2,7 +2,7 @@
 
 use redrill_sim::scenario::{Measure, Per};
 
-use super::weather_runs::per_year;
+use super::weather_runs::{per_year, samples_weather};
 use super::{Sweep, values};
 use crate::results::measures::Measures;
 use crate::results::summary::{RunSummary, measure_key};
@@ -51,8 +51,9 @@ pub fn csv(sweep: &Sweep) -> String {
     for (index, configuration) in sweep.data.configurations.iter().enumerate() {
         let mut begin = vec![index.to_string()];
         begin.extend(sweep.data.values_of(index).into_iter().map(spreadsheet));
+        let has_rates = samples_weather(&configuration.runs);
         let runs = configuration.runs.iter();
-        rows.extend(runs.map(|run| [begin.clone(), cells(run)].concat()));
+        rows.extend(runs.map(|run| [begin.clone(), cells(run, has_rates(run))].concat()));
     }
     let mut writer = csv::WriterBuilder::new()
         .flexible(true)
@@ -64,7 +65,7 @@ pub fn csv(sweep: &Sweep) -> String {
     String::from_utf8_lossy(&writer.into_inner().unwrap_or_default()).into_owned()
 }
 
-fn cells(run: &RunSummary) -> Vec<String> {
+fn cells(run: &RunSummary, has_rates: bool) -> Vec<String> {
     let measures = run.measures.as_ref();
     let mut cells = vec![
         run.seed.to_string(),
@@ -78,7 +79,7 @@ fn cells(run: &RunSummary) -> Vec<String> {
         let values = values(measure, measures.as_slice());
         cell(values.into_iter().max_by(f64::total_cmp))
     }));
-    cells.extend(YEARLY.map(|measure| cell(per_year(measure, run))));
+    cells.extend(YEARLY.map(|measure| cell(per_year(measure, run).filter(|_| has_rates))));
     cells.extend(CAUSES.iter().map(|cause| {
         let lost = |it: &Measures| it.lost_by_cause.get(*cause).copied();
         cell(measures.map(|it| lost(it).unwrap_or(0)))

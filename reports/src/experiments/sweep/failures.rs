@@ -8,7 +8,15 @@ use crate::results::measures::Measures;
 
 /// Number of real failures of a master in a run.
 pub(super) fn failures(run: &Measures) -> usize {
-    run.real_failovers().count() + run.unresolved_outages().count()
+    let outages = run.unresolved_outages();
+    real_failovers(run) + outages.filter(|it| !run.is_background(it.weather)).count()
+}
+
+pub(super) fn real_failovers(run: &Measures) -> usize {
+    let failovers = run.real_failovers();
+    failovers
+        .filter(|it| !run.is_background(it.weather))
+        .count()
 }
 
 /// The write gaps that came from pauses and bad links that the host survived, in ms. Gaps that had not

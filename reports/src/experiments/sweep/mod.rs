@@ -9,6 +9,7 @@ mod between;
 pub mod compare;
 mod costs;
 mod csv;
+mod estimate;
 mod failures;
 mod goal;
 mod independence;
@@ -55,6 +56,9 @@ pub const SCHEMA_VERSION: u32 = 1;
 /// The version in which a configuration may have run only the first seeds.
 pub const SCHEMA_VERSION_OF_ROUNDS: u32 = 2;
 
+/// The version in which only the first seeds of a configuration may have [`WeatherRun`]s.
+pub const SCHEMA_VERSION_OF_OMISSIONS: u32 = 3;
+
 /// The setting that trades fast failovers for false ones.
 #[doc(hidden)]
 pub const NODE_TIMEOUT: &str = "config.cluster-node-timeout";
@@ -80,7 +84,7 @@ pub struct Sweep {
 /// The configurations and their runs.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct SweepData {
-    /// [`SCHEMA_VERSION`] or [`SCHEMA_VERSION_OF_ROUNDS`].
+    /// [`SCHEMA_VERSION`], [`SCHEMA_VERSION_OF_ROUNDS`] or [`SCHEMA_VERSION_OF_OMISSIONS`].
     pub schema_version: u32,
     /// Identifies the file as a sweep.
     pub kind: Kind,
@@ -93,7 +97,7 @@ pub struct SweepData {
     pub axes: Vec<Axis>,
     /// Index of the current configuration, which is that of the drill file, if it was swept.
     pub current: Option<usize>,
-    /// The seeds in ascending order. Every configuration ran all of them, or in version 2 the first ones.
+    /// The seeds in ascending order. Every configuration ran all of them, or from version 2 on the first ones.
     pub seeds: Vec<u64>,
     /// The parts that these runs are, if other machines ran the rest. Empty for a whole sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -378,6 +382,12 @@ fn values_of_run(measure: Measure, run: &RunSummary, days: Option<f64>) -> Vec<f
     }
 }
 
+/// Whether one of these runs has a value of a measure, as far as its seed decides that.
+fn is_sampled(measure: Measure, runs: &[RunSummary]) -> impl Fn(&RunSummary) -> bool + use<> {
+    let samples_weather = weather_runs::samples_weather(runs);
+    move |run| !is_rate(measure) || samples_weather(run)
+}
+
 /// Compares runs that have the same seed.
 fn paired(
     measure: Measure,
@@ -401,7 +411,6 @@ fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDiffer
     let runs = |index: usize| &data.configurations[index].runs;
     let (base, other) = (runs(base), runs(other));
     let independence = Independence::of(data.recorded_ms, &measures_of(base));
-    let pairs = Vec::from_iter(base.iter().zip(other));
     let days = data.has_yearly_rates.then_some(DAYS_PER_YEAR);
     COMPARED
         .into_iter()
@@ -409,6 +418,9 @@ fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDiffer
         // We compute the yearly rate of false failovers from the weather, so we omit it if the drill has none.
         .filter(|(measure, _)| days.is_none() || data.has_weather || !is_rate(*measure))
         .filter_map(|(measure, compared)| {
+            let counts = [base, other].map(|runs| is_sampled(measure, runs));
+            let mut pairs = Vec::from_iter(base.iter().zip(other));
+            pairs.retain(|(one, other)| counts[0](one) && counts[1](other));
             let independent = independence_of(measure, independence).runs(pairs.len());
             let difference = paired(measure, compared, &pairs, days, independent)?;
             Some(MeasureDifference {

@@ -1,6 +1,7 @@
 //! What a drill can show: an objective that it cannot miss is not met, but not tested.
 
 use redrill_sim::scenario::{Measure, Per, Scenario};
+use redrill_sim::weather::ZoneOutageKind;
 use serde::{Deserialize, Serialize};
 
 use super::{Axis, Goal, GoalStatistic, SweepData, distinct};
@@ -24,6 +25,7 @@ impl Faults {
         let weather = &scenario.weather;
         let is_disturbed = !weather.pauses.is_empty()
             || !weather.spells.is_empty()
+            || (weather.zone_outages.iter()).any(|it| it.how == ZoneOutageKind::Cut)
             || weather.faults.iter().any(|it| it.kind().host_survives())
             || !weather.recorded_pauses.is_empty()
             || !weather.recorded_links.is_empty();

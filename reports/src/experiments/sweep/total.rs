@@ -8,7 +8,7 @@ use statrs::distribution::{ContinuousCDF, StudentsT};
 
 use super::failures::failures;
 use super::statistics::Statistics;
-use super::weather_runs::{DAYS_PER_YEAR, pause_rate};
+use super::weather_runs::{DAYS_PER_YEAR, by_seed, loss_rate, pause_rate};
 use super::{Faults, PerDay, Sweep, SweepData, YearlyCosts};
 use crate::results::measures::Scope;
 use crate::results::summary::RunSummary;
@@ -112,6 +112,13 @@ impl Sweep {
         }
     }
 
+    /// Whether the runs of a configuration that lost no write were enough to show that it loses some less often than another.
+    pub(crate) fn loses_less_often(&self, configuration: usize, other: usize) -> bool {
+        let [own, other] = [configuration, other]
+            .map(|index| loss_rate(&self.data, &self.data.configurations[index].runs));
+        own.high.is_some_and(|high| high < other.low)
+    }
+
     fn yearly(&self, configuration: usize, measure: Measure) -> Option<Total> {
         let statistics = &self.statistics[configuration];
         let rate = statistics.rate(measure)?;
@@ -169,26 +176,32 @@ impl Total {
     }
 }
 
-/// Half the width of the interval of the minutes by real failures. Each seed is one estimate.
+/// Half the width of the interval of the minutes by real failures: those of the steps, and the crashes of the weather.
 fn error_of_failures(runs: &[RunSummary], data: &SweepData) -> Option<f64> {
-    let of_seed = |run: &RunSummary| {
-        let gaps = run
-            .measures
-            .as_ref()?
-            .values_in(Scope::Failures, Measure::WriteGap);
+    let of_steps = runs.iter().filter_map(|run| {
+        let measures = run.measures.as_ref()?;
+        let gaps = measures.values_in(Scope::Failures, Measure::WriteGap);
         let gap_ms = gaps.iter().map(|it| it.value).sum::<f64>() / gaps.len().max(1) as f64;
-        let crashes = run
-            .weather_runs
-            .iter()
-            .filter_map(|it| Some(it.per_year * it.harm?.failure_ms));
-        Some((data.failures_per_year * gap_ms + crashes.sum::<f64>()) / MINUTE_MS)
-    };
-    let minutes: Vec<f64> = runs.iter().filter_map(of_seed).collect();
-    let count = minutes.len() as f64;
+        Some(data.failures_per_year * gap_ms)
+    });
+    let of_weather = by_seed(runs).into_iter().map(|runs| {
+        let crashes = runs.iter();
+        crashes
+            .filter_map(|run| Some(run.per_year * run.harm?.failure_ms))
+            .sum()
+    });
+    let errors =
+        [of_steps.collect::<Vec<f64>>(), of_weather.collect()].map(|ms| error_of_mean(&ms));
+    Some(errors[0]?.hypot(errors[1]?) / MINUTE_MS)
+}
+
+/// Each seed is one estimate.
+fn error_of_mean(seeds: &[f64]) -> Option<f64> {
+    let count = seeds.len() as f64;
     let factor = StudentsT::new(0.0, 1.0, count - 1.0)
         .ok()?
         .inverse_cdf(0.975);
-    let mean = minutes.iter().sum::<f64>() / count;
-    let variance = minutes.iter().map(|it| (it - mean).powi(2)).sum::<f64>() / (count - 1.0);
+    let mean = seeds.iter().sum::<f64>() / count;
+    let variance = seeds.iter().map(|it| (it - mean).powi(2)).sum::<f64>() / (count - 1.0);
     Some(factor * (variance / count).sqrt())
 }

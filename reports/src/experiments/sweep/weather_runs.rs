@@ -1,20 +1,22 @@
 //! Short runs with one more fault of the weather, and the yearly rates that follow from them.
 //!
-//! A run stands for a known number of faults per year, its weight. So the rate of an event is the
-//! weighted sum of what the runs found. Its interval is that of Fay and Feuer, "Confidence intervals for
-//! directly standardized rates" (1997): a gamma distribution, which is exact if all weights are equal.
+//! A run stands for a known number of faults per year, its weight. So the weighted sum of what the runs of a seed found is an
+//! estimate of the rate, and [`Estimate`] makes one with an interval from those of all seeds.
 
 use redrill_sim::checkers::{Findings, Verdict};
 use redrill_sim::scenario::{Measure, Unit};
-use statrs::distribution::{ContinuousCDF, Gamma};
 
-use super::failures::{failures, survived_gaps};
+use super::estimate::{Draw, Estimate};
+use super::failures::{failures, real_failovers, survived_gaps};
 use super::{PerDay, SweepData};
 use crate::results::measures::Measures;
 use crate::results::summary::RunSummary;
 use crate::results::summary::weather_run::{Harm, WeatherRun, WeatherRunKind};
 
 pub(crate) const DAYS_PER_YEAR: f64 = 365.25;
+
+/// In older simulations, a seed without a [`WeatherRun`] had drawn no fault.
+const FIRST_WITH_OMISSIONS: u32 = 14;
 
 const MS_PER_YEAR: f64 = DAYS_PER_YEAR * 86_400_000.0;
 
@@ -173,6 +175,33 @@ pub(super) fn per_year(measure: Measure, run: &RunSummary) -> Option<f64> {
     )
 }
 
+/// Whether a seed counts for the rates of the weather. Rounds leave out its runs with one more fault, if only other
+/// objectives need more seeds. `all` are the seeds of its configuration.
+pub(super) fn samples_weather(all: &[RunSummary]) -> impl Fn(&RunSummary) -> bool + use<> {
+    let has_rates = all.iter().any(|run| !run.weather_runs.is_empty());
+    move |run| {
+        !has_rates || !run.weather_runs.is_empty() || run.simulation < Some(FIRST_WITH_OMISSIONS)
+    }
+}
+
+/// The runs with one more fault, for each seed that counts.
+pub(super) fn by_seed(runs: &[RunSummary]) -> Vec<&[WeatherRun]> {
+    let counts = samples_weather(runs);
+    let seeds = runs.iter().filter(|run| counts(run));
+    seeds.map(|run| run.weather_runs.as_slice()).collect()
+}
+
+/// `value` is `None` for a run whose fault cannot change it.
+fn of_weather(runs: &[RunSummary], value: impl Fn(&WeatherRun) -> Option<f64>) -> Estimate {
+    let draws = |runs: &[WeatherRun]| {
+        let draws = runs
+            .iter()
+            .filter_map(|run| Some(Draw::new(run.per_year, value(run)?)));
+        draws.collect()
+    };
+    Estimate::of(&by_seed(runs).into_iter().map(draws).collect::<Vec<_>>())
+}
+
 /// The rate of a measure per cluster and day. `None` if it does not add up, or if the drill has nothing
 /// that could cause it. Real failures count as
 /// often as the user says, and the weather as often as the drill says.
@@ -182,20 +211,19 @@ pub(super) fn rate(measure: Measure, data: &SweepData, runs: &[RunSummary]) -> O
     if needs_weather && !data.has_weather {
         return None;
     }
-    let mut found = WeightedSum::default();
-    let seeds = runs.len().max(1) as f64;
-    for run in runs.iter().flat_map(|run| &run.weather_runs) {
-        if run.can_change(measure) {
-            let value = run.harm.and_then(|harm| harm.value(measure));
-            found.add(run.per_year / seeds, value.unwrap_or(0.0));
-        }
-    }
+    let mut found = of_weather(runs, |run| {
+        let value = run.harm.unwrap_or_default().value(measure);
+        value.filter(|_| run.can_change(measure))
+    });
     let measured = || runs.iter().filter_map(|run| run.measures.as_ref());
     let failed = measured().map(failures).sum::<usize>();
     if failed > 0 {
-        let weight = data.failures_per_year / failed as f64;
-        for run in measured() {
-            found.add(weight, of_real_failures(measure, run));
+        let weight = data.failures_per_year * measured().count() as f64 / failed as f64;
+        let draw = |run| vec![Draw::new(weight, of_real_failures(measure, run))];
+        let of_failures = Estimate::of(&measured().map(draw).collect::<Vec<_>>());
+        // A real failure is no reason to replace another master. If none did, its bound would hide a low rate of the weather.
+        if !needs_weather || of_failures.has_events() || !found.has_events() {
+            found = found.plus(of_failures);
         }
     }
     let is_count = measure.unit() == Unit::Number;
@@ -204,15 +232,29 @@ pub(super) fn rate(measure: Measure, data: &SweepData, runs: &[RunSummary]) -> O
 
 /// For how long per day a shard takes no writes because of faults that end without a failover, ms.
 pub(super) fn pause_rate(data: &SweepData, runs: &[RunSummary]) -> PerDay {
-    let mut found = WeightedSum::default();
-    let seeds = runs.len().max(1) as f64;
-    for run in runs.iter().flat_map(|run| &run.weather_runs) {
-        found.add(run.per_year / seeds, run.harm.map_or(0.0, |it| it.pause_ms));
-    }
+    let found = of_weather(runs, |run| Some(run.harm.unwrap_or_default().pause_ms));
     // With few seeds, a rare fault may have had no run at all. So nothing observed is no proof.
     let rate = found.per_day(false, recorded_years(data));
     let high = rate.high.filter(|_| rate.amount > 0.0);
     PerDay { high, ..rate }
+}
+
+/// How often per day something happens that loses writes, however many.
+pub(super) fn loss_rate(data: &SweepData, runs: &[RunSummary]) -> PerDay {
+    let happened = |lost: u64| f64::from(u8::from(lost > 0));
+    let found = of_weather(runs, |run| {
+        let lost = happened(run.harm.unwrap_or_default().lost_acked_writes);
+        run.can_change(Measure::LostAckedWrites).then_some(lost)
+    });
+    let measured = runs.iter().filter_map(|run| run.measures.as_ref());
+    let draw = |run: &Measures| {
+        vec![Draw::new(
+            data.failures_per_year,
+            happened(run.lost_acked_writes),
+        )]
+    };
+    let of_failures = Estimate::of(&measured.map(draw).collect::<Vec<_>>());
+    found.plus(of_failures).per_day(true, recorded_years(data))
 }
 
 fn recorded_years(data: &SweepData) -> Option<f64> {
@@ -226,7 +268,7 @@ fn recorded_years(data: &SweepData) -> Option<f64> {
 )]
 fn of_real_failures(measure: Measure, run: &Measures) -> f64 {
     match measure {
-        Measure::Failovers => run.real_failovers().count() as f64,
+        Measure::Failovers => real_failovers(run) as f64,
         Measure::FalseFailovers => {
             let mistaken = run.failovers.iter().filter(|it| it.is_false);
             mistaken.filter(|it| it.weather.is_none()).count() as f64
@@ -240,77 +282,9 @@ fn of_real_failures(measure: Measure, run: &Measures) -> f64 {
 
 /// The log does not say which failover lost a write, so losses are divided equally.
 pub(super) fn share_of_failures(run: &Measures) -> f64 {
-    let other = run.failovers.iter().filter(|it| it.host_survived()).count();
+    let other = run.failovers.len() - real_failovers(run);
     let real = failures(run);
     real as f64 / (real + other).max(1) as f64
-}
-
-/// A sum of values that each stand for a number of events per year.
-#[derive(Clone, Copy, Debug, Default)]
-struct WeightedSum {
-    sum: f64,
-    squares: f64,
-    /// Number of values above 0, and their sum without weights.
-    hits: u64,
-    amount: f64,
-    greatest_weight: f64,
-}
-
-impl WeightedSum {
-    fn add(&mut self, weight: f64, value: f64) {
-        self.greatest_weight = self.greatest_weight.max(weight);
-        if value > 0.0 {
-            self.sum += weight * value;
-            self.squares += (weight * value).powi(2);
-            self.hits += 1;
-            self.amount += value;
-        }
-    }
-
-    /// A recording of one year contains one sample of the faults of a year, so the interval cannot be
-    /// narrower than that of its events. Nor does it exclude a longer fault than those that it contains.
-    fn per_day(mut self, is_count: bool, recorded_years: Option<f64>) -> PerDay {
-        // How much one more event would add.
-        let usual = match self.hits {
-            0 => is_count.then_some(1.0),
-            hits => Some(self.amount / hits as f64),
-        };
-        if let Some(years) = recorded_years {
-            self.squares += self.sum * usual.unwrap_or(0.0) / years;
-            self.greatest_weight = self.greatest_weight.max(1.0 / years);
-        }
-        let (low, high) = gamma_interval(
-            self.sum,
-            self.squares,
-            self.greatest_weight * usual.unwrap_or(0.0),
-        );
-        PerDay {
-            amount: self.amount,
-            estimate: self.sum / DAYS_PER_YEAR,
-            low: low / DAYS_PER_YEAR,
-            high: (usual.is_some() || self.greatest_weight == 0.0).then_some(high / DAYS_PER_YEAR),
-        }
-    }
-}
-
-/// The 95 % interval of a weighted sum of Poisson counts with this variance. `jump` is what one more
-/// event would add at most.
-fn gamma_interval(sum: f64, variance: f64, jump: f64) -> (f64, f64) {
-    let quantile = |mean: f64, variance: f64, share: f64| {
-        // The quantile function is only precise for a scale of 1.
-        let scale = variance / mean;
-        let gamma = Gamma::new(mean / scale, 1.0);
-        gamma.map_or(mean, |gamma| gamma.inverse_cdf(share) * scale)
-    };
-    let low = match sum > 0.0 {
-        true => quantile(sum, variance, 0.025),
-        false => 0.0,
-    };
-    let high = match jump > 0.0 || sum > 0.0 {
-        true => quantile(sum + jump, variance + jump * jump, 0.975),
-        false => 0.0,
-    };
-    (low, high)
 }
 
 #[cfg(test)]
@@ -319,24 +293,6 @@ mod tests {
 
     use super::*;
     use crate::results::measures::ShardOutage;
-    use crate::statistics::poisson_rate;
-
-    #[test]
-    fn with_equal_weights_the_interval_is_that_of_a_poisson_rate() {
-        for events in [0, 1, 10, 100] {
-            let mut sum = WeightedSum::default();
-            for run in 0..200 {
-                sum.add(3.0, f64::from(u8::from(run < events)));
-            }
-            let found = sum.per_day(true, None);
-            let exact = poisson_rate(f64::from(events), DAYS_PER_YEAR / 3.0).expect("a rate");
-            assert!(
-                (found.low - exact.low).abs() < 1e-9 * exact.high,
-                "{found:?}"
-            );
-            assert!((found.high.expect("a bound") / exact.high - 1.0).abs() < 1e-9);
-        }
-    }
 
     #[test]
     fn an_outage_that_follows_from_a_pause_is_no_real_failure_and_counts_once() {
@@ -358,31 +314,5 @@ mod tests {
             found.harm.map(|it| (it.failure_ms, it.pause_ms)),
             Some((0.0, 7000.0))
         );
-    }
-
-    #[test]
-    fn what_no_fault_can_cause_is_exactly_zero() {
-        let nothing = WeightedSum::default().per_day(true, None);
-        assert_eq!((nothing.estimate, nothing.high), (0.0, Some(0.0)));
-    }
-
-    #[test]
-    fn what_a_recorded_day_does_not_contain_can_happen_three_times_a_day() {
-        let nothing = WeightedSum::default().per_day(true, Some(1.0 / DAYS_PER_YEAR));
-        assert_eq!(nothing.estimate, 0.0);
-        assert!((nothing.high.expect("a bound") - 3.689).abs() < 1e-3);
-    }
-
-    #[test]
-    fn more_runs_of_a_short_recording_do_not_narrow_the_interval() {
-        let width = |runs: u32| {
-            let mut sum = WeightedSum::default();
-            for run in 0..runs {
-                sum.add(100.0 / f64::from(runs), f64::from(run % 2));
-            }
-            let rate = sum.per_day(true, Some(1.0 / 12.0));
-            rate.high.expect("a bound") - rate.low
-        };
-        assert!(width(100_000) > 0.9 * width(1000));
     }
 }

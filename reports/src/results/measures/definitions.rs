@@ -42,8 +42,17 @@ pub(crate) enum Scope {
 }
 
 impl Scope {
-    fn includes(self, host_survived: bool) -> bool {
-        self == Self::All || !host_survived
+    fn includes(self, run: &Measures, weather: Option<WeatherKind>, host_survived: bool) -> bool {
+        self == Self::All || !host_survived && !run.is_background(weather)
+    }
+}
+
+impl Measures {
+    /// Whether a sweep leaves this weather to its yearly rates, as it does pauses and spells. A zone can also lose power. That
+    /// is the failure of a drill without steps.
+    pub(crate) fn is_background(&self, weather: Option<WeatherKind>) -> bool {
+        weather == Some(WeatherKind::Disturbance)
+            || weather == Some(WeatherKind::ZoneOutage) && !self.steps.is_empty()
     }
 }
 
@@ -178,7 +187,7 @@ fn timed(run: &Measures, scope: Scope) -> impl Iterator<Item = &Failover> {
             .unwrap_or(&failover.node);
         shards.insert(&failover.promoted, shard);
         let mut own = open.iter().filter(|outage| outage.shard == *shard);
-        scope.includes(failover.host_survived())
+        scope.includes(run, failover.weather, failover.host_survived())
             && !own.any(|outage| follows_healing(failover, outage))
     })
 }
@@ -220,6 +229,7 @@ fn failover_times(run: &Measures, scope: Scope) -> Vec<Value> {
         !outage.failed_over
             && !outage.reason.is_knock_on()
             && (outage.deserved_failover || is_undecided)
+            && scope.includes(run, outage.weather, false)
     });
     won.chain(missing.map(|it| Value::at_least(it.lasted_ms)))
         .collect()
@@ -260,7 +270,7 @@ fn gaps(
     let outages = run.outages.iter().filter(|outage| {
         !outage.failed_over
             && !outage.reason.is_knock_on()
-            && scope.includes(outage.host_survived())
+            && scope.includes(run, outage.weather, outage.host_survived())
     });
     let own = timed(run, scope)
         .map(of_failover)

@@ -24,17 +24,25 @@ pub(super) fn draw(sweep: &Sweep, look: Look) -> Option<Sheet> {
             Measure::FalseFailovers,
             "false failovers per year, 95 % intervals",
         ),
-        rate(
-            &layout,
-            Measure::LostAckedWrites,
-            "lost writes per year, where any were seen",
-        ),
     ];
+    if can_compare_losses(sweep) {
+        let title = "lost writes per year, where any were seen";
+        panels.push(rate(&layout, Measure::LostAckedWrites, title));
+    }
     panels.retain(|panel| panel.points().next().is_some());
     if panels.is_empty() {
         return None;
     }
     Some(layout.draw("A year with each setting", panels, &[], look))
+}
+
+/// A configuration without a loss has no point. That looks like an advantage, so it must not come from too few runs.
+fn can_compare_losses(sweep: &Sweep) -> bool {
+    let costs = &sweep.advice.costs;
+    let (losing, others): (Vec<_>, Vec<_>) =
+        (0..costs.len()).partition(|index| costs[*index].lost_writes > 0.0);
+    let is_better = |index: &usize| losing.iter().all(|it| sweep.loses_less_often(*index, *it));
+    others.iter().all(is_better)
 }
 
 /// With one line of configurations, the parts; otherwise the sum of each line.

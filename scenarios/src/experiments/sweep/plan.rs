@@ -3,12 +3,15 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use redrill_reports::summary::RunSummary;
 use redrill_reports::sweep::{FAILURES_PER_YEAR, Goal, NODE_TIMEOUT};
 use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
 use redrill_sim::scenario::{Scenario, passwords};
+use redrill_sim::trace::SIMULATION;
 
 use super::journal::Finished;
+use super::runner::Wanted;
 use super::weather_runs::Risks;
 use crate::drill::library::LibraryDrill;
 use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill, grid};
@@ -86,6 +89,13 @@ pub(super) struct PlannedConfiguration {
     pub(super) set: Vec<String>,
     pub(super) scenario: Scenario,
     pub(super) risks: Risks,
+}
+
+impl PlannedConfiguration {
+    /// Whether rounds have left out the short runs that count what the weather does.
+    pub(super) fn lacks_weather(&self, run: &RunSummary) -> bool {
+        run.simulation == Some(SIMULATION) && run.weather_runs.is_empty() && !self.risks.is_empty()
+    }
 }
 
 impl Default for Options {
@@ -250,7 +260,7 @@ impl Sweep {
     #[must_use]
     pub fn count_of(&self, finished: &Finished) -> u64 {
         let is_mine = |(configuration, seed): &(usize, u64)| {
-            *configuration < self.configurations.len()
+            self.has(finished, Wanted::whole(*configuration, *seed))
                 && self.seeds.contains(seed)
                 && self.shard.has(*seed)
         };

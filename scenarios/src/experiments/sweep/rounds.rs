@@ -3,20 +3,24 @@
 //! All configurations begin with a few seeds. Then the cheapest one that may meet the objectives gets twice as many, until
 //! it is settled. The rounds depend only on the results of these seeds, not on threads or on what a journal has besides.
 //!
-//! Who looks at an interval several times will see it miss more often. So a configuration stops before the planned number of seeds
-//! only if its interval is well away from the limit. It gets more than that only if its result is still open.
+//! Who looks at an interval several times will see it miss more often. To call an objective met by mistake is the worse error.
+//! So a configuration that meets its objectives stops before the planned number of seeds only if its intervals are well away
+//! from the limits, and one that misses an objective stops at once. It gets more than planned only if its result is still open.
+//!
+//! A 99th percentile needs hundreds of real failures, and a yearly rate far fewer seeds. So once the objectives for rates are
+//! settled, further seeds leave out the short runs that count what the weather does.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill_reports::summary::RunSummary;
-use redrill_reports::sweep::{Judgement, Sweep as SweepResult};
+use redrill_reports::sweep::{Goal, GoalStatistic, Judgement, Sweep as SweepResult};
 
 use super::journal::{Finished, JournalError};
 use super::plan::Sweep;
-use super::runner::SweepError;
+use super::runner::{SweepError, Wanted};
 
-const FIRST_SEEDS: u64 = 24;
+const FIRST_SEEDS: u64 = 20;
 
 /// How many times the planned seeds an open configuration can get.
 const OVERTIME: u64 = 4;
@@ -26,6 +30,31 @@ const MARGIN: f64 = 1.2;
 
 /// One of so many configurations gets more seeds in a round.
 const SHARE: usize = 8;
+
+/// How many of the first seeds a configuration runs.
+#[derive(Clone, Copy)]
+struct Count {
+    seeds: u64,
+    with_weather: u64,
+}
+
+/// The numbers of seeds at which rounds end.
+#[derive(Clone, Copy)]
+struct Budget {
+    planned: u64,
+    most: u64,
+}
+
+impl Budget {
+    fn doubled(self, seeds: u64) -> u64 {
+        let next = if seeds < self.planned {
+            self.planned
+        } else {
+            self.most
+        };
+        (2 * seeds).min(next)
+    }
+}
 
 impl Sweep {
     /// The same sweep for [`Self::run_in_rounds`]; `None` if it has no objectives, if its options name seeds or a part, or if
@@ -59,16 +88,21 @@ impl Sweep {
         each: impl Fn(usize, &RunSummary) -> Result<(), JournalError> + Sync,
     ) -> Result<Option<SweepResult>, SweepError> {
         let (first, most) = (self.seeds.start, self.seed_count());
-        let planned = self
-            .planned_seeds
-            .as_ref()
-            .map_or(most, |it| it.end - it.start);
-        let mut counts = vec![FIRST_SEEDS.min(most); self.configurations.len()];
+        let planned = self.planned_seeds.as_ref();
+        let planned = planned.map_or(most, |seeds| seeds.end - seeds.start);
+        let budget = Budget { planned, most };
+        let at_first = Count {
+            seeds: FIRST_SEEDS.min(most),
+            with_weather: FIRST_SEEDS.min(most),
+        };
+        let mut counts = vec![at_first; self.configurations.len()];
         loop {
-            let keys = |index: usize| (first..first + counts[index]).map(move |seed| (index, seed));
-            let wanted = (0..counts.len()).flat_map(keys);
-            let mut missing = Vec::from_iter(wanted.filter(|it| !finished.contains_key(it)));
-            missing.sort_by_key(|(index, seed)| (*seed, *index));
+            let wanted: Vec<Vec<Wanted>> = (counts.iter().enumerate())
+                .map(|(configuration, count)| count.runs(configuration, first))
+                .collect();
+            let mut missing = wanted.concat();
+            missing.retain(|run| !self.has(finished, *run));
+            missing.sort_unstable();
             if !missing.is_empty() && !Self::can_continue(finished) {
                 return Err(SweepError::OtherSimulation {
                     missing: missing.len(),
@@ -79,28 +113,39 @@ impl Sweep {
             if stop.load(Ordering::Relaxed) {
                 return Ok(None);
             }
-            let runs = |index: usize| {
-                keys(index)
-                    .filter_map(|it| finished.get(&it).cloned())
-                    .collect()
-            };
-            let seeds = first..first + counts.iter().max().unwrap_or(&0);
-            let result =
-                SweepResult::new(self.data(seeds.collect(), (0..counts.len()).map(runs).collect()));
-            let open = open(&result, planned, most);
+            let longest = counts.iter().map(|count| count.seeds).max().unwrap_or(0);
+            let runs = wanted.iter().map(|runs| only(runs, finished)).collect();
+            let result = SweepResult::new(self.data((first..first + longest).collect(), runs));
+            let open = open(&result, &counts, budget);
             if open.is_empty() {
                 return Ok(Some(result));
             }
-            for index in open {
-                let next = if counts[index] < planned {
-                    planned
-                } else {
-                    most
-                };
-                counts[index] = (2 * counts[index]).min(next);
+            for (index, count) in open {
+                counts[index] = count;
             }
         }
     }
+}
+
+impl Count {
+    fn runs(self, configuration: usize, first: u64) -> Vec<Wanted> {
+        let runs = (0..self.seeds).map(|number| Wanted {
+            seed: first + number,
+            configuration,
+            with_weather: number < self.with_weather,
+        });
+        runs.collect()
+    }
+}
+
+/// The wanted runs, without what the journal has besides.
+fn only(wanted: &[Wanted], finished: &Finished) -> Vec<RunSummary> {
+    let runs = wanted.iter().filter_map(|wanted| {
+        let mut run = finished.get(&(wanted.configuration, wanted.seed))?.clone();
+        run.weather_runs.retain(|_| wanted.with_weather);
+        Some(run)
+    });
+    runs.collect()
 }
 
 /// The planned seeds, and those that an open configuration can get beyond them.
@@ -108,43 +153,54 @@ fn overtime(&Range { start, end }: &Range<u64>) -> Range<u64> {
     start..start.saturating_add((end - start).saturating_mul(OVERTIME))
 }
 
-/// The configurations that get more seeds.
-fn open(sweep: &SweepResult, planned: u64, most: u64) -> Vec<usize> {
-    let (data, advice) = (&sweep.data, &sweep.advice);
+/// The configurations that get more seeds, and how many they have then.
+fn open(sweep: &SweepResult, counts: &[Count], budget: Budget) -> Vec<(usize, Count)> {
+    let advice = &sweep.advice;
     let cost = |index: usize| sweep.total(index).map_or(0.0, |it| it.estimate);
-    let is_settled = |index: usize| {
-        let goals = || data.goals.iter().zip(&advice.judged[index]);
-        let is_met = goals().all(|(goal, it)| {
-            it.judgement == Judgement::Met
-                && it.high.is_some_and(|high| high * MARGIN <= goal.bound)
-        });
-        let is_missed = goals().any(|(goal, it)| {
-            it.judgement == Judgement::Missed && it.low.is_none_or(|low| low >= goal.bound * MARGIN)
-        });
-        let seeds = data.configurations[index].runs.len() as u64;
-        let is_hopeless = advice
-            .more_runs(index)
-            .is_none_or(|more| more > most - seeds);
-        let is_done = advice.judgement(index) != Some(Judgement::Inconclusive) || is_hopeless;
-        let needs_record = advice.record.is_some() && advice.more_runs(index).is_none();
-        let stays_down = !data.configurations[index].unrecovered_seeds().is_empty();
-        is_met
-            || is_missed
-            || stays_down
-            || needs_record
-            || seeds == most
-            || seeds >= planned && is_done
+    let matters = |index: &usize| {
+        let may_win = |chosen| *index == chosen || cost(*index) < cost(chosen);
+        advice.not_tested.is_empty() && advice.chosen.is_none_or(may_win)
     };
-    let matters = |index: usize| {
-        advice
-            .chosen
-            .is_none_or(|it| index == it || cost(index) < cost(it))
-    };
-    let all = 0..data.configurations.len();
-    let mut open = Vec::from_iter(
-        all.filter(|it| advice.not_tested.is_empty() && matters(*it) && !is_settled(*it)),
-    );
-    open.sort_by(|one, other| cost(*one).total_cmp(&cost(*other)));
-    open.truncate(data.configurations.len().div_ceil(SHARE));
+    let mut open: Vec<(usize, Count)> = (0..counts.len())
+        .filter(matters)
+        .filter_map(|index| Some((index, more(sweep, index, counts[index], budget)?)))
+        .collect();
+    open.sort_by(|(one, _), (other, _)| cost(*one).total_cmp(&cost(*other)));
+    open.truncate(counts.len().div_ceil(SHARE));
     open
+}
+
+/// `None` if the configuration is settled.
+fn more(sweep: &SweepResult, index: usize, count: Count, budget: Budget) -> Option<Count> {
+    let (data, advice) = (&sweep.data, &sweep.advice);
+    let needs_record = advice.record.is_some() && advice.more_runs(index).is_none();
+    if advice.judgement(index) == Some(Judgement::Missed) || needs_record {
+        return None;
+    }
+    let is_rate = |goal: &Goal| goal.statistic == GoalStatistic::PerDay;
+    let (mut next, mut has_hope) = (count, true);
+    let mut is_open = false;
+    for (goal, judged) in data.goals.iter().zip(&advice.judged[index]) {
+        let seeds = if is_rate(goal) {
+            count.with_weather
+        } else {
+            count.seeds
+        };
+        let is_met = judged.judgement == Judgement::Met;
+        let is_clear = judged.high.is_some_and(|high| high * MARGIN <= goal.bound);
+        let is_hopeless = !is_met
+            && judged
+                .more_runs
+                .is_none_or(|more| more > budget.most - seeds);
+        if seeds >= budget.planned && is_hopeless || seeds == budget.most && !is_met {
+            has_hope = false;
+        } else if !is_met || !is_clear && seeds < budget.planned {
+            is_open = true;
+            next.seeds = next.seeds.max(budget.doubled(seeds));
+            if is_rate(goal) {
+                next.with_weather = budget.doubled(seeds);
+            }
+        }
+    }
+    (is_open && has_hope).then_some(next)
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_reports::sweep::{
     Axis, AxisValue, Configuration, Faults, Kind, NODE_TIMEOUT, SCHEMA_VERSION,
-    SCHEMA_VERSION_OF_ROUNDS, Sweep as SweepResult, SweepData, table,
+    SCHEMA_VERSION_OF_OMISSIONS, SCHEMA_VERSION_OF_ROUNDS, Sweep as SweepResult, SweepData, table,
 };
 use redrill_sim::trace::SIMULATION;
 use redrill_sim::{RunError, in_parallel, run};
@@ -23,6 +23,26 @@ const FIRST_WITH_WEATHER_RUNS: u32 = 3;
 
 /// Runs with their configuration and their seed.
 type FinishedRuns = Vec<((usize, u64), RunSummary)>;
+
+/// A run that a sweep needs.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Wanted {
+    /// It comes first, so that an interrupted sweep has the same number of runs for each configuration.
+    pub(super) seed: u64,
+    pub(super) configuration: usize,
+    /// Whether it needs the short runs that count what the weather does.
+    pub(super) with_weather: bool,
+}
+
+impl Wanted {
+    pub(super) const fn whole(configuration: usize, seed: u64) -> Self {
+        Self {
+            seed,
+            configuration,
+            with_weather: true,
+        }
+    }
+}
 
 /// An error that stopped a sweep.
 #[derive(Debug, thiserror::Error)]
@@ -87,7 +107,7 @@ impl Sweep {
         let old = finished.iter().map(|(key, run)| (*key, run.clone()));
         for ((configuration, seed), run) in old.chain(made) {
             let is_wanted = self.seeds.contains(&seed) && self.shard.has(seed);
-            if is_wanted && configuration < self.configurations.len() {
+            if is_wanted && self.is_enough(&run, Wanted::whole(configuration, seed)) {
                 by_seed.entry(seed).or_default().insert(configuration, run);
             }
         }
@@ -115,10 +135,10 @@ impl Sweep {
         let count = self.jobs.max(2).min(missing.len());
         let range = missing.len().min(self.configurations.len());
         // Different configurations can take different times, so take them from the whole range.
-        let chosen: BTreeSet<(usize, u64)> = (0..count)
+        let chosen: BTreeSet<Wanted> = (0..count)
             .map(|index| missing[index * range / count])
             .collect();
-        let chosen: Vec<(usize, u64)> = chosen.into_iter().collect();
+        let chosen: Vec<Wanted> = chosen.into_iter().collect();
         Ok(self.make(&chosen, stop, each)?.into_iter().collect())
     }
 
@@ -130,18 +150,26 @@ impl Sweep {
             .all(|run| run.simulation == Some(SIMULATION))
     }
 
-    /// The runs that are not in `finished`, seed by seed, so that an interrupted sweep has the same
-    /// number of runs for each configuration.
-    fn missing(
-        &self,
-        finished: &Finished,
-        stop: &AtomicBool,
-    ) -> Result<Vec<(usize, u64)>, SweepError> {
+    /// Whether a finished run has all that is wanted. Rounds may have left out its weather.
+    pub(super) fn is_enough(&self, run: &RunSummary, wanted: Wanted) -> bool {
+        self.configurations
+            .get(wanted.configuration)
+            .is_some_and(|planned| !wanted.with_weather || !planned.lacks_weather(run))
+    }
+
+    pub(super) fn has(&self, finished: &Finished, wanted: Wanted) -> bool {
+        let run = finished.get(&(wanted.configuration, wanted.seed));
+        run.is_some_and(|run| self.is_enough(run, wanted))
+    }
+
+    /// The runs that are not in `finished`, seed by seed.
+    fn missing(&self, finished: &Finished, stop: &AtomicBool) -> Result<Vec<Wanted>, SweepError> {
         let seeds = self.shard.seeds(self.seeds.clone());
         let wanted = seeds.flat_map(|seed| {
-            (0..self.configurations.len()).map(move |configuration| (configuration, seed))
+            (0..self.configurations.len())
+                .map(move |configuration| Wanted::whole(configuration, seed))
         });
-        let missing: Vec<_> = wanted.filter(|key| !finished.contains_key(key)).collect();
+        let missing: Vec<_> = wanted.filter(|run| !self.has(finished, *run)).collect();
         match missing.len() {
             missing @ 1.. if !stop.load(Ordering::Relaxed) && !Self::can_continue(finished) => {
                 Err(SweepError::OtherSimulation { missing })
@@ -152,7 +180,7 @@ impl Sweep {
 
     pub(super) fn make(
         &self,
-        wanted: &[(usize, u64)],
+        wanted: &[Wanted],
         stop: &AtomicBool,
         each: impl Fn(usize, &RunSummary) -> Result<(), JournalError> + Sync,
     ) -> Result<FinishedRuns, SweepError> {
@@ -161,8 +189,12 @@ impl Sweep {
             if has_failed.load(Ordering::Relaxed) || stop.load(Ordering::Relaxed) {
                 return Ok(None);
             }
-            let (configuration, seed) = wanted[index];
-            let run = self.run_one(configuration, seed);
+            let Wanted {
+                configuration,
+                seed,
+                ..
+            } = wanted[index];
+            let run = self.run_one(wanted[index]);
             let kept = run.and_then(|run| {
                 each(configuration, &run)?;
                 Ok(Some(((configuration, seed), run)))
@@ -174,18 +206,17 @@ impl Sweep {
         made.filter_map(Result::transpose).collect()
     }
 
-    fn run_one(&self, configuration: usize, seed: u64) -> Result<RunSummary, SweepError> {
-        let planned = &self.configurations[configuration];
+    fn run_one(&self, wanted: Wanted) -> Result<RunSummary, SweepError> {
+        let (planned, seed) = (&self.configurations[wanted.configuration], wanted.seed);
         let command = self.invocation(planned).repeat(seed);
         let scenario = planned.risks.with_a_failure(&planned.scenario, seed);
         let run = run(&scenario, seed, self.world);
         let summary = judge(&scenario, seed, &|_| (), run, &command, &|_| ());
-        let weather_runs = || planned.risks.run(&planned.scenario, seed, self.world);
-        let all = summary.and_then(|summary| {
-            Ok(RunSummary {
-                weather_runs: weather_runs()?,
-                ..summary
-            })
+        let all = summary.and_then(|mut summary| {
+            if wanted.with_weather {
+                summary.weather_runs = planned.risks.run(&planned.scenario, seed, self.world)?;
+            }
+            Ok(summary)
         });
         all.map_err(|error| SweepError::Run {
             configuration: self.label(&planned.value_indexes),
@@ -226,9 +257,14 @@ impl Sweep {
                 run.assumed.extend_from_slice(&weather);
             }
         }
-        let schema_version = match runs.iter().all(|it| it.len() == seeds.len()) {
-            true => SCHEMA_VERSION,
-            false => SCHEMA_VERSION_OF_ROUNDS,
+        let has_omissions = (self.configurations.iter().zip(&runs))
+            .any(|(planned, runs)| runs.iter().any(|run| planned.lacks_weather(run)));
+        let schema_version = if has_omissions {
+            SCHEMA_VERSION_OF_OMISSIONS
+        } else if runs.iter().all(|it| it.len() == seeds.len()) {
+            SCHEMA_VERSION
+        } else {
+            SCHEMA_VERSION_OF_ROUNDS
         };
         let value = |text: &String| AxisValue {
             text: text.clone(),

@@ -4,7 +4,9 @@
 //! and multiplies what it causes by how often such a fault occurs. This file knows the second factor.
 
 use super::draw::length_us;
+use super::extra::isolates;
 use super::{WeatherAction, WeatherFault};
+use crate::director::fault::Effect;
 use crate::machine::rng::Stream;
 use crate::scenario::{Latency, Scenario};
 
@@ -20,6 +22,8 @@ pub struct Source {
     pub per_year: f64,
     /// Whether they end processes, so that data can be lost.
     pub ends_processes: bool,
+    /// Whether they keep nodes from hearing each other for as long as they last.
+    silences: bool,
     lengths: Lengths,
     /// What the fault does, for each host or zone that it can affect.
     actions: Vec<WeatherAction>,
@@ -60,9 +64,12 @@ impl Source {
         let mut sources = Vec::from_iter(entries.into_iter().map(|entry| {
             let actions: Vec<WeatherAction> = entry.places.iter().map(|place| place.1).collect();
             let first = actions.first().and_then(|it| it.occurrence(scenario));
+            let effect = first.map(|occurrence| occurrence.action.effect());
             Self {
                 per_year: US_PER_YEAR / entry.every.mean_us() * actions.len() as f64,
-                ends_processes: first.is_some_and(|it| it.action.effect().is_failure()),
+                ends_processes: effect.as_ref().is_some_and(Effect::is_failure),
+                silences: effect
+                    .is_some_and(|it| !it.is_failure() && !matches!(it, Effect::Disturbs)),
                 lengths: Lengths::Drawn(entry.lasts),
                 actions,
                 delay: entry.delay,
@@ -80,10 +87,45 @@ impl Source {
         Some(weather.recorded_faults(recorded_us).map(|faults| Self {
             per_year: US_PER_YEAR / recorded_us as f64 * faults.len() as f64,
             ends_processes: false,
+            silences: true,
             actions: faults.first().map(|it| it.action).into_iter().collect(),
             lengths: Lengths::Recorded(faults),
             delay: None,
         }))
+    }
+
+    /// Whether a run can give its faults any length, and a longer one is never less harmful. That is not so for a crash: a
+    /// quick restart loses data, and a slow one does not.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_breaking_point(&self) -> bool {
+        self.silences && matches!(self.lengths, Lengths::Drawn(_))
+    }
+
+    /// Whether its faults only pause replicas or their disks, which cannot help to replace a master.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn spares_masters(&self, scenario: &Scenario) -> bool {
+        let pauses_replica = |action: &WeatherAction| {
+            matches!(action, WeatherAction::Pause { .. }) && !isolates(scenario, *action)
+        };
+        self.has_breaking_point() && self.actions.iter().all(pauses_replica)
+    }
+
+    /// Separates the faults that can get a master replaced from those on other hosts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn by_role(&self, scenario: &Scenario) -> Vec<Self> {
+        let actions = self.actions.iter();
+        let (isolating, others) = actions.partition(|action| isolates(scenario, **action));
+        let parts: [Vec<WeatherAction>; 2] = [isolating, others];
+        let parts = parts.into_iter().filter(|actions| !actions.is_empty());
+        let sources = parts.map(|actions| Self {
+            per_year: self.per_year * actions.len() as f64 / self.actions.len() as f64,
+            actions,
+            ..self.clone()
+        });
+        sources.collect()
     }
 
     /// The share of faults that last longer than this, 0 to 1.

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use redrill_node::{AppendFsync, Config};
 
-use super::WeatherFault;
 use super::draw::hosts;
+use super::{WeatherAction, WeatherFault};
 use crate::director::fault::Effect;
 use crate::judge::succession::quorum;
 use crate::scenario::{Scenario, Selector};
@@ -25,7 +25,7 @@ const RARE_LOSSES: f64 = 1e-4;
 #[must_use]
 pub fn silence_us(scenario: &Scenario, fault: &WeatherFault) -> u64 {
     let lasts_us = fault.lasts_us;
-    match effect(scenario, fault) {
+    match effect(scenario, fault.action) {
         None => 0,
         Some(Effect::Ends(_) | Effect::Starts(_) | Effect::Operates { .. }) => u64::MAX,
         Some(Effect::Pauses(_) | Effect::Disturbs) => lasts_us,
@@ -43,8 +43,8 @@ pub fn silence_us(scenario: &Scenario, fault: &WeatherFault) -> u64 {
     }
 }
 
-fn effect(scenario: &Scenario, fault: &WeatherFault) -> Option<Effect> {
-    Some(fault.action.occurrence(scenario)?.action.effect())
+fn effect(scenario: &Scenario, action: WeatherAction) -> Option<Effect> {
+    Some(action.occurrence(scenario)?.action.effect())
 }
 
 /// How long an fsync of this duration blocks the event loop of a node with writes, µs.
@@ -69,12 +69,22 @@ fn silence_of_links_us(lasts_us: u64, loss: f64, delay_us: u64) -> u64 {
 }
 
 /// Whether a fault can keep some master from being heard by so many others that they mark it FAIL. A bad
-/// link between two zones cannot, if each has only one of three masters.
+/// link between two zones cannot, if each has only one of three masters. Nor can the pause of a replica.
 #[must_use]
 pub fn can_isolate(scenario: &Scenario, fault: &WeatherFault) -> bool {
-    let [one, other] = match effect(scenario, fault) {
+    isolates(scenario, fault.action)
+}
+
+pub(super) fn isolates(scenario: &Scenario, action: WeatherAction) -> bool {
+    let [one, other] = match effect(scenario, action) {
         Some(Effect::HarmsLinks { ends, .. }) if !ends.contains(&Selector::Rest) => {
             ends.map(|end| masters(scenario, &end))
+        }
+        Some(Effect::HarmsLinks { ends, .. }) => {
+            return ends.iter().any(|end| !masters(scenario, end).is_empty());
+        }
+        Some(Effect::Pauses(target) | Effect::DelaysDisk { target, .. }) => {
+            return !masters(scenario, &target).is_empty();
         }
         other => return other.is_some(),
     };

@@ -9,7 +9,9 @@ use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::record::{
     is_too_short, limits_false_failovers, needed_ms, node_timeouts,
 };
-use crate::experiments::sweep::{Configuration, DAYS_PER_YEAR, Faults, GoalStatistic, Sweep};
+use crate::experiments::sweep::{
+    Configuration, DAYS_PER_YEAR, Faults, GoalStatistic, NODE_TIMEOUT, Sweep,
+};
 use crate::statistics::Bound;
 use crate::text::{grouped, time};
 
@@ -358,6 +360,7 @@ pub(super) fn rounded_up(ms: f64) -> String {
 pub(super) fn number(value: f64) -> String {
     match value {
         small if small > 0.0 && small < 0.0995 => format!("{small:.3}"),
+        small if small > 0.0 && small < 0.995 => format!("{small:.2}"),
         small if small > 0.0 && small < 10.0 && small.fract() != 0.0 => format!("{small:.1}"),
         other => grouped(other.round() as u64),
     }

@@ -94,7 +94,7 @@ fn assert_says(data: SweepData, said: &[&str], not_said: &[&str]) {
 #[test]
 fn the_first_lines_count_pauses_too() {
     let said = [
-        "Writes stop for 150 (122 to 183) minutes per year: 0.4 in failovers, and 150 in pauses without one.",
+        "Writes stop for 150 (147 to 153) minutes per year: 0.41 in failovers, and 150 in pauses without one.",
         "failovers take 4.0 (4.0 to 5.2) minutes, and the total with pauses is not clearly different",
         "Take cluster-node-timeout 1000: its failovers cost least",
         "Minutes down per year in pauses",
@@ -117,7 +117,7 @@ fn each_value_has_its_own_pauses_and_unseen_ones_are_unknown() {
         pause_minutes: 0.0,
         ..FAST
     };
-    let said = ["so that time is unknown", "none seen", "150 (122 to 182)"];
+    let said = ["so that time is unknown", "none seen", "150 (147 to 153)"];
     assert_says(lenient(&[calm, SLOW]), &said, &["the same with"]);
 }
 
@@ -158,20 +158,26 @@ fn lost_writes_are_compared_only_if_some_were_lost_and_the_difference_is_clear()
         };
         lenient(&[with(fast, FAST), with(slow, SLOW)])
     };
-    let none = [
-        "Lost: no write in these runs",
-        "with today's 2000 lost none",
-    ];
     assert_says(
         lost(0, 0),
-        &none,
-        &["Lost: <", "instead of", "it is <", "Lost writes per year"],
+        &["Lost: no write in these runs"],
+        &[
+            "Lost: <",
+            "instead of",
+            "it is <",
+            "Lost writes per year",
+            "rarer",
+        ],
     );
     assert_says(
-        lost(0, 10),
-        &["With today's 2000, it is 120 ("],
-        &["lost none"],
+        lost(10, 0),
+        &[
+            "With today's 2000, losses are rarer",
+            "Lost writes per year",
+        ],
+        &[],
     );
+    assert_says(lost(0, 10), &["With today's 2000, it is 120 ("], &["rarer"]);
     let unclear = ["at the load of the drill. The runs show no clear difference"];
     assert_says(lost(10, 11), &unclear, &["it is 132"]);
 }

@@ -79,8 +79,10 @@ impl Page<'_> {
             return text;
         };
         match self.sweep.lost_writes(today) {
-            lost if lost.estimate == 0.0 && lost.is_at_least => text,
-            lost if lost.estimate == 0.0 => format!("{text}. The runs with {name} lost none"),
+            lost if lost.estimate == 0.0 && (lost.is_at_least || own.estimate == 0.0) => text,
+            lost if lost.estimate == 0.0 && self.sweep.loses_less_often(today, advised) => {
+                format!("{text}. With {name}, losses are rarer: its runs had none")
+            }
             lost if own.differs(lost) => {
                 format!("{text}. With {name}, it is {} per year", words(lost))
             }
