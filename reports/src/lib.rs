@@ -13,7 +13,9 @@ mod views;
 
 // Short paths for other crates. This crate itself names the folder.
 pub use drawing::{model, theme};
-pub use experiments::{calibration, parts, rehearsal, saved, sweep};
+#[doc(hidden)]
+pub use experiments::{brief, tuning};
+pub use experiments::{calibration, parts, rehearsal, saved, search, sweep};
 pub use results::{advice, expectations, lead, measures, summary};
 #[doc(hidden)]
 pub use text::{escape, junit, table};

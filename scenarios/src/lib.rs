@@ -45,6 +45,7 @@
 //! | run your own client in simulated time | [`Drill::client`], [`Cluster`] |
 //! | run real servers | [`Drill::server`], [`RealServers`] |
 //! | compare settings | [`sweep::Sweep`] |
+//! | find the value at which a drill begins to fail | [`sweep::Search`] |
 //! | keep what a hunt has found | [`hunt::assert_regressions_pass`] |
 //!
 //! Few tests need more. [`reports`] and [`sim`] have the types that those above contain. All that this documentation shows keeps
@@ -94,5 +95,7 @@ pub mod internal {
         NotText, check_size, decode_text, file_name, read_file, read_stream, read_text_file,
     };
     pub use crate::drill::{even_slots, keys, record, selector_words, tables};
+    pub use crate::experiments::trials::Watch;
+    pub use crate::experiments::tuning::{Tuner, TuningOptions};
     pub use crate::run::memory;
 }

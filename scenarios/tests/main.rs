@@ -27,6 +27,7 @@ mod outages;
 mod programs;
 mod released;
 mod replay;
+mod searches;
 mod shutdowns;
 mod simulation;
 mod steps;

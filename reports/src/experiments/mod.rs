@@ -2,9 +2,15 @@
 
 mod bad_results;
 #[doc(hidden)]
+#[doc(hidden)]
+pub mod brief;
 pub mod calibration;
 pub mod parts;
 #[doc(hidden)]
 pub mod rehearsal;
 pub mod saved;
+pub mod search;
 pub mod sweep;
+mod trials;
+#[doc(hidden)]
+pub mod tuning;

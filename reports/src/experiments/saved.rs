@@ -16,6 +16,7 @@ use serde_json::{Map, Value};
 pub use crate::experiments::bad_results::BadResults;
 use crate::experiments::sweep::compare::Results;
 use crate::experiments::sweep::{self, SweepData};
+use crate::experiments::{search, tuning};
 use crate::results::measures::{OutageReason, ShardOutage, Unanswered};
 use crate::results::summary::{self, RunSummary, Summary};
 use crate::text::rough_time;
@@ -85,6 +86,25 @@ pub fn sweep(mut sweep: Value) -> Result<SweepData, BadResults> {
             "a configuration is missing",
         ))),
     }
+}
+
+/// Reads a `search.json`.
+///
+/// # Errors
+/// [`BadResults`] if it is something else.
+pub fn search(file: Value) -> Result<search::SearchData, BadResults> {
+    check_version(&file, search::SCHEMA_VERSION)?;
+    serde_json::from_value(file).map_err(BadResults::Malformed)
+}
+
+/// Reads a `tuning.json`.
+///
+/// # Errors
+/// [`BadResults`] if it is something else.
+#[doc(hidden)]
+pub fn tuning(file: Value) -> Result<tuning::TuningData, BadResults> {
+    check_version(&file, tuning::SCHEMA_VERSION)?;
+    serde_json::from_value(file).map_err(BadResults::Malformed)
 }
 
 /// Reads the `summary.json` of a run, or what `run --format json` printed.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use redrill::reports::calibration::measured::{self, Cell};
 use redrill::reports::calibration::{Comparison, picture, table};
-use redrill::reports::charts::{self, ReferencePoint};
+use redrill::reports::charts::{self, Chart, ReferencePoint};
 use redrill::reports::html::RunsReport;
 use redrill::reports::summary::Summary;
 use redrill::reports::sweep::{self, Sweep};
@@ -217,16 +217,22 @@ pub(crate) fn write_charts(
 ) -> Result<(), String> {
     let report = html::sweep_report(sweep, references, command);
     write(&folder.join("report.html"), report.as_bytes())?;
-    let charts_folder = folder.join("charts");
-    create_folder(&charts_folder)?;
-    for chart in charts::charts(sweep, references, Theme::LIGHT) {
-        let svg = chart.svg().map_err(|error| error.to_string())?;
-        let path = charts_folder.join(&chart.name);
-        write(&path.with_extension("svg"), svg.as_bytes())?;
-        let png = chart.png().map_err(|error| error.to_string())?;
-        write(&path.with_extension("png"), &png)?;
-    }
-    Ok(())
+    let charts = charts::charts(sweep, references, Theme::LIGHT);
+    charts
+        .iter()
+        .try_for_each(|chart| write_chart(chart, folder))
+}
+
+/// Writes a chart as SVG and PNG into `charts` in a folder.
+///
+/// # Errors
+/// A message that names the file.
+pub(crate) fn write_chart(chart: &Chart, folder: &Path) -> Result<(), String> {
+    let path = folder.join("charts").join(&chart.name);
+    let svg = chart.svg().map_err(|error| error.to_string())?;
+    write_text(&path.with_extension("svg"), &svg)?;
+    let png = chart.png().map_err(|error| error.to_string())?;
+    write(&path.with_extension("png"), &png)
 }
 
 /// A sweep as JSON. [`Sweep`] is a released type, so newer fields are here.
@@ -332,7 +338,10 @@ pub(crate) fn lock_folder(folder: &Path) -> Option<File> {
     Some(lock)
 }
 
-fn write_json(path: &Path, value: &(impl serde::Serialize + ?Sized)) -> Result<(), String> {
+pub(crate) fn write_json(
+    path: &Path,
+    value: &(impl serde::Serialize + ?Sized),
+) -> Result<(), String> {
     let json =
         serde_json::to_vec_pretty(value).map_err(|error| cannot_write(path, &error.into()))?;
     write(path, &json)

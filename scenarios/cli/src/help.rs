@@ -37,8 +37,15 @@ const TASKS: [(&str, &[(&str, &str)]); 8] = [
     (
         "Tune",
         &[
+            (
+                "tune",
+                "Choose a node-timeout for your pauses and your limit",
+            ),
+            (
+                "sweep",
+                "Compare settings, or find where a drill begins to fail",
+            ),
             ("record", "Record the pauses of a host"),
-            ("sweep", "Try many settings, and recommend one"),
             ("compare", "Compare two results"),
             ("merge", "Combine the results of several machines"),
         ],

@@ -35,6 +35,8 @@ mod secrets;
 mod serve;
 mod servers;
 mod sweep;
+mod trials;
+mod tune;
 mod upgrade;
 mod verify;
 
@@ -70,6 +72,7 @@ enum Command {
     Runbook(runbook::RunbookArguments),
     Run(run::RunArguments),
     Serve(serve::ServeArguments),
+    Tune(tune::TuneArguments),
     Sweep(sweep::SweepArguments),
     Record(record::RecordArguments),
     Hunt(hunt::HuntArguments),
@@ -156,6 +159,7 @@ fn execute(command: Command) -> Result<Exit, Exit> {
         Command::Runbook(arguments) => runbook::runbook(&arguments),
         Command::Run(arguments) => run::run(&arguments),
         Command::Serve(arguments) => serve::serve(&arguments),
+        Command::Tune(arguments) => tune::tune(&arguments)?,
         Command::Sweep(arguments) => sweep::sweep(&arguments),
         Command::Record(arguments) => record::record(&arguments),
         Command::Hunt(arguments) => hunt::hunt(&arguments),

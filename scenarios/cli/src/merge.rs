@@ -1,17 +1,21 @@
-//! `redrill merge`: puts the parts of a sweep or a hunt together.
+//! `redrill merge`: puts the parts of a sweep, a search, a tuning or a hunt together.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use redrill::hunt::HuntReport;
+use redrill::reports::charts::Charted;
 use redrill::reports::saved as results;
+use redrill::reports::search::{Breaks, SearchData, Trials};
 use redrill::reports::summary::{DrillOutcome, command_line};
-use redrill::reports::sweep::{Sweep, SweepData};
+use redrill::reports::sweep::{MergeError, Sweep, SweepData};
+use redrill::reports::tuning::{Tuning, TuningData};
 
-use super::{Exit, files, hunt, output, saved};
+use super::trials::{self, SEARCH_FILE, TUNING_FILE, View};
+use super::{Exit, Format, files, hunt, output, saved};
 use crate::exit::OrExit;
 
-/// Combine the parts of a sweep or a hunt that several machines have run.
+/// Combine the parts of a sweep, a tuning or a hunt that several machines have run.
 ///
 /// The order does not matter, and the results are the same as those of one machine. If a part is missing, the
 /// exit code is 103.
@@ -31,34 +35,88 @@ pub(crate) struct MergeArguments {
 /// The result of a part, in its folder.
 enum Part {
     Sweep(Box<SweepData>),
+    Search(Box<SearchData>),
+    Tuning(Box<TuningData>),
     Hunt(Box<HuntReport>),
 }
 
 pub(crate) fn merge(arguments: &MergeArguments) -> Result<Exit, Exit> {
-    let mut sweeps = Vec::new();
-    let mut hunts = Vec::new();
+    let (mut sweeps, mut searches, mut tunings, mut hunts) = (vec![], vec![], vec![], vec![]);
     for folder in &arguments.parts {
         match read(folder).or_exit(Exit::InvalidDrill)? {
             Part::Sweep(data) => sweeps.push(*data),
+            Part::Search(data) => searches.push(*data),
+            Part::Tuning(data) => tunings.push(*data),
             Part::Hunt(report) => hunts.push(*report),
         }
     }
-    match (sweeps.is_empty(), hunts.is_empty()) {
-        (false, true) => merge_sweeps(arguments, sweeps),
-        (true, false) => merge_hunts(arguments, hunts),
-        _ => Err(Exit::Usage
-            .because("these are parts of a sweep and of a hunt; merge only one kind at a time")),
+    let count = arguments.parts.len();
+    if sweeps.len() == count {
+        merge_sweeps(arguments, sweeps)
+    } else if searches.len() == count {
+        let found = Breaks::new(merged(searches, |part| &mut part.trials)?);
+        Ok(report(
+            arguments,
+            Charted::Search(&found),
+            &found.data.trials,
+        ))
+    } else if tunings.len() == count {
+        let tuned = Tuning::new(merged(tunings, |part| &mut part.trials)?);
+        Ok(report(
+            arguments,
+            Charted::Tuning(&tuned),
+            &tuned.data.trials,
+        ))
+    } else if hunts.len() == count {
+        merge_hunts(arguments, hunts)
+    } else {
+        Err(Exit::Usage.because(
+            "these are parts of different commands, such as a sweep and a hunt; merge only one kind at a time",
+        ))
     }
 }
 
 fn read(folder: &Path) -> Result<Part, String> {
-    let path = saved::find(folder, &["sweep.json", "hunt.json"])?;
+    let path = saved::find(
+        folder,
+        &["sweep.json", "hunt.json", SEARCH_FILE, TUNING_FILE],
+    )?;
     let text = saved::text(&path)?;
-    let part = results::json(&text).and_then(|json| match json.get("hunted") {
-        Some(_) => HuntReport::read(json).map(|report| Part::Hunt(Box::new(report))),
-        None => results::sweep(json).map(|data| Part::Sweep(Box::new(data))),
+    let part = results::json(&text).and_then(|json| match json["kind"].as_str() {
+        Some(SearchData::KIND) => results::search(json).map(|data| Part::Search(Box::new(data))),
+        Some(TuningData::KIND) => results::tuning(json).map(|data| Part::Tuning(Box::new(data))),
+        _ if json.get("hunted").is_some() => {
+            HuntReport::read(json).map(|report| Part::Hunt(Box::new(report)))
+        }
+        _ => results::sweep(json).map(|data| Part::Sweep(Box::new(data))),
     });
     part.map_err(|error| format!("cannot read {}: {error}", path.display()))
+}
+
+/// Joins the runs of searches or tunings, which must agree in all else.
+fn merged<T: PartialEq>(mut parts: Vec<T>, trials: fn(&mut T) -> &mut Trials) -> Result<T, Exit> {
+    let runs = parts
+        .iter_mut()
+        .map(|part| std::mem::take(trials(part)))
+        .collect();
+    if let Some(index) = parts.iter().position(|part| *part != parts[0]) {
+        return Err(Exit::Usage.because(MergeError::OtherSweep(index + 1)));
+    }
+    let runs = Trials::merged(runs).or_exit(Exit::Usage)?;
+    let mut whole = parts.swap_remove(0);
+    *trials(&mut whole) = runs;
+    Ok(whole)
+}
+
+fn report(arguments: &MergeArguments, result: Charted<'_>, runs: &Trials) -> Exit {
+    let _lock = files::lock_folder(&arguments.out);
+    let view = View {
+        folder: &arguments.out,
+        format: Format::Human,
+        details: arguments.details,
+        command: command(arguments),
+    };
+    trials::report(result, &view).max(end(Ok(()), runs.missing_parts()))
 }
 
 fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Result<Exit, Exit> {

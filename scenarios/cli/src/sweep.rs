@@ -9,26 +9,26 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use redrill::Shard;
-use redrill::reports::charts::ReferencePoint;
+use redrill::reports::charts::{Charted, ReferencePoint};
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::sweep::{Between, NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, wrapped};
 use redrill::sim::WorldKind;
-use redrill::sweep::{Finished, Journal, Options, Sweep, SweepError};
+use redrill::sweep::{Finished, Journal, Options, Search, Sweep, SweepError};
+use redrill::{RealServers, Shard};
 
 use super::output::Styled;
-use super::{Exit, Format, files, interrupt, output};
+use super::{Exit, Format, files, interrupt, output, trials};
 use crate::completions::DrillPath;
 use crate::files::SweepJson;
 use crate::servers::ServerArguments;
 
-/// Run a drill with many configurations and recommend one of them.
+/// Run a drill with many configurations and recommend one of them, or find where it begins to fail.
 ///
 /// Every configuration runs the same seeds and meets the same faults. Finished runs are saved at
 /// once to runs.ndjson, so the same command continues an interrupted sweep. At the end the folder
 /// contains sweep.json (all results), runs.csv (one row per run), report.html (works offline) and
-/// the charts.
+/// the charts. With --find, the results are in search.json.
 #[derive(Debug, clap::Args)]
 pub(crate) struct SweepArguments {
     /// The drill: a file, or a name from `redrill drills`. Its [sweep] table contains the defaults for the options
@@ -44,6 +44,10 @@ pub(crate) struct SweepArguments {
     /// it is an override, as in run.
     #[arg(long, value_name = "PATH=VALUES")]
     set: Vec<String>,
+    /// Find the values at which runs miss --slo, or else the drill's [expect], for example step.1.for=1s..30s. It works
+    /// for any number in the drill, and --set can vary one more.
+    #[arg(long, value_name = "PATH=FROM..TO", conflicts_with_all = ["failures_per_year", "measured"])]
+    find: Option<String>,
     /// A folder with the files of `redrill record`. The nodes get the pauses, fsyncs and round trips of these hosts. If
     /// nothing else is varied, node-timeouts from 1 to 15 s are compared.
     #[arg(long, value_name = "DIR")]
@@ -52,7 +56,7 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "ENGINE,...")]
     engine: Option<String>,
     /// The number of seeds per configuration, or a range of seeds: 500, 100..600. Without it, each configuration runs as
-    /// many as the objectives need.
+    /// many as the objectives need; with --find 60, or 20 with --server or --client.
     #[arg(long, value_name = "N|A..B")]
     seeds: Option<Seeds>,
     /// The objectives, for example "write-gap p99 < 10s, false-failovers < 0.01/day".
@@ -155,6 +159,9 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
         Ok(servers) => servers,
         Err(exit) => return exit,
     };
+    if let Some(find) = &arguments.find {
+        return search(arguments, find, &options, servers).unwrap_or_else(|exit| exit);
+    }
     let sweep = match Sweep::from_file_on(&arguments.drill, &options, servers) {
         Ok(sweep) => sweep,
         Err(bad) => {
@@ -193,16 +200,41 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
             written.max(print(arguments, &swept, Some(&folder)))
         }
         Ok((swept, Some(why))) => report_incomplete(arguments, &swept, &sweep, &folder, why),
-        Err(error) => {
-            output::error(&error.to_string());
-            match error {
-                SweepError::Journal(_) => Exit::Usage,
-                SweepError::Run { .. }
-                | SweepError::Threads(_)
-                | SweepError::OtherSimulation { .. } => Exit::NothingRan,
-            }
-        }
+        Err(error) => failed(error),
     }
+}
+
+fn search(
+    arguments: &SweepArguments,
+    find: &str,
+    options: &Options,
+    servers: RealServers,
+) -> Result<Exit, Exit> {
+    let search = Search::from_file_on(&arguments.drill, find, options, servers)?;
+    output::warnings(search.warnings());
+    let default_folder =
+        || trials::default_folder(search.name(), "search", search.digest(), options.shard);
+    let folder = arguments.out.clone().unwrap_or_else(default_folder);
+    let _lock = files::lock_folder(&folder);
+    let found = trials::run(&folder, |watch| search.run_watched(watch))?;
+    let view = trials::View {
+        folder: &folder,
+        format: arguments.format,
+        details: arguments.details,
+        command: command(arguments),
+    };
+    Ok(trials::report(Charted::Search(&found), &view))
+}
+
+/// Prints the error.
+pub(super) fn failed(error: SweepError) -> Exit {
+    let exit = match error {
+        SweepError::Journal(_) => Exit::Usage,
+        SweepError::Run { .. } | SweepError::Threads(_) | SweepError::OtherSimulation { .. } => {
+            Exit::NothingRan
+        }
+    };
+    exit.because(error)
 }
 
 /// The part that this process runs: the option, or what a job scheduler has assigned.
@@ -502,6 +534,9 @@ fn command(arguments: &SweepArguments) -> String {
     let mut option = |name: &str, value: String| words.extend([name.to_owned(), value]);
     if let Some(file) = &arguments.cluster {
         option("--cluster", file.display().to_string());
+    }
+    if let Some(find) = &arguments.find {
+        option("--find", find.clone());
     }
     for set in &arguments.set {
         option("--set", set.clone());

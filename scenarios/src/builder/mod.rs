@@ -112,6 +112,19 @@ impl Drill {
         Self::parse_with(text, &[])
     }
 
+    /// A drill without any keys, except for the overrides.
+    ///
+    /// # Errors
+    /// As [`Drill::from_file_on`].
+    #[doc(hidden)]
+    pub fn default_cluster(
+        overrides: &[String],
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        let file = DrillFile::new("the default cluster", "default", String::new());
+        Self::read_for(file, overrides, servers)
+    }
+
     pub(crate) fn parse_with(text: &str, overrides: &[String]) -> Result<Self, InvalidDrill> {
         let file = DrillFile::new("drill.toml", "drill", text.to_owned());
         Self::read(file, overrides)

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::units::{ParseError, duration_us};
+use super::units::{FromText, ParseError, Size, duration_us};
 
 const MAX_VALUES: usize = 200;
 
@@ -180,12 +180,54 @@ fn ends<'a>(from: &'a str, to: &'a str) -> Result<(f64, f64, &'a str), (bool, Pa
         (one, other) if one == other => Ok((low.number, high.number, one)),
         ("", unit) => Ok((low.number, high.number, unit)),
         (unit, other) => {
-            let us = |text, second| duration_us(text).map_err(|_| (second, mixed(unit, other)));
             // Convert the upper end to the unit of the lower end.
-            let factor = us(from, false)? / low.number;
-            Ok((low.number, us(to, true)? / factor, unit))
+            let factors = [microseconds_in, bytes_in].map(|of| of(unit).zip(of(other)));
+            let (own, theirs) = factors
+                .into_iter()
+                .flatten()
+                .next()
+                .ok_or_else(|| (microseconds_in(unit).is_some(), mixed(unit, other)))?;
+            Ok((low.number, high.number * theirs / own, unit))
         }
     }
+}
+
+fn microseconds_in(unit: &str) -> Option<f64> {
+    duration_us(&format!("1{unit}")).ok()
+}
+
+/// `redis.conf` has units of its own.
+fn bytes_in(unit: &str) -> Option<f64> {
+    let unit = match unit {
+        "kb" => "KiB",
+        "mb" => "MiB",
+        "gb" => "GiB",
+        other => other,
+    };
+    Some(Size::from_text(&format!("1{unit}")).ok()?.bytes as f64)
+}
+
+/// The ends of a range without a spacing, such as `1s..30s`, in one unit.
+pub(crate) fn bounds(text: &str) -> Result<(f64, f64, &str), ParseError> {
+    let help = "write the lowest and the highest value, as in 1s..30s";
+    let Some((from, to)) = text.split_once("..").filter(|_| !text.contains([':', ','])) else {
+        return Err(ParseError::new("this is not a range", "expected FROM..TO").help(help));
+    };
+    let to_at = from.len() + 2..text.len();
+    let (low, high, unit) = ends(from, to)
+        .map_err(|(second, error)| error.at(if second { to_at.clone() } else { 0..from.len() }))?;
+    if low >= high {
+        let message = "the end of a range must be above its start";
+        return Err(ParseError::new(message, "not above the start").at(to_at));
+    }
+    // Seconds read better than thousands of milliseconds.
+    let in_seconds = microseconds_in(unit).map(|us| us / 1e6);
+    Ok(
+        match in_seconds.filter(|factor| *factor < 1.0 && high * factor >= 1.0) {
+            Some(factor) => (low * factor, high * factor, "s"),
+            None => (low, high, unit),
+        },
+    )
 }
 
 fn mixed(one: &str, other: &str) -> ParseError {
@@ -309,7 +351,7 @@ fn rounded(value: f64, digits: i32, is_whole: bool) -> f64 {
     }
 }
 
-fn number_text(number: f64, unit: &str) -> String {
+pub(crate) fn number_text(number: f64, unit: &str) -> String {
     // Nine decimals hide binary rounding errors.
     let text = format!("{number:.9}");
     let text = text.trim_end_matches('0').trim_end_matches('.');

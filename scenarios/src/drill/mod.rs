@@ -57,7 +57,7 @@ use read::{Context, FromNode};
 pub(crate) use resolved::resolved;
 pub(crate) use source::Sources;
 use source::Spanned;
-pub(crate) use sweep::{Arguments, Axis, SweepTable};
+pub(crate) use sweep::{Arguments, Axis, Find, SweepTable};
 use tree::Value;
 pub(crate) use tree::non_empty_range;
 pub(crate) use validate::ENDLESS_RECORDING_US;

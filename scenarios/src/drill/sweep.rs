@@ -240,6 +240,42 @@ impl Arguments {
     }
 }
 
+/// The number that `--find` varies.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Find {
+    pub(crate) path: String,
+    pub(crate) low: f64,
+    pub(crate) high: f64,
+    pub(crate) unit: String,
+}
+
+impl Find {
+    /// Reads `path=from..to`.
+    pub(crate) fn read(text: &str) -> Result<Self, InvalidDrill> {
+        let mut sources = Sources::default();
+        // The first source is always treated as the drill file, so add an empty one.
+        sources.add("the command line", "");
+        let mut diagnostics = Diagnostics::default();
+        let read = match text.split_once('=') {
+            Some((path, range)) => grid::bounds(range)
+                .map_err(|error| error.shifted(path.len() + 1, range.len()))
+                .map(|(low, high, unit)| Self {
+                    path: Axis::path(path),
+                    low,
+                    high,
+                    unit: unit.to_owned(),
+                }),
+            None => Err(
+                ParseError::new("the range is missing", "expected PATH=FROM..TO")
+                    .help("write it as in step.1.for=1s..30s"),
+            ),
+        };
+        let find = found(read, "--find", text, &mut sources, &mut diagnostics);
+        let (errors, warnings) = diagnostics.resolve(&sources);
+        find.ok_or_else(|| InvalidDrill::new(errors, warnings))
+    }
+}
+
 /// The value, or `None` after reporting the error.
 fn found<T>(
     read: Result<T, ParseError>,

@@ -4,4 +4,6 @@ pub(crate) mod bench;
 mod breaking_point;
 pub mod calibration;
 pub mod sweep;
+pub(crate) mod trials;
+pub(crate) mod tuning;
 pub mod upgrade;

@@ -1,4 +1,4 @@
-//! Charts of a finished sweep, as SVG and PNG.
+//! Charts of a finished sweep, search or tuning, as SVG and PNG.
 //!
 //! Series differ by colour and also by dash pattern, marker or text. Labels never overlap: if there
 //! is no free position for a label, it is omitted.
@@ -11,9 +11,11 @@ mod heat_map;
 mod line;
 mod pareto;
 mod reference;
+mod search;
 #[cfg(test)]
 pub(crate) mod tests;
 mod trade_off;
+mod tuning;
 mod words;
 mod year;
 
@@ -22,7 +24,9 @@ use redrill_sim::scenario::Measure;
 use crate::drawing::sheet::Sheet;
 use crate::drawing::theme::Theme;
 use crate::drawing::{DrawError, sheet_png, sheet_svg};
+use crate::experiments::search::Breaks;
 use crate::experiments::sweep::Sweep;
+use crate::experiments::tuning::Tuning;
 
 use frame::Look;
 use heat_map::HeatMapStatistic;
@@ -77,6 +81,52 @@ impl Chart {
     /// [`DrawError`] if the picture is too large or cannot be encoded.
     pub fn png(&self) -> Result<Vec<u8>, DrawError> {
         sheet_png(&self.sheet, 2)
+    }
+}
+
+/// A result that has one chart.
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+pub enum Charted<'a> {
+    Search(&'a Breaks),
+    Tuning(&'a Tuning),
+}
+
+impl Charted<'_> {
+    #[must_use]
+    pub fn chart(self, theme: Theme) -> Chart {
+        self.draw(Look::wide(theme))
+    }
+
+    /// For a page, with their CSS classes.
+    pub(crate) fn variants(self) -> [(&'static str, Chart); 4] {
+        let looks = [
+            ("light wide", Look::wide(Theme::LIGHT)),
+            ("dark wide", Look::wide(Theme::DARK)),
+            ("light narrow", Look::narrow(Theme::LIGHT)),
+            ("dark narrow", Look::narrow(Theme::DARK)),
+        ];
+        looks.map(|(class, look)| (class, self.draw(look)))
+    }
+
+    fn draw(self, look: Look) -> Chart {
+        let (name, title, sheet) = match self {
+            Self::Search(found) => (
+                "search",
+                "The share of runs that fail",
+                search::draw(found, look),
+            ),
+            Self::Tuning(tuned) => (
+                "tuning",
+                "What each node-timeout tolerates and costs",
+                tuning::draw(tuned, look),
+            ),
+        };
+        Chart {
+            name: name.to_owned(),
+            title: title.to_owned(),
+            sheet,
+        }
     }
 }
 

@@ -175,6 +175,34 @@ fn assert_sound(chart: &Chart) {
 }
 
 #[test]
+fn charts_of_searches_and_tunings_have_readable_labels() {
+    use crate::experiments::{search, tuning};
+    let points = [
+        (0.0, 20, 0),
+        (4.0, 20, 0),
+        (5.0, 0, 0),
+        (9.0, 0, 0),
+        (9.1, 5, 0),
+        (30.0, 0, 20),
+    ];
+    let lines =
+        |count| (0..count).map(|label: u32| search::tests::line(&label.to_string(), &points));
+    let searches = [1, 14].map(|count| search::tests::of_lines(lines(count).collect()));
+    let tuned = tuning::Tuning::new(tuning::tests::data(Some(3000.0), Some(12_000.0)));
+    let all = searches
+        .iter()
+        .map(Charted::Search)
+        .chain([Charted::Tuning(&tuned)]);
+    for (_, chart) in all.flat_map(Charted::variants) {
+        assert_sound(&chart);
+    }
+    let search = Charted::Search(&searches[0]).chart(Theme::LIGHT);
+    assert!(says(&[search], "search", "never up to 9 s"));
+    let tuning = Charted::Tuning(&tuned).chart(Theme::LIGHT);
+    assert!(says(&[tuning], "tuning", "fits: 3000 to 6000"));
+}
+
+#[test]
 fn labels_never_overlap_and_never_leave_the_sheet() {
     for sweep in [trade_off_of(40), trade_off_of(320), over_two_axes()] {
         let charts = all_of(&sweep);

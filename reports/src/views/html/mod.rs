@@ -4,6 +4,7 @@
 //! embedded in the file. Without JavaScript, a static picture of the timeline is shown.
 
 mod advice;
+mod brief;
 mod data;
 mod diagnostics;
 mod histogram;
@@ -27,6 +28,8 @@ use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep};
 use crate::results::measures::Measures;
 use crate::results::summary::{Assessment, DrillOutcome, RunSummary};
 use crate::views::timeline;
+#[doc(hidden)]
+pub use brief::brief_report;
 use data::Data;
 pub use incident::{
     Bar, BarKind, ComparedRow, Comparison, IncidentDetails, IncidentReport, Lane, LogLine,

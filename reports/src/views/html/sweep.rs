@@ -11,7 +11,7 @@ use crate::experiments::sweep::table::{Part, Role, Section, Title, answer, param
 use crate::views::charts::{Chart, ReferencePoint, charts, narrow_charts};
 
 /// The page cannot load anything, whatever the names in a drill contain.
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; font-src data:; \
+pub(super) const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; font-src data:; \
                       base-uri 'none'; form-action 'none'";
 
 /// Creates the report as an HTML document. `command` reproduces the sweep.
@@ -78,7 +78,7 @@ fn headline(sweep: &Sweep, is_alarm: bool) -> Markup {
 
 /// Shows each chart in the colour scheme of the reader's system, and in the variant for the width of
 /// the page. Printed charts are always light and wide.
-const CHARTS: &str = "
+pub(super) const CHARTS: &str = "
 figure.sweep { margin: 0 0 22px; border: 1px solid var(--rule); border-radius: 10px; overflow-x: auto; max-width: 1010px; }
 figure.sweep svg { display: block; width: 100%; height: auto; }
 figure.sweep .dark, figure.sweep .narrow { display: none; }
@@ -108,7 +108,7 @@ section[aria-labelledby=configurations] p.words { font-size: 13px; margin: 2px 0
 ";
 
 /// All variants of a chart, with their CSS classes.
-fn figure(variants: &[(&str, Vec<Chart>)], number: usize) -> Markup {
+pub(super) fn figure(variants: &[(&str, Vec<Chart>)], number: usize) -> Markup {
     html! {
         figure.sweep {
             @for (class, charts) in variants {

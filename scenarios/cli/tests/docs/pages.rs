@@ -222,11 +222,11 @@ fn the_commands_of_the_guides_for_rehearsals_and_tuning_run() {
         .iter()
         .flatten()
         .filter(|it| it.contains("mine.toml") && !it.contains("--records"));
-    assert_eq!(commands.clone().count(), 5);
+    assert_eq!(commands.clone().count(), 6);
     for command in crate::support::sample(commands, 2) {
         let mut words = Vec::from_iter(command.split(' ').skip(2));
         let is_sweep = words[0] == "sweep";
-        words.extend(is_sweep.then_some("--seeds=2"));
+        words.extend((is_sweep || words[0] == "tune").then_some("--seeds=2"));
         printed(folder.path(), &words, if is_sweep { 103 } else { 0 });
     }
 }

@@ -160,6 +160,15 @@ fn the_sweep_chooses_a_node_timeout() {
 }
 
 #[test]
+fn the_guide_finds_the_longest_harmless_pause() {
+    follow(
+        "docs/guides/breaking-points.md",
+        &Terminal::new(),
+        Numbers::Exact,
+    );
+}
+
+#[test]
 fn the_guide_for_kubernetes_shows_a_real_result() {
     let terminal = Terminal::new();
     let link = terminal.folder.path().join("scenarios");

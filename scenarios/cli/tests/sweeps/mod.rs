@@ -1,6 +1,7 @@
 //! Tests sweeps and comparisons, from Rust and with the binary.
 
 mod records;
+mod trials;
 
 use std::collections::BTreeMap;
 use std::path::Path;

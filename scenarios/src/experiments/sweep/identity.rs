@@ -3,6 +3,7 @@
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_sim::scenario::passwords::shown_override;
 use redrill_sim::scenario::servers::Builds;
+use redrill_sim::weather::Weather;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128};
@@ -57,6 +58,20 @@ pub(super) fn difference(line: Value, sweep: &Sweep) -> Result<Option<&'static s
     Ok(differences.and_then(|differences| differences.first().copied()))
 }
 
+/// What the files of recorded weather contain. `fixed` are the overrides of the drill.
+pub(super) fn of_recordings(weather: &Weather, fixed: &[String]) -> String {
+    let mut text = String::new();
+    if !weather.recorded_pauses.is_empty() || !weather.recorded_links.is_empty() {
+        let (pauses, links) = (&weather.recorded_pauses, &weather.recorded_links);
+        text += &format!("{pauses:?}{links:?}");
+    }
+    if fixed.iter().any(|set| set.starts_with("weather.records")) {
+        // Records can grow by calm time only. That changes all rates.
+        text += &format!("{:?}", weather.replay);
+    }
+    text
+}
+
 /// A command can contain a secret, so only its hash is saved.
 pub(super) fn of_program(command: &str) -> String {
     let is_small = |path: &String| {
@@ -104,19 +119,7 @@ impl Header {
     }
 
     fn of(sweep: &Sweep, mut text: String) -> Self {
-        let weather = &sweep.base.weather;
-        if !weather.recorded_pauses.is_empty() || !weather.recorded_links.is_empty() {
-            let (pauses, links) = (&weather.recorded_pauses, &weather.recorded_links);
-            text.push_str(&format!("{pauses:?}{links:?}"));
-        }
-        if sweep
-            .fixed
-            .iter()
-            .any(|set| set.starts_with("weather.records"))
-        {
-            // Records can grow by calm time only. That changes all rates.
-            text.push_str(&format!("{:?}", weather.replay));
-        }
+        text += &of_recordings(&sweep.base.weather, &sweep.fixed);
         let axes = sweep.axes.iter();
         Self {
             schema_version: SCHEMA_VERSION,

@@ -24,6 +24,9 @@ use crate::drill::text_file::{decode_text, read_file};
 /// Finished runs by configuration index and seed.
 pub type Finished = BTreeMap<(usize, u64), RunSummary>;
 
+/// Says how the work to which a first line belongs differs from ours, if it does.
+type Difference<'a> = &'a dyn Fn(Value) -> Result<Option<&'static str>, BadResults>;
+
 /// The open file `runs.ndjson`.
 #[derive(Debug)]
 pub struct Journal {
@@ -87,6 +90,24 @@ impl Journal {
     /// [`JournalError`] if the file cannot be read or written, is damaged, or belongs to another
     /// sweep.
     pub fn open(folder: &Path, sweep: &Sweep) -> Result<(Self, Finished), JournalError> {
+        let read_run = |line: Value| {
+            let Place { configuration } = Place::deserialize(&line)?;
+            let run = saved::run(line)?;
+            Ok(((configuration, run.seed), run))
+        };
+        let difference = |first_line| identity::difference(first_line, sweep);
+        let (journal, runs) =
+            Self::open_for(folder, &identity::header(sweep), &difference, read_run)?;
+        Ok((journal, runs.into_iter().collect()))
+    }
+
+    /// The same for any kind of run. `header` is the first line of a new file.
+    pub(in crate::experiments) fn open_for<T>(
+        folder: &Path,
+        header: &str,
+        difference: Difference<'_>,
+        read_run: impl Fn(Value) -> Result<T, serde_json::Error>,
+    ) -> Result<(Self, Vec<T>), JournalError> {
         let path = folder.join("runs.ndjson");
         let failed = |error| JournalError::File {
             path: path.clone(),
@@ -100,10 +121,10 @@ impl Journal {
         let size = bytes.len();
         let text = decode_text(bytes).map_err(|error| failed(io::Error::other(error)))?;
         let mut text = whole_lines(text);
-        let finished = read(&path, &text, sweep)?;
+        let finished = read(&path, &text, difference, read_run)?;
         if finished.is_empty() {
             // There is nothing to continue, so the file can get today's header.
-            text = identity::header(sweep);
+            header.clone_into(&mut text);
         }
         if finished.is_empty() || text.len() != size {
             let new = path.with_extension("new");
@@ -120,11 +141,18 @@ impl Journal {
     /// # Errors
     /// [`JournalError::File`] if it cannot be written.
     pub fn append(&self, configuration: usize, run: &RunSummary) -> Result<(), JournalError> {
+        self.append_line(&Line { configuration, run })
+    }
+
+    pub(in crate::experiments) fn append_line(
+        &self,
+        line: &impl Serialize,
+    ) -> Result<(), JournalError> {
         let failed = |error| JournalError::File {
             path: self.path.clone(),
             error,
         };
-        let text = serde_json::to_string(&Line { configuration, run });
+        let text = serde_json::to_string(line);
         let text = text.map_err(|error| failed(error.into()))? + "\n";
         let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
         file.write_all(text.as_bytes())
@@ -143,8 +171,13 @@ fn whole_lines(mut text: String) -> String {
     text
 }
 
-fn read(path: &Path, text: &str, sweep: &Sweep) -> Result<Finished, JournalError> {
-    let mut finished = Finished::new();
+fn read<T>(
+    path: &Path,
+    text: &str,
+    difference: Difference<'_>,
+    read_run: impl Fn(Value) -> Result<T, serde_json::Error>,
+) -> Result<Vec<T>, JournalError> {
+    let mut finished = Vec::new();
     for (index, line) in text.lines().enumerate() {
         let damaged = |error| JournalError::Damaged {
             path: path.to_path_buf(),
@@ -156,7 +189,7 @@ fn read(path: &Path, text: &str, sweep: &Sweep) -> Result<Finished, JournalError
         }
         let value: Value = serde_json::from_str(line).map_err(damaged)?;
         if index == 0 {
-            match identity::difference(value, sweep) {
+            match difference(value) {
                 Ok(None) => continue,
                 Ok(Some(what)) => {
                     let path = path.to_path_buf();
@@ -169,9 +202,7 @@ fn read(path: &Path, text: &str, sweep: &Sweep) -> Result<Finished, JournalError
                 }
             }
         }
-        let Place { configuration } = Place::deserialize(&value).map_err(damaged)?;
-        let run = saved::run(value).map_err(damaged)?;
-        finished.insert((configuration, run.seed), run);
+        finished.push(read_run(value).map_err(damaged)?);
     }
     Ok(finished)
 }

@@ -18,6 +18,8 @@
 //! # Ok(())
 //! # }
 //! ```
+//!
+//! A [`Search`] chooses the values itself, to find where a drill begins to fail.
 
 mod between;
 mod identity;
@@ -25,9 +27,11 @@ mod journal;
 mod plan;
 mod rounds;
 mod runner;
+mod search;
 mod weather_runs;
 
 pub use crate::drill::grid::seeds;
 pub use journal::{Finished, Journal, JournalError};
 pub use plan::{Options, Sweep};
 pub use runner::SweepError;
+pub use search::Search;

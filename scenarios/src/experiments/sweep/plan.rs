@@ -114,6 +114,17 @@ impl Default for Options {
     }
 }
 
+impl Options {
+    pub(super) fn arguments(&self) -> Result<Arguments, InvalidDrill> {
+        let mut arguments = Arguments::read(&self.set, self.engines.as_deref(), &self.slo)?;
+        if let Some(folder) = &self.records {
+            let folder = toml::Value::from(folder.display().to_string());
+            arguments.fixed.push(format!("weather.records={folder}"));
+        }
+        Ok(arguments)
+    }
+}
+
 impl Sweep {
     /// Reads a drill file, or a drill of the library, and plans the sweep.
     ///
@@ -150,12 +161,7 @@ impl Sweep {
         options: &Options,
         servers: RealServers,
     ) -> Result<Self, InvalidDrill> {
-        let mut arguments =
-            Arguments::read(&options.set, options.engines.as_deref(), &options.slo)?;
-        if let Some(folder) = &options.records {
-            let folder = toml::Value::from(folder.display().to_string());
-            arguments.fixed.push(format!("weather.records={folder}"));
-        }
+        let mut arguments = options.arguments()?;
         let load = |set: &[String]| servers.parse(&file, set);
         let base = load(&arguments.fixed)?;
         let is_varied = |axis: &Axis| axis.values.len() > 1;
@@ -300,6 +306,19 @@ fn axes(base: &ParsedDrill, arguments: &Arguments) -> Result<Vec<Axis>, InvalidD
             None => axes.push(axis.clone()),
         }
     }
+    if axes.iter().all(|axis| axis.values.len() == 1) {
+        return Err(InvalidDrill::one(Diagnostic::without_position(
+            "there is nothing to vary".to_owned(),
+            "add --set config.cluster-node-timeout=1000..15000:log8, or a [sweep] table in the \
+             drill",
+        )));
+    }
+    check_axes(&axes)?;
+    Ok(axes)
+}
+
+/// Refuses axes that are too many, or that would show a password.
+pub(super) fn check_axes(axes: &[Axis]) -> Result<(), InvalidDrill> {
     let bad = |message: String, help: &str| {
         Err(InvalidDrill::one(Diagnostic::without_position(
             message, help,
@@ -318,16 +337,8 @@ fn axes(base: &ParsedDrill, arguments: &Arguments) -> Result<Vec<Axis>, InvalidD
             "set one value in the drill, outside of [sweep]",
         );
     }
-    let varied = axes.iter().filter(|axis| axis.values.len() > 1).count();
     let by_set = axes.iter().filter(|axis| axis.path != "engine").count();
     let count = axes.iter().map(|axis| axis.values.len()).product::<usize>();
-    if varied == 0 {
-        return bad(
-            "there is nothing to vary".to_owned(),
-            "add --set config.cluster-node-timeout=1000..15000:log8, or a [sweep] table in the \
-             drill",
-        );
-    }
     if by_set > MAX_AXES {
         let paths: Vec<&str> = axes.iter().map(|axis| axis.path.as_str()).collect();
         return bad(
@@ -344,7 +355,7 @@ fn axes(base: &ParsedDrill, arguments: &Arguments) -> Result<Vec<Axis>, InvalidD
             "use fewer values per axis",
         );
     }
-    Ok(axes)
+    Ok(())
 }
 
 /// A drill that runs on another cluster does not know that one's node-timeout, with which the advice compares.
@@ -406,7 +417,7 @@ pub(super) fn configurations(
 }
 
 /// All combinations of value indexes. The last axis changes fastest.
-fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
+pub(super) fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
     let mut all: Vec<Vec<usize>> = vec![Vec::new()];
     for axis in axes {
         all = all

@@ -1,0 +1,276 @@
+//! A search in words: where runs miss the limits, what "never" means, and a run from each side.
+
+use std::collections::BTreeMap;
+
+use super::{Breaks, Line, Missed, Point, Range, Tally, Trial};
+use crate::experiments::brief::{Block, Brief, share_below, troubles};
+use crate::experiments::trials::unseen_share;
+use crate::results::summary::DrillOutcome;
+use crate::text::table::Side;
+use crate::text::{counted, span, world};
+
+/// A share of runs within this distance of 50 % is called half.
+const ABOUT_HALF: f64 = 0.1;
+
+/// The columns of a bar for all runs.
+const BAR: f64 = 20.0;
+
+/// The most reasons that the result lists.
+const MOST_REASONS: usize = 3;
+
+impl Breaks {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn brief(&self) -> Brief {
+        let subject = &self.data.subject;
+        let lines = self.data.trials.lines.iter().zip(&self.ranges);
+        let (mut blocks, mut details) = (Vec::new(), Vec::new());
+        let headline = if let ([line], [ranges]) = (&self.data.trials.lines[..], &self.ranges[..]) {
+            blocks.push(self.table(line));
+            blocks.extend(sides(line, ranges, ""));
+            format!("{}: {}.", self.question(), answer(&line.points, ranges))
+        } else {
+            let answers = lines
+                .clone()
+                .map(|(line, ranges)| format!("{}: {}.", line.label, answer(&line.points, ranges)));
+            blocks.push(Block::Sentences(answers.collect()));
+            let with = |line: &Line| format!(" with {}", line.label);
+            let mut all_sides = lines
+                .clone()
+                .filter_map(|(line, ranges)| sides(line, ranges, &with(line)));
+            blocks.extend(all_sides.next());
+            for (line, ranges) in lines {
+                details.push(Block::sentence(format!(
+                    "{} {}:",
+                    subject.axes.join(", "),
+                    line.label
+                )));
+                details.push(self.table(line));
+                details.extend(sides(line, ranges, &with(line)));
+            }
+            format!(
+                "{}, for each {}:",
+                self.question(),
+                subject.axes.join(" and ")
+            )
+        };
+        blocks.extend(troubles(&self.data.trials));
+        blocks.push(Block::Sentences(self.basis()));
+        Brief {
+            name: subject.drill.clone(),
+            outcome: self.outcome(),
+            headline,
+            blocks,
+            details,
+        }
+    }
+
+    /// `By step.1.for, runs miss "failovers max <= 0"`, if that is the only way in which they fail.
+    fn question(&self) -> String {
+        let subject = &self.data.subject;
+        let reasons = self.reasons();
+        let what = match &subject.limits[..] {
+            [limit] if reasons.iter().all(|(why, _)| why == limit) => format!("miss \"{limit}\""),
+            _ => "fail".to_owned(),
+        };
+        format!("Depending on {}, runs {what}", subject.path)
+    }
+
+    /// Why runs have failed, the most frequent reason first.
+    fn reasons(&self) -> Vec<(&str, usize)> {
+        let mut reasons: BTreeMap<&str, usize> = BTreeMap::new();
+        let runs = self.data.trials.runs().map(|(_, run)| run);
+        for why in runs
+            .filter(|run| has_missed(run))
+            .filter_map(|run| run.why.as_deref())
+        {
+            *reasons.entry(why).or_default() += 1;
+        }
+        let mut reasons: Vec<_> = reasons.into_iter().collect();
+        reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        reasons
+    }
+
+    /// One row for neighbouring values with the same result.
+    fn table(&self, line: &Line) -> Block {
+        let same = |one: &Point, next: &Point| Tally::of(&one.runs) == Tally::of(&next.runs);
+        let rows = line.points.chunk_by(same).map(|points| {
+            let tally = Tally::of(&points[0].runs);
+            let bar = "#".repeat((tally.share().unwrap_or(0.0) * BAR).ceil() as usize);
+            let undecided =
+                (tally.undecided > 0).then(|| format!("({} undecided)", tally.undecided));
+            let notes = [bar]
+                .into_iter()
+                .chain(undecided)
+                .collect::<Vec<_>>()
+                .join(" ");
+            let failed = format!("{} of {}", tally.missed, tally.judged());
+            vec![from_to(points), failed, notes.trim().to_owned()]
+        });
+        Block::Table {
+            columns: vec![
+                (self.data.subject.path.clone(), Side::Right),
+                ("runs that fail".to_owned(), Side::Right),
+                (String::new(), Side::Left),
+            ],
+            rows: rows.collect(),
+        }
+    }
+
+    fn basis(&self) -> Vec<String> {
+        let (subject, trials) = (&self.data.subject, &self.data.trials);
+        let mut sentences = Vec::new();
+        let reasons = self.reasons();
+        if subject.limits.len() != 1 || reasons.iter().any(|(why, _)| *why != subject.limits[0]) {
+            if !subject.limits.is_empty() {
+                sentences.push(format!("Limits: {}.", subject.limits.join(", ")));
+            }
+            let reasons = reasons.iter().take(MOST_REASONS);
+            sentences
+                .extend(reasons.map(|(why, count)| {
+                    format!("{} failed: {why}", counted(*count as u64, "run"))
+                }));
+        }
+        sentences.extend(self.fewest_runs_of_never().map(|runs| {
+            format!(
+                "\"Never\" means in none of {}: with 95 % confidence, less than {} of such runs would fail. \
+                 More --seeds lower that bound.",
+                counted(runs as u64, "run"),
+                share_below(unseen_share(runs))
+            )
+        }));
+        sentences.push(format!(
+            "This is a simulation: {}, {}, {}. A narrow range between two values that ran can go unnoticed.",
+            subject.engine,
+            world(&subject.world),
+            counted(trials.runs().count() as u64, "run"),
+        ));
+        sentences
+    }
+
+    fn fewest_runs_of_never(&self) -> Option<usize> {
+        let lines = self.data.trials.lines.iter().zip(&self.ranges);
+        let points = lines.flat_map(|(line, ranges)| {
+            let never = ranges.iter().filter(|range| range.missed == Missed::Never);
+            never.flat_map(|range| &line.points[range.points.clone()])
+        });
+        points.map(|point| Tally::of(&point.runs).judged()).min()
+    }
+}
+
+fn has_missed(run: &Trial) -> bool {
+    run.outcome >= DrillOutcome::ExpectationMissed
+}
+
+/// `never up to 5.4 s, in half of the runs at 7.1 s, always from 9 s`
+fn answer(all: &[Point], ranges: &[Range]) -> String {
+    let phrases = ranges.iter().enumerate().map(|(index, range)| {
+        let points = &all[range.points.clone()];
+        let (is_first, is_last) = (index == 0, index + 1 == ranges.len());
+        let place = match (points, is_first, is_last) {
+            ([only], ..) => format!("at {}", only.words()),
+            ([.., last], true, false) => format!("up to {}", last.words()),
+            ([first, ..], false, true) => format!("from {}", first.words()),
+            _ => format!("from {}", from_to(points)),
+        };
+        let is_between = |one, other| {
+            !is_first
+                && !is_last
+                && [ranges[index - 1].missed, ranges[index + 1].missed] == [one, other]
+        };
+        let is_slope =
+            is_between(Missed::Never, Missed::Always) || is_between(Missed::Always, Missed::Never);
+        match range.missed {
+            Missed::Never => format!("never {place}"),
+            Missed::Always => format!("always {place}"),
+            Missed::Undecided => format!("undecided {place}"),
+            Missed::Sometimes if is_slope => halfway(points),
+            Missed::Sometimes => format!("{} {place}", how_many(points)),
+        }
+    });
+    phrases.collect::<Vec<_>>().join(", ")
+}
+
+fn halfway(points: &[Point]) -> String {
+    let distance = |point: &Point| {
+        Tally::of(&point.runs)
+            .share()
+            .map_or(1.0, |share| (share - 0.5).abs())
+    };
+    let nearest = points
+        .iter()
+        .min_by(|one, other| distance(one).total_cmp(&distance(other)));
+    let nearest = nearest.unwrap_or(&points[0]);
+    if distance(nearest) <= ABOUT_HALF {
+        return format!("in half of the runs at {}", nearest.words());
+    }
+    format!(
+        "{} at {}",
+        how_many(std::slice::from_ref(nearest)),
+        nearest.words()
+    )
+}
+
+/// `in 3 to 41 of 60 runs`
+fn how_many(points: &[Point]) -> String {
+    let missed = points.iter().map(|point| Tally::of(&point.runs).missed);
+    let (least, most) = (missed.clone().min().unwrap_or(0), missed.max().unwrap_or(0));
+    let runs = counted(points[0].runs.len() as u64, "run");
+    if least == most {
+        format!("in {most} of {runs}")
+    } else {
+        format!("in {least} to {most} of {runs}")
+    }
+}
+
+fn from_to(points: &[Point]) -> String {
+    match points {
+        [first, .., last] => span(&first.words(), " to ", &last.words()),
+        _ => points.iter().map(Point::words).collect(),
+    }
+}
+
+/// For each end of a range without failures, one seed on both sides of it. Without such an end, the first change.
+fn sides(line: &Line, ranges: &[Range], with: &str) -> Option<Block> {
+    let ends = ranges
+        .windows(2)
+        .filter(|pair| pair.iter().any(|range| range.missed == Missed::Never));
+    let pair = |index: usize| both_sides(&line.points[index - 1], &line.points[index]);
+    let mut pairs: Vec<_> = ends
+        .filter_map(|pair_of_ranges| pair(pair_of_ranges[1].points.start))
+        .collect();
+    if pairs.is_empty() {
+        pairs.extend((1..line.points.len()).find_map(pair));
+    }
+    let mut runs: Vec<(&Point, &Trial)> = pairs.into_iter().flatten().collect();
+    if runs.is_empty() {
+        let first = line.points.first()?;
+        runs.extend(
+            first
+                .runs
+                .iter()
+                .find(|run| has_missed(run))
+                .map(|run| (first, run)),
+        );
+    }
+    let commands = runs.into_iter().map(|(point, run)| {
+        let result = match &run.why {
+            Some(why) if has_missed(run) => format!("fails: {why}"),
+            Some(why) => format!("meets the limits (`run` objects: {why})"),
+            None => "meets the limits".to_owned(),
+        };
+        let about = format!("At {}{with}, seed {} {result}", point.words(), run.seed);
+        (about, point.repeat(run.seed))
+    });
+    let commands: Vec<_> = commands.collect();
+    (!commands.is_empty()).then_some(Block::Commands(commands))
+}
+
+/// A seed that passes with one value, and fails with the other.
+fn both_sides<'a>(low: &'a Point, high: &'a Point) -> Option<[(&'a Point, &'a Trial); 2]> {
+    let differs =
+        |one: &Trial, other: &Trial| one.outcome == DrillOutcome::Pass && has_missed(other);
+    let mut runs = low.runs.iter().zip(&high.runs);
+    let (one, other) = runs.find(|(one, other)| differs(one, other) || differs(other, one))?;
+    Some([(low, one), (high, other)])
+}

@@ -1,0 +1,257 @@
+//! A finished tuning (`redrill tune`): what each node-timeout tolerates and costs, and which ones fit the user's limits.
+//!
+//! It needs no weather, because it does not say how often something happens. Each figure is the worst of its runs.
+
+#[cfg(test)]
+pub(crate) mod tests;
+mod words;
+
+use serde::{Deserialize, Serialize};
+
+use super::trials::{Point, Trial, Trials};
+use crate::results::measures::Value;
+use crate::results::summary::DrillOutcome;
+use crate::statistics::quantile;
+
+/// Version of the format of `tuning.json`.
+pub const SCHEMA_VERSION: u32 = 1;
+
+/// What happens to a master. Each is a line of the [`Trials`], in this order.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Experiment {
+    /// Measures the longest pause after which it is not replaced.
+    Pause,
+    /// Measures how long writes stop after it has lost power.
+    Death,
+    /// Measures for how long it acknowledges writes that are lost, after it was cut off with a client.
+    Cut,
+}
+
+/// What the user needs.
+#[derive(Clone, Copy, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub struct Needs {
+    /// No pause up to this length may get a master replaced.
+    pub pause_ms: Option<f64>,
+    /// Writes must resume within this time after a master has died.
+    pub resume_within_ms: Option<f64>,
+}
+
+/// What was tuned, and the runs.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct TuningData {
+    pub schema_version: u32,
+    /// Always [`Self::KIND`].
+    pub kind: String,
+    /// The name of its drill; `None` for the default cluster.
+    pub cluster: Option<String>,
+    pub nodes: usize,
+    pub engine: String,
+    pub world: String,
+    /// The node-timeout that the cluster has now, if that is known.
+    pub current_ms: Option<u64>,
+    /// The masters that have no replica which could take over.
+    pub without_successor: Vec<String>,
+    pub needs: Needs,
+    #[serde(flatten)]
+    pub trials: Trials,
+}
+
+/// A finished tuning with its evaluation.
+#[derive(Clone, PartialEq, Debug, Serialize)]
+pub struct Tuning {
+    #[serde(flatten)]
+    pub data: TuningData,
+    /// The node-timeouts with which all three experiments ran, in ascending order.
+    pub rows: Vec<Row>,
+    /// From this node-timeout on, every run tolerated the pause. `None` if none did, or if no pause was given.
+    pub lowest_ms: Option<u64>,
+    /// Up to this one, writes resumed in time in every run.
+    pub highest_ms: Option<u64>,
+    /// A value between both, if both are given: the current one, or else one near the middle.
+    pub recommended_ms: Option<u64>,
+}
+
+/// What a node-timeout does. `None`: some run could not measure it.
+#[derive(Clone, PartialEq, Debug, Serialize)]
+pub struct Row {
+    pub node_timeout_ms: u64,
+    pub tolerated_pause: Option<Spread>,
+    pub write_gap: Option<Spread>,
+    pub losing_time: Option<Spread>,
+}
+
+/// The values of some runs, ms.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
+pub struct Spread {
+    pub min_ms: f64,
+    pub median_ms: f64,
+    pub max_ms: f64,
+    /// Whether the worst of them is only a lower bound: the minimum of pauses, and the maximum of the others.
+    pub at_least: bool,
+}
+
+impl Experiment {
+    pub const ALL: [Self; 3] = [Self::Pause, Self::Death, Self::Cut];
+
+    /// The label of its line, and the name of its drill.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Pause => "paused-master",
+            Self::Death => "dead-master",
+            Self::Cut => "cut-off-master",
+        }
+    }
+}
+
+impl Needs {
+    /// Whether these runs are known to meet the limit of their experiment. `None` if it has none.
+    #[must_use]
+    pub fn are_met(self, experiment: Experiment, runs: &[Trial]) -> Option<bool> {
+        let spread = Spread::of(experiment, runs);
+        Some(match experiment {
+            Experiment::Pause => {
+                let pause_ms = self.pause_ms?;
+                spread.is_some_and(|pauses| pauses.min_ms >= pause_ms)
+            }
+            Experiment::Death => {
+                let limit_ms = self.resume_within_ms?;
+                spread.is_some_and(|gaps| !gaps.at_least && gaps.max_ms <= limit_ms)
+            }
+            Experiment::Cut => return None,
+        })
+    }
+}
+
+impl TuningData {
+    pub const KIND: &str = "tuning";
+
+    pub(crate) fn points(&self, experiment: Experiment) -> &[Point] {
+        let line = self.trials.lines.get(experiment as usize);
+        line.map_or(&[], |line| &line.points)
+    }
+
+    pub(crate) fn point(&self, experiment: Experiment, timeout_ms: u64) -> Option<&Point> {
+        let mut points = self.points(experiment).iter();
+        points.find(|point| point.position as u64 == timeout_ms)
+    }
+
+    /// The last of these node-timeouts before one that misses the limit.
+    fn last_that_fits<'a>(
+        &self,
+        experiment: Experiment,
+        points: impl Iterator<Item = &'a Point>,
+    ) -> Option<u64> {
+        let fits = |point: &&Point| self.needs.are_met(experiment, &point.runs) == Some(true);
+        points
+            .take_while(fits)
+            .last()
+            .map(|point| point.position as u64)
+    }
+
+    fn row(&self, node_timeout_ms: u64) -> Option<Row> {
+        let spread = |experiment| {
+            let point = self.point(experiment, node_timeout_ms)?;
+            Some(Spread::of(experiment, &point.runs))
+        };
+        Some(Row {
+            node_timeout_ms,
+            tolerated_pause: spread(Experiment::Pause)?,
+            write_gap: spread(Experiment::Death)?,
+            losing_time: spread(Experiment::Cut)?,
+        })
+    }
+}
+
+impl Tuning {
+    /// Evaluates the runs.
+    #[must_use]
+    pub fn new(data: TuningData) -> Self {
+        let timeouts = data.points(Experiment::Cut).iter();
+        let from_above = data.points(Experiment::Pause).iter().rev();
+        let from_below = data.points(Experiment::Death).iter();
+        let mut tuning = Self {
+            rows: timeouts
+                .filter_map(|point| data.row(point.position as u64))
+                .collect(),
+            lowest_ms: data.last_that_fits(Experiment::Pause, from_above),
+            highest_ms: data.last_that_fits(Experiment::Death, from_below),
+            recommended_ms: None,
+            data,
+        };
+        tuning.recommended_ms = tuning.recommend();
+        tuning
+    }
+
+    /// The node-timeouts that meet both limits. `None` unless both are given.
+    #[must_use]
+    pub fn range_ms(&self) -> Option<(u64, u64)> {
+        let range = self.lowest_ms.zip(self.highest_ms);
+        range.filter(|(lowest, highest)| lowest <= highest && !self.lacks_failover())
+    }
+
+    /// Whether some master cannot be replaced. Then no node-timeout bounds how long writes stop.
+    pub(crate) fn lacks_failover(&self) -> bool {
+        let mut runs = self
+            .data
+            .points(Experiment::Death)
+            .iter()
+            .flat_map(|point| &point.runs);
+        !self.data.without_successor.is_empty()
+            || runs.any(|run| run.outcome == DrillOutcome::ExpectationMissed)
+    }
+
+    fn recommend(&self) -> Option<u64> {
+        let (lowest, highest) = self.range_ms()?;
+        let fits = |timeout_ms: &u64| (lowest..=highest).contains(timeout_ms);
+        let middle = (lowest as f64 * highest as f64).sqrt();
+        let distance = |timeout_ms: &u64| (*timeout_ms as f64 / middle).ln().abs();
+        let measured = self.rows.iter().map(|row| row.node_timeout_ms).filter(fits);
+        let nearest = measured.min_by(|one, other| distance(one).total_cmp(&distance(other)));
+        self.data.current_ms.filter(fits).or(nearest)
+    }
+
+    #[must_use]
+    pub fn outcome(&self) -> DrillOutcome {
+        let has = |outcome| self.data.trials.first(outcome).is_some();
+        let needs = self.data.needs;
+        let fits = match (needs.pause_ms, needs.resume_within_ms) {
+            (Some(_), Some(_)) => self.range_ms().is_some(),
+            (Some(_), None) => self.lowest_ms.is_some(),
+            (None, Some(_)) => self.highest_ms.is_some(),
+            (None, None) => true,
+        };
+        if has(DrillOutcome::InvariantBroken) {
+            DrillOutcome::InvariantBroken
+        } else if self.lacks_failover() {
+            DrillOutcome::ExpectationMissed
+        } else if has(DrillOutcome::Inconclusive) || self.data.trials.seeds.is_empty() {
+            DrillOutcome::Inconclusive
+        } else if fits {
+            DrillOutcome::Pass
+        } else {
+            DrillOutcome::ExpectationMissed
+        }
+    }
+}
+
+impl Spread {
+    fn of(experiment: Experiment, runs: &[Trial]) -> Option<Self> {
+        let values = runs.iter().map(|run| {
+            let (value, at_least) = (run.measured_ms?, run.at_least);
+            Some(Value { value, at_least })
+        });
+        let mut values: Vec<Value> = values.collect::<Option<_>>()?;
+        values.sort_by(|one, other| one.value.total_cmp(&other.value));
+        let sorted: Vec<f64> = values.iter().map(|it| it.value).collect();
+        Some(Self {
+            min_ms: *sorted.first()?,
+            median_ms: quantile(&sorted, 0.5)?,
+            max_ms: *sorted.last()?,
+            at_least: match experiment {
+                Experiment::Pause => values.first()?.at_least,
+                Experiment::Death | Experiment::Cut => values.iter().any(|it| it.at_least),
+            },
+        })
+    }
+}

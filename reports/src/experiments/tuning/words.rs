@@ -1,0 +1,305 @@
+//! A tuning in words: the range that fits, a table, and what the figures mean.
+
+use super::{Experiment, Row, Spread, Tuning};
+use crate::experiments::brief::{Block, Brief, share_below, troubles};
+use crate::experiments::trials::{Trial, unseen_share};
+use crate::results::summary::DrillOutcome;
+use crate::text::table::Side;
+use crate::text::{bound, counted, world};
+use redrill_sim::scenario::Unit;
+use redrill_sim::words::list;
+
+/// The most masters that a sentence names.
+const MOST_NAMED: usize = 4;
+
+impl Tuning {
+    #[must_use]
+    pub fn brief(&self) -> Brief {
+        let advice = self.advice();
+        let mut blocks = Vec::from_iter((!advice.is_empty()).then_some(Block::Sentences(advice)));
+        blocks.extend([self.table(), Block::Sentences(self.legend())]);
+        blocks.extend(self.run_without_failover());
+        blocks.extend(troubles(&self.data.trials));
+        Brief {
+            name: self.cluster(),
+            outcome: self.outcome(),
+            headline: self.headline(),
+            blocks,
+            details: self.worst_runs(),
+        }
+    }
+
+    fn cluster(&self) -> String {
+        let name = self.data.cluster.as_deref();
+        name.unwrap_or("the default cluster").to_owned()
+    }
+
+    fn headline(&self) -> String {
+        let needs = self.data.needs;
+        let pause = needs
+            .pause_ms
+            .map(|ms| format!("pauses of up to {}", bound(ms, Unit::Time)));
+        let resume = (needs.resume_within_ms).map(|ms| format!("within {}", bound(ms, Unit::Time)));
+        if self.lacks_failover() {
+            return format!("No node-timeout can limit the outage: {}.", self.obstacle());
+        }
+        if self.outcome() == DrillOutcome::Inconclusive {
+            return "Undecided: some runs could not be judged, so this is no advice.".to_owned();
+        }
+        let tolerates = |pause: &str| match self.lowest_ms {
+            Some(lowest) => format!("A cluster-node-timeout of {lowest} or more tolerates {pause}"),
+            None => format!("No cluster-node-timeout that ran tolerates {pause}"),
+        };
+        let resumes = |resume: &str| match self.highest_ms {
+            Some(highest) => {
+                format!("Writes resume {resume} with a cluster-node-timeout of up to {highest}")
+            }
+            None => format!("Writes resume {resume} with no cluster-node-timeout that ran"),
+        };
+        match (pause, resume, self.range_ms()) {
+            (Some(pause), Some(resume), Some((lowest, highest))) => format!(
+                "A cluster-node-timeout from {lowest} to {highest} tolerates {pause}, and writes resume {resume}."
+            ),
+            (Some(pause), Some(resume), None) => {
+                format!(
+                    "No value does both. {}. {}.",
+                    tolerates(&pause),
+                    resumes(&resume)
+                )
+            }
+            (Some(pause), None, _) => tolerates(&pause) + ".",
+            (None, Some(resume), _) => resumes(&resume) + ".",
+            (None, None, _) => {
+                format!("What each cluster-node-timeout does in {}:", self.cluster())
+            }
+        }
+    }
+
+    fn obstacle(&self) -> String {
+        match &self.data.without_successor[..] {
+            [] => "in some runs, no replica took over from a dead master".to_owned(),
+            [master] => format!("{master} has no replica that can take over"),
+            masters if masters.len() <= MOST_NAMED => {
+                format!("{} have no replica that can take over", list(masters))
+            }
+            masters => format!(
+                "{} masters have no replica that can take over",
+                masters.len()
+            ),
+        }
+    }
+
+    fn advice(&self) -> Vec<String> {
+        let needs = self.data.needs;
+        if self.lacks_failover() {
+            return vec!["Mend that first: `redrill rehearse` says how.".to_owned()];
+        }
+        if self.outcome() == DrillOutcome::Inconclusive {
+            return Vec::new();
+        }
+        let mut sentences = Vec::from_iter(self.today());
+        match self.recommended_ms {
+            Some(value) if Some(value) == self.data.current_ms => {}
+            Some(value) => sentences.push(format!(
+                "Take {value}. On every node: CONFIG SET cluster-node-timeout {value}, then CONFIG REWRITE"
+            )),
+            None if needs.pause_ms.is_none() || needs.resume_within_ms.is_none() => sentences.push(
+                "For a recommendation, give both limits, as in --pause 3s --resume-within 12s".to_owned(),
+            ),
+            None if self.range_ms().is_none() => sentences.push(
+                "Shorten the pauses, allow more time, or accept that the longest pauses cause a failover.".to_owned(),
+            ),
+            None => {}
+        }
+        sentences
+    }
+
+    /// How the current value does.
+    fn today(&self) -> Option<String> {
+        let current = self.data.current_ms?;
+        let row = self
+            .rows
+            .iter()
+            .find(|row| row.node_timeout_ms == current)?;
+        let is_missed = |experiment| self.meets(experiment, current) == Some(false);
+        let mut faults = Vec::new();
+        if is_missed(Experiment::Pause) {
+            let pause = seconds(row.tolerated_pause?.min_ms, f64::floor);
+            faults.push(format!("it tolerates pauses of only {pause} s"));
+        }
+        if is_missed(Experiment::Death) {
+            let gap = longest(row.write_gap?);
+            faults.push(format!("writes stop for {gap} in the worst run"));
+        }
+        if !faults.is_empty() {
+            return Some(format!(
+                "Today's {current} does not fit: {}.",
+                faults.join(", and ")
+            ));
+        }
+        (self.recommended_ms == Some(current))
+            .then(|| format!("Today's {current} fits. Change nothing."))
+    }
+
+    fn meets(&self, experiment: Experiment, timeout_ms: u64) -> Option<bool> {
+        let point = self.data.point(experiment, timeout_ms)?;
+        self.data.needs.are_met(experiment, &point.runs)
+    }
+
+    fn table(&self) -> Block {
+        let titles = [
+            "node-timeout",
+            "pause tolerated",
+            "writes stop",
+            "losing writes",
+        ];
+        let mut columns = titles.map(|title| (title.to_owned(), Side::Right)).to_vec();
+        columns.push((String::new(), Side::Left));
+        let cell = |spread: Option<Spread>, words: fn(Spread) -> String| {
+            spread.map_or_else(|| "unknown".to_owned(), words)
+        };
+        let rows = self.rows.iter().map(|row| {
+            let is_current = self.data.current_ms == Some(row.node_timeout_ms);
+            vec![
+                format!(
+                    "{}{}",
+                    if is_current { "* " } else { "" },
+                    row.node_timeout_ms
+                ),
+                cell(row.tolerated_pause, shortest),
+                cell(row.write_gap, range),
+                cell(row.losing_time, longest),
+                self.fit(row).to_owned(),
+            ]
+        });
+        Block::Table {
+            columns,
+            rows: rows.collect(),
+        }
+    }
+
+    fn fit(&self, row: &Row) -> &'static str {
+        if self.lacks_failover() || row.tolerated_pause.is_none() || row.write_gap.is_none() {
+            return "";
+        }
+        let timeout_ms = row.node_timeout_ms;
+        let needs = self.data.needs;
+        let is_low = needs
+            .pause_ms
+            .map(|_| self.lowest_ms.is_none_or(|lowest| timeout_ms < lowest));
+        let is_high = (needs.resume_within_ms)
+            .map(|_| self.highest_ms.is_none_or(|highest| timeout_ms > highest));
+        match (is_low, is_high) {
+            (None, None) => "",
+            (Some(true), Some(true)) => "misses both",
+            (Some(true), _) => "too low",
+            (_, Some(true)) => "too high",
+            _ => "fits",
+        }
+    }
+
+    fn legend(&self) -> Vec<String> {
+        let data = &self.data;
+        let runs = data.trials.seeds.len();
+        let mut lines = vec![
+            "pause tolerated: no master that paused for this long was replaced".to_owned(),
+            "writes stop: after a master lost power, for clients that retry at once".to_owned(),
+            "losing writes: how long a cut-off master took writes that were then lost".to_owned(),
+        ];
+        lines.extend(data.current_ms.map(|_| "*: the current value".to_owned()));
+        lines.push(format!(
+            "Each figure covers {}. With 95 % confidence, less than {} of such faults are worse. This is a simulation of {}: \
+             {}, {}, {}.",
+            counted(runs as u64, "run"),
+            share_below(unseen_share(runs)),
+            self.cluster(),
+            counted(data.nodes as u64, "node"),
+            data.engine,
+            world(&data.world)
+        ));
+        lines
+    }
+
+    fn run_without_failover(&self) -> Option<Block> {
+        let (point, run, _) = self.data.trials.first(DrillOutcome::ExpectationMissed)?;
+        let about = format!(
+            "A run in which {}, from the folder of the results:",
+            run.why.as_deref()?
+        );
+        Some(Block::Commands(vec![(about, point.repeat(run.seed))]))
+    }
+
+    /// The runs behind the figures of the value that matters most.
+    fn worst_runs(&self) -> Vec<Block> {
+        let middle = self
+            .rows
+            .get(self.rows.len() / 2)
+            .map(|row| row.node_timeout_ms);
+        let Some(timeout_ms) = self.recommended_ms.or(self.data.current_ms).or(middle) else {
+            return Vec::new();
+        };
+        let commands = Experiment::ALL.into_iter().filter_map(|experiment| {
+            let point = self.data.point(experiment, timeout_ms)?;
+            let runs = point
+                .runs
+                .iter()
+                .filter_map(|run| Some((run, run.measured_ms?)));
+            let order = |one: &(&Trial, f64), other: &(&Trial, f64)| one.1.total_cmp(&other.1);
+            Some(match experiment {
+                Experiment::Pause => {
+                    let (run, ms) = runs.min_by(order)?;
+                    let command = format!("{} --set step.1.for={ms}ms", point.repeat(run.seed));
+                    ("The pause that was just tolerated:".to_owned(), command)
+                }
+                Experiment::Death => {
+                    let (run, _) = runs.max_by(order)?;
+                    (
+                        "The longest stop of writes:".to_owned(),
+                        point.repeat(run.seed),
+                    )
+                }
+                Experiment::Cut => {
+                    let (run, _) = runs.max_by(order)?;
+                    (
+                        "The longest time of losing writes:".to_owned(),
+                        point.repeat(run.seed),
+                    )
+                }
+            })
+        });
+        let about = format!(
+            "The worst runs with {timeout_ms}. Run these commands in the folder of the results."
+        );
+        vec![Block::sentence(about), Block::Commands(commands.collect())]
+    }
+}
+
+/// With one decimal. A worst case is rounded to the safe side.
+fn seconds(ms: f64, round: fn(f64) -> f64) -> String {
+    format!("{:.1}", round(ms / 100.0) / 10.0)
+}
+
+fn shortest(spread: Spread) -> String {
+    let at_least = if spread.at_least { ">= " } else { "" };
+    format!("{at_least}{} s", seconds(spread.min_ms, f64::floor))
+}
+
+fn longest(spread: Spread) -> String {
+    match (spread.at_least, spread.max_ms > 0.0) {
+        (true, true) => format!(">= {} s", seconds(spread.max_ms, f64::floor)),
+        (true, false) => "unknown".to_owned(),
+        (false, true) => format!("{} s", seconds(spread.max_ms, f64::ceil)),
+        (false, false) => "none seen".to_owned(),
+    }
+}
+
+fn range(spread: Spread) -> String {
+    if spread.at_least {
+        return longest(spread);
+    }
+    format!(
+        "{} to {}",
+        seconds(spread.min_ms, f64::floor),
+        longest(spread)
+    )
+}

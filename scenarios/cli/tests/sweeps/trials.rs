@@ -1,0 +1,217 @@
+//! `sweep --find` and `tune` with the binary: their parts, their journals, and the commands that they print.
+
+use std::fs;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::support::installed::needs;
+use crate::support::{Done, redrill};
+
+const DRILL: &str = "
+duration = '3s'
+config.cluster-node-timeout = 500
+workload.clients = { count = 1, rate = '1/s' }
+expect.failovers = 'max <= 0'
+[[step]]
+at = '1s'
+jitter = '500ms'
+stall = 'm1'
+for = '500ms'
+";
+
+const SEARCH: &str = "sweep mine.toml --find step.1.for=300ms..1s";
+const TUNE: &str = "tune mine.toml --pause 1500ms --resume-within 6s";
+
+struct Folder(TempDir);
+
+impl Folder {
+    fn new() -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("mine.toml"), DRILL).unwrap();
+        Self(folder)
+    }
+
+    #[track_caller]
+    fn run(&self, command: &str, code: i32) -> Done {
+        let done = redrill(self.0.path(), &command.split(' ').collect::<Vec<_>>());
+        assert_eq!(
+            done.code, code,
+            "redrill {command}\n{}{}",
+            done.out, done.err
+        );
+        done
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.0.path().join(file)).unwrap()
+    }
+
+    fn json(&self, file: &str) -> Value {
+        serde_json::from_str(&self.read(file)).unwrap()
+    }
+
+    /// The first run of a printed command. `within` is the folder in which it is meant to run.
+    fn repeat(&self, within: &str, command: &str) -> Value {
+        let words = command
+            .split_whitespace()
+            .skip(1)
+            .chain(["--format", "json"]);
+        let done = redrill(&self.0.path().join(within), &words.collect::<Vec<_>>());
+        let summary: Value =
+            serde_json::from_str(&done.out).unwrap_or_else(|_| panic!("{command}\n{}", done.err));
+        summary["runs"][0].clone()
+    }
+}
+
+fn commands(printed: &str) -> Vec<&str> {
+    let lines = printed.lines().map(str::trim);
+    lines
+        .filter(|line| line.starts_with("redrill run"))
+        .collect()
+}
+
+fn failovers(run: &Value) -> usize {
+    run["failovers"].as_array().unwrap().len()
+}
+
+/// Also runs a part again after its journal has lost its end.
+fn assert_parts_are_the_whole(command: &str, file: &str) {
+    let folder = Folder::new();
+    folder.run(&format!("{command} --jobs 1 --out whole"), 0);
+    folder.run(&format!("{command} --jobs 2 --shard 1/2 --out one"), 0);
+    let journal = folder.read("one/runs.ndjson");
+    fs::create_dir(folder.0.path().join("two")).unwrap();
+    fs::write(
+        folder.0.path().join("two/runs.ndjson"),
+        &journal[..journal.len() * 2 / 3],
+    )
+    .unwrap();
+    folder.run(&format!("{command} --jobs 2 --shard 2/2 --out two"), 0);
+    assert!(
+        folder
+            .run("merge one --out half", 103)
+            .err
+            .contains("part 2 of 2 is missing")
+    );
+    assert!(
+        folder
+            .run("merge one one --out twice", 2)
+            .err
+            .contains("contains seed 0")
+    );
+    folder.run("merge two half --out merged", 0);
+    assert!(folder.read(&format!("merged/{file}")) == folder.read(&format!("whole/{file}")));
+}
+
+#[test]
+fn the_parts_of_a_search_give_the_same_file_as_one_thread_also_beyond_the_scouts() {
+    assert_parts_are_the_whole(&format!("{SEARCH} --seeds 64"), "search.json");
+}
+
+#[test]
+fn the_parts_of_a_tuning_give_the_same_file_as_one_thread() {
+    assert_parts_are_the_whole(&format!("{TUNE} --seeds 3"), "tuning.json");
+}
+
+#[test]
+fn a_finished_search_makes_no_run_again_and_its_folder_refuses_other_limits() {
+    let folder = Folder::new();
+    let command = format!("{SEARCH} --seeds 2 --out out");
+    let first = folder.run(&command, 0).out;
+    let journal = folder.read("out/runs.ndjson");
+    assert_eq!(folder.run(&command, 0).out, first);
+    assert_eq!(folder.read("out/runs.ndjson"), journal);
+    let other = folder.run(&format!("{command} --slo=mistakes\tmax<=0"), 2);
+    assert!(other.err.contains("Choose another --out"), "{}", other.err);
+}
+
+#[test]
+fn the_two_commands_of_a_search_show_one_run_on_each_side_also_with_a_second_axis() {
+    let folder = Folder::new();
+    let printed = folder
+        .run(
+            &format!("{SEARCH} --seeds 3 --set config.cluster-node-timeout=500,600"),
+            0,
+        )
+        .out;
+    assert!(
+        printed.contains("500: never up to") && printed.contains("600: never up to"),
+        "{printed}"
+    );
+    let runs = commands(&printed)
+        .into_iter()
+        .map(|command| failovers(&folder.repeat("", command)));
+    assert_eq!(runs.collect::<Vec<_>>(), [0, 1], "{printed}");
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_search_runs_real_servers() {
+    needs!(RedisServer);
+    let folder = Folder::new();
+    let printed = folder
+        .run(&format!("{SEARCH} --seeds 1 --server redis-server"), 0)
+        .out;
+    let runs = commands(&printed).into_iter().map(|command| {
+        assert!(command.contains("--server redis-server"), "{command}");
+        failovers(&folder.repeat("", command))
+    });
+    assert_eq!(runs.collect::<Vec<_>>(), [0, 1], "{printed}");
+}
+
+#[test]
+fn the_figures_of_a_tuning_are_those_of_plain_runs_of_its_commands() {
+    let folder = Folder::new();
+    let printed = folder
+        .run(&format!("{TUNE} --seeds 4 --details --out out"), 0)
+        .out;
+    let tuning = folder.json("out/tuning.json");
+    let mut rows = tuning["rows"].as_array().unwrap().iter();
+    let row = rows
+        .find(|row| row["node_timeout_ms"] == tuning["recommended_ms"])
+        .unwrap();
+    let [pause, death, cut] = commands(&printed)[..] else {
+        panic!("{printed}");
+    };
+    let tolerated_ms = row["tolerated_pause"]["min_ms"].as_f64().unwrap();
+    assert!(
+        tolerated_ms >= 1500.0 && pause.ends_with(&format!("={tolerated_ms}ms")),
+        "{printed}"
+    );
+    assert_eq!(failovers(&folder.repeat("out", pause)), 0);
+    let longer = format!(
+        "{pause} --set step.1.for={}ms",
+        (tolerated_ms * 1.04).ceil()
+    );
+    assert_eq!(failovers(&folder.repeat("out", &longer)), 1);
+    let gap_ms = &folder.repeat("out", death)["failovers"][0]["write_gap_ms"];
+    assert_eq!(*gap_ms, row["write_gap"]["max_ms"]);
+    // The client writes about 20 times a second.
+    let lost = folder.repeat("out", cut)["lost_acked_writes"]
+        .as_f64()
+        .unwrap();
+    let expected = row["losing_time"]["max_ms"].as_f64().unwrap() / 50.0;
+    assert!(
+        (0.6..1.4).contains(&(lost / expected)),
+        "{lost} writes instead of {expected}"
+    );
+}
+
+#[test]
+fn a_tuning_advises_nothing_if_the_limits_exclude_each_other_or_a_master_has_no_replica() {
+    let folder = Folder::new();
+    for (options, answer) in [
+        ("--pause 5s --resume-within 4s", "No value does both"),
+        (
+            "--pause 1s --resume-within 9s --set config.r2.cluster-replica-no-failover=yes",
+            "m2 has no replica",
+        ),
+    ] {
+        let printed = folder.run(&format!("tune --seeds 2 {options}"), 100).out;
+        assert!(
+            printed.contains(answer) && !printed.contains("CONFIG SET"),
+            "{printed}"
+        );
+    }
+}

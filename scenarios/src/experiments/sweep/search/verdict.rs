@@ -1,0 +1,165 @@
+//! Decides whether one run of a search has failed.
+
+use redrill_reports::expectations::{EvaluatedExpectation, ExpectationOutcome, evaluate};
+use redrill_reports::measures::Measures;
+use redrill_reports::search::Trial;
+use redrill_reports::summary::{Assessment, DrillOutcome, Issue, RunSummary};
+use redrill_reports::sweep::{Goal, GoalStatistic};
+use redrill_sim::scenario::{
+    Comparison, Expectation, Measure, Per, Scenario, Statistic, StepExpectation,
+};
+
+use crate::drill::{Diagnostic, InvalidDrill};
+
+/// What a run must meet. In any case, its cluster must recover and its programs must work.
+#[derive(Clone, Debug)]
+pub(super) enum Limits {
+    /// `[expect]`, and the `expect` of the steps.
+    OfDrill,
+    /// Objectives replace these.
+    Given(Vec<Expectation>),
+}
+
+impl Limits {
+    pub(super) fn of(goals: &[Goal], scenario: &Scenario) -> Result<Self, InvalidDrill> {
+        if !goals.is_empty() {
+            let limits: Result<_, _> = goals.iter().map(for_one_run).collect();
+            return limits.map(Self::Given);
+        }
+        let has_programs = scenario
+            .workload
+            .clients
+            .iter()
+            .any(|client| client.is_program);
+        if Self::OfDrill.texts(scenario).is_empty() && !has_programs {
+            return Err(InvalidDrill::one(Diagnostic::without_position(
+                "the search needs a limit that a run can miss".to_owned(),
+                "add one such as --slo \"failovers max <= 0\", or [expect] in the drill",
+            )));
+        }
+        Ok(Self::OfDrill)
+    }
+
+    pub(super) fn texts(&self, scenario: &Scenario) -> Vec<String> {
+        let limits = self.limits(scenario).iter().map(|limit| limit.text.clone());
+        let steps = scenario.expected().steps;
+        // A step that accepts both outcomes has two entries.
+        let steps = steps.chunk_by(|one, next| one.step == next.step);
+        let steps = steps.filter(|accepted| accepted.len() == 1 && matches!(self, Self::OfDrill));
+        limits
+            .chain(steps.map(|step| of_step(step[0].step, step[0].expect)))
+            .collect()
+    }
+
+    fn limits<'a>(&'a self, scenario: &'a Scenario) -> &'a [Expectation] {
+        match self {
+            Self::OfDrill => &scenario.expectations,
+            Self::Given(limits) => limits,
+        }
+    }
+
+    pub(super) fn judge(&self, scenario: &Scenario, run: &RunSummary) -> Trial {
+        let limits = self.limits(scenario);
+        let evaluated = run.measures.iter().flat_map(|measures| {
+            let evaluated = evaluate(limits, &[measures]).into_iter().zip(limits);
+            evaluated.filter(|(result, limit)| {
+                result.outcome != ExpectationOutcome::Met
+                    && !had_no_occasion(limit, result, measures)
+            })
+        });
+        let unmet: Vec<EvaluatedExpectation> = evaluated.map(|(result, _)| result).collect();
+        let mut issues = run.issues();
+        issues.retain(|issue| self.counts(*issue));
+        issues.extend(unmet.iter().map(Issue::Limit));
+        let worst = issues.into_iter().rev().max_by_key(|issue| issue.outcome());
+        let outcome = worst.map_or(DrillOutcome::Pass, Issue::outcome);
+        // Who repeats the run sees its own verdict, so the result must explain that.
+        let shown = worst.or_else(|| run.issues().first().copied());
+        Trial::new(run.seed, outcome, shown.map(|issue| why(issue, run)))
+    }
+
+    const fn counts(&self, issue: Issue<'_>) -> bool {
+        match issue {
+            Issue::Broken(_)
+            | Issue::NotRecovered
+            | Issue::ProgramFailed(_)
+            | Issue::NotJudged(_)
+            | Issue::Interrupted
+            | Issue::Limit(_) => true,
+            Issue::Step(_) => matches!(self, Self::OfDrill),
+            // A search passes through the lengths that are too short for a failover, so such an outage is no surprise.
+            Issue::RefusedReplica | Issue::UnexpectedOutage(_) => false,
+        }
+    }
+}
+
+fn for_one_run(goal: &Goal) -> Result<Expectation, InvalidDrill> {
+    let statistic = match goal.statistic {
+        GoalStatistic::Max => Statistic::Max,
+        GoalStatistic::Quantile(share) => Statistic::Percentile(share * 100.0),
+        GoalStatistic::PerDay => {
+            return Err(InvalidDrill::one(Diagnostic::without_position(
+                format!(
+                    "a search judges each run by itself, so it cannot use the rate `{}`",
+                    goal.text
+                ),
+                "write a limit such as \"failovers max <= 0\", or compare values with --set instead of --find",
+            )));
+        }
+    };
+    Ok(Expectation {
+        measure: goal.measure,
+        statistic,
+        comparison: goal.comparison,
+        bound: goal.bound,
+        text: goal.text.clone(),
+        line: 0,
+    })
+}
+
+/// A fault that is too short for a failover has no failover time, and so stays below any limit. That differs from an outage
+/// that nobody has measured.
+fn had_no_occasion(limit: &Expectation, result: &EvaluatedExpectation, run: &Measures) -> bool {
+    let is_upper = matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual);
+    let is_unmeasured =
+        |clients: Measure| !run.outages.is_empty() || run.lower_bounds.contains_key(&clients);
+    let lacks_clients = limit.measure == Measure::WriteGap
+        && is_unmeasured(Measure::WriteUnavailability)
+        || limit.measure == Measure::ReadGap && is_unmeasured(Measure::ReadUnavailability);
+    let is_empty =
+        result.samples == 0 && result.why_incomplete.is_none() && run.failovers.is_empty();
+    is_upper && limit.measure.per() != Per::Run && is_empty && !lacks_clients
+}
+
+/// The same words for all runs that fail in the same way.
+fn why(issue: Issue<'_>, run: &RunSummary) -> String {
+    match issue {
+        Issue::Limit(limit) if limit.outcome == ExpectationOutcome::Missed => limit.text.clone(),
+        Issue::Limit(limit) => {
+            let reason = match (&limit.why_incomplete, limit.at_least) {
+                (Some(why), _) => why,
+                (None, true) => {
+                    "the run has only a lower bound. It needs a longer duration, or clients that try more often"
+                }
+                (None, false) => "the run has no such value",
+            };
+            format!("{}: {reason}", limit.text)
+        }
+        Issue::Step(step) => of_step(step.step, step.expected),
+        Issue::Broken(rule) => format!("{}: {}", rule.code.label(), rule.words),
+        Issue::NotJudged(why) => why.to_string(),
+        Issue::ProgramFailed(_) => "your program failed".to_owned(),
+        Issue::NotRecovered
+        | Issue::RefusedReplica
+        | Issue::UnexpectedOutage(_)
+        | Issue::Interrupted => Assessment::new([run], &[]).headline().to_owned(),
+    }
+}
+
+fn of_step(index: u16, expected: StepExpectation) -> String {
+    let failover = match expected {
+        StepExpectation::Failover => "a failover",
+        StepExpectation::NoFailover => "no failover",
+    };
+    format!("step {} expects {failover}", index + 1)
+}

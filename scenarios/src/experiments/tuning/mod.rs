@@ -1,0 +1,254 @@
+//! Tunes the node-timeout without weather: pauses, kills and cuts off a master with each value, and finds the ends of the range
+//! that meets the user's limits.
+
+mod drills;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use redrill_reports::search::{Line, Point, Trial};
+use redrill_reports::sweep::NODE_TIMEOUT;
+use redrill_reports::tuning::{Experiment, Needs, SCHEMA_VERSION, Tuning, TuningData};
+use redrill_sim::WorldKind;
+use redrill_sim::limits::RUNS;
+
+use super::sweep::SweepError;
+use super::trials::{self, Bench, Halt, Key, Level, Scale, Seeds, Watch};
+use crate::builder::Drill;
+use crate::run::memory;
+use crate::run::shard::Shard;
+use drills::Drills;
+
+/// The rows of every table, ms.
+const TIMEOUTS: [u64; 6] = [1000, 2000, 3000, 5000, 8000, 15_000];
+
+/// The node-timeouts that can run, ms.
+const SCALE: [f64; 2] = [100.0, 3_600_000.0];
+
+/// Neighbouring node-timeouts differ by at most this share.
+const PRECISION: f64 = 0.05;
+
+/// Real servers are much slower, and get fewer.
+const SEEDS: u64 = 40;
+const SEEDS_WITH_SERVERS: u64 = 10;
+
+/// About how many trials a seed needs.
+const USUAL_TRIALS: u64 = 40;
+
+#[derive(Clone, Debug)]
+pub struct TuningOptions {
+    pub needs: Needs,
+    /// The name of the user's cluster; `None` for the default one.
+    pub cluster: Option<String>,
+    pub seeds: Option<Range<u64>>,
+    pub shard: Shard,
+    pub jobs: usize,
+}
+
+/// A tuning that is ready to run.
+#[derive(Debug)]
+pub struct Tuner {
+    drills: Drills,
+    needs: Needs,
+    cluster: Option<String>,
+    current_ms: Option<u64>,
+    scale: Scale,
+    seeds: Seeds,
+}
+
+impl Tuner {
+    /// Takes only the cluster of the drill.
+    ///
+    /// # Errors
+    /// Why this cluster cannot be tuned.
+    pub fn new(drill: &Drill, options: TuningOptions) -> Result<Self, String> {
+        let scenario = drill.scenario();
+        let is_given =
+            options.cluster.is_some() || scenario.config_text.contains_key("cluster-node-timeout");
+        let is_known = is_given && !drill.lacks_fact(NODE_TIMEOUT);
+        let timeouts = (0..scenario.cluster.nodes.len())
+            .map(|node| scenario.config_of(node).node_timeout_us() / 1000);
+        let timeouts: BTreeSet<u64> = timeouts.collect();
+        let current_ms = timeouts
+            .first()
+            .copied()
+            .filter(|ms| is_known && timeouts.len() == 1 && *ms > 0);
+        let mut scale = Scale::new(SCALE, "", PRECISION, true);
+        for timeout_ms in TIMEOUTS.into_iter().chain(current_ms) {
+            scale.insert(timeout_ms as f64);
+        }
+        let count = if scenario.servers.is_some() {
+            SEEDS_WITH_SERVERS
+        } else {
+            SEEDS
+        };
+        let seeds = Seeds {
+            all: options.seeds.unwrap_or(0..count),
+            shard: options.shard,
+            jobs: memory::threads(scenario, options.jobs).map_err(|error| error.to_string())?,
+        };
+        let trials = seeds
+            .shard
+            .seed_count(&seeds.all)
+            .saturating_mul(USUAL_TRIALS);
+        RUNS.check(trials).map_err(|error| error.to_string())?;
+        Ok(Self {
+            drills: Drills::new(&drill.layout(&[])?)?,
+            needs: options.needs,
+            cluster: options.cluster,
+            current_ms,
+            scale,
+            seeds,
+        })
+    }
+
+    /// Identifies the cluster. Other limits and seeds can use the same runs.
+    #[must_use]
+    pub fn digest(&self) -> String {
+        trials::digest(&self.drills.identity())
+    }
+
+    /// The names and texts of the drills that the commands in the result need.
+    #[must_use]
+    pub fn files(&self) -> Vec<(String, String)> {
+        self.drills.files()
+    }
+
+    /// `None` if it was stopped.
+    ///
+    /// # Errors
+    /// [`SweepError`] if the cluster cannot be run, or the runs cannot be saved.
+    pub fn run(&self, watch: Watch<'_>) -> Result<Option<Tuning>, SweepError> {
+        let run = |key: &Key| {
+            self.drills
+                .trial(Experiment::ALL[key.line], &key.value, key.seed)
+        };
+        let mut bench = Bench::open(self.digest(), &self.seeds, watch, &run)?;
+        let Some(lines) = trials::unless_stopped(self.lines(&mut bench))? else {
+            return Ok(None);
+        };
+        let scenario = self.drills.cluster();
+        let world = if scenario.servers.is_some() {
+            WorldKind::Real
+        } else {
+            WorldKind::Event
+        };
+        Ok(Some(Tuning::new(TuningData {
+            schema_version: SCHEMA_VERSION,
+            kind: TuningData::KIND.to_owned(),
+            cluster: self.cluster.clone(),
+            nodes: scenario.cluster.nodes.len(),
+            engine: scenario.nodes_in_words(),
+            world: world.name().to_owned(),
+            current_ms: self.current_ms,
+            without_successor: self.drills.without_successor(),
+            needs: self.needs,
+            trials: bench.finish(lines),
+        })))
+    }
+
+    fn lines(&self, bench: &mut Bench<'_>) -> Result<Vec<Line>, Halt> {
+        let timeouts = TIMEOUTS.into_iter().chain(self.current_ms);
+        let mut rows: BTreeSet<usize> = timeouts.map(|ms| self.scale.index_of(ms as f64)).collect();
+        let pause = self.around_limit(bench, Experiment::Pause, &rows)?;
+        let death = self.around_limit(bench, Experiment::Death, &rows)?;
+        if let (Some(lowest), Some(highest)) = (pause.fitting.first(), death.fitting.last())
+            && lowest <= highest
+        {
+            rows.insert(self.round_middle(*lowest..*highest));
+        }
+        let added = [pause.chosen, death.chosen, BTreeSet::new()];
+        let lines = Experiment::ALL
+            .into_iter()
+            .zip(added)
+            .map(|(experiment, added)| {
+                let indexes: Vec<usize> = rows.union(&added).copied().collect();
+                let values: Vec<String> = indexes
+                    .iter()
+                    .map(|index| self.scale.text(*index))
+                    .collect();
+                let runs = bench.all(experiment as usize, &values)?;
+                let points = indexes
+                    .iter()
+                    .zip(values)
+                    .zip(runs)
+                    .map(|((index, value), runs)| {
+                        let timeout_ms = self.scale.number(*index);
+                        Point::new(
+                            value,
+                            timeout_ms,
+                            self.drills.command(experiment, timeout_ms as u64),
+                            runs,
+                        )
+                    });
+                Ok(Line::new(experiment.name().to_owned(), points.collect()))
+            });
+        lines.collect()
+    }
+
+    /// Finds the node-timeout at which an experiment begins to miss its limit, if it has one.
+    fn around_limit(
+        &self,
+        bench: &mut Bench<'_>,
+        experiment: Experiment,
+        rows: &BTreeSet<usize>,
+    ) -> Result<AroundLimit, Halt> {
+        let limit_ms = match experiment {
+            Experiment::Pause => self.needs.pause_ms,
+            Experiment::Death | Experiment::Cut => self.needs.resume_within_ms,
+        };
+        let Some(limit_ms) = limit_ms.filter(|_| self.drills.without_successor().is_empty()) else {
+            return Ok(AroundLimit::default());
+        };
+        let fits = |runs: &[Trial]| self.needs.are_met(experiment, runs) == Some(true);
+        let level = |runs: &[Trial]| {
+            if fits(runs) {
+                Level::NoneFail
+            } else {
+                Level::FewFail
+            }
+        };
+        // Pauses and write gaps are about as long as the node-timeout, or up to twice as long. So these enclose the change.
+        let ends = [limit_ms / 4.0, limit_ms * 1.1].map(|ms| self.scale.index_of(ms));
+        let lowest = rows.first().copied().unwrap_or(0);
+        let highest = rows.last().copied().unwrap_or(0);
+        let mut first = rows.clone();
+        first.extend((experiment == Experiment::Death && ends[0] < lowest).then_some(ends[0]));
+        first.extend((ends[1] > highest).then_some(ends[1]));
+        let chosen = bench.refine(experiment as usize, &self.scale, first, &level)?;
+        let values: Vec<String> = chosen.iter().map(|index| self.scale.text(*index)).collect();
+        let runs = bench.scouted(experiment as usize, &values)?;
+        let fitting = chosen.iter().zip(runs).filter(|(_, runs)| fits(runs));
+        Ok(AroundLimit {
+            fitting: fitting.map(|(index, _)| *index).collect(),
+            chosen,
+        })
+    }
+
+    /// The roundest value in the middle third of a range.
+    fn round_middle(&self, Range { start, end }: Range<usize>) -> usize {
+        let margin = (end - start) / 3;
+        let middle = start.midpoint(end);
+        let roundness = |index: &usize| {
+            let timeout_ms = self.scale.number(*index) as u64;
+            let divisors = [5000, 1000, 500, 100].into_iter();
+            (
+                divisors
+                    .take_while(|divisor| !timeout_ms.is_multiple_of(*divisor))
+                    .count(),
+                index.abs_diff(middle),
+            )
+        };
+        (start + margin..=end - margin)
+            .min_by_key(roundness)
+            .unwrap_or(middle)
+    }
+}
+
+/// Indexes into the scale of node-timeouts.
+#[derive(Default)]
+struct AroundLimit {
+    chosen: BTreeSet<usize>,
+    /// Those of them with which all scouts met the limit.
+    fitting: Vec<usize>,
+}
