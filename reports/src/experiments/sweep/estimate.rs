@@ -66,7 +66,8 @@ impl Estimate {
             variance: variance_of_sum(&shares),
             events: events.len() as u64,
             amount: events.iter().fold(0.0, |sum, draw| sum + draw.value),
-            idle_weight: (idle_weight * without_events + beyond.max(0.0) * (1.0 - without_events))
+            idle_weight: (idle_weight * without_events
+                + beyond.clamp(0.0, idle_weight) * (1.0 - without_events))
                 / count.max(1.0),
             idle_amount: per_year / with_events.max(1.0) * without_events,
         }

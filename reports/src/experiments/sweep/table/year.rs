@@ -133,7 +133,7 @@ impl Page<'_> {
         let mut amounts = (0..data.configurations.len())
             .flat_map(|index| [sweep.pauses(index), Some(sweep.lost_writes(index))]);
         if amounts.any(|amount| amount.is_some_and(is_unseen)) {
-            self.line("  none seen: not in these runs, which does not mean 0");
+            self.line("  none seen: not in these runs. That is neither 0 nor less than the others");
         }
         let mut times = (0..data.configurations.len())
             .flat_map(|index| [sweep.total(index), sweep.pauses(index)]);

@@ -33,7 +33,7 @@ const SHARE_OF_SEARCHED: f64 = 0.2;
 const USUAL_BREAKING_POINTS: [f64; 3] = [1.0, 1.3, 1.8];
 
 /// A pause of this length counts as an outage, however patient the clients are. So every node-timeout must run it.
-const COUNTED_US: u64 = 1_000_000;
+pub(super) const COUNTED_US: u64 = 1_000_000;
 
 const US_PER_YEAR: f64 = 365.25 * 86_400e6;
 
@@ -137,7 +137,12 @@ impl Group {
         let (searched, mut groups): (Vec<_>, Vec<_>) = groups
             .into_iter()
             .partition(|group| group.class == Class::Searched);
-        groups.extend(by_source(&searched, timeout_us));
+        // With a low node-timeout, all outages are among the searched faults. These then get their runs too.
+        let mut searches = Class::Searched.runs_per_seed();
+        if suspected_us(scenario) < COUNTED_US {
+            searches += Class::Outage.runs_per_seed();
+        }
+        groups.extend(by_source(&searched, searches, timeout_us));
         groups.retain(|group| group.runs > 0.0);
         groups
     }
@@ -318,7 +323,7 @@ fn share_runs(groups: &mut [Group], timeout_us: f64) {
 
 /// Joins the searched groups of each source. A source gets the runs by its share of the faults above the usual breaking
 /// points: otherwise many faults that are just too short would take them from a few that are long enough.
-fn by_source(searched: &[Group], timeout_us: f64) -> Vec<Group> {
+fn by_source(searched: &[Group], searches: f64, timeout_us: f64) -> Vec<Group> {
     let members: Vec<Member> = searched.iter().map(|group| group.members[0]).collect();
     let per_year = |members: &[Member], factor: f64| -> f64 {
         let is_long = |member: &&Member| member.silence_us as f64 >= factor * timeout_us;
@@ -346,7 +351,7 @@ fn by_source(searched: &[Group], timeout_us: f64) -> Vec<Group> {
             class: Class::Searched,
             members: vec![member],
             per_year: member.per_year,
-            runs: Class::Searched.runs_per_seed() * shares.sum::<f64>() / factors.len() as f64,
+            runs: searches * shares.sum::<f64>() / factors.len() as f64,
         }
     });
     joined.collect()

@@ -163,7 +163,11 @@ impl Risks {
         };
         let source = &self.sources[member.source];
         let harmful = harmless_us.map_or(all, |us| source.share_above(us as f64).min(all));
-        let sides = [(0.0, harmful), (harmful, all)].into_iter();
+        // With a node-timeout below a second, only some of the harmless faults count as outages. Seeds agree better if each
+        // runs one that does, and one that does not.
+        let counted_us = scenario.config.node_timeout_us().min(groups::COUNTED_US);
+        let counted = source.share_above(counted_us as f64).clamp(harmful, all);
+        let sides = [(0.0, harmful), (harmful, counted), (counted, all)].into_iter();
         let runs = sides.filter(|(low, high)| low < high).map(|(low, high)| {
             let side = Sample {
                 members: &[member.between(low, high)],
