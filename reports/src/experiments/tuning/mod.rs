@@ -187,11 +187,11 @@ impl Tuning {
     #[must_use]
     pub fn range_ms(&self) -> Option<(u64, u64)> {
         let range = self.lowest_ms.zip(self.highest_ms);
-        range.filter(|(lowest, highest)| lowest <= highest && !self.lacks_failover())
+        range.filter(|(lowest, highest)| lowest <= highest && !self.has_endless_outage())
     }
 
-    /// Whether some master cannot be replaced. Then no node-timeout bounds how long writes stop.
-    pub(crate) fn lacks_failover(&self) -> bool {
+    /// Whether writes stay down as long as some master is dead. Then no node-timeout bounds how long writes stop.
+    pub(crate) fn has_endless_outage(&self) -> bool {
         let mut runs = self
             .data
             .points(Experiment::Death)
@@ -223,7 +223,7 @@ impl Tuning {
         };
         if has(DrillOutcome::InvariantBroken) {
             DrillOutcome::InvariantBroken
-        } else if self.lacks_failover() {
+        } else if self.has_endless_outage() {
             DrillOutcome::ExpectationMissed
         } else if has(DrillOutcome::Inconclusive) || self.data.trials.seeds.is_empty() {
             DrillOutcome::Inconclusive

@@ -73,6 +73,16 @@ fn the_advice_is_the_middle_of_the_range_that_does_both() {
 }
 
 #[test]
+fn only_a_very_low_value_gets_a_caution() {
+    let mut low = data(Some(400.0), Some(2000.0));
+    for line in &mut low.trials.lines {
+        line.points[0].position = 500.0;
+    }
+    assert_says(low, DrillOutcome::Pass, &["Take 500.", "lost packets"], &[]);
+    assert_says(usual(), DrillOutcome::Pass, &[], &["lost packets"]);
+}
+
+#[test]
 fn a_current_value_that_fits_stays() {
     let data = TuningData {
         current_ms: Some(6000),

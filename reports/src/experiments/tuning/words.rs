@@ -9,6 +9,9 @@ use crate::text::{bound, counted, world};
 use redrill_sim::scenario::Unit;
 use redrill_sim::words::list;
 
+/// TCP waits 200 ms before it sends a lost packet again, and twice as long each further time.
+const LOW_MS: u64 = 1000;
+
 /// The most masters that a sentence names.
 const MOST_NAMED: usize = 4;
 
@@ -17,8 +20,8 @@ impl Tuning {
     pub fn brief(&self) -> Brief {
         let advice = self.advice();
         let mut blocks = Vec::from_iter((!advice.is_empty()).then_some(Block::Sentences(advice)));
+        blocks.extend(self.endless_run());
         blocks.extend([self.table(), Block::Sentences(self.legend())]);
-        blocks.extend(self.run_without_failover());
         blocks.extend(troubles(&self.data.trials));
         Brief {
             name: self.cluster(),
@@ -40,7 +43,7 @@ impl Tuning {
             .pause_ms
             .map(|ms| format!("pauses of up to {}", bound(ms, Unit::Time)));
         let resume = (needs.resume_within_ms).map(|ms| format!("within {}", bound(ms, Unit::Time)));
-        if self.lacks_failover() {
+        if self.has_endless_outage() {
             return format!("No node-timeout can limit the outage: {}.", self.obstacle());
         }
         if self.outcome() == DrillOutcome::Inconclusive {
@@ -77,7 +80,7 @@ impl Tuning {
 
     fn obstacle(&self) -> String {
         match &self.data.without_successor[..] {
-            [] => "in some runs, no replica took over from a dead master".to_owned(),
+            [] => "in some runs, writes did not resume while the master was dead".to_owned(),
             [master] => format!("{master} has no replica that can take over"),
             masters if masters.len() <= MOST_NAMED => {
                 format!("{} have no replica that can take over", list(masters))
@@ -91,7 +94,7 @@ impl Tuning {
 
     fn advice(&self) -> Vec<String> {
         let needs = self.data.needs;
-        if self.lacks_failover() {
+        if self.has_endless_outage() {
             return vec!["Mend that first: `redrill rehearse` says how.".to_owned()];
         }
         if self.outcome() == DrillOutcome::Inconclusive {
@@ -101,7 +104,7 @@ impl Tuning {
         match self.recommended_ms {
             Some(value) if Some(value) == self.data.current_ms => {}
             Some(value) => sentences.push(format!(
-                "Take {value}. On every node: CONFIG SET cluster-node-timeout {value}, then CONFIG REWRITE"
+                "Take {value}. On every node: CONFIG SET cluster-node-timeout {value}, and the same in its redis.conf."
             )),
             None if needs.pause_ms.is_none() || needs.resume_within_ms.is_none() => sentences.push(
                 "For a recommendation, give both limits, as in --pause 3s --resume-within 12s".to_owned(),
@@ -110,6 +113,12 @@ impl Tuning {
                 "Shorten the pauses, allow more time, or accept that the longest pauses cause a failover.".to_owned(),
             ),
             None => {}
+        }
+        if self.recommended_ms.is_some_and(|value| value < LOW_MS) {
+            sentences.push(
+                "With so low a value, a fork or a few lost packets can be enough for a failover. These runs had neither."
+                    .to_owned(),
+            );
         }
         sentences
     }
@@ -179,7 +188,7 @@ impl Tuning {
     }
 
     fn fit(&self, row: &Row) -> &'static str {
-        if self.lacks_failover() || row.tolerated_pause.is_none() || row.write_gap.is_none() {
+        if self.has_endless_outage() || row.tolerated_pause.is_none() || row.write_gap.is_none() {
             return "";
         }
         let timeout_ms = row.node_timeout_ms;
@@ -220,12 +229,10 @@ impl Tuning {
         lines
     }
 
-    fn run_without_failover(&self) -> Option<Block> {
+    fn endless_run(&self) -> Option<Block> {
         let (point, run, _) = self.data.trials.first(DrillOutcome::ExpectationMissed)?;
-        let about = format!(
-            "A run in which {}, from the folder of the results:",
-            run.why.as_deref()?
-        );
+        let why = run.why.as_deref()?;
+        let about = format!("{why} To repeat that run, in the folder of the results:");
         Some(Block::Commands(vec![(about, point.repeat(run.seed))]))
     }
 

@@ -199,13 +199,45 @@ fn the_figures_of_a_tuning_are_those_of_plain_runs_of_its_commands() {
 }
 
 #[test]
-fn a_tuning_advises_nothing_if_the_limits_exclude_each_other_or_a_master_has_no_replica() {
+fn a_tuning_looks_below_its_table_for_both_limits() {
+    let printed = Folder::new()
+        .run("tune --seeds 2 --pause 200ms --resume-within 2100ms", 0)
+        .out;
+    assert!(
+        printed.contains("Take ") && !printed.contains("from 1000"),
+        "{printed}"
+    );
+}
+
+/// With this seed, the old master acknowledges a write after the cut has ended.
+#[test]
+fn writes_that_are_lost_when_the_cut_ends_do_not_count_for_its_losing_time() {
+    let folder = Folder::new();
+    folder.run(
+        "tune --seeds 19..20 --set config.cluster-node-timeout=35000 --out out",
+        0,
+    );
+    for row in folder.json("out/tuning.json")["rows"].as_array().unwrap() {
+        let noticed_ms = row["node_timeout_ms"].as_f64().unwrap() * 1.5 + 300.0;
+        assert!(
+            row["losing_time"]["max_ms"].as_f64().unwrap() < noticed_ms,
+            "{row}"
+        );
+    }
+}
+
+#[test]
+fn a_tuning_advises_nothing_if_the_limits_exclude_each_other_or_writes_cannot_resume() {
     let folder = Folder::new();
     for (options, answer) in [
         ("--pause 5s --resume-within 4s", "No value does both"),
         (
             "--pause 1s --resume-within 9s --set config.r2.cluster-replica-no-failover=yes",
             "m2 has no replica",
+        ),
+        (
+            "--pause 1s --resume-within 60s --set config.min-replicas-to-write=1",
+            "min-replicas-to-write",
         ),
     ] {
         let printed = folder.run(&format!("tune --seeds 2 {options}"), 100).out;

@@ -5,19 +5,19 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use redrill_node::Fact;
 use redrill_reports::measures::{Measures, Value};
 use redrill_reports::search::Trial;
 use redrill_reports::summary::{DrillOutcome, Invocation, Issue, ON_CLUSTER, RunSummary};
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::Experiment;
 use redrill_sim::RunError;
-use redrill_sim::live::{Conductor, Moment, Order, run_steered};
+use redrill_sim::live::run_steered;
 use redrill_sim::plan::Plan;
 use redrill_sim::scenario::{Measure, Scenario};
-use redrill_sim::trace::{Event, Phase};
+use redrill_sim::trace::Phase;
 use toml::{Table, Value as Toml};
 
+use super::early_end::{Awaited, EarlyEnd};
 use crate::advice::layout::Layout;
 use crate::advice::trial::{client_name, seconds};
 use crate::drill::written::{NewDrill, NewStep};
@@ -31,9 +31,6 @@ const CLUSTER_FILE: &str = "cluster.toml";
 /// one that covers all phases of the pings.
 const WARM_UP_US: u64 = 4_000_000;
 const JITTER_US: u64 = 5_000_000;
-
-/// How long clients get to find the new master.
-const AFTER_PROMOTION_US: u64 = 1_500_000;
 
 /// We look for a breaking point from this length on.
 const SHORTEST_PAUSE_US: u64 = 10_000;
@@ -258,7 +255,7 @@ fn tolerated_pause(
 }
 
 fn write_gap(scenario: &Scenario, seed: u64) -> Result<Trial, RunError> {
-    let summary = run_until_replaced(scenario, seed, 0, &|_| ())?;
+    let summary = run_until(Awaited::AllClientsWrite, scenario, seed, &|_| ())?;
     let gaps = summary
         .measures
         .iter()
@@ -267,37 +264,33 @@ fn write_gap(scenario: &Scenario, seed: u64) -> Result<Trial, RunError> {
         &summary,
         gaps.max_by(|one, other| one.value.total_cmp(&other.value)),
     );
-    let steps = summary.measures.iter().flat_map(|run| &run.steps);
-    let left = steps
-        .filter(|step| step.step == 0)
-        .find_map(|step| step.not_replaced.first());
-    if let Some(master) = left.filter(|_| trial.outcome != DrillOutcome::InvariantBroken) {
+    let outages = summary.measures.iter().flat_map(|run| &run.outages);
+    let endless = outages
+        .filter(|outage| outage.is_open)
+        .min_by_key(|outage| outage.reason.is_knock_on());
+    if let Some(outage) = endless.filter(|_| trial.outcome != DrillOutcome::InvariantBroken) {
         trial.outcome = DrillOutcome::ExpectationMissed;
-        trial.why = Some(format!("no replica took over from {master}"));
+        trial.why = Some(outage.explanation.clone());
     }
     Ok(trial)
 }
 
-/// From the cut to the last acknowledgement of a write that is lost.
+/// From the cut to the last acknowledgement of a write that is lost. When the cut ends, the old master can take a write or two
+/// again, before it hears of its successor. That does not count, because the length of the cut is our choice.
 fn losing_time(scenario: &Scenario, seed: u64, begins_us: u64) -> Result<Trial, RunError> {
-    // The master can go on after the promotion, until it misses the majority itself.
-    let noticed_us = begins_us + 3 * scenario.config.node_timeout_us() / 2 + AFTER_PROMOTION_US;
     let lost_us = OnceLock::new();
-    let summary = run_until_replaced(scenario, seed, noticed_us, &|run| {
+    let summary = run_until(Awaited::NoClientWrites, scenario, seed, &|run| {
         lost_us.get_or_init(|| {
-            let formed = run
-                .trace?
-                .records
-                .iter()
-                .find(|record| record.event.begins(Phase::Disturb))?;
-            let last_us = run
-                .findings?
-                .ledger
-                .lost
-                .iter()
+            let began_us = |phase| {
+                let mut records = run.trace?.records.iter();
+                Some(records.find(|record| record.event.begins(phase))?.at_us)
+            };
+            let cut_us = began_us(Phase::Disturb)? + begins_us..began_us(Phase::Heal)?;
+            let lost = run.findings?.ledger.lost.iter();
+            let times_us = lost
                 .map(|write| write.acknowledged_us)
-                .max();
-            Some(last_us.map_or(0, |us| us.saturating_sub(formed.at_us + begins_us)))
+                .filter(|us| cut_us.contains(us));
+            Some(times_us.max().map_or(0, |us| us - cut_us.start))
         });
     })?;
     let is_incomplete = |run: &Measures| run.lower_bounds.contains_key(&Measure::LostAckedWrites);
@@ -336,53 +329,13 @@ fn trial_of(summary: &RunSummary, measured: Option<Value>) -> Trial {
     trial
 }
 
-/// Ends the drill early, but not before `earliest_us` after the formation.
-fn run_until_replaced(
+fn run_until(
+    awaited: Awaited,
     scenario: &Scenario,
     seed: u64,
-    earliest_us: u64,
     look: &(dyn Fn(&FinishedRun<'_>) + Sync),
 ) -> Result<RunSummary, RunError> {
-    let mut conductor = UntilReplaced {
-        earliest_us,
-        ..UntilReplaced::default()
-    };
-    judge(
-        scenario,
-        seed,
-        &|_| (),
-        run_steered(scenario, seed, &mut conductor),
-        "",
-        look,
-    )
-}
-
-#[derive(Default)]
-struct UntilReplaced {
-    earliest_us: u64,
-    records_seen: usize,
-    formed_us: Option<u64>,
-    /// The time at which the drill can end; `None` as long as the cluster lacks a master.
-    ends_us: Option<u64>,
-}
-
-impl Conductor for UntilReplaced {
-    fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
-        for record in &now.records[self.records_seen..] {
-            if record.event.begins(Phase::Disturb) {
-                self.formed_us = Some(record.at_us);
-            }
-            let (Some(formed_us), Event::Node { fact, .. }) = (self.formed_us, &record.event)
-            else {
-                continue;
-            };
-            if matches!(fact, Fact::ElectionWon { .. }) {
-                self.ends_us =
-                    Some((record.at_us + AFTER_PROMOTION_US).max(formed_us + self.earliest_us));
-            }
-        }
-        self.records_seen = now.records.len();
-        let is_due = now.phase == Phase::Disturb && self.ends_us.is_some_and(|us| now.now_us >= us);
-        Vec::from_iter(is_due.then_some(Order::End))
-    }
+    let mut conductor = EarlyEnd::new(awaited, scenario);
+    let run = run_steered(scenario, seed, &mut conductor);
+    judge(scenario, seed, &|_| (), run, "", look)
 }

@@ -2,6 +2,7 @@
 //! that meets the user's limits.
 
 mod drills;
+mod early_end;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -212,8 +213,10 @@ impl Tuner {
         let ends = [limit_ms / 4.0, limit_ms * 1.1].map(|ms| self.scale.index_of(ms));
         let lowest = rows.first().copied().unwrap_or(0);
         let highest = rows.last().copied().unwrap_or(0);
+        let lowest_runs = bench.scouted(experiment as usize, &[self.scale.text(lowest)])?;
+        let is_enclosed = fits(&lowest_runs[0]) == (experiment == Experiment::Death);
         let mut first = rows.clone();
-        first.extend((experiment == Experiment::Death && ends[0] < lowest).then_some(ends[0]));
+        first.extend((!is_enclosed).then_some(ends[0]));
         first.extend((ends[1] > highest).then_some(ends[1]));
         let chosen = bench.refine(experiment as usize, &self.scale, first, &level)?;
         let values: Vec<String> = chosen.iter().map(|index| self.scale.text(*index)).collect();
