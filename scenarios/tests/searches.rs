@@ -155,6 +155,15 @@ fn no_outage_meets_a_limit_for_gaps_but_an_outage_without_writers_decides_nothin
 }
 
 #[test]
+fn a_limit_for_false_failovers_is_explained_where_it_ignores_the_failovers_of_a_stall() {
+    let says = |limit| {
+        let found = found("stall = 'm1'\nfor = '1s'", "step.1.for=3s..3.1s", &[limit]);
+        found.to_string().contains("is a real failure")
+    };
+    assert!(says("false-failovers max <= 0") && !says(NO_FAILOVER));
+}
+
+#[test]
 fn what_a_search_cannot_answer_is_refused_with_the_way_out() {
     for (find, limits, help) in [
         ("step.1.for=1s..3s", &[][..], "--slo"),

@@ -56,6 +56,9 @@ pub struct Trial {
     /// Why it did not pass. If it did, what `redrill run` would object to, because that has other limits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
+    /// What a search has measured for the limit that matters, such as `write-gap 9.49 s`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measured: Option<String>,
     /// What a tuning has measured, ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured_ms: Option<f64>,
@@ -184,6 +187,7 @@ impl Trial {
             seed,
             outcome,
             why,
+            measured: None,
             measured_ms: None,
             at_least: false,
         }

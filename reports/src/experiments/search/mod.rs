@@ -61,6 +61,9 @@ pub struct Subject {
     pub axes: Vec<String>,
     /// What a run must meet, as it was written.
     pub limits: Vec<String>,
+    /// What a reader must know about these limits.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 /// Neighbouring values with the same result.

@@ -95,7 +95,7 @@ fn harm_that_comes_and_goes_has_a_range_for_each_part() {
         (13.0, 0),
         (30.0, 0),
     ]);
-    let ranges = "always up to 4 s, never from 5 to 9 s, in 5 to 8 of 20 runs from 10 to 12 s, never from 13 s.";
+    let ranges = "always up to 4 s, never from 5 to 9 s, sometimes from 10 to 12 s (in 8 of 20 runs at 12 s), never from 13 s.";
     assert_says(&found, &[ranges], &[]);
     assert_eq!(found.never_up_to(), None);
 }

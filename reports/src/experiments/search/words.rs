@@ -24,7 +24,8 @@ impl Breaks {
     pub fn brief(&self) -> Brief {
         let subject = &self.data.subject;
         let lines = self.data.trials.lines.iter().zip(&self.ranges);
-        let (mut blocks, mut details) = (Vec::new(), Vec::new());
+        let mut blocks = Vec::from_iter(subject.notes.iter().map(Block::sentence));
+        let mut details = Vec::new();
         let headline = if let ([line], [ranges]) = (&self.data.trials.lines[..], &self.ranges[..]) {
             blocks.push(self.table(line));
             blocks.extend(sides(line, ranges, ""));
@@ -39,6 +40,9 @@ impl Breaks {
                 .clone()
                 .filter_map(|(line, ranges)| sides(line, ranges, &with(line)));
             blocks.extend(all_sides.next());
+            blocks.push(Block::sentence(
+                "--details and the report have a table and such runs for each of them.",
+            ));
             for (line, ranges) in lines {
                 details.push(Block::sentence(format!(
                     "{} {}:",
@@ -185,7 +189,11 @@ fn answer(all: &[Point], ranges: &[Range]) -> String {
             Missed::Always => format!("always {place}"),
             Missed::Undecided => format!("undecided {place}"),
             Missed::Sometimes if is_slope => halfway(points),
-            Missed::Sometimes => format!("{} {place}", how_many(points)),
+            Missed::Sometimes if points.len() == 1 => how_many(&points[0]),
+            Missed::Sometimes => format!(
+                "sometimes {place} ({})",
+                extremes(points, is_first, is_last)
+            ),
         }
     });
     phrases.collect::<Vec<_>>().join(", ")
@@ -204,23 +212,29 @@ fn halfway(points: &[Point]) -> String {
     if distance(nearest) <= ABOUT_HALF {
         return format!("in half of the runs at {}", nearest.words());
     }
-    format!(
-        "{} at {}",
-        how_many(std::slice::from_ref(nearest)),
-        nearest.words()
-    )
+    how_many(nearest)
 }
 
-/// `in 3 to 41 of 60 runs`
-fn how_many(points: &[Point]) -> String {
-    let missed = points.iter().map(|point| Tally::of(&point.runs).missed);
-    let (least, most) = (missed.clone().min().unwrap_or(0), missed.max().unwrap_or(0));
-    let runs = counted(points[0].runs.len() as u64, "run");
-    if least == most {
-        format!("in {most} of {runs}")
-    } else {
-        format!("in {least} to {most} of {runs}")
-    }
+/// `in 3 of 60 runs at 5.5 s`
+fn how_many(point: &Point) -> String {
+    let tally = Tally::of(&point.runs);
+    let runs = counted(tally.judged() as u64, "run");
+    format!("in {} of {runs} at {}", tally.missed, point.words())
+}
+
+/// The peak of a range with mixed results, and where it is at the ends of the search.
+fn extremes(points: &[Point], is_first: bool, is_last: bool) -> String {
+    let missed = |index: &usize| Tally::of(&points[*index].runs).missed;
+    let peak = (0..points.len()).rev().max_by_key(missed);
+    let ends = [
+        is_first.then_some(0),
+        peak,
+        is_last.then_some(points.len() - 1),
+    ];
+    let mut named: Vec<usize> = ends.into_iter().flatten().collect();
+    named.dedup();
+    let named = named.into_iter().map(|index| how_many(&points[index]));
+    named.collect::<Vec<_>>().join(", ")
 }
 
 fn from_to(points: &[Point]) -> String {
@@ -254,12 +268,17 @@ fn sides(line: &Line, ranges: &[Range], with: &str) -> Option<Block> {
         );
     }
     let commands = runs.into_iter().map(|(point, run)| {
+        let measured = run
+            .measured
+            .as_ref()
+            .map(|measured| format!(" has {measured}, and"));
         let result = match &run.why {
             Some(why) if has_missed(run) => format!("fails: {why}"),
-            Some(why) => format!("meets the limits (`run` objects: {why})"),
-            None => "meets the limits".to_owned(),
+            Some(why) => format!("passes (`run` objects: {why})"),
+            None => "passes".to_owned(),
         };
-        let about = format!("At {}{with}, seed {} {result}", point.words(), run.seed);
+        let (value, measured) = (point.words(), measured.unwrap_or_default());
+        let about = format!("At {value}{with}, seed {}{measured} {result}", run.seed);
         (about, point.repeat(run.seed))
     });
     let commands: Vec<_> = commands.collect();

@@ -184,9 +184,12 @@ mod tests {
                 None,
             ))
         };
-        let judge = |runs: &[Trial]| match runs[0].outcome {
-            DrillOutcome::Pass => Level::NoneFail,
-            _ => Level::AllFail,
+        let judge = |runs: &[Trial]| {
+            if runs[0].outcome == DrillOutcome::Pass {
+                Level::NoneFail
+            } else {
+                Level::AllFail
+            }
         };
         let mut bench = Bench::open(String::new(), &seeds, watch, &run).unwrap();
         let scale = Scale::new([0.0, 400.0], "", 0.0, true);

@@ -312,7 +312,7 @@ fn level(runs: &[Trial]) -> Level {
         Missed::Always => Level::AllFail,
         Missed::Sometimes if tally.missed < tally.met => Level::FewFail,
         Missed::Sometimes => Level::MostFail,
-        _ => Level::Undecided,
+        Missed::Undecided | _ => Level::Undecided,
     }
 }
 
@@ -415,6 +415,7 @@ fn subject(
     subject.path.clone_from(&find.path);
     subject.axes = axes.iter().map(|axis| axis.path.clone()).collect();
     subject.limits = limits.texts(base);
+    subject.notes = limits.notes(base);
     subject
 }
 

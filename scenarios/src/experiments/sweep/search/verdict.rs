@@ -3,7 +3,7 @@
 use redrill_reports::expectations::{EvaluatedExpectation, ExpectationOutcome, evaluate};
 use redrill_reports::measures::Measures;
 use redrill_reports::search::Trial;
-use redrill_reports::summary::{Assessment, DrillOutcome, Issue, RunSummary};
+use redrill_reports::summary::{Assessment, DrillOutcome, Issue, RunSummary, measured};
 use redrill_reports::sweep::{Goal, GoalStatistic};
 use redrill_sim::scenario::{
     Comparison, Expectation, Measure, Per, Scenario, Statistic, StepExpectation,
@@ -51,6 +51,22 @@ impl Limits {
             .collect()
     }
 
+    /// What users may not expect of these limits.
+    pub(super) fn notes(&self, scenario: &Scenario) -> Vec<String> {
+        let mut limits = self.limits(scenario).iter();
+        let is_false_only = limits
+            .clone()
+            .any(|limit| limit.measure == Measure::FalseFailovers)
+            && limits.all(|limit| limit.measure != Measure::Failovers);
+        let has_absence = scenario
+            .steps
+            .iter()
+            .any(|step| step.action.effect().is_absence());
+        let note = "A stall or a cut that lasts for the node-timeout is a real failure, so its failover does not count as \
+                    false. To find where failovers begin, use \"failovers max <= 0\".";
+        Vec::from_iter((is_false_only && has_absence).then(|| note.to_owned()))
+    }
+
     fn limits<'a>(&'a self, scenario: &'a Scenario) -> &'a [Expectation] {
         match self {
             Self::OfDrill => &scenario.expectations,
@@ -62,20 +78,25 @@ impl Limits {
         let limits = self.limits(scenario);
         let evaluated = run.measures.iter().flat_map(|measures| {
             let evaluated = evaluate(limits, &[measures]).into_iter().zip(limits);
-            evaluated.filter(|(result, limit)| {
-                result.outcome != ExpectationOutcome::Met
-                    && !had_no_occasion(limit, result, measures)
-            })
+            evaluated.filter(|(result, limit)| !had_no_occasion(limit, result, measures))
         });
-        let unmet: Vec<EvaluatedExpectation> = evaluated.map(|(result, _)| result).collect();
+        let evaluated: Vec<EvaluatedExpectation> = evaluated.map(|(result, _)| result).collect();
+        let unmet = evaluated
+            .iter()
+            .filter(|result| result.outcome != ExpectationOutcome::Met);
         let mut issues = run.issues();
         issues.retain(|issue| self.counts(*issue));
-        issues.extend(unmet.iter().map(Issue::Limit));
+        issues.extend(unmet.map(Issue::Limit));
         let worst = issues.into_iter().rev().max_by_key(|issue| issue.outcome());
         let outcome = worst.map_or(DrillOutcome::Pass, Issue::outcome);
         // Who repeats the run sees its own verdict, so the result must explain that.
         let shown = worst.or_else(|| run.issues().first().copied());
-        Trial::new(run.seed, outcome, shown.map(|issue| why(issue, run)))
+        let mut trial = Trial::new(run.seed, outcome, shown.map(|issue| why(issue, run)));
+        let worst_limit = evaluated.iter().rev().max_by_key(|result| result.outcome);
+        trial.measured = worst_limit
+            .filter(|result| result.measured.is_some())
+            .map(|result| format!("{} {}", result.measure.name(), measured(result)));
+        trial
     }
 
     const fn counts(&self, issue: Issue<'_>) -> bool {
