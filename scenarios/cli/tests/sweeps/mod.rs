@@ -472,7 +472,7 @@ fn the_exit_code_of_a_sweep_depends_on_its_objectives() {
         with_slo("write-gap p50 < 20s, false-failovers < 9000/day"),
         0
     );
-    // Six seeds are enough to measure the false failovers of the lowest value.
+    // Six seeds show the false failovers of the lowest value, so today's value stays.
     assert_eq!(with_slo("write-gap p50 < 20s"), 0);
     assert_eq!(with_slo("write-gap p50 < 1s"), 100);
     assert_eq!(with_slo("write-gap p99 < 20s"), 103);
