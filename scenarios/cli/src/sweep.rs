@@ -213,7 +213,7 @@ fn search(
     let search = Search::from_file_on(&arguments.drill, find, options, servers)?;
     output::warnings(search.warnings());
     let default_folder =
-        || trials::default_folder(search.name(), "search", search.digest(), options.shard);
+        || trials::default_folder(search.name(), "search", &search.digest(), options.shard);
     let folder = arguments.out.clone().unwrap_or_else(default_folder);
     let _lock = files::lock_folder(&folder);
     let found = trials::run(&folder, |watch| search.run_watched(watch))?;

@@ -77,7 +77,7 @@ impl Sweep {
         let mut finer = self.clone();
         finer.axes[self.timeout_axis()?].insert(timeout_ms);
         let load = |set: &[String]| self.servers.parse(&self.file, set);
-        finer.configurations = configurations(&finer.axes, &self.fixed, load).ok()?;
+        finer.configurations = configurations(&finer.axes, &self.base, &self.fixed, &load).ok()?;
         Some(finer)
     }
 

@@ -28,6 +28,7 @@ mod plan;
 mod rounds;
 mod runner;
 mod search;
+mod variant;
 mod weather_runs;
 
 pub use crate::drill::grid::seeds;

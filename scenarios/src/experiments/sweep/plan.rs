@@ -12,6 +12,7 @@ use redrill_sim::trace::SIMULATION;
 
 use super::journal::Finished;
 use super::runner::Wanted;
+use super::variant::{Load, Variant};
 use super::weather_runs::Risks;
 use crate::drill::library::LibraryDrill;
 use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill, grid};
@@ -180,7 +181,7 @@ impl Sweep {
         if base.cluster_text.is_some() {
             add_own_timeout(&mut axes, &base.scenario, &arguments);
         }
-        let configurations = configurations(&axes, &arguments.fixed, load)?;
+        let configurations = configurations(&axes, &base.scenario, &arguments.fixed, &load)?;
         let goals = match arguments.goals.is_empty() {
             true => base.sweep.goals,
             false => arguments.goals,
@@ -383,21 +384,21 @@ impl Axis {
 /// Parses the drill for every combination of values. Reports each error once.
 pub(super) fn configurations(
     axes: &[Axis],
+    base: &Scenario,
     fixed: &[String],
-    load: impl Fn(&[String]) -> Result<ParsedDrill, InvalidDrill>,
+    load: Load<'_>,
 ) -> Result<Vec<PlannedConfiguration>, InvalidDrill> {
     let mut configurations = Vec::new();
     let mut errors: Vec<Diagnostic> = Vec::new();
     for value_indexes in combinations(axes) {
         let values = axes.iter().zip(&value_indexes);
-        let values = values.map(|(axis, index)| format!("{}={}", axis.path, axis.values[*index]));
-        let set: Vec<String> = fixed.iter().cloned().chain(values).collect();
-        match load(&set) {
-            Ok(loaded) => configurations.push(PlannedConfiguration {
+        let values = values.map(|(axis, index)| (axis.path.as_str(), axis.values[*index].as_str()));
+        match Variant::of(base, fixed, &values.collect::<Vec<_>>(), load) {
+            Ok(Variant { scenario, set }) => configurations.push(PlannedConfiguration {
                 value_indexes,
                 set,
-                risks: Risks::of(&loaded.scenario),
-                scenario: loaded.scenario,
+                risks: Risks::of(&scenario),
+                scenario,
             }),
             Err(bad) => {
                 for diagnostic in bad.errors {

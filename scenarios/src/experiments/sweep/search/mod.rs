@@ -2,19 +2,20 @@
 
 mod verdict;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use redrill_reports::search::{Breaks, Line, Missed, Point, SearchData, Subject, Tally, Trial};
 use redrill_reports::summary::{DrillOutcome, Invocation};
 use redrill_sim::limits::RUNS;
-use redrill_sim::scenario::{Scenario, Trigger};
+use redrill_sim::scenario::Scenario;
 use redrill_sim::{RunError, WorldKind, run};
 
 use super::plan::{Options, check_axes, combinations};
+use super::variant::Variant;
 use super::{SweepError, identity};
-use crate::advice::trial::seconds;
-use crate::drill::{Axis, Diagnostic, DrillFile, Find, InvalidDrill, ParsedDrill, grid};
+use crate::drill::{Axis, Diagnostic, DrillFile, Find, InvalidDrill, grid};
 use crate::experiments::trials::{self, Bench, Halt, Key, Level, Scale, Seeds, Watch};
 use crate::run::judge::judge;
 use crate::run::memory;
@@ -59,30 +60,43 @@ pub struct Search {
     file: DrillFile,
     servers: RealServers,
     world: WorldKind,
-    path: String,
+    /// With that of its cluster.
+    text: String,
+    /// The drill with only the `fixed` overrides.
+    base: Scenario,
+    fixed: Vec<String>,
     scale: Scale,
     lines: Vec<PlannedLine>,
     limits: Limits,
     seeds: Seeds,
     subject: Subject,
-    digest: String,
     warnings: Vec<Diagnostic>,
 }
 
 /// One combination of the values of the other axes.
 #[derive(Clone, Debug)]
 struct PlannedLine {
-    label: String,
-    /// Its overrides, as `path=value`.
-    set: Vec<String>,
-    /// The drill before the search changes its number.
-    scenario: Scenario,
+    /// Each with its path.
+    values: Vec<(String, String)>,
 }
 
-/// The drill with one value.
-struct Variant {
-    scenario: Scenario,
-    set: Vec<String>,
+impl PlannedLine {
+    fn all(axes: &[Axis]) -> Vec<Self> {
+        let lines = combinations(axes).into_iter().map(|indexes| {
+            let values = axes.iter().zip(indexes);
+            let values =
+                values.map(|(axis, index)| (axis.path.clone(), axis.values[index].clone()));
+            Self {
+                values: values.collect(),
+            }
+        });
+        lines.collect()
+    }
+
+    fn label(&self) -> String {
+        let values = self.values.iter().map(|(_, value)| value.trim_matches('"'));
+        values.collect::<Vec<_>>().join(", ")
+    }
 }
 
 impl Search {
@@ -133,49 +147,60 @@ impl Search {
         check_paths(&find, &arguments.axes)?;
         let base = servers.parse(&file, &arguments.fixed)?;
         let limits = Limits::of(&arguments.goals, &base.scenario)?;
-        let lines = lines(&arguments.axes, &arguments.fixed, |set| {
-            servers.parse(&file, set)
-        })?;
         let world = servers.world_instead_of(options.world);
+        let mut subject = Subject::default();
+        subject.drill.clone_from(&base.scenario.name);
+        subject.world = world.name().to_owned();
+        subject.path.clone_from(&find.path);
+        subject.axes = arguments
+            .axes
+            .iter()
+            .map(|axis| axis.path.clone())
+            .collect();
+        subject.limits = limits.texts(&base.scenario);
+        subject.notes = limits.notes(&base.scenario);
         let mut search = Self {
-            digest: digest(&file, &base, &find, &lines, &limits, &servers, world),
-            subject: subject(
-                &base.scenario,
-                &lines,
-                &find,
-                &arguments.axes,
-                &limits,
-                world,
-            ),
             seeds: seeds(options, &servers, &base.scenario)?,
             scale: Scale::new([find.low, find.high], &find.unit, PRECISION, false),
-            path: find.path.clone(),
+            lines: PlannedLine::all(&arguments.axes),
+            fixed: arguments.fixed,
+            text: file.text.clone() + base.cluster_text.as_deref().unwrap_or_default(),
+            base: base.scenario,
             warnings: base.warnings,
+            subject,
             file,
             servers,
             world,
-            lines,
             limits,
         };
         let own_seeds = search.seeds.shard.seed_count(&search.seeds.all);
         RUNS.check(own_seeds.saturating_mul(USUAL_VALUES * search.lines.len() as u64))?;
-        search.scale = search.valid_scale(&find)?;
+        search.scale = search.valid_scale(&find);
+        search.subject.engine = search.check_ends()?;
         Ok(search)
     }
 
     /// Only the drill language knows which numbers can have fractions, and which can be 0.
-    fn valid_scale(&self, find: &Find) -> Result<Scale, InvalidDrill> {
+    fn valid_scale(&self, find: &Find) -> Scale {
         let is_refused = |value: String| self.variant(&self.lines[0], &value).is_err();
         let is_whole = self.scale.fraction().is_some_and(is_refused);
         let mut scale = Scale::new([find.low, find.high], &find.unit, PRECISION, is_whole);
         if find.low == 0.0 && is_refused(scale.text(0)) {
             scale.remove_zero();
         }
+        scale
+    }
+
+    /// Reads the drill with the lowest and the highest value of each line. Returns the engines of these drills.
+    fn check_ends(&self) -> Result<String, InvalidDrill> {
+        let mut engines = BTreeSet::new();
         for line in &self.lines {
-            self.variant(line, &scale.text(0))?;
-            self.variant(line, &scale.text(scale.last()))?;
+            for index in [0, self.scale.last()] {
+                let variant = self.variant(line, &self.scale.text(index))?;
+                engines.insert(variant.scenario.nodes_in_words());
+            }
         }
-        Ok(scale)
+        Ok(Vec::from_iter(engines).join(", "))
     }
 
     #[must_use]
@@ -189,11 +214,29 @@ impl Search {
         &self.warnings
     }
 
-    /// Identifies the drill and the options, but not the seeds.
+    /// Identifies the drill and the options. The range and the seeds are not part of it, so others can use the finished runs.
     #[doc(hidden)]
     #[must_use]
-    pub fn digest(&self) -> &str {
-        &self.digest
+    pub fn digest(&self) -> String {
+        let Self {
+            fixed,
+            lines,
+            limits,
+            world,
+            ..
+        } = self;
+        let mut parts = vec![
+            self.text.replace("\r\n", "\n"),
+            identity::of_recordings(&self.base.weather, fixed),
+            serde_json::to_string(&self.base.builds()).unwrap_or_default(),
+            format!(
+                "{} {world} {fixed:?} {lines:?} {limits:?}",
+                self.subject.path
+            ),
+        ];
+        let programs = self.servers.commands();
+        parts.extend(programs.iter().map(|command| identity::of_program(command)));
+        trials::digest(&parts)
     }
 
     /// Makes all runs. The result does not depend on the number of threads.
@@ -218,7 +261,7 @@ impl Search {
     #[doc(hidden)]
     pub fn run_watched(&self, watch: Watch<'_>) -> Result<Option<Breaks>, SweepError> {
         let run = |key: &Key| self.trial(key);
-        let mut bench = Bench::open(self.digest.clone(), &self.seeds, watch, &run)?;
+        let mut bench = Bench::open(self.digest(), &self.seeds, watch, &run)?;
         let lines = (0..self.lines.len()).map(|line| self.search(line, &mut bench));
         let lines = trials::unless_stopped(lines.collect())?;
         Ok(lines
@@ -237,11 +280,11 @@ impl Search {
             .zip(runs)
             .map(|((index, value), runs)| {
                 let set = self.variant(planned, &value).map(|variant| variant.set);
-                let set = set.unwrap_or_else(|_| self.overrides(planned, &value));
+                let set = set.unwrap_or_else(|_| vec![format!("{}={value}", self.subject.path)]);
                 let position = grid::position(&value).unwrap_or(self.scale.number(*index));
                 Point::new(value, position, self.invocation(set).repeat_all(&[]), runs)
             });
-        Ok(Line::new(planned.label.clone(), points.collect()))
+        Ok(Line::new(planned.label(), points.collect()))
     }
 
     fn trial(&self, key: &Key) -> Result<Trial, RunError> {
@@ -258,39 +301,16 @@ impl Search {
         Ok(self.limits.judge(&scenario, &summary))
     }
 
-    fn overrides(&self, line: &PlannedLine, value: &str) -> Vec<String> {
-        let mut set = line.set.clone();
-        set.push(format!("{}={value}", self.path));
-        set
-    }
-
-    /// If the value makes the steps end later, the drill lasts that much longer. Otherwise it would cut a long fault short,
-    /// and call it harmless.
     fn variant(&self, line: &PlannedLine, value: &str) -> Result<Variant, InvalidDrill> {
-        let load = |longer_us: u64| {
-            let mut set = self.overrides(line, value);
-            let duration_us = line.scenario.duration_us.saturating_add(longer_us);
-            set.extend((longer_us > 0).then(|| format!("duration={}", seconds(duration_us))));
-            let scenario = self.servers.parse(&self.file, &set)?.scenario;
-            Ok::<_, InvalidDrill>(Variant { scenario, set })
-        };
-        if !self.path.starts_with("step.") {
-            return load(0);
-        }
-        // A step that begins after the end is an error, so we need a longer drill even to see it.
-        let value_us = crate::drill::duration(value).map_or(0, |time| time.as_micros() as u64);
-        let plain = load(0);
-        let end_us = match &plain {
-            Ok(plain) => end_of_steps_us(&plain.scenario),
-            Err(_) => load(value_us).map_or(0, |longer| end_of_steps_us(&longer.scenario)),
-        };
-        let later_us = end_us.saturating_sub(end_of_steps_us(&line.scenario));
-        let is_long_enough =
-            |plain: &Variant| plain.scenario.duration_us >= line.scenario.duration_us + later_us;
-        if later_us == 0 || plain.as_ref().is_ok_and(is_long_enough) {
-            return plain;
-        }
-        load(later_us)
+        let others = line
+            .values
+            .iter()
+            .map(|(path, value)| (path.as_str(), value.as_str()));
+        let varied: Vec<_> = others
+            .chain([(self.subject.path.as_str(), value)])
+            .collect();
+        let load = |set: &[String]| self.servers.parse(&self.file, set);
+        Variant::of(&self.base, &self.fixed, &varied, &load)
     }
 
     fn invocation(&self, set: Vec<String>) -> Invocation {
@@ -316,20 +336,6 @@ fn level(runs: &[Trial]) -> Level {
     }
 }
 
-/// When the last step ends, as far as that is known before the run.
-fn end_of_steps_us(scenario: &Scenario) -> u64 {
-    let (mut start_us, mut end_us) = (0, 0);
-    for step in &scenario.steps {
-        start_us = match step.trigger {
-            Trigger::At { at_us, jitter_us } => at_us + jitter_us,
-            Trigger::After { delay_us, .. } | Trigger::Then { delay_us } => start_us + delay_us,
-            Trigger::Before | Trigger::Repair { .. } => start_us,
-        };
-        end_us = end_us.max(start_us + step.length_us().unwrap_or(0));
-    }
-    end_us
-}
-
 fn check_paths(find: &Find, others: &[Axis]) -> Result<(), InvalidDrill> {
     if others.iter().any(|axis| axis.path == find.path) {
         return Err(InvalidDrill::one(Diagnostic::without_position(
@@ -345,30 +351,6 @@ fn check_paths(find: &Find, others: &[Axis]) -> Result<(), InvalidDrill> {
         values: vec![grid::number_text(find.low, &find.unit)],
     };
     check_axes(&[others, &[searched]].concat())
-}
-
-fn lines(
-    axes: &[Axis],
-    fixed: &[String],
-    load: impl Fn(&[String]) -> Result<ParsedDrill, InvalidDrill>,
-) -> Result<Vec<PlannedLine>, InvalidDrill> {
-    let lines = combinations(axes).into_iter().map(|indexes| {
-        let values = axes
-            .iter()
-            .zip(indexes)
-            .map(|(axis, index)| (&axis.path, &axis.values[index]));
-        let own = values
-            .clone()
-            .map(|(path, value)| format!("{path}={value}"));
-        let set: Vec<String> = fixed.iter().cloned().chain(own).collect();
-        let labels: Vec<&str> = values.map(|(_, value)| value.trim_matches('"')).collect();
-        Ok(PlannedLine {
-            label: labels.join(", "),
-            scenario: load(&set)?.scenario,
-            set,
-        })
-    });
-    lines.collect()
 }
 
 fn seeds(
@@ -392,56 +374,4 @@ fn seeds(
         shard: options.shard,
         jobs: memory::threads(scenario, options.jobs).map_err(too_large)?,
     })
-}
-
-fn subject(
-    base: &Scenario,
-    lines: &[PlannedLine],
-    find: &Find,
-    axes: &[Axis],
-    limits: &Limits,
-    world: WorldKind,
-) -> Subject {
-    let mut engines: Vec<String> = lines
-        .iter()
-        .map(|line| line.scenario.nodes_in_words())
-        .collect();
-    engines.sort();
-    engines.dedup();
-    let mut subject = Subject::default();
-    subject.drill.clone_from(&base.name);
-    subject.engine = engines.join(", ");
-    subject.world = world.name().to_owned();
-    subject.path.clone_from(&find.path);
-    subject.axes = axes.iter().map(|axis| axis.path.clone()).collect();
-    subject.limits = limits.texts(base);
-    subject.notes = limits.notes(base);
-    subject
-}
-
-/// The range is not part of it, so another one can use the finished runs.
-fn digest(
-    file: &DrillFile,
-    base: &ParsedDrill,
-    find: &Find,
-    lines: &[PlannedLine],
-    limits: &Limits,
-    servers: &RealServers,
-    world: WorldKind,
-) -> String {
-    let text = file.text.clone() + base.cluster_text.as_deref().unwrap_or_default();
-    let mut parts = vec![
-        text.replace("\r\n", "\n"),
-        identity::of_recordings(&base.scenario.weather, &lines[0].set),
-        serde_json::to_string(&base.scenario.builds()).unwrap_or_default(),
-        format!("{} {world} {limits:?}", find.path),
-    ];
-    parts.extend(lines.iter().map(|line| format!("{:?}", line.set)));
-    parts.extend(
-        servers
-            .commands()
-            .iter()
-            .map(|command| identity::of_program(command)),
-    );
-    trials::digest(&parts)
 }
