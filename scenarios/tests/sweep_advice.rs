@@ -4,7 +4,9 @@ use std::sync::atomic::AtomicBool;
 
 use redrill::reports::html::sweep_report;
 use redrill::reports::summary::DrillOutcome;
+use redrill::reports::sweep::compare::{BetterOrWorse, Comparison, Results};
 use redrill::reports::sweep::{Judgement, Sweep as SweepResult, table};
+use redrill::sim::scenario::Measure;
 use redrill::sweep::{Finished, Options, Sweep};
 
 const FAILURE: &str = "
@@ -165,6 +167,34 @@ fn the_length_of_a_fault_is_never_advised_as_a_setting() {
     assert_eq!(
         (swept.advice.chosen, swept.outcome()),
         (None, DrillOutcome::Pass)
+    );
+}
+
+#[test]
+fn a_fault_that_outlasts_the_drill_is_not_cut_short() {
+    let late_cut = "[[step]]\nat = '7500ms'\ncut = 'm2'\nfor = '100ms'\n";
+    let swept = swept(late_cut, "step.2.for=100ms,10s", &["failovers max <= 1"]);
+    assert_eq!(swept.advice.judgement(1), Some(Judgement::Missed));
+}
+
+#[test]
+fn a_comparison_counts_the_writes_that_the_weather_loses() {
+    let crashes = "[[weather.crash]]\non = 'm2'\nrate = '1/day'\nrestart-after = '100ms'\n";
+    let losses = |more: &str| {
+        let options = Options {
+            set: vec!["config.hz=10,20".to_owned()],
+            seeds: Some(0..16),
+            ..Options::default()
+        };
+        let sweep = Sweep::parse(&format!("{more}{FAILURE}{crashes}"), &options).unwrap();
+        Results::from(sweep.run(&Finished::default(), |_, _| Ok(())).unwrap().data)
+    };
+    let comparison = Comparison::of(&losses(""), &losses("config.appendonly = 'yes'")).unwrap();
+    let rows = comparison.configurations[0].measures.iter();
+    let verdicts = rows.filter(|row| row.measure == Measure::LostAckedWrites && row.is_per_day);
+    assert_eq!(
+        Vec::from_iter(verdicts.map(|row| row.verdict)),
+        [BetterOrWorse::Better]
     );
 }
 

@@ -6,6 +6,8 @@ use redrill_sim::checkers::Verdict as OfInvariants;
 use redrill_sim::scenario::{Measure, Unit};
 use serde::Serialize;
 
+use super::weather_runs::by_seed;
+use super::{DAYS_PER_YEAR, WeatherRun};
 use super::{SweepData, paired, values_of_run};
 pub use crate::experiments::bad_results::BadResults;
 use crate::results::measures::Definition;
@@ -273,6 +275,12 @@ fn configuration(
             difference,
         }));
     }
+    let is_loss = |row: &Verdict| row.measure == Measure::LostAckedWrites;
+    if let Some(last) = measures.iter().rposition(is_loss)
+        && let Some(of_weather) = losses_by_weather(first, second)
+    {
+        measures.insert(last + 1, of_weather);
+    }
     let has = |measure, runs: &[RunSummary]| values(measure, runs).iter().any(|it| !it.is_empty());
     let only_in = |one: &[RunSummary], other: &[RunSummary]| {
         let measures = compared().map(|it| it.0);
@@ -295,6 +303,33 @@ fn configuration(
         common_seeds: common.len(),
         measures,
     }
+}
+
+/// The rare faults of the weather can lose far more than the steps do. `None` if they lost nothing, or did not run.
+fn losses_by_weather(first: &[RunSummary], second: &[RunSummary]) -> Option<Verdict> {
+    let [first, second] = [first, second].map(|runs| {
+        let per_day = |runs: &[WeatherRun]| {
+            let lost = runs
+                .iter()
+                .filter_map(|run| Some(run.per_year * run.harm?.lost_acked_writes as f64));
+            vec![lost.sum::<f64>() / DAYS_PER_YEAR]
+        };
+        let has_rates = runs.iter().any(|run| !run.weather_runs.is_empty());
+        has_rates.then(|| Vec::from_iter(by_seed(runs).into_iter().map(per_day)))
+    });
+    let (first, second) = (first?, second?);
+    let has_losses = first
+        .iter()
+        .chain(&second)
+        .flatten()
+        .any(|lost| *lost > 0.0);
+    let difference = compare_unpaired(&first, &second, Compared::Mean).filter(|_| has_losses)?;
+    Some(Verdict {
+        measure: Measure::LostAckedWrites,
+        is_per_day: true,
+        verdict: verdict(&difference),
+        difference,
+    })
 }
 
 /// For all compared measures, lower is better.

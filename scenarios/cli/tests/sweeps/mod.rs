@@ -527,10 +527,7 @@ fn two_sweeps_are_compared_by_configuration_and_seed() {
             votes.contains("worse"),
             "each vote waits for the disk: {section}"
         );
-        assert!(
-            section.contains("the same:") && section.contains("lost-acked-writes"),
-            "{section}"
-        );
+        assert!(section.contains("lost-acked-writes"), "{section}");
     }
     let done = compare("a/sweep.json", "c/sweep.json");
     assert_eq!(done.code, 0, "{}", done.err);
@@ -542,7 +539,7 @@ fn two_sweeps_are_compared_by_configuration_and_seed() {
     );
     let same = compare("a/sweep.json", "a/sweep.json");
     assert!(
-        same.out.contains("the same") && !same.out.contains("worse"),
+        same.out.contains("the same:") && !same.out.contains("worse"),
         "{}",
         same.out
     );
