@@ -155,12 +155,17 @@ fn no_outage_meets_a_limit_for_gaps_but_an_outage_without_writers_decides_nothin
 }
 
 #[test]
-fn a_limit_for_false_failovers_is_explained_where_it_ignores_the_failovers_of_a_stall() {
-    let says = |limit| {
+fn a_limit_that_means_something_else_than_users_expect_is_explained() {
+    let says = |limit, words| {
         let found = found("stall = 'm1'\nfor = '1s'", "step.1.for=3s..3.1s", &[limit]);
-        found.to_string().contains("is a real failure")
+        found.to_string().contains(words)
     };
-    assert!(says("false-failovers max <= 0") && !says(NO_FAILOVER));
+    for (limit, words) in [
+        ("false-failovers max <= 0", "is a real failure"),
+        ("write-gap median < 9s", "judged by itself"),
+    ] {
+        assert!(says(limit, words) && !says(NO_FAILOVER, words), "{limit}");
+    }
 }
 
 #[test]

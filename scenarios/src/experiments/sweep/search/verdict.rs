@@ -64,7 +64,21 @@ impl Limits {
             .any(|step| step.action.effect().is_absence());
         let note = "A stall or a cut that lasts for the node-timeout is a real failure, so its failover does not count as \
                     false. To find where failovers begin, use \"failovers max <= 0\".";
-        Vec::from_iter((is_false_only && has_absence).then(|| note.to_owned()))
+        let mut notes = Vec::from_iter((is_false_only && has_absence).then(|| note.to_owned()));
+        let is_of_many = |limit: &&Expectation| {
+            matches!(
+                limit.statistic,
+                Statistic::Mean | Statistic::Median | Statistic::Percentile(_)
+            )
+        };
+        notes.extend(self.limits(scenario).iter().find(is_of_many).map(|limit| {
+            format!(
+                "Each run is judged by itself, so \"{}\" is a limit for every run. Over many runs, a median still holds \
+                 where less than half of them fail, and a p95 where less than 5 % do.",
+                limit.text
+            )
+        }));
+        notes
     }
 
     fn limits<'a>(&'a self, scenario: &'a Scenario) -> &'a [Expectation] {
