@@ -65,6 +65,19 @@ pub struct Trial {
     /// Whether that is only a lower bound.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub at_least: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exception: Option<Exception>,
+}
+
+/// Why the figure of a tuning's run does not follow from the node-timeout as usual.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Exception {
+    /// A liveness probe stopped the paused master before the cluster marked it FAIL.
+    StoppedByProbe,
+    /// The first election had no winner.
+    SecondElection,
 }
 
 impl Trials {
@@ -190,6 +203,7 @@ impl Trial {
             measured: None,
             measured_ms: None,
             at_least: false,
+            exception: None,
         }
     }
 }

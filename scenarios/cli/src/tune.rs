@@ -12,7 +12,7 @@ use redrill::{Drill, Shard};
 use redrill_node::ServerVersion;
 
 use super::trials::{self, View};
-use super::{Exit, Format, files};
+use super::{Exit, Format, files, output};
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::servers::ServerArguments;
@@ -100,7 +100,15 @@ pub(crate) fn tune(arguments: &TuneArguments) -> Result<Exit, Exit> {
     let drill = files::checked(match file {
         Some(file) => Drill::from_file_on(file, &changes, servers),
         None => Drill::default_cluster(&changes, servers),
-    })?;
+    });
+    let is_other_file =
+        |file: &PathBuf| file.is_file() && file.extension().is_none_or(|ending| ending != "toml");
+    if drill.is_err() && file.is_some_and(is_other_file) {
+        output::message(
+            "tune needs a drill. `redrill import` writes one from a list of nodes, or from a running cluster",
+        );
+    }
+    let drill = drill?;
     let cluster = file.map(|_| drill.scenario().name.clone());
     let name = cluster.clone().unwrap_or_else(|| "default".to_owned());
     let options = TuningOptions {

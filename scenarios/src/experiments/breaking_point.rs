@@ -1,4 +1,4 @@
-//! The breaking point of a fault: the length from which it gets a master replaced.
+//! The breaking point of a fault: the length from which it gets a master replaced, or stopped by its liveness probe.
 //!
 //! That length depends on the seed, mostly on where the pings are when the fault begins. Searching for it gives a number for
 //! each seed, where a fault of random length gives only a yes or no.
@@ -14,8 +14,9 @@ use std::ops::Range;
 use redrill_node::Fact;
 use redrill_sim::RunError;
 use redrill_sim::live::{Conductor, Moment, Order, run_steered};
+use redrill_sim::log::supervised::Happening;
 use redrill_sim::scenario::Scenario;
-use redrill_sim::trace::{Event, Phase};
+use redrill_sim::trace::{Event, Phase, Record};
 
 /// The two sides of a breaking point differ by at most this factor.
 const PRECISION: f64 = 1.03;
@@ -71,15 +72,23 @@ impl BreakingPoint {
     }
 }
 
-/// Runs a scenario until a replica is promoted. Returns the time from the formation of the cluster to the first FAIL mark, or
-/// `None` if nobody was promoted.
+/// What a fault has caused.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Reaction {
+    /// From the formation of the cluster to the first FAIL mark, or to the decision of the probe.
+    pub(super) after_us: u64,
+    /// Whether a liveness probe stopped a node before any was marked FAIL.
+    pub(super) is_by_probe: bool,
+}
+
+/// Runs a scenario until a replica is promoted, or a probe stops a node. `None` if neither happens.
 ///
 /// # Errors
 /// [`RunError`] if the scenario cannot be run, or its cluster does not form.
-pub(super) fn until_failover(scenario: &Scenario, seed: u64) -> Result<Option<u64>, RunError> {
+pub(super) fn first_reaction(scenario: &Scenario, seed: u64) -> Result<Option<Reaction>, RunError> {
     let mut watcher = Watcher::default();
     run_steered(&with_little_load(scenario), seed, &mut watcher)?;
-    Ok(watcher.marked_us.filter(|_| watcher.is_promoted))
+    Ok(watcher.first.filter(|_| watcher.is_certain))
 }
 
 /// A small load stays as it is, so that the run has the same events as a judged one until the fault ends. Some load is needed
@@ -100,39 +109,53 @@ fn with_little_load(scenario: &Scenario) -> Scenario {
     scenario
 }
 
-/// Ends a run as soon as it is known whether a replica takes over.
+/// Ends a run as soon as it is known whether the cluster reacts.
 #[derive(Default)]
 struct Watcher {
     records_seen: usize,
     formed_us: Option<u64>,
-    /// After the formation.
-    marked_us: Option<u64>,
-    is_promoted: bool,
+    first: Option<Reaction>,
+    /// A FAIL mark alone can still be withdrawn.
+    is_certain: bool,
 }
 
 impl Conductor for Watcher {
     fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
-        for record in &now.records[self.records_seen..] {
-            if record.event.begins(Phase::Disturb) {
-                self.formed_us = Some(record.at_us);
+        for Record { at_us, event, .. } in &now.records[self.records_seen..] {
+            if event.begins(Phase::Disturb) {
+                self.formed_us = Some(*at_us);
             }
-            let (Some(formed_us), Event::Node { fact, .. }) = (self.formed_us, &record.event)
-            else {
+            let Some(formed_us) = self.formed_us else {
                 continue;
             };
-            let is_won = matches!(fact, Fact::ElectionWon { .. });
-            if is_won || matches!(fact, Fact::MarkedFailing { .. }) {
-                self.marked_us.get_or_insert(record.at_us - formed_us);
+            let is_marked = matches!(
+                event,
+                Event::Node {
+                    fact: Fact::MarkedFailing { .. },
+                    ..
+                }
+            );
+            let is_won = matches!(
+                event,
+                Event::Node {
+                    fact: Fact::ElectionWon { .. },
+                    ..
+                }
+            );
+            let is_by_probe =
+                matches!(event, Event::Supervised(it) if it.what == Happening::ProbeFailed);
+            if is_marked || is_won || is_by_probe {
+                let after_us = at_us - formed_us;
+                self.first.get_or_insert(Reaction {
+                    after_us,
+                    is_by_probe,
+                });
             }
-            self.is_promoted |= is_won;
+            self.is_certain |= is_won || is_by_probe;
         }
         self.records_seen = now.records.len();
         // The audit begins when the cluster has been healthy for a while, so no election is to come.
-        if self.is_promoted || now.phase == Phase::Audit {
-            vec![Order::Abort]
-        } else {
-            Vec::new()
-        }
+        Vec::from_iter((self.is_certain || now.phase == Phase::Audit).then_some(Order::Abort))
     }
 }
 

@@ -10,7 +10,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-pub use super::trials::{Line, Point, Trial, Trials};
+pub use super::trials::{Exception, Line, Point, Trial, Trials};
 use crate::results::summary::DrillOutcome;
 
 /// Version of the format of `search.json`.

@@ -8,13 +8,17 @@ mod words;
 
 use serde::{Deserialize, Serialize};
 
-use super::trials::{Point, Trial, Trials};
+use super::trials::{Exception, Point, Trial, Trials};
 use crate::results::measures::Value;
 use crate::results::summary::DrillOutcome;
 use crate::statistics::quantile;
 
 /// Version of the format of `tuning.json`.
 pub const SCHEMA_VERSION: u32 = 1;
+
+/// Two replicas can split the votes, and the second election comes four node-timeouts later. Whether one of the few runs of a
+/// value meets that is chance, and would decide the range. So we report such runs separately, unless more than one in so many is one.
+const RARE_ONE_IN: usize = 10;
 
 /// What happens to a master. Each is a line of the [`Trials`], in this order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,6 +55,8 @@ pub struct TuningData {
     pub current_ms: Option<u64>,
     /// The masters that have no replica which could take over.
     pub without_successor: Vec<String>,
+    /// The masters that share their host with all such replicas.
+    pub on_one_host: Vec<String>,
     pub needs: Needs,
     #[serde(flatten)]
     pub trials: Trials,
@@ -121,6 +127,48 @@ impl Needs {
             Experiment::Cut => return None,
         })
     }
+
+    /// The lowest node-timeout from which on the pause is tolerated, and the highest one up to which writes resume in time.
+    /// Both stay below the values with which a probe is faster than a failover.
+    #[must_use]
+    pub fn ends_ms(self, pauses: &[Point], deaths: &[Point]) -> [Option<u64>; 2] {
+        let timeout_ms = |point: &Point| point.position as u64;
+        let fits = |experiment, point: &Point| self.are_met(experiment, &point.runs) == Some(true);
+        let probed = pauses
+            .iter()
+            .position(|point| is_stopped_by_probe(&point.runs));
+        let safe = &pauses[..probed.unwrap_or(pauses.len())];
+        let tolerant = safe
+            .iter()
+            .rev()
+            .take_while(|point| fits(Experiment::Pause, point));
+        let fast = deaths
+            .iter()
+            .take_while(|point| fits(Experiment::Death, point));
+        let mut highest = fast.last().map(timeout_ms);
+        if probed.is_some() {
+            highest = highest.min(safe.last().map(timeout_ms));
+        }
+        [tolerant.last().map(timeout_ms), highest]
+    }
+}
+
+#[must_use]
+pub fn is_stopped_by_probe(runs: &[Trial]) -> bool {
+    runs.iter()
+        .any(|run| run.exception == Some(Exception::StoppedByProbe))
+}
+
+/// The runs that the figures of a value leave out.
+fn rare_runs(runs: &[Trial]) -> Vec<&Trial> {
+    let retried = runs
+        .iter()
+        .filter(|run| run.exception == Some(Exception::SecondElection));
+    let mut retried: Vec<&Trial> = retried.collect();
+    if retried.len() > runs.len().div_ceil(RARE_ONE_IN) || retried.len() == runs.len() {
+        retried.clear();
+    }
+    retried
 }
 
 impl TuningData {
@@ -136,17 +184,14 @@ impl TuningData {
         points.find(|point| point.position as u64 == timeout_ms)
     }
 
-    /// The last of these node-timeouts before one that misses the limit.
-    fn last_that_fits<'a>(
-        &self,
-        experiment: Experiment,
-        points: impl Iterator<Item = &'a Point>,
-    ) -> Option<u64> {
-        let fits = |point: &&Point| self.needs.are_met(experiment, &point.runs) == Some(true);
-        points
-            .take_while(fits)
-            .last()
-            .map(|point| point.position as u64)
+    /// The lowest node-timeout with which a probe stopped a paused master before its failover.
+    fn probed_from_ms(&self) -> Option<u64> {
+        let mut points = self.points(Experiment::Pause).iter();
+        Some(
+            points
+                .find(|point| is_stopped_by_probe(&point.runs))?
+                .position as u64,
+        )
     }
 
     fn row(&self, node_timeout_ms: u64) -> Option<Row> {
@@ -168,14 +213,14 @@ impl Tuning {
     #[must_use]
     pub fn new(data: TuningData) -> Self {
         let timeouts = data.points(Experiment::Cut).iter();
-        let from_above = data.points(Experiment::Pause).iter().rev();
-        let from_below = data.points(Experiment::Death).iter();
+        let [pauses, deaths] = [Experiment::Pause, Experiment::Death].map(|it| data.points(it));
+        let [lowest_ms, highest_ms] = data.needs.ends_ms(pauses, deaths);
         let mut tuning = Self {
             rows: timeouts
                 .filter_map(|point| data.row(point.position as u64))
                 .collect(),
-            lowest_ms: data.last_that_fits(Experiment::Pause, from_above),
-            highest_ms: data.last_that_fits(Experiment::Death, from_below),
+            lowest_ms,
+            highest_ms,
             recommended_ms: None,
             data,
         };
@@ -208,7 +253,11 @@ impl Tuning {
         let distance = |timeout_ms: &u64| (*timeout_ms as f64 / middle).ln().abs();
         let measured = self.rows.iter().map(|row| row.node_timeout_ms).filter(fits);
         let nearest = measured.min_by(|one, other| distance(one).total_cmp(&distance(other)));
-        self.data.current_ms.filter(fits).or(nearest)
+        self.data
+            .current_ms
+            .filter(fits)
+            .or(nearest)
+            .or(Some(lowest))
     }
 
     #[must_use]
@@ -237,7 +286,8 @@ impl Tuning {
 
 impl Spread {
     fn of(experiment: Experiment, runs: &[Trial]) -> Option<Self> {
-        let values = runs.iter().map(|run| {
+        let rare = rare_runs(runs);
+        let values = runs.iter().filter(|run| !rare.contains(run)).map(|run| {
             let (value, at_least) = (run.measured_ms?, run.at_least);
             Some(Value { value, at_least })
         });

@@ -31,6 +31,7 @@ pub(crate) fn data(pause_ms: Option<f64>, resume_within_ms: Option<f64>) -> Tuni
         world: "event".to_owned(),
         current_ms: Some(15_000),
         without_successor: Vec::new(),
+        on_one_host: Vec::new(),
         needs: Needs {
             pause_ms,
             resume_within_ms,
@@ -128,6 +129,34 @@ fn a_value_beyond_one_that_missed_is_not_in_the_range() {
     let mut data = usual();
     data.trials.lines[Experiment::Death as usize].points[2].runs[0].measured_ms = Some(20_000.0);
     assert_eq!(Tuning::new(data).range_ms(), Some((3000, 3000)));
+}
+
+#[test]
+fn rare_second_elections_are_reported_beside_the_range_and_frequent_ones_limit_it() {
+    let with_retries = |count: usize| {
+        let mut data = usual();
+        let runs = &mut data.trials.lines[Experiment::Death as usize].points[2].runs;
+        *runs = vec![runs[0].clone(); 40];
+        for run in &mut runs[..count] {
+            run.measured_ms = Some(20_000.0);
+            run.exception = Some(Exception::SecondElection);
+        }
+        data
+    };
+    let said = ["from 3000 to 6000", "leave out 1 run of 44", "for 20.0 s"];
+    assert_says(with_retries(1), DrillOutcome::Pass, &said, &[]);
+    assert_says(
+        with_retries(5),
+        DrillOutcome::Pass,
+        &["from 3000 to 3000"],
+        &["leave out"],
+    );
+    assert_says(
+        usual(),
+        DrillOutcome::Pass,
+        &[],
+        &["leave out", "probe", "own host"],
+    );
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A tuning in words: the range that fits, a table, and what the figures mean.
 
-use super::{Experiment, Row, Spread, Tuning};
+use super::{Experiment, Row, Spread, Tuning, rare_runs};
 use crate::experiments::brief::{Block, Brief, share_below, troubles};
 use crate::experiments::trials::{Trial, unseen_share};
 use crate::results::summary::DrillOutcome;
@@ -20,6 +20,7 @@ impl Tuning {
     pub fn brief(&self) -> Brief {
         let advice = self.advice();
         let mut blocks = Vec::from_iter((!advice.is_empty()).then_some(Block::Sentences(advice)));
+        blocks.extend(self.cautions());
         blocks.extend(self.endless_run());
         blocks.extend([self.table(), Block::Sentences(self.legend())]);
         blocks.extend(troubles(&self.data.trials));
@@ -49,7 +50,14 @@ impl Tuning {
         if self.outcome() == DrillOutcome::Inconclusive {
             return "Undecided: some runs could not be judged, so this is no advice.".to_owned();
         }
+        let is_probed = self.data.probed_from_ms().is_some();
         let tolerates = |pause: &str| match self.lowest_ms {
+            Some(lowest) if is_probed => format!(
+                "A cluster-node-timeout from {lowest} up to the limit of the probe tolerates {pause}"
+            ),
+            None if is_probed => {
+                format!("No cluster-node-timeout below the limit of the probe tolerates {pause}")
+            }
             Some(lowest) => format!("A cluster-node-timeout of {lowest} or more tolerates {pause}"),
             None => format!("No cluster-node-timeout that ran tolerates {pause}"),
         };
@@ -63,6 +71,7 @@ impl Tuning {
             (Some(pause), Some(resume), Some((lowest, highest))) => format!(
                 "A cluster-node-timeout from {lowest} to {highest} tolerates {pause}, and writes resume {resume}."
             ),
+            (Some(pause), Some(_), None) if self.is_ruled_out_by_probe() => tolerates(&pause) + ".",
             (Some(pause), Some(resume), None) => {
                 format!(
                     "No value does both. {}. {}.",
@@ -76,6 +85,10 @@ impl Tuning {
                 format!("What each cluster-node-timeout does in {}:", self.cluster())
             }
         }
+    }
+
+    fn is_ruled_out_by_probe(&self) -> bool {
+        self.data.probed_from_ms().is_some() && self.lowest_ms.is_none()
     }
 
     fn obstacle(&self) -> String {
@@ -109,7 +122,7 @@ impl Tuning {
             None if needs.pause_ms.is_none() || needs.resume_within_ms.is_none() => sentences.push(
                 "For a recommendation, give both limits, as in --pause 3s --resume-within 12s".to_owned(),
             ),
-            None if self.range_ms().is_none() => sentences.push(
+            None if self.range_ms().is_none() && !self.is_ruled_out_by_probe() => sentences.push(
                 "Shorten the pauses, allow more time, or accept that the longest pauses cause a failover.".to_owned(),
             ),
             None => {}
@@ -121,6 +134,50 @@ impl Tuning {
             );
         }
         sentences
+    }
+
+    /// What the range does not cover.
+    fn cautions(&self) -> Vec<Block> {
+        let mut cautions = Vec::new();
+        if let Some(timeout_ms) = self.data.probed_from_ms() {
+            cautions.push(Block::sentence(format!(
+                "From {timeout_ms} on, the liveness probe stops a paused master before a replica takes over. Without persistence, \
+                 it returns empty and wipes its shard. So these values do not fit, unless you make the probe more patient."
+            )));
+        }
+        let shared = &self.data.on_one_host;
+        if let Some(master) = shared.first() {
+            let others = match shared.len() as u64 - 1 {
+                0 => String::new(),
+                count => format!(", as for {}", counted(count, "other master")),
+            };
+            cautions.push(Block::sentence(format!(
+                "The replicas of {master} are on its own host{others}. If that host fails, no node-timeout helps. These runs \
+                 stop only the master; `redrill rehearse` tries hosts."
+            )));
+        }
+        cautions.extend(self.second_elections());
+        cautions
+    }
+
+    fn second_elections(&self) -> Option<Block> {
+        let points = self.data.points(Experiment::Death);
+        let rare = points.iter().flat_map(|point| {
+            rare_runs(&point.runs)
+                .into_iter()
+                .map(move |run| (point, run))
+        });
+        let rare: Vec<_> = rare.collect();
+        let (point, run) = rare.first()?;
+        let all: usize = points.iter().map(|point| point.runs.len()).sum();
+        let about = format!(
+            "The figures and the range leave out {} of {all}, in which the first election had no winner. With {}, writes then \
+             stopped for {} s. To repeat that run, in the folder of the results:",
+            counted(rare.len() as u64, "run"),
+            point.value,
+            seconds(run.measured_ms?, f64::ceil)
+        );
+        Some(Block::Commands(vec![(about, point.repeat(run.seed))]))
     }
 
     /// How the current value does.
@@ -139,6 +196,13 @@ impl Tuning {
         if is_missed(Experiment::Death) {
             let gap = longest(row.write_gap?);
             faults.push(format!("writes stop for {gap} in the worst run"));
+        }
+        if self
+            .data
+            .probed_from_ms()
+            .is_some_and(|from| current >= from)
+        {
+            faults.push("the probe is faster than a failover".to_owned());
         }
         if !faults.is_empty() {
             return Some(format!(
@@ -192,6 +256,13 @@ impl Tuning {
             return "";
         }
         let timeout_ms = row.node_timeout_ms;
+        if self
+            .data
+            .probed_from_ms()
+            .is_some_and(|from| timeout_ms >= from)
+        {
+            return "probe first";
+        }
         let needs = self.data.needs;
         let is_low = needs
             .pause_ms
@@ -211,7 +282,8 @@ impl Tuning {
         let data = &self.data;
         let runs = data.trials.seeds.len();
         let mut lines = vec![
-            "pause tolerated: no master that paused for this long was replaced".to_owned(),
+            "pause tolerated: no master that paused for this long was replaced or restarted"
+                .to_owned(),
             "writes stop: after a master lost power, for clients that retry at once".to_owned(),
             "losing writes: how long a cut-off master took writes that were then lost".to_owned(),
         ];
@@ -247,9 +319,11 @@ impl Tuning {
         };
         let commands = Experiment::ALL.into_iter().filter_map(|experiment| {
             let point = self.data.point(experiment, timeout_ms)?;
+            let rare = rare_runs(&point.runs);
             let runs = point
                 .runs
                 .iter()
+                .filter(|run| !rare.contains(run))
                 .filter_map(|run| Some((run, run.measured_ms?)));
             let order = |one: &(&Trial, f64), other: &(&Trial, f64)| one.1.total_cmp(&other.1);
             Some(match experiment {

@@ -199,6 +199,37 @@ fn the_figures_of_a_tuning_are_those_of_plain_runs_of_its_commands() {
 }
 
 #[test]
+fn no_node_timeout_is_advised_with_which_a_probe_restarts_a_paused_master_before_its_failover() {
+    let folder = Folder::new();
+    let pods = "[supervisor]\nkind = 'statefulset'\nliveness = { check = 'ping', period = '2s', failures = 3 }";
+    fs::write(folder.0.path().join("pods.toml"), pods).unwrap();
+    let long = folder
+        .run(
+            "tune pods.toml --seeds 3 --pause 10s --resume-within 30s",
+            100,
+        )
+        .out;
+    assert!(long.contains("wipes") && !long.contains("Take "), "{long}");
+    folder.run(
+        "tune pods.toml --seeds 3 --pause 1s --resume-within 30s --out out",
+        0,
+    );
+    assert!(folder.json("out/tuning.json")["highest_ms"].as_u64() < Some(7000));
+}
+
+#[test]
+fn a_tuning_warns_of_a_shard_on_one_host_and_cuts_off_a_master_that_can_be_replaced() {
+    let options = "--set cluster.hosts={a='a'} --set config.r1.cluster-replica-no-failover=yes";
+    let printed = Folder::new()
+        .run(&format!("tune --seeds 1 {options}"), 100)
+        .out;
+    assert!(
+        printed.contains("replicas of m2 are on its own host") && !printed.contains("none seen"),
+        "{printed}"
+    );
+}
+
+#[test]
 fn a_tuning_looks_below_its_table_for_both_limits() {
     let printed = Folder::new()
         .run("tune --seeds 2 --pause 200ms --resume-within 2100ms", 0)

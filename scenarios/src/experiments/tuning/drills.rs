@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use redrill_reports::measures::{Measures, Value};
-use redrill_reports::search::Trial;
+use redrill_reports::search::{Exception, Trial};
 use redrill_reports::summary::{DrillOutcome, Invocation, Issue, ON_CLUSTER, RunSummary};
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::Experiment;
@@ -18,10 +18,10 @@ use redrill_sim::trace::Phase;
 use toml::{Table, Value as Toml};
 
 use super::early_end::{Awaited, EarlyEnd};
-use crate::advice::layout::Layout;
+use crate::advice::layout::{Layout, Place};
 use crate::advice::trial::{client_name, seconds};
 use crate::drill::written::{NewDrill, NewStep};
-use crate::experiments::breaking_point::{BreakingPoint, until_failover};
+use crate::experiments::breaking_point::{BreakingPoint, first_reaction};
 use crate::run::finished::FinishedRun;
 use crate::run::judge::judge;
 
@@ -99,20 +99,41 @@ impl Drills {
             .collect()
     }
 
-    pub(super) fn without_successor(&self) -> Vec<String> {
-        let layout = &self.layout;
-        let mut masters = layout.masters();
-        masters.retain(|master| {
-            !layout
-                .replicas_of(*master)
-                .into_iter()
-                .any(|it| layout.may_stand(it))
-        });
-        layout
-            .names(&masters)
+    fn successors(&self, master: usize) -> Vec<usize> {
+        let mut replicas = self.layout.replicas_of(master);
+        replicas.retain(|replica| self.layout.may_stand(*replica));
+        replicas
+    }
+
+    fn masters(&self, is_meant: impl Fn(usize) -> bool) -> Vec<String> {
+        let masters = self
+            .layout
+            .masters()
             .into_iter()
-            .map(str::to_owned)
+            .filter(|master| is_meant(*master));
+        masters
+            .map(|master| self.layout.name(master).to_owned())
             .collect()
+    }
+
+    pub(super) fn without_successor(&self) -> Vec<String> {
+        self.masters(|master| self.successors(master).is_empty())
+    }
+
+    /// The masters whose host also has all replicas that could take over.
+    pub(super) fn on_one_host(&self) -> Vec<String> {
+        let mut hosts = self.layout.places();
+        hosts.retain(|place| place.kind == "host");
+        self.masters(|master| {
+            let successors = self.successors(master);
+            let has_all = |host: &Place| {
+                successors
+                    .iter()
+                    .chain([&master])
+                    .all(|node| host.nodes.contains(node))
+            };
+            !successors.is_empty() && hosts.iter().any(has_all)
+        })
     }
 
     pub(super) fn files(&self) -> Vec<(String, String)> {
@@ -167,7 +188,10 @@ impl Drills {
                 client(&[("per-master", 1.into()), ("hedge", "50ms".into()), rate]),
             ),
             Experiment::Cut => {
-                let master = layout.name(layout.masters().first().copied().unwrap_or(0));
+                // Without a successor, a master loses nothing.
+                let masters = layout.masters().into_iter();
+                let master = masters.min_by_key(|master| self.successors(*master).is_empty());
+                let master = layout.name(master.unwrap_or(0));
                 let groups: Vec<Toml> = vec![vec![master, &name].into(), "rest".into()];
                 let keys = [
                     ("count", 1.into()),
@@ -243,14 +267,18 @@ fn tolerated_pause(
     begins_us: u64,
     times: Times,
 ) -> Result<Trial, RunError> {
+    let mut is_by_probe = false;
     let point = BreakingPoint::search(SHORTEST_PAUSE_US..times.longest_fault_us, |lasts_us| {
         scenario.steps[0].lasts_us = Some(lasts_us);
         scenario.duration_us = begins_us + lasts_us + 1;
-        Ok(until_failover(&scenario, seed)?.map(|marked_us| marked_us.saturating_sub(begins_us)))
+        let reaction = first_reaction(&scenario, seed)?;
+        is_by_probe |= reaction.is_some_and(|it| it.is_by_probe);
+        Ok(reaction.map(|it| it.after_us.saturating_sub(begins_us)))
     })?;
     let mut trial = Trial::new(seed, DrillOutcome::Pass, None);
     trial.measured_ms = Some(point.harmless_us.map_or(0.0, |us| (us / 1000) as f64));
     trial.at_least = point.harmful_us.is_none();
+    trial.exception = is_by_probe.then_some(Exception::StoppedByProbe);
     Ok(trial)
 }
 
@@ -264,6 +292,11 @@ fn write_gap(scenario: &Scenario, seed: u64) -> Result<Trial, RunError> {
         &summary,
         gaps.max_by(|one, other| one.value.total_cmp(&other.value)),
     );
+    // A replica waits for its votes for two node-timeouts, and then as long again before it asks once more.
+    let patience_ms = 2.0 * scenario.config.cluster_node_timeout_ms.max(1000) as f64;
+    let mut failovers = summary.measures.iter().flat_map(|run| &run.failovers);
+    let is_retried = failovers.any(|failover| failover.vote_ms() > Some(patience_ms));
+    trial.exception = is_retried.then_some(Exception::SecondElection);
     let outages = summary.measures.iter().flat_map(|run| &run.outages);
     let endless = outages
         .filter(|outage| outage.is_open)

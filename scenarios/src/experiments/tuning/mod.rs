@@ -9,7 +9,9 @@ use std::ops::Range;
 
 use redrill_reports::search::{Line, Point, Trial};
 use redrill_reports::sweep::NODE_TIMEOUT;
-use redrill_reports::tuning::{Experiment, Needs, SCHEMA_VERSION, Tuning, TuningData};
+use redrill_reports::tuning::{
+    Experiment, Needs, SCHEMA_VERSION, Tuning, TuningData, is_stopped_by_probe,
+};
 use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
 
@@ -143,6 +145,7 @@ impl Tuner {
             world: world.name().to_owned(),
             current_ms: self.current_ms,
             without_successor: self.drills.without_successor(),
+            on_one_host: self.drills.on_one_host(),
             needs: self.needs,
             trials: bench.finish(lines),
         })))
@@ -151,59 +154,74 @@ impl Tuner {
     fn lines(&self, bench: &mut Bench<'_>) -> Result<Vec<Line>, Halt> {
         let timeouts = TIMEOUTS.into_iter().chain(self.current_ms);
         let mut rows: BTreeSet<usize> = timeouts.map(|ms| self.scale.index_of(ms as f64)).collect();
-        let pause = self.around_limit(bench, Experiment::Pause, &rows)?;
-        let death = self.around_limit(bench, Experiment::Death, &rows)?;
-        if let (Some(lowest), Some(highest)) = (pause.fitting.first(), death.fitting.last())
+        let mut added = [
+            self.around_limit(bench, Experiment::Pause, &rows)?,
+            self.around_limit(bench, Experiment::Death, &rows)?,
+            BTreeSet::new(),
+        ];
+        let mut scouted = |experiment: Experiment| {
+            let indexes = &mut added[experiment as usize];
+            indexes.extend(&rows);
+            let runs = bench.scouted(experiment as usize, &self.values(indexes))?;
+            Ok(self.points(experiment, indexes, runs))
+        };
+        let (pauses, deaths) = (scouted(Experiment::Pause)?, scouted(Experiment::Death)?);
+        if let [Some(lowest), Some(highest)] = self.needs.ends_ms(&pauses, &deaths)
             && lowest <= highest
         {
-            rows.insert(self.round_middle(*lowest..*highest));
+            let [lowest, highest] = [lowest, highest].map(|ms| self.scale.index_of(ms as f64));
+            rows.insert(self.round_middle(lowest..highest));
         }
-        let added = [pause.chosen, death.chosen, BTreeSet::new()];
-        let lines = Experiment::ALL
-            .into_iter()
-            .zip(added)
-            .map(|(experiment, added)| {
-                let indexes: Vec<usize> = rows.union(&added).copied().collect();
-                let values: Vec<String> = indexes
-                    .iter()
-                    .map(|index| self.scale.text(*index))
-                    .collect();
-                let runs = bench.all(experiment as usize, &values)?;
-                let points = indexes
-                    .iter()
-                    .zip(values)
-                    .zip(runs)
-                    .map(|((index, value), runs)| {
-                        let timeout_ms = self.scale.number(*index);
-                        Point::new(
-                            value,
-                            timeout_ms,
-                            self.drills.command(experiment, timeout_ms as u64),
-                            runs,
-                        )
-                    });
-                Ok(Line::new(experiment.name().to_owned(), points.collect()))
-            });
+        let lines = Experiment::ALL.into_iter().zip(added);
+        let lines = lines.map(|(experiment, mut indexes)| {
+            indexes.extend(&rows);
+            let runs = bench.all(experiment as usize, &self.values(&indexes))?;
+            let points = self.points(experiment, &indexes, runs);
+            Ok(Line::new(experiment.name().to_owned(), points))
+        });
         lines.collect()
     }
 
-    /// Finds the node-timeout at which an experiment begins to miss its limit, if it has one.
+    fn values(&self, indexes: &BTreeSet<usize>) -> Vec<String> {
+        indexes
+            .iter()
+            .map(|index| self.scale.text(*index))
+            .collect()
+    }
+
+    fn points(
+        &self,
+        experiment: Experiment,
+        indexes: &BTreeSet<usize>,
+        runs: Vec<Vec<Trial>>,
+    ) -> Vec<Point> {
+        let points = indexes.iter().zip(runs).map(|(index, runs)| {
+            let timeout_ms = self.scale.number(*index);
+            let command = self.drills.command(experiment, timeout_ms as u64);
+            Point::new(self.scale.text(*index), timeout_ms, command, runs)
+        });
+        points.collect()
+    }
+
+    /// Indexes into the scale, around the node-timeout at which an experiment begins to miss its limit.
     fn around_limit(
         &self,
         bench: &mut Bench<'_>,
         experiment: Experiment,
         rows: &BTreeSet<usize>,
-    ) -> Result<AroundLimit, Halt> {
+    ) -> Result<BTreeSet<usize>, Halt> {
         let limit_ms = match experiment {
             Experiment::Pause => self.needs.pause_ms,
             Experiment::Death | Experiment::Cut => self.needs.resume_within_ms,
         };
         let Some(limit_ms) = limit_ms.filter(|_| self.drills.without_successor().is_empty()) else {
-            return Ok(AroundLimit::default());
+            return Ok(BTreeSet::new());
         };
         let fits = |runs: &[Trial]| self.needs.are_met(experiment, runs) == Some(true);
         let level = |runs: &[Trial]| {
-            if fits(runs) {
+            if is_stopped_by_probe(runs) {
+                Level::AllFail
+            } else if fits(runs) {
                 Level::NoneFail
             } else {
                 Level::FewFail
@@ -218,14 +236,7 @@ impl Tuner {
         let mut first = rows.clone();
         first.extend((!is_enclosed).then_some(ends[0]));
         first.extend((ends[1] > highest).then_some(ends[1]));
-        let chosen = bench.refine(experiment as usize, &self.scale, first, &level)?;
-        let values: Vec<String> = chosen.iter().map(|index| self.scale.text(*index)).collect();
-        let runs = bench.scouted(experiment as usize, &values)?;
-        let fitting = chosen.iter().zip(runs).filter(|(_, runs)| fits(runs));
-        Ok(AroundLimit {
-            fitting: fitting.map(|(index, _)| *index).collect(),
-            chosen,
-        })
+        bench.refine(experiment as usize, &self.scale, first, &level)
     }
 
     /// The roundest value in the middle third of a range.
@@ -246,12 +257,4 @@ impl Tuner {
             .min_by_key(roundness)
             .unwrap_or(middle)
     }
-}
-
-/// Indexes into the scale of node-timeouts.
-#[derive(Default)]
-struct AroundLimit {
-    chosen: BTreeSet<usize>,
-    /// Those of them with which all scouts met the limit.
-    fitting: Vec<usize>,
 }

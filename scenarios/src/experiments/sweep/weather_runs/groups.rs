@@ -161,11 +161,16 @@ impl Group {
     }
 }
 
-/// The shortest silence that can get a node suspected. It is a little less than the node-timeout, because a ping and its answer
-/// take time too.
+/// The shortest silence that can get a node suspected, or stopped by its liveness probe. It is a little less than their
+/// timeouts, because a ping and its answer take time too.
 pub(super) fn suspected_us(scenario: &Scenario) -> u64 {
     const ROUND_TRIP_US: u64 = 100_000;
-    let timeout_us = scenario.config.node_timeout_us();
+    let supervisors = scenario.deployment.supervisors.iter();
+    let probes = supervisors.filter_map(|supervisor| supervisor.template.liveness.as_ref());
+    let patience_us = probes.map(|probe| {
+        u64::from(probe.failures.saturating_sub(1)) * probe.period_us + probe.timeout_us
+    });
+    let timeout_us = patience_us.fold(scenario.config.node_timeout_us(), u64::min);
     timeout_us - ROUND_TRIP_US.min(timeout_us / 10)
 }
 

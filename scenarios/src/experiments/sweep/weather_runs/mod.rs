@@ -30,7 +30,7 @@ use redrill_sim::weather::{
 };
 use redrill_sim::{RunError, WorldKind, run};
 
-use crate::experiments::breaking_point::{BreakingPoint, until_failover};
+use crate::experiments::breaking_point::{BreakingPoint, first_reaction};
 use groups::{Class, Group, Member};
 
 /// Longer faults end after this time in a run. What they cause has happened by then.
@@ -204,7 +204,8 @@ impl Risks {
             scenario.duration_us = begins_us + lasts_us;
             let faults = all_faults(&scenario, seed)?;
             delay_load(&mut scenario, &faults);
-            let found_us = until_failover(&scenario, seed)?.map(|us| us.saturating_sub(begins_us));
+            let reaction = first_reaction(&scenario, seed)?;
+            let found_us = reaction.map(|it| it.after_us.saturating_sub(begins_us));
             marked_us = marked_us.or(found_us);
             Ok(found_us)
         })
