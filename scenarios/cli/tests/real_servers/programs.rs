@@ -520,3 +520,29 @@ while isinstance(send(['GET', 'b']), Exception): time.sleep(0.1)",
         assert_eq!(done.code, 0, "{}{}", done.out, done.err);
     }
 }
+
+#[test]
+fn a_search_finds_the_pause_that_outlasts_the_timeout_of_a_program() {
+    needs!(RedisServer, RedisPy);
+    let drill = Drill::new("[[step]]\nat = '1s'\nstall = 'm3'\nfor = '100ms'\n");
+    let command = drill.python(
+        "host, port = os.environ['REDRILL_NODES'].split(',')[2].split(':')
+it = socket.create_connection((host, port), timeout=0.5)
+while True:
+    it.sendall(b'SET {a} 1\\r\\n')
+    it.recv(99)
+    time.sleep(0.05)",
+    );
+    let search = "sweep d.toml --find step.1.for=400ms..600ms --seeds 1 --out o --client";
+    let arguments = Vec::from_iter(search.split(' ').chain([command.as_str()]));
+    let done = redrill(drill.0.path(), &arguments);
+    assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+    let found: Value = serde_json::from_str(&drill.read("o/search.json")).unwrap();
+    let [tolerated, failing] = [0, 1].map(|index| &found["ranges"][0][index]);
+    assert_eq!(
+        [&tolerated["missed"], &failing["missed"]],
+        ["never", "always"]
+    );
+    let from_ms = failing["positions"][0].as_f64().unwrap();
+    assert!((500.0..=570.0).contains(&from_ms), "{}", done.out);
+}
