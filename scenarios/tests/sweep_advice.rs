@@ -199,6 +199,24 @@ fn a_comparison_counts_the_writes_that_the_weather_loses() {
 }
 
 #[test]
+fn writes_that_the_end_of_a_short_drill_loses_are_explained() {
+    let is_explained = |duration: &str| {
+        let drill = FAILURE
+            .replace("restart-after = '5s'\n", "")
+            .replace("8s", duration);
+        let options = Options {
+            set: vec!["config.cluster-node-timeout=1000,5000".to_owned()],
+            seeds: Some(0..4),
+            ..Options::default()
+        };
+        let sweep = Sweep::parse(&drill, &options).unwrap();
+        let swept = sweep.run(&Finished::default(), |_, _| Ok(())).unwrap();
+        table::render(&swept, false).contains("`duration`")
+    };
+    assert!(is_explained("4s") && !is_explained("15s"));
+}
+
+#[test]
 fn a_lower_bound_misses_only_the_limits_below_it() {
     // Nobody takes over, and the drill ends 7 s after the crash.
     let judgement = |objective: String| {

@@ -5,7 +5,7 @@ use super::{NONE, Page};
 use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::total::Cost;
 use crate::experiments::sweep::{Sweep, Total};
-use crate::results::measures::Value;
+use crate::results::measures::{Measures, Value};
 use crate::text::counted;
 
 impl Page<'_> {
@@ -144,11 +144,34 @@ impl Page<'_> {
         }
         self.missing_failovers();
         self.causes_of_losses();
+        self.losses_at_the_end();
         if !data.has_weather && sweep.advice.not_tested.is_empty() {
             self.line(
                 "  This drill has no weather, so it cannot show how often a healthy master is replaced. \
                  Add [weather] before you choose a low node-timeout.",
             );
+        }
+    }
+
+    /// The end of a drill undoes its faults. A master that returns empty then loses what a failover would have kept.
+    fn losses_at_the_end(&mut self) {
+        let is_cut_short = |run: &Measures| {
+            let mut outages = run.outages.iter();
+            run.lost_acked_writes > 0
+                && outages.any(|it| it.is_open && it.step.is_some() && !it.failed_over)
+        };
+        let mut configurations = self.sweep.data.configurations.iter();
+        let first = configurations.position(|configuration| {
+            let runs = configuration.runs.iter();
+            runs.filter_map(|run| run.measures.as_ref())
+                .any(is_cut_short)
+        });
+        if let Some(index) = first {
+            self.line(&format!(
+                "  With {}, a run lost writes and ended before a failover. Its end undid the faults, which may be what \
+                 lost them. If the failover only needed more time, set a longer `duration`.",
+                self.words(index)
+            ));
         }
     }
 
