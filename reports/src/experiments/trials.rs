@@ -74,8 +74,10 @@ pub struct Trial {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Exception {
-    /// A liveness probe stopped the paused master before the cluster marked it FAIL.
+    /// A liveness probe stopped the paused master before the cluster marked it FAIL. It can return without its data.
     StoppedByProbe,
+    /// The same, but it returns with its data.
+    RestartedWithData,
     /// The first election had no winner.
     SecondElection,
 }

@@ -184,14 +184,18 @@ impl TuningData {
         points.find(|point| point.position as u64 == timeout_ms)
     }
 
-    /// The lowest node-timeout with which a probe stopped a paused master before its failover.
+    /// The lowest node-timeout with which a probe can wipe the shard of a paused master.
     fn probed_from_ms(&self) -> Option<u64> {
-        let mut points = self.points(Experiment::Pause).iter();
-        Some(
-            points
-                .find(|point| is_stopped_by_probe(&point.runs))?
-                .position as u64,
-        )
+        self.lowest_with_ms(Exception::StoppedByProbe)
+    }
+
+    fn lowest_with_ms(&self, exception: Exception) -> Option<u64> {
+        let has_it = |point: &&Point| {
+            let mut runs = point.runs.iter();
+            runs.any(|run| run.exception == Some(exception))
+        };
+        let point = self.points(Experiment::Pause).iter().find(has_it)?;
+        Some(point.position as u64)
     }
 
     fn row(&self, node_timeout_ms: u64) -> Option<Row> {

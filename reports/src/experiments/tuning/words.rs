@@ -2,7 +2,7 @@
 
 use super::{Experiment, Row, Spread, Tuning, rare_runs};
 use crate::experiments::brief::{Block, Brief, share_below, troubles};
-use crate::experiments::trials::{Trial, unseen_share};
+use crate::experiments::trials::{Exception, Trial, unseen_share};
 use crate::results::summary::DrillOutcome;
 use crate::text::table::Side;
 use crate::text::{bound, counted, world};
@@ -141,8 +141,15 @@ impl Tuning {
         let mut cautions = Vec::new();
         if let Some(timeout_ms) = self.data.probed_from_ms() {
             cautions.push(Block::sentence(format!(
-                "From {timeout_ms} on, the liveness probe stops a paused master before a replica takes over. Without persistence, \
-                 it returns empty and wipes its shard. So these values do not fit, unless you make the probe more patient."
+                "From {timeout_ms} on, the liveness probe stops a paused master before a replica takes over. Without an \
+                 append-only file, it returns empty or with old data, and wipes its shard. So these values do not fit, unless you \
+                 make the probe more patient."
+            )));
+        }
+        if let Some(timeout_ms) = self.data.lowest_with_ms(Exception::RestartedWithData) {
+            cautions.push(Block::sentence(format!(
+                "From {timeout_ms} on, the liveness probe restarts a paused master before a replica takes over. It returns with \
+                 its data. To tolerate longer pauses, make the probe more patient."
             )));
         }
         let shared = &self.data.on_one_host;

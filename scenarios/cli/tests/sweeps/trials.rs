@@ -218,6 +218,27 @@ fn no_node_timeout_is_advised_with_which_a_probe_restarts_a_paused_master_before
 }
 
 #[test]
+fn a_probe_rules_out_no_node_timeout_if_the_master_returns_with_its_data() {
+    let folder = Folder::new();
+    let pods = "config.appendonly = 'yes'\n[supervisor]\nkind = 'statefulset'\n\
+                liveness = { check = 'ping', period = '2s', failures = 3 }";
+    fs::write(folder.0.path().join("pods.toml"), pods).unwrap();
+    let tune = "tune pods.toml --seeds 2 --pause 4s --resume-within 30s";
+    let printed = folder.run(&format!("{tune} --out kept"), 0).out;
+    assert!(folder.json("kept/tuning.json")["highest_ms"].as_u64() >= Some(15_000));
+    assert!(
+        printed.contains("patient") && !printed.contains("wipes"),
+        "{printed}"
+    );
+    let tune = tune.replace("4s", "1s");
+    folder.run(
+        &format!("{tune} --set supervisor.volume=none --out lost"),
+        0,
+    );
+    assert!(folder.json("lost/tuning.json")["highest_ms"].as_u64() < Some(7000));
+}
+
+#[test]
 fn a_tuning_warns_of_a_shard_on_one_host_and_cuts_off_a_master_that_can_be_replaced() {
     let options = "--set cluster.hosts={a='a'} --set config.r1.cluster-replica-no-failover=yes";
     let printed = Folder::new()

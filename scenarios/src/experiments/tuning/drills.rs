@@ -13,6 +13,7 @@ use redrill_reports::tuning::Experiment;
 use redrill_sim::RunError;
 use redrill_sim::live::run_steered;
 use redrill_sim::plan::Plan;
+use redrill_sim::scenario::deployment::Volume;
 use redrill_sim::scenario::{Measure, Scenario};
 use redrill_sim::trace::Phase;
 use toml::{Table, Value as Toml};
@@ -136,6 +137,25 @@ impl Drills {
         })
     }
 
+    /// What it means if a probe restarts a master. Unless every node is known to keep its data, it can be a loss.
+    fn by_probe(&self) -> Exception {
+        let layout = &self.layout;
+        let keeps_data = |node| {
+            let supervisor = layout.scenario.deployment.supervisor_of(node);
+            layout.scenario.config_of(node).appendonly
+                && layout.is_certain(node, "appendonly")
+                && supervisor.is_none_or(|it| it.template.volume != Volume::None)
+        };
+        let mut changes = layout.next_start.differences.iter();
+        let is_lasting = !layout.has_unknown("next-start.appendonly")
+            && !changes.any(|change| change.directive == "appendonly");
+        if is_lasting && (0..layout.nodes().len()).all(keeps_data) {
+            Exception::RestartedWithData
+        } else {
+            Exception::StoppedByProbe
+        }
+    }
+
     pub(super) fn files(&self) -> Vec<(String, String)> {
         let drills = Experiment::ALL.map(|experiment| {
             let drill = self
@@ -246,7 +266,7 @@ impl Drills {
         };
         let begins_us = Plan::new(&scenario, seed)?.steps[0].due_us.unwrap_or(0);
         let trial = match experiment {
-            Experiment::Pause => tolerated_pause(scenario, seed, begins_us, times),
+            Experiment::Pause => tolerated_pause(scenario, seed, begins_us, times, self.by_probe()),
             Experiment::Death => write_gap(&scenario, seed),
             Experiment::Cut => losing_time(&scenario, seed, begins_us),
         };
@@ -266,6 +286,7 @@ fn tolerated_pause(
     seed: u64,
     begins_us: u64,
     times: Times,
+    by_probe: Exception,
 ) -> Result<Trial, RunError> {
     let mut is_by_probe = false;
     let point = BreakingPoint::search(SHORTEST_PAUSE_US..times.longest_fault_us, |lasts_us| {
@@ -278,7 +299,7 @@ fn tolerated_pause(
     let mut trial = Trial::new(seed, DrillOutcome::Pass, None);
     trial.measured_ms = Some(point.harmless_us.map_or(0.0, |us| (us / 1000) as f64));
     trial.at_least = point.harmful_us.is_none();
-    trial.exception = is_by_probe.then_some(Exception::StoppedByProbe);
+    trial.exception = is_by_probe.then_some(by_probe);
     Ok(trial)
 }
 
