@@ -174,7 +174,7 @@ fn why(issue: Issue<'_>, run: &RunSummary) -> String {
             let reason = match (&limit.why_incomplete, limit.at_least) {
                 (Some(why), _) => why,
                 (None, true) => {
-                    "the run has only a lower bound. It needs a longer duration, or clients that try more often"
+                    "the run has only a lower bound. The fault or the run ended too early to measure it, or clients try too rarely"
                 }
                 (None, false) => "the run has no such value",
             };
