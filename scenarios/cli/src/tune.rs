@@ -68,6 +68,12 @@ pub(crate) struct TuneArguments {
     jobs: Option<NonZeroUsize>,
 }
 
+impl TuneArguments {
+    fn file(&self) -> Option<&PathBuf> {
+        self.drill.as_ref().or(self.cluster.as_ref())
+    }
+}
+
 /// A limit, as it was written.
 #[derive(Clone, Debug)]
 struct Time {
@@ -96,7 +102,7 @@ pub(crate) fn tune(arguments: &TuneArguments) -> Result<Exit, Exit> {
     let shard = super::sweep::shard(arguments.shard)?;
     let servers = arguments.servers.find()?;
     let changes = super::changes(None, arguments.engine, &arguments.set);
-    let file = arguments.drill.as_ref().or(arguments.cluster.as_ref());
+    let file = arguments.file();
     let drill = files::checked(match file {
         Some(file) => Drill::from_file_on(file, &changes, servers),
         None => Drill::default_cluster(&changes, servers),
@@ -141,8 +147,7 @@ pub(crate) fn tune(arguments: &TuneArguments) -> Result<Exit, Exit> {
 /// The command that reproduces the tuning.
 fn command(arguments: &TuneArguments) -> String {
     let mut words = vec!["redrill".to_owned(), "tune".to_owned()];
-    let file = arguments.drill.as_ref().or(arguments.cluster.as_ref());
-    words.extend(file.map(|file| file.display().to_string()));
+    words.extend(arguments.file().map(|file| file.display().to_string()));
     let mut option = |name: &str, value: String| words.extend([name.to_owned(), value]);
     if let Some(pause) = &arguments.pause {
         option("--pause", pause.text.clone());

@@ -155,8 +155,11 @@ impl Needs {
 
 #[must_use]
 pub fn is_stopped_by_probe(runs: &[Trial]) -> bool {
-    runs.iter()
-        .any(|run| run.exception == Some(Exception::StoppedByProbe))
+    has_exception(runs, Exception::StoppedByProbe)
+}
+
+fn has_exception(runs: &[Trial], exception: Exception) -> bool {
+    runs.iter().any(|run| run.exception == Some(exception))
 }
 
 /// The runs that the figures of a value leave out.
@@ -190,11 +193,8 @@ impl TuningData {
     }
 
     fn lowest_with_ms(&self, exception: Exception) -> Option<u64> {
-        let has_it = |point: &&Point| {
-            let mut runs = point.runs.iter();
-            runs.any(|run| run.exception == Some(exception))
-        };
-        let point = self.points(Experiment::Pause).iter().find(has_it)?;
+        let mut points = self.points(Experiment::Pause).iter();
+        let point = points.find(|point| has_exception(&point.runs, exception))?;
         Some(point.position as u64)
     }
 
