@@ -218,7 +218,7 @@ fn writes_that_the_end_of_a_short_drill_loses_are_explained() {
 
 #[test]
 fn a_lower_bound_misses_only_the_limits_below_it() {
-    // Nobody takes over, and the drill ends 7 s after the crash.
+    // No replica takes over, and the drill ends 7 s after the crash.
     let judgement = |objective: String| {
         let more = "[config.r1]\ncluster-replica-no-failover = 'yes'";
         let drill = format!("{FAILURE}{more}").replace("restart-after = '5s'\n", "");

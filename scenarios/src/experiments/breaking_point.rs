@@ -7,7 +7,7 @@
 //! after that mark the election usually goes ahead. So the breaking point of a pause is right there, and one run on each side
 //! confirms it. That of a cut is earlier, because TCP stays silent after the cut has ended. We find it by bisection.
 //!
-//! These runs ask only about elections. So they have little load, nobody judges them, and they end with the promotion.
+//! These runs ask only about elections. So they have little load, skip the checkers, and end with the promotion.
 
 use std::ops::Range;
 

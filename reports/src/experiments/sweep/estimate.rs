@@ -13,7 +13,7 @@ use super::weather_runs::DAYS_PER_YEAR;
 /// The variance allows for a seed with up to so many times the events of the highest one.
 const COVERED: f64 = 1.5;
 
-/// What one run found, and for how many faults per year it stands within its seed.
+/// What one run found, and its weight: the faults per year that it represents within its seed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Draw {
     weight: f64,
@@ -33,8 +33,8 @@ pub(super) struct Estimate {
     /// Number of values above 0, and their sum without weights.
     events: u64,
     amount: f64,
-    /// The most faults per year for which a run stands in which nothing happened. If nearly every seed has an event, only the
-    /// part that would take a seed far beyond all others, because the variance has the rest.
+    /// The highest weight among the runs without an event. If nearly every seed has an event, the variance already covers most
+    /// of that weight. Then we keep only the part that would put a seed far above all others.
     idle_weight: f64,
     /// What a seed with an event usually adds, times the share of the seeds without one.
     idle_amount: f64,
@@ -119,7 +119,7 @@ impl Estimate {
     }
 }
 
-/// The most faults per year for which some runs of one seed stand together.
+/// The highest sum of the weights of the counted runs of one seed.
 fn greatest_weight(seeds: &[Vec<Draw>], counts: fn(&&Draw) -> bool) -> f64 {
     let weights = seeds.iter().map(|draws| {
         let counted = draws.iter().filter(counts);

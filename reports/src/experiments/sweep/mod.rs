@@ -196,7 +196,7 @@ impl Axis {
         self.path.rsplit('.').next().unwrap_or(&self.path)
     }
 
-    /// Whether it varies what happens to the cluster, which nobody can choose.
+    /// Whether it varies the faults of the drill instead of a setting.
     pub(crate) fn is_fault(&self) -> bool {
         let table = self.path.split('.').next();
         self.values.len() > 1 && matches!(table, Some("step" | "weather" | "duration"))

@@ -1,7 +1,7 @@
 //! Short runs with one more fault of the weather, and the yearly rates that follow from them.
 //!
-//! A run stands for a known number of faults per year, its weight. So the weighted sum of what the runs of a seed found is an
-//! estimate of the rate, and [`Estimate`] makes one with an interval from those of all seeds.
+//! Each run has a weight: the number of faults per year that it represents. The weighted sum over the runs of one seed
+//! estimates the rate. [`Estimate`] combines the sums of all seeds, and adds an interval.
 
 use redrill_sim::checkers::{Findings, Verdict};
 use redrill_sim::scenario::{Measure, Unit};

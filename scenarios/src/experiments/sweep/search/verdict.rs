@@ -153,7 +153,7 @@ fn for_one_run(goal: &Goal) -> Result<Expectation, InvalidDrill> {
 }
 
 /// A fault that is too short for a failover has no failover time, and so stays below any limit. That differs from an outage
-/// that nobody has measured.
+/// that no client has measured.
 fn had_no_occasion(limit: &Expectation, result: &EvaluatedExpectation, run: &Measures) -> bool {
     let is_upper = matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual);
     let is_unmeasured =

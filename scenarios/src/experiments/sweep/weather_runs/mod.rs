@@ -61,7 +61,7 @@ pub(super) struct Risks {
     window_us: u64,
 }
 
-/// One run that stands for some faults of a year.
+/// One run, which represents `per_year` faults.
 struct Sample<'a> {
     kind: WeatherRunKind,
     members: &'a [Member],
