@@ -1,7 +1,7 @@
 //! Why saved results cannot be read.
 
 /// A file does not contain results that can be read.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 pub enum BadResults {
     #[error("{}", why_no_json(.0))]
     NotJson(serde_json::Error),
@@ -22,6 +22,8 @@ pub enum BadResults {
         known: u32,
     },
 }
+
+redrill_sim::debug_as_display!(BadResults);
 
 fn why_no_json(error: &serde_json::Error) -> String {
     match error.line() {

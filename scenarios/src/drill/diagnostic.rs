@@ -408,11 +408,6 @@ impl fmt::Display for InvalidDrill {
     }
 }
 
-/// Same as `Display`, so that a test that returns this error prints readable messages.
-impl fmt::Debug for InvalidDrill {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, formatter)
-    }
-}
+redrill_sim::debug_as_display!(InvalidDrill);
 
 impl std::error::Error for InvalidDrill {}

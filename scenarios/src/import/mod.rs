@@ -77,7 +77,7 @@ pub use settings::{AVAILABILITY_ZONE, HOST_SETTINGS, NodeSettings, settings};
 pub use text::Text;
 
 /// An error that prevents the import.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ImportError {
     /// The text is not valid.
     #[error(transparent)]
@@ -139,6 +139,8 @@ pub enum ImportError {
         pattern: Unused<String>,
     },
 }
+
+redrill_sim::debug_as_display!(ImportError);
 
 impl ImportError {
     /// The error with its position in `text`. `shown` is the name of the text in messages.

@@ -9,7 +9,7 @@ use redrill_sim::limits::RUNS;
 use crate::drill::unused::Unused;
 
 /// An error that prevented a drill from running.
-#[derive(Clone, PartialEq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, thiserror::Error)]
 pub enum RunDrillError {
     /// The range of seeds is empty, or too long.
     #[error("{}", bad_range(.0))]
@@ -24,6 +24,8 @@ pub enum RunDrillError {
     #[error("{0}")]
     Impossible(Unused<RunError>),
 }
+
+redrill_sim::debug_as_display!(RunDrillError);
 
 /// Why a drill cannot run with these seeds.
 fn bad_range(seeds: &Range<u64>) -> String {

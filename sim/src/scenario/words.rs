@@ -168,3 +168,17 @@ impl Wording<'_> {
         }
     }
 }
+
+/// Lets an error print its sentence in a test that returns it with `?`, or calls `unwrap()`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! debug_as_display {
+    ($error:ty) => {
+        impl std::fmt::Debug for $error {
+            fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                std::fmt::Display::fmt(self, formatter)
+            }
+        }
+    };
+}
+pub(crate) use debug_as_display;

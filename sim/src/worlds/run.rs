@@ -36,7 +36,7 @@ pub struct Run {
 }
 
 /// Why a run has no result.
-#[derive(Clone, PartialEq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, thiserror::Error)]
 pub enum RunError {
     #[error(transparent)]
     Plan(#[from] PlanError),
@@ -66,6 +66,8 @@ pub enum RunError {
     #[error("{0}")]
     Threads(String),
 }
+
+crate::scenario::words::debug_as_display!(RunError);
 
 /// Runs a scenario once. The same scenario, seed and world always give the same event log, byte for
 /// byte, in any build and on any thread.

@@ -35,7 +35,7 @@ pub struct Journal {
 }
 
 /// An error in reading or writing the journal.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 pub enum JournalError {
     #[error("cannot use {}: {error}", path.display())]
     File {
@@ -69,6 +69,8 @@ pub enum JournalError {
         error: serde_json::Error,
     },
 }
+
+redrill_sim::debug_as_display!(JournalError);
 
 #[derive(Serialize)]
 struct Line<'a> {

@@ -45,7 +45,7 @@ impl Wanted {
 }
 
 /// An error that stopped a sweep.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 pub enum SweepError {
     /// A configuration cannot be run.
     #[error("with {configuration}: {error}")]
@@ -74,6 +74,8 @@ pub enum SweepError {
         missing: usize,
     },
 }
+
+redrill_sim::debug_as_display!(SweepError);
 
 impl Sweep {
     /// Runs every configuration with every seed, except for the runs in `finished`. Calls `each`

@@ -20,7 +20,7 @@ const LAST_WITHOUT_EVIDENCE: u32 = 2;
 #[serde(into = "String", try_from = "String")]
 pub struct TraceHash(pub u128);
 
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 pub enum TraceError {
     #[error("cannot read the event log after line {line}")]
     Io {
@@ -50,6 +50,8 @@ pub enum TraceError {
     )]
     Version { found: u32 },
 }
+
+crate::scenario::words::debug_as_display!(TraceError);
 
 /// Writes the header, then one record per line.
 ///
