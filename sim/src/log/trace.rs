@@ -5,7 +5,11 @@
 //! write one too. On disk it is NDJSON: the header on the first line, then one record per line,
 //! ordered by time.
 
-use redrill_node::{Engine, Fact, NodeId, ReplicationId, SlotRange};
+#[doc(inline)]
+pub use redrill_node::{
+    ElectionReset, Engine, EpochChange, Fact, FailCleared, FailoverKind, FailoverObstacle, NodeId,
+    ReplicationId, RoleChange, SlotChange, SlotRange,
+};
 use serde::{Deserialize, Serialize};
 
 pub use super::evidence::Evidence;
