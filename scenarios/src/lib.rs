@@ -63,6 +63,7 @@ mod run;
 pub use builder::Drill;
 pub use drill::library::{LIBRARY, LibraryDrill};
 pub use drill::starter::STARTER_DRILL;
+pub use drill::values::DrillValue;
 pub use drill::written::{NewDrill, NewStep};
 pub use drill::{Diagnostic, InvalidDrill, TextStyle, on_cluster};
 pub use experiments::{sweep, upgrade};

@@ -34,6 +34,7 @@ pub(crate) mod units;
 pub(crate) mod unknown;
 pub(crate) mod unused;
 mod validate;
+pub(crate) mod values;
 mod weather_traces;
 pub(crate) mod written;
 

@@ -1,6 +1,10 @@
 //! Drills that are written in Rust instead of TOML.
 
+use std::fmt;
+
 use toml::{Table, Value};
+
+use super::values::DrillValue;
 
 /// A drill written in Rust. It has the same keys, the same checks and the same messages as a drill file.
 ///
@@ -25,7 +29,7 @@ pub struct NewDrill {
     steps: Vec<Table>,
 }
 
-/// A step of a [`NewDrill`].
+/// A step of a [`NewDrill`], or of a [script](crate::SteeredCluster::step).
 #[derive(Clone, PartialEq, Debug)]
 pub struct NewStep(Table);
 
@@ -38,21 +42,8 @@ impl NewDrill {
 
     /// Sets a value, such as `cluster.masters` or `config.cluster-node-timeout`. The keys are those of a drill file.
     #[must_use]
-    pub fn set(mut self, path: &str, value: impl Into<Value>) -> Self {
-        let mut table = &mut self.table;
-        let (tables, key) = path.rsplit_once('.').unwrap_or(("", path));
-        for name in tables.split('.').filter(|name| !name.is_empty()) {
-            let inner = table.entry(name).or_insert_with(|| Table::new().into());
-            if !inner.is_table() {
-                // A later value replaces an earlier one, as everywhere.
-                *inner = Table::new().into();
-            }
-            let Value::Table(inner) = inner else {
-                return self;
-            };
-            table = inner;
-        }
-        table.insert(key.to_owned(), value.into());
+    pub fn set<Kind>(mut self, path: &str, value: impl DrillValue<Kind>) -> Self {
+        insert(&mut self.table, path, value.into_toml());
         self
     }
 
@@ -90,7 +81,7 @@ impl NewDrill {
 impl NewStep {
     /// A step with its action and target: `NewStep::new("crash", "m1")`.
     #[must_use]
-    pub fn new(action: &str, target: impl Into<Value>) -> Self {
+    pub fn new<Kind>(action: &str, target: impl DrillValue<Kind>) -> Self {
         Self(Table::new()).set(action, target)
     }
 
@@ -100,12 +91,39 @@ impl NewStep {
         self.set("at", time)
     }
 
-    /// Sets another key of the step, such as `for` or `restart-after`.
+    /// Sets another key of the step, such as `for`, or `degrade.loss` within a table.
     #[must_use]
-    pub fn set(mut self, key: &str, value: impl Into<Value>) -> Self {
-        self.0.insert(key.to_owned(), value.into());
+    pub fn set<Kind>(mut self, key: &str, value: impl DrillValue<Kind>) -> Self {
+        insert(&mut self.0, key, value.into_toml());
         self
     }
+}
+
+/// The content of its `[[step]]` table.
+impl fmt::Display for NewStep {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // A value prints in one line. The header of a table would end the step.
+        for (key, value) in &self.0 {
+            writeln!(formatter, "{} = {value}", Value::from(key.as_str()))?;
+        }
+        Ok(())
+    }
+}
+
+fn insert(mut table: &mut Table, path: &str, value: Value) {
+    let (tables, key) = path.rsplit_once('.').unwrap_or(("", path));
+    for name in tables.split('.').filter(|name| !name.is_empty()) {
+        let inner = table.entry(name).or_insert_with(|| Table::new().into());
+        if !inner.is_table() {
+            // A later value replaces an earlier one, as everywhere.
+            *inner = Table::new().into();
+        }
+        let Value::Table(inner) = inner else {
+            return;
+        };
+        table = inner;
+    }
+    table.insert(key.to_owned(), value);
 }
 
 #[cfg(test)]
