@@ -39,6 +39,7 @@
 //! | to | use |
 //! | --- | --- |
 //! | run a drill, and check its results | [`Drill`], [`Outcome`] |
+//! | cause faults, wait and look at the nodes, line by line | [`Drill::script`], [`SteeredCluster`] |
 //! | write a drill in Rust | [`NewDrill`], [`NewStep`] |
 //! | read the numbers of a run | [`Measures`](reports::measures::Measures), in `outcome.summary.runs` |
 //! | look at each run, and its event log | [`Drill::run_with`], [`FinishedRun`], [`Trace`](sim::trace::Trace) |
@@ -59,6 +60,7 @@ pub mod hunt;
 pub mod import;
 mod old_names;
 mod run;
+mod steer;
 
 pub use builder::Drill;
 pub use drill::library::{LIBRARY, LibraryDrill};
@@ -83,13 +85,14 @@ pub use run::outcome::Outcome;
 pub use run::servers::RealServers;
 pub use run::shard::{BadAssignment, BadShard, Shard};
 pub use run::{RunDrillError, client};
+pub use steer::{Failover, NodeView, PeerView, Reply, ScriptError, StartedStep, SteeredCluster};
 
 /// For the command and its tools. Any release may change it.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::advice::rehearsal;
     pub use crate::advice::symptoms::join;
-    pub use crate::builder::live::LiveStep;
+    pub use crate::builder::live::Leader;
     pub use crate::drill::library::findings::{FINDINGS, Finding};
     pub use crate::drill::stand_ins::replace_passwords;
     pub use crate::drill::text_file::{
@@ -99,4 +102,5 @@ pub mod internal {
     pub use crate::experiments::trials::Watch;
     pub use crate::experiments::tuning::{Tuner, TuningOptions};
     pub use crate::run::memory;
+    pub use crate::steer::{LiveStep, Session, Transcript};
 }

@@ -31,7 +31,7 @@ fn log(drill: &Drill, world: WorldKind) -> Trace {
 }
 
 fn summary(drill: &Drill) -> Summary {
-    drill.run_with(|_| ()).unwrap().summary
+    drill.simulate(&|_| ()).unwrap().summary
 }
 
 /// The nodes move one after another, a second apart.

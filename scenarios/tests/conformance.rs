@@ -64,7 +64,7 @@ impl Shown {
     fn of(drill: &Drill, world: WorldKind, seeds: Range<u64>) -> Self {
         let shown = Mutex::new(Self::default());
         let drill = drill.clone().world(world).seeds(seeds).jobs(1);
-        let outcome = drill.run_with(|run| shown.lock().unwrap().add(run));
+        let outcome = drill.simulate(&|run| shown.lock().unwrap().add(run));
         outcome.unwrap().assert_valid();
         let mut shown = shown.into_inner().unwrap();
         for times in shown.phases.values_mut() {

@@ -161,7 +161,7 @@ fn a_master_without_masterauth_is_a_mistake_in_the_settings_and_no_bug() {
     );
     assert!(right.warnings().is_empty());
     assert_eq!(
-        wrong.run_with(|_| ()).unwrap().summary.runs[0].violations,
+        wrong.simulate(&|_| ()).unwrap().summary.runs[0].violations,
         []
     );
 }
@@ -173,7 +173,7 @@ fn a_second_cluster_does_not_hide_a_dead_end_of_the_first_one() {
     let meet = "[[step]]\nat = '3s'\nrun = 'CLUSTER MEET {address:s1}'\non = 's2'\n";
     for more in ["", meet] {
         let text = format!("exam = true\nworkload.clients = []\n{SECOND_CLUSTER}{more}{lost}");
-        let outcome = Drill::parse(&text).unwrap().run_with(|_| ()).unwrap();
+        let outcome = Drill::parse(&text).unwrap().simulate(&|_| ()).unwrap();
         let (run, first_lines) = (&outcome.summary.runs[0], &outcome.summary.explanations);
         assert_eq!(run.violations, []);
         assert!(

@@ -667,7 +667,7 @@ fn a_limit_of_the_write_gap_is_not_met_by_clients_that_missed_the_outage() {
         let text = format!("expect.write-gap = 'max < 2s'\n{text}");
         let summary = Drill::parse(&text)
             .unwrap()
-            .run_with(|_| ())
+            .simulate(&|_| ())
             .unwrap()
             .summary;
         assert!(!summary.explanations.concat().contains("at most"));
@@ -680,7 +680,7 @@ fn a_limit_of_the_write_gap_is_not_met_by_clients_that_missed_the_outage() {
 #[test]
 fn clients_that_sent_no_request_do_not_wait_for_replies() {
     let text = "duration = '4s'\nconfig.cluster-preferred-endpoint-type = 'hostname'";
-    let outcome = Drill::parse(text).unwrap().run_with(|_| ()).unwrap();
+    let outcome = Drill::parse(text).unwrap().simulate(&|_| ()).unwrap();
     let text = outcome.summary.explanations.concat();
     assert!(
         text.contains("no slot map with a usable address") && !text.contains("replies"),

@@ -27,6 +27,7 @@ mod outages;
 mod programs;
 mod released;
 mod replay;
+mod scripts;
 mod searches;
 mod shutdowns;
 mod simulation;

@@ -15,7 +15,7 @@ fn drill(text: &str) -> Drill {
 }
 
 fn run(text: &str) -> Summary {
-    drill(text).run_with(|_| ()).unwrap().summary
+    drill(text).simulate(&|_| ()).unwrap().summary
 }
 
 fn lost(text: &str) -> f64 {
@@ -151,7 +151,7 @@ fn only_any_accepts_a_stall_that_ends_in_a_failover_for_some_seeds() {
             format!("duration = '20s'; [[step]]; at = '5s'; stall = 'm2'; for = '7.5s'; {expect}");
         drill(&text)
             .seeds(0..12)
-            .run_with(|_| ())
+            .simulate(&|_| ())
             .unwrap()
             .summary
             .outcome
@@ -226,7 +226,7 @@ fn a_thread_of_rayon_takes_no_further_job_while_it_waits_for_a_drill() {
     pool.install(|| {
         (0..4).into_par_iter().for_each(|_| {
             let _running = only_one.try_lock().unwrap();
-            assert!(drill.run_with(|_| ()).unwrap().passed());
+            assert!(drill.simulate(&|_| ()).unwrap().passed());
         });
     });
 }

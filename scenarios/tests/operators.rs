@@ -1,8 +1,10 @@
 //! The steps with which a drill says what an operator does: waits, settings for a restart, nodes that are gone.
 
-use redrill::Drill;
+use std::time::Duration;
+
 use redrill::reports::summary::RunSummary;
 use redrill::sim::WorldKind;
+use redrill::{Drill, Reply};
 
 /// Runs steps that are separated by `|`, with their keys separated by `;`.
 fn run_in(world: WorldKind, config: &str, steps: &str) -> RunSummary {
@@ -16,7 +18,7 @@ fn run_in(world: WorldKind, config: &str, steps: &str) -> RunSummary {
     let drill = Drill::parse(&text).unwrap_or_else(|bad| panic!("{bad}"));
     drill
         .world(world)
-        .run_with(|_| ())
+        .simulate(&|_| ())
         .unwrap()
         .summary
         .runs
@@ -51,12 +53,32 @@ fn appendonly_in_the_file_deletes_a_shard_that_a_plain_restart_keeps() {
 
 #[test]
 fn a_setting_survives_a_restart_only_after_config_rewrite() {
-    let set = "at = '1s'; run = 'CONFIG SET appendonly yes'; on = 'm1' | then = '1s'; poll = 'INFO'; on = 'm1'; until = 'aof_rewrite_in_progress:0'";
-    let crash = "then = '0s'; crash = 'm1'; restart-after = '500ms'";
+    let restarts = |rewrites: bool| {
+        let drill = Drill::parse("config.cluster-node-timeout = 2000").unwrap();
+        drill.script(move |cluster| {
+            cluster.command("m1", "SET orders 1")?;
+            cluster.command("m1", "CONFIG SET appendonly yes")?;
+            cluster.step("poll = 'INFO'\non = 'm1'\nuntil = 'aof_rewrite_in_progress:0'")?;
+            if rewrites {
+                cluster.command("m1", "CONFIG REWRITE")?;
+            }
+            let crash = cluster.crash("m1")?.allow_outage();
+            cluster.advance(Duration::from_millis(500));
+            crash.heal()?;
+            cluster.wait_until_healthy()?;
+            let is_lost = cluster.command("m1", "GET orders")? == Reply::Nil;
+            assert_eq!(is_lost, !rewrites);
+            Ok(())
+        })
+    };
     for world in WorldKind::ALL {
-        assert_eq!(lost_shards(*world, "", &format!("{set} | {crash}")), ["m1"]);
-        let rewritten = format!("{set} | then = '0s'; run = 'CONFIG REWRITE'; on = 'm1' | {crash}");
-        assert!(lost_shards(*world, "", &rewritten).is_empty());
+        for rewrites in [false, true] {
+            restarts(rewrites)
+                .world(*world)
+                .run()
+                .unwrap()
+                .assert_valid();
+        }
     }
 }
 

@@ -16,7 +16,7 @@ fn run(settings: &str, steps: &[&str]) -> Summary {
     .replace("; ", "\n");
     println!("redrill run, with this drill:\n{text}");
     let drill = Drill::parse(&text).unwrap().without_repairs().seed(0);
-    drill.run_with(|_| ()).unwrap().summary
+    drill.simulate(&|_| ()).unwrap().summary
 }
 
 fn measures(summary: &Summary) -> &Measures {

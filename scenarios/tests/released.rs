@@ -52,7 +52,10 @@ fn a_run_shows_its_failover_under_the_old_names() {
     fn promoted(run: &redrill::Ended<'_>) {
         let failovers = &run.summary.measures.as_ref().unwrap().failovers;
         assert_eq!(failovers[0].promoted, "r1");
-        assert!(run.command.starts_with("redrill run drill.toml --seed "));
+        assert!(
+            run.command
+                .starts_with(&format!("REDRILL_SEED={} cargo test ", run.summary.seed))
+        );
     }
     let outcome: Result<redrill::Outcome, redrill::NothingRan> = drill().run_with(promoted);
     let gap_ms: f64 = outcome.unwrap().summary.quantiles["write_gap_ms"].p50;
@@ -103,7 +106,7 @@ fn the_event_log_has_the_targets_of_a_fault_under_their_old_name() {
         redrill::sim::trace_io::write(trace, &mut saved).unwrap();
         assert_eq!(&redrill::sim::trace_io::read(&*saved).unwrap(), trace);
     };
-    drill().run_with(check).unwrap();
+    drill().run_with(check).unwrap().assert_valid();
 }
 
 #[test]

@@ -11,7 +11,7 @@ use redrill::{Drill, LIBRARY};
 /// Runs a drill with a seed, saves its event log and reads it again.
 fn run_and_replay(drill: &Drill, seed: u64) -> [Summary; 2] {
     let saved = Mutex::new(Vec::new());
-    let outcome = drill.clone().seed(seed).run_with(|run| {
+    let outcome = drill.clone().seed(seed).simulate(&|run| {
         trace_io::write(run.trace.unwrap(), &mut *saved.lock().unwrap()).unwrap();
     });
     let trace: Trace = trace_io::read(&saved.into_inner().unwrap()[..]).unwrap();

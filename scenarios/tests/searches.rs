@@ -46,7 +46,12 @@ fn failovers_by_command(step: &str, found: &Breaks, value: &str) -> usize {
     for change in command.rsplit(" --set ").filter(|part| part.contains('=')) {
         drill = drill.set(change).unwrap();
     }
-    let runs = drill.seeds(0..SEEDS).run_with(|_| ()).unwrap().summary.runs;
+    let runs = drill
+        .seeds(0..SEEDS)
+        .simulate(&|_| ())
+        .unwrap()
+        .summary
+        .runs;
     let measures = runs.iter().map(|run| run.measures.as_ref().unwrap());
     measures.filter(|run| !run.failovers.is_empty()).count()
 }

@@ -19,7 +19,7 @@ fn rates(weather: &str) -> (f64, [f64; 3]) {
     let outcome = Drill::parse(&text)
         .unwrap()
         .seeds(0..24)
-        .run_with(|_| ())
+        .simulate(&|_| ())
         .unwrap();
     let runs = outcome.summary.runs.iter();
     let measures: Vec<_> = runs.map(|run| run.measures.as_ref().unwrap()).collect();

@@ -208,8 +208,8 @@ fn measure_seed_rate(seeds: u64) -> Result<SeedRate, String> {
     let threads = redrill::cores();
     let drill = Drill::from_library(SEED_RATE_DRILL).map_err(|bad| bad.to_string())?;
     let started = Instant::now();
-    let outcome = drill.seeds(0..seeds).jobs(threads).run();
-    outcome.map_err(|error| error.to_string())?;
+    let outcome = drill.seeds(0..seeds).jobs(threads).simulate(&|_| ());
+    drop(outcome.map_err(|error| error.to_string())?);
     let wall_s = started.elapsed().as_secs_f64();
     Ok(SeedRate {
         drill: SEED_RATE_DRILL.to_owned(),

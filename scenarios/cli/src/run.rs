@@ -122,7 +122,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
         true => Arc::default(),
         false => interrupt::flag(),
     };
-    match drill.run_until(&stop, |run| collector.on_run_finished(run)) {
+    match drill.simulate_until(&stop, &|run| collector.on_run_finished(run)) {
         Ok(outcome) if outcome.summary.runs.is_empty() => {
             collector.progress.finish_and_clear();
             output::message("interrupted before the first run had finished");

@@ -1,21 +1,26 @@
 //! Runs a drill in step with the real world, so that clients outside can take part: `redrill serve`.
 
+use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
 use redrill_reports::summary::command_line;
-use redrill_sim::live::{Conductor, Moment, Order, live_world, run_live, time_to_form_us};
+use redrill_sim::WorldKind;
+use redrill_sim::client::Logins;
+use redrill_sim::live::{Controls, Setup, run_steered};
 use redrill_sim::program::Program;
 use redrill_sim::scenario::login::Login;
 use redrill_sim::scenario::{Per, Scenario, Step, Trigger};
-use toml::{Table, Value};
+use redrill_sim::trace::Phase;
+use toml::Table;
 
 use crate::builder::Drill;
-use crate::drill::{DrillFile, InvalidDrill};
+use crate::drill::InvalidDrill;
 use crate::run::judge::judge;
 use crate::run::outcome::Outcome;
 use crate::run::{RunDrillError, client, finished::FinishedRun};
+use crate::steer::{LiveStep, Session, StepReader, Transcript};
 
 /// A drill without an end runs for at most this time, one day, in microseconds.
 const LONGEST_US: u64 = 86_400_000_000;
@@ -30,21 +35,25 @@ pub struct LiveDrill {
     scenario: Scenario,
     /// The steps of the drill, which are in the scenario only if they run by themselves.
     script: Vec<LiveStep>,
-    /// The steps of the scenario.
-    planned: Vec<LiveStep>,
-    keys: Table,
+    /// Has the steps of the scenario.
+    transcript: Transcript,
+    reader: Arc<StepReader>,
 }
 
-/// A step, and how it was written.
-#[derive(Clone, Debug)]
-pub struct LiveStep {
-    pub step: Step,
-    pub keys: Table,
+/// Steers a run for somebody outside.
+pub trait Leader {
+    /// Called before each millisecond of the run. It may block until it is time for that.
+    fn tick(&mut self, session: &mut Session<'_>);
+
+    /// The Unix time at which the run begins, ms. `drawn_ms` is the one of its seed.
+    fn epoch_ms(&mut self, drawn_ms: i64) -> i64 {
+        drawn_ms
+    }
 }
 
 impl LiveDrill {
     /// Prepares a drill. The nodes get these addresses, and the only client is `name`, unless its servers
-    /// have client programs. The drill lasts until its conductor ends it. With `manual`, its steps run only when the conductor orders them.
+    /// have client programs. The drill lasts until its leader ends it. With `manual`, its steps run only when the leader adds them.
     #[must_use]
     pub fn new(drill: Drill, addresses: &[SocketAddr], name: &str, manual: bool) -> Self {
         let mut scenario = drill.scenario().clone();
@@ -64,42 +73,36 @@ impl LiveDrill {
             scenario.duration_us = LONGEST_US;
         }
         (scenario.workload.clients.iter_mut()).for_each(|it| it.must_work = false);
-        let keys = drill.keys();
-        let written = keys
-            .get("step")
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten();
+        let mut transcript = Transcript::of(drill.keys());
         // The steps for the states of nodes come last, and have no keys.
-        let written = written
-            .filter_map(Value::as_table)
-            .cloned()
-            .chain(std::iter::repeat_with(Table::new));
-        let steps = scenario.steps.iter().cloned().zip(written);
-        let mut planned = Vec::from_iter(steps.map(|(step, keys)| LiveStep { step, keys }));
+        transcript
+            .steps
+            .resize(scenario.steps.len(), Arc::default());
         let is_before = |step: &Step| step.trigger == Trigger::Before;
-        let script = planned
-            .iter()
-            .filter(|it| !is_before(&it.step))
-            .cloned()
-            .collect();
+        let steps = scenario.steps.iter().cloned().zip(transcript.steps.clone());
+        let (before, script): (Vec<_>, Vec<_>) = steps.partition(|(step, _)| is_before(step));
         if manual {
-            scenario.steps.retain(is_before);
-            planned.retain(|it| is_before(&it.step));
+            (scenario.steps, transcript.steps) = before.into_iter().unzip();
         }
+        let script = script.into_iter().map(|(step, keys)| LiveStep {
+            step,
+            keys: Table::clone(&keys),
+            is_open: false,
+            logins: Logins::default(),
+        });
         Self {
+            reader: Arc::new(StepReader::new(&transcript, drill.servers.clone())),
             drill,
             scenario,
-            script,
-            planned,
-            keys,
+            script: script.collect(),
+            transcript,
         }
     }
 
-    /// The drill as it was written, with its overrides.
+    /// The drill as it was written, with its overrides, and with the steps that run by themselves.
     #[must_use]
-    pub const fn keys(&self) -> &Table {
-        &self.keys
+    pub const fn transcript(&self) -> &Transcript {
+        &self.transcript
     }
 
     /// The `requirepass` of the drill.
@@ -126,7 +129,20 @@ impl LiveDrill {
     /// The simulated time until the drill begins, µs; `None` if the cluster does not form. This simulates it.
     #[must_use]
     pub fn time_to_form_us(&self, seed: u64) -> Option<u64> {
-        time_to_form_us(&self.scenario, seed)
+        let (setup, mut formed_us) = (Setup::in_world(self.world()), None);
+        let until_formed = &mut |mut controls: Controls<'_>| {
+            formed_us = controls.form().then(|| controls.now_us());
+            controls.abort()
+        };
+        run_steered(&self.scenario, seed, &setup, until_formed).ok()?;
+        formed_us
+    }
+
+    const fn world(&self) -> WorldKind {
+        match self.scenario.servers {
+            Some(_) => WorldKind::Real,
+            None => WorldKind::Turmoil,
+        }
     }
 
     /// The steps of the drill in their order.
@@ -135,97 +151,48 @@ impl LiveDrill {
         &self.script
     }
 
-    /// The steps that run by themselves, by their numbers in the event log.
-    #[must_use]
-    pub fn planned(&self) -> &[LiveStep] {
-        &self.planned
-    }
-
-    /// Reads one more step, written as the content of a `[[step]]` table. Without a time it runs at once. A stall
-    /// without `for` lasts until it is ended.
+    /// Reads one more step, written as the content of a `[[step]]` table.
     ///
     /// # Errors
     /// [`InvalidDrill`] with all errors in the step.
     pub fn parse_step(&self, text: &str) -> Result<LiveStep, InvalidDrill> {
-        let text = &with_open_end(text);
-        let keys: Table = text.parse().unwrap_or_default();
-        let has_trigger = keys.contains_key("at") || keys.contains_key("after");
-        let at_once = if has_trigger { "" } else { "at = \"0s\"" };
-        // The selectors of the step need the cluster of the drill, and its slots may have moved in earlier steps.
-        let mut before = self.keys.clone();
-        before.retain(|key, _| {
-            !["duration", "weather"].contains(&key) && (key != "step" || !self.script.is_empty())
-        });
-        let with_step = format!("{before}\n[[step]]\n{at_once}\n{text}\n");
-        let file = DrillFile::new("step", "step", with_step);
-        let mut steps = self.drill.servers.parse(&file, &[])?.scenario.steps;
-        steps.retain(|it| it.trigger != Trigger::Before);
-        match steps.get(self.script.len()..) {
-            Some([step]) => Ok(LiveStep {
-                step: step.clone(),
-                keys,
-            }),
-            Some(_) | None => {
-                let why = "send the content of one [[step]], such as crash = \"m1\"";
-                Err(InvalidDrill::about_file("the step", why))
-            }
-        }
+        self.reader.read(text)
     }
 
-    /// Runs the drill until the conductor ends it, and passes the result to `each` too. `repeat` is the path of a drill
-    /// that will repeat the run.
+    /// Runs the drill until the leader ends it, and passes the result to `each` too. `repeat` is the path of a drill
+    /// that will repeat the run. `programs` is empty if the clients are the programs of its servers.
     ///
     /// # Errors
     /// [`RunDrillError`] if the scenario cannot be run.
     pub fn run(
-        self,
-        seed: u64,
-        repeat: &Path,
-        program: Program,
-        conductor: &mut dyn Conductor,
-        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
-    ) -> Result<Outcome, RunDrillError> {
-        self.run_with(seed, repeat, &[program], conductor, each)
-    }
-
-    /// As [`Self::run`], if the clients are the programs of its servers.
-    ///
-    /// # Errors
-    /// As [`Self::run`].
-    pub fn run_processes(
-        self,
-        seed: u64,
-        repeat: &Path,
-        conductor: &mut dyn Conductor,
-        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
-    ) -> Result<Outcome, RunDrillError> {
-        self.run_with(seed, repeat, &[], conductor, each)
-    }
-
-    fn run_with(
-        self,
+        &self,
         seed: u64,
         repeat: &Path,
         programs: &[Program],
-        conductor: &mut dyn Conductor,
+        leader: &mut dyn Leader,
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
     ) -> Result<Outcome, RunDrillError> {
-        let mut recording = Recording {
-            conductor,
-            ordered: Vec::new(),
+        let leader = RefCell::new(leader);
+        let setup = Setup {
+            world: self.world(),
+            programs,
+            takes_requests: true,
+            move_epoch: Some(&|drawn_ms| leader.borrow_mut().epoch_ms(drawn_ms)),
         };
-        let mut run = run_live(&self.scenario, seed, programs, &mut recording);
-        let mut scenario = self.scenario;
-        let is_of_script = |step: &Step| self.script.iter().any(|it| it.step.action == step.action);
-        let mut steps = scenario.steps.iter().chain(&recording.ordered);
-        if !self.script.is_empty() && !steps.any(is_of_script) {
-            // These limits are about the failovers of steps that the user has not run.
-            (scenario.expectations).retain(|it| it.measure.per() != Per::Failover);
-        }
-        scenario.steps.append(&mut recording.ordered);
-        if let Ok(run) = &mut run {
-            run.trace.header.expected = Some(scenario.expected());
-        }
+        let mut whole = None;
+        let run = run_steered(&self.scenario, seed, &setup, &mut |controls| {
+            let mut session = Session::new(controls, &self.scenario, self.transcript.clone());
+            while !session.controls.is_over() {
+                if whole.is_none() && session.controls.phase() > Phase::Disturb {
+                    let whole = whole.insert(self.with_steps(session.added_steps()));
+                    session.controls.describe_as(whole.clone());
+                }
+                leader.borrow_mut().tick(&mut session);
+                session.controls.tick();
+            }
+            session.controls.finish()
+        });
+        let scenario = whole.as_ref().unwrap_or(&self.scenario);
         let command = [
             "redrill",
             "serve",
@@ -235,49 +202,23 @@ impl LiveDrill {
         ]
         .map(str::to_owned);
         let command = command_line(&[&command, self.drill.servers.arguments()].concat());
-        let summary = judge(&scenario, seed, &|_| (), run, &command, each)?;
-        let world = live_world(&scenario).name();
-        let mut outcome = Outcome::new(&scenario, world, &self.drill.invocation(), vec![summary]);
+        let summary = judge(scenario, seed, &|_| (), run, &command, each)?;
+        let world = self.world().name();
+        let mut outcome = Outcome::new(scenario, world, &self.drill.invocation(), vec![summary]);
         for failure in &mut outcome.summary.failures {
             failure.repeat.clone_from(&command);
         }
         Ok(outcome)
     }
-}
 
-/// Adds what a stall without `for` lacks. `DEBUG SLEEP` could not be interrupted.
-fn with_open_end(step: &str) -> String {
-    let keys: Table = step.parse().unwrap_or_default();
-    let is_open = keys.contains_key("stall") && !keys.contains_key("for");
-    match keys.get("how").map(Value::as_str) {
-        None if is_open => format!("{step}\nhow = \"sigstop\"\nfor = \"24h\""),
-        Some(Some("sigstop")) if is_open => format!("{step}\nfor = \"24h\""),
-        Some(_) | None => step.to_owned(),
-    }
-}
-
-/// Remembers the steps that a conductor adds, because reports need them.
-struct Recording<'a> {
-    conductor: &'a mut dyn Conductor,
-    ordered: Vec<Step>,
-}
-
-impl Conductor for Recording<'_> {
-    fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
-        let orders = self.conductor.tick(now);
-        for order in &orders {
-            if let Order::Run(step) = order {
-                self.ordered.push((**step).clone());
-            }
+    fn with_steps(&self, added: &[Step]) -> Scenario {
+        let mut scenario = self.scenario.clone();
+        scenario.steps.extend_from_slice(added);
+        let is_of_script = |step: &Step| self.script.iter().any(|it| it.step.action == step.action);
+        if !self.script.is_empty() && !scenario.steps.iter().any(is_of_script) {
+            // These limits are about the failovers of steps that the user has not run.
+            (scenario.expectations).retain(|it| it.measure.per() != Per::Failover);
         }
-        orders
-    }
-
-    fn epoch_ms(&mut self, drawn_ms: i64) -> i64 {
-        self.conductor.epoch_ms(drawn_ms)
-    }
-
-    fn respond(&mut self, connection: u64, request: &[u8]) -> Option<Vec<u8>> {
-        self.conductor.respond(connection, request)
+        scenario
     }
 }

@@ -1,32 +1,38 @@
 //! Running drills from Rust, for example in `cargo test`.
 
+mod failures;
 pub(crate) mod live;
+mod rerun;
+mod seeds;
 
+use std::error::Error;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use redrill_reports::summary::{Invocation, RunSummary, SEED_VARIABLE};
+use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::limits::RUNS;
 use redrill_sim::program::Program;
 use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
 use redrill_sim::weather::Weather;
-use redrill_sim::{RunError, WorldKind, in_parallel};
+use redrill_sim::{RunError, WorldKind};
 
 use crate::advice::layout::Layout;
-use crate::advice::{rehearsal, repair, runbook};
+use crate::advice::{rehearsal, runbook};
 use crate::drill::node_patterns::ZoneRule;
 use crate::drill::unknown::Unknown;
 use crate::drill::written::NewDrill;
 use crate::drill::{self, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
 use crate::run::RunDrillError;
 use crate::run::client::{self, ClientResult, Cluster};
-use crate::run::culprit::name_known_bugs;
 use crate::run::finished::FinishedRun;
-use crate::run::judge::judge;
 use crate::run::memory;
 use crate::run::outcome::Outcome;
 use crate::run::servers::RealServers;
+use crate::steer::SteeredCluster;
+use crate::steer::script::Script;
+use rerun::{Rerun, test_name};
 
 /// A valid drill with the seeds, the world and the threads to run it with.
 #[derive(Clone, Debug)]
@@ -45,6 +51,11 @@ pub struct Drill {
     tries_repairs: bool,
     /// The clients that the test adds.
     clients: Vec<TestClient>,
+    script: Option<Script>,
+    /// Whether `redrill run` finds the drill under the name of [`Self::file`].
+    has_file: bool,
+    /// What repeats a run in place of `redrill run`.
+    rerun: Option<Rerun>,
 }
 
 /// A client with the user's own code.
@@ -127,7 +138,10 @@ impl Drill {
 
     pub(crate) fn parse_with(text: &str, overrides: &[String]) -> Result<Self, InvalidDrill> {
         let file = DrillFile::new("drill.toml", "drill", text.to_owned());
-        Self::read(file, overrides)
+        Ok(Self {
+            has_file: false,
+            ..Self::read(file, overrides)?
+        })
     }
 
     fn read(file: DrillFile, overrides: &[String]) -> Result<Self, InvalidDrill> {
@@ -152,6 +166,9 @@ impl Drill {
             jobs: crate::run::cores(),
             tries_repairs: true,
             clients: Vec::new(),
+            script: None,
+            has_file: true,
+            rerun: None,
         })
     }
 
@@ -221,11 +238,60 @@ impl Drill {
     }
 
     fn parse_again(mut self) -> Result<Self, InvalidDrill> {
-        self.loaded = self.servers.parse(&self.file, &self.overrides)?;
-        for (given, client) in (self.servers.commands().len()..).zip(&self.clients) {
-            client::add(&mut self.loaded.scenario, &client.name, client.zone, given);
-        }
+        self.loaded = self.parse_with_clients(&self.file, &self.overrides)?;
         Ok(self)
+    }
+
+    fn parse_with_clients(
+        &self,
+        file: &DrillFile,
+        overrides: &[String],
+    ) -> Result<ParsedDrill, InvalidDrill> {
+        let mut parsed = self.servers.parse(file, overrides)?;
+        for (given, client) in (self.servers.commands().len()..).zip(&self.clients) {
+            client::add(&mut parsed.scenario, &client.name, client.zone, given);
+        }
+        Ok(parsed)
+    }
+
+    /// Steers each run with your code: it causes faults, lets time pass, sends commands, and looks at the nodes. It is called
+    /// once per seed, when the cluster has formed. The drill's own steps and clients run beside it.
+    ///
+    /// ```
+    /// use std::time::Duration;
+    ///
+    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let drill = redrill::Drill::parse("config.cluster-node-timeout = 2000")?;
+    /// let drill = drill.seeds(0..3).script(|cluster| {
+    ///     let old = cluster.master_of("orders");
+    ///     let partition = cluster.cut(&old)?;
+    ///     cluster.wait_for_failover()?;
+    ///     assert!(cluster.node("m2").view_of(&old).is_failed());
+    ///     partition.heal()?;
+    ///     cluster.advance(Duration::from_secs(5));
+    ///     assert!(cluster.node(&old).is_replica());
+    ///     Ok(())
+    /// });
+    /// drill.run()?.assert_valid();
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// The run fails if the code returns an error or panics. It is also judged like any other run.
+    ///
+    /// The drill ends when the code returns. If it has steps or a `duration`, it lasts at least as long as without the script. A
+    /// script may take an hour of simulated time, or the `duration` if that is longer. With `[weather]`, the duration is its limit.
+    #[must_use]
+    pub fn script(
+        mut self,
+        code: impl Fn(&SteeredCluster<'_>) -> Result<(), Box<dyn Error>> + Send + Sync + 'static,
+    ) -> Self {
+        self.script = Some(Script(Arc::new(code)));
+        self
+    }
+
+    const fn has_user_code(&self) -> bool {
+        !self.clients.is_empty() || self.script.is_some()
     }
 
     /// Adds a client with your own code. It starts when the load of the drill starts, and runs in simulated time, in the
@@ -413,32 +479,25 @@ impl Drill {
         drill::resolved(&self.file.shown, &self.file.text, &self.overrides)
     }
 
-    /// Runs all seeds. If a run fails, its report is written to `redrill/DRILL-SEED/report.html` in cargo's target
-    /// folder.
+    /// Runs all seeds. If the drill fails, the report and the drill of its worst run are written to a folder in `target/redrill`.
     ///
-    /// In a test, the environment variable `REDRILL_SEED` selects a single seed.
+    /// The environment variable `REDRILL_SEED` selects a single seed.
     ///
     /// # Errors
     /// [`RunDrillError`] if there is no seed or the scenario cannot be run. Failures within a run
     /// are part of the [`Outcome`].
     pub fn run(&self) -> Result<Outcome, RunDrillError> {
-        let mut outcome = match seed_from_environment()? {
-            Some(seed) => self.clone().seed(seed).run_with(|_| ())?,
-            None => self.run_with(|_| ())?,
-        };
-        if !outcome.passed()
-            && let Some(seed) = outcome.summary.worst_seed()
-        {
-            outcome.report = self.write_report(seed);
-        }
-        Ok(outcome)
+        self.run_with(|_| ())
     }
 
-    /// Runs all seeds and calls `each` for every finished run, on the thread that did the run and
+    /// Does the same as [`Drill::run`], and calls `each` for every finished run, on the thread that did the run and
     /// in any order.
     ///
     /// # Errors
     /// As [`Drill::run`].
+    ///
+    /// # Panics
+    /// If `each` does. The message also has the seed, the command that repeats it, and the path of its report.
     pub fn run_with(
         &self,
         each: impl Fn(&FinishedRun<'_>) + Sync,
@@ -456,29 +515,27 @@ impl Drill {
         stop: &AtomicBool,
         each: impl Fn(&FinishedRun<'_>) + Sync,
     ) -> Result<Outcome, RunDrillError> {
-        let seeds = self.seeds_and_jobs()?.0;
-        let count = seeds.len();
-        let mut runs = self.run_seeds(&seeds, count == 1, stop, &each)?;
-        // A repair takes several runs, so only the worst of many seeds gets one.
-        let problems = |run: &RunSummary| {
-            let aftermath = run.measures.as_ref()?.aftermath.as_ref()?;
-            Some((
-                aftermath.is_down,
-                !aftermath.problems.is_empty(),
-                !aftermath.at_end.is_empty(),
-            ))
-        };
-        let worst = runs.iter_mut().rev().max_by_key(|it| problems(it));
-        worst
-            .filter(|_| count > 1 && !stop.load(Ordering::Relaxed))
-            .into_iter()
-            .for_each(|it| self.add_repair(it));
-        let (world, invocation) = (self.used_world().name(), self.invocation());
-        let mut outcome = Outcome::new(self.scenario(), world, &invocation, runs);
-        if outcome.summary.runs.len() < count {
-            outcome.summary.interrupt(self.command());
-        }
-        Ok(outcome)
+        self.run_for_user(stop, &each)
+    }
+
+    /// For redrill itself: as [`Drill::run_until`], but it reads no variable and writes no file, and its commands are those of
+    /// `redrill run`.
+    #[doc(hidden)]
+    pub fn simulate_until(
+        &self,
+        stop: &AtomicBool,
+        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
+    ) -> Result<Outcome, RunDrillError> {
+        self.run_all(&|| stop.load(Ordering::Relaxed), &|seen| each(seen.run))
+    }
+
+    /// [`Drill::simulate_until`] for all seeds.
+    #[doc(hidden)]
+    pub fn simulate(
+        &self,
+        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
+    ) -> Result<Outcome, RunDrillError> {
+        self.simulate_until(&AtomicBool::new(false), each)
     }
 
     /// Runs some seeds, which need not be a range, and calls `each` as [`Drill::run_with`] does. Runs
@@ -492,60 +549,7 @@ impl Drill {
         seeds: &[u64],
         each: impl Fn(&FinishedRun<'_>) + Sync,
     ) -> Result<Vec<RunSummary>, RunDrillError> {
-        self.run_seeds(seeds, true, &AtomicBool::new(false), &each)
-    }
-
-    /// Not generic, so that the simulation is compiled here and not in the user's crate, which may have no
-    /// optimization.
-    fn run_seeds(
-        &self,
-        seeds: &[u64],
-        repairs: bool,
-        stop: &AtomicBool,
-        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
-    ) -> Result<Vec<RunSummary>, RunDrillError> {
-        let invocation = self.invocation();
-        let scenario = self.scenario();
-        let programs: Vec<Program> = self.clients.iter().map(|it| it.program.clone()).collect();
-        let judged = in_parallel(seeds.len(), self.threads()?, |index| {
-            let seed = seeds[index];
-            if stop.load(Ordering::Relaxed) {
-                return None;
-            }
-            let run = || {
-                let run = redrill_sim::run_programs(scenario, seed, self.used_world(), &programs);
-                // Only the event world repeats a run in almost no time.
-                let in_detail = seeds.len() == 1 && self.used_world() == WorldKind::Event;
-                let explain = |summary: &mut RunSummary| {
-                    if in_detail {
-                        name_known_bugs(scenario, summary);
-                    }
-                    if repairs {
-                        self.add_repair(summary);
-                    }
-                };
-                judge(
-                    scenario,
-                    seed,
-                    &explain,
-                    run,
-                    &invocation.repeat(seed),
-                    &each,
-                )
-            };
-            Some(match programs.is_empty() {
-                true => run(),
-                false => with_seeded_thread(seed, run),
-            })
-        })?;
-        let finished = judged.into_iter().flatten();
-        Ok(finished.collect::<Result<_, RunError>>()?)
-    }
-
-    fn add_repair(&self, summary: &mut RunSummary) {
-        if self.tries_repairs {
-            repair::add_to(summary, &|| self.layout(&[]).ok(), self.scenario());
-        }
+        self.run_seeds(seeds, true, &|| false, &|seen| each(seen.run))
     }
 
     /// Skips the search for repairs, for callers that do not print them.
@@ -564,24 +568,6 @@ impl Drill {
     pub(crate) fn threads(&self) -> Result<usize, RunError> {
         let threads = memory::threads(self.scenario(), self.jobs);
         threads.map_err(|error| RunError::Threads(error.to_string()))
-    }
-
-    /// Runs a seed again and writes its report. Returns the path; `None` if that is impossible.
-    pub(crate) fn write_report(&self, seed: u64) -> Option<PathBuf> {
-        let folder = target_folder()?.join("redrill");
-        let path = folder
-            .join(format!("{}-{seed}", self.file_name()))
-            .join("report.html");
-        let is_written = AtomicBool::new(false);
-        self.run_again(&[seed], |run| {
-            if let Some(report) = run.report() {
-                let folder = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-                let written = folder.and_then(|()| std::fs::write(&path, report));
-                is_written.store(written.is_ok(), Ordering::Relaxed);
-            }
-        })
-        .ok()?;
-        is_written.into_inner().then_some(path)
     }
 
     /// The command that runs all seeds.
@@ -626,7 +612,9 @@ impl Drill {
                 .then(|| self.world.name().to_owned()),
             set: self.overrides.clone(),
             further: self.servers.arguments().to_vec(),
-            test: (!self.clients.is_empty()).then(test_name),
+            test: self
+                .has_user_code()
+                .then(|| test_name().unwrap_or_default()),
         }
     }
 }
@@ -639,56 +627,6 @@ impl NewDrill {
     pub fn build(&self) -> Result<Drill, InvalidDrill> {
         Drill::parse(&self.text())
     }
-}
-
-/// The seed that the user wants to repeat, from the environment.
-fn seed_from_environment() -> Result<Option<u64>, RunDrillError> {
-    let Ok(text) = std::env::var(SEED_VARIABLE) else {
-        return Ok(None);
-    };
-    let seed = text.trim().parse();
-    seed.map(Some).map_err(|_| RunDrillError::BadSeed(text))
-}
-
-/// The name of the current test. The test harness runs each on a thread with its name.
-fn test_name() -> String {
-    let thread = std::thread::current();
-    let name = thread.name().filter(|name| *name != "main");
-    name.unwrap_or_default().to_owned()
-}
-
-/// Cargo's target folder, if this program is a test in it.
-fn target_folder() -> Option<PathBuf> {
-    let program = std::env::current_exe().ok()?;
-    let deps = program
-        .ancestors()
-        .find(|folder| folder.ends_with("deps"))?;
-    Some(deps.parent()?.parent()?.to_owned())
-}
-
-/// Runs `work` on a new thread whose random numbers depend only on the seed.
-fn with_seeded_thread<T: Send>(seed: u64, work: impl FnOnce() -> T + Send) -> T {
-    let name = std::thread::current().name().map(str::to_owned);
-    std::thread::scope(|scope| {
-        let mut thread = std::thread::Builder::new();
-        if let Some(name) = name {
-            thread = thread.name(name);
-        }
-        let work = || {
-            redrill_entropy::seed_thread(seed);
-            work()
-        };
-        let joined = thread
-            .spawn_scoped(scope, work)
-            .map(std::thread::ScopedJoinHandle::join);
-        match joined {
-            Ok(Ok(done)) => done,
-            Ok(Err(panic)) => std::panic::resume_unwind(panic),
-            Err(error) => {
-                std::panic::resume_unwind(Box::new(format!("cannot start a thread: {error}")))
-            }
-        }
-    })
 }
 
 /// Reduces a large cluster to its first masters with a few replicas. They own all slots. A large

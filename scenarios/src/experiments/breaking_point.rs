@@ -13,7 +13,7 @@ use std::ops::Range;
 
 use redrill_node::Fact;
 use redrill_sim::RunError;
-use redrill_sim::live::{Conductor, Moment, Order, run_steered};
+use redrill_sim::live::{Controls, Setup, run_steered};
 use redrill_sim::log::supervised::Happening;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, Phase, Record};
@@ -87,7 +87,20 @@ pub(super) struct Reaction {
 /// [`RunError`] if the scenario cannot be run, or its cluster does not form.
 pub(super) fn first_reaction(scenario: &Scenario, seed: u64) -> Result<Option<Reaction>, RunError> {
     let mut watcher = Watcher::default();
-    run_steered(&with_little_load(scenario), seed, &mut watcher)?;
+    let scenario = with_little_load(scenario);
+    run_steered(
+        &scenario,
+        seed,
+        &Setup::fastest(&scenario),
+        &mut |mut controls| {
+            // The audit begins when the cluster has been healthy for a while, so no election is to come.
+            while !watcher.is_certain && controls.phase() < Phase::Audit && !controls.is_over() {
+                controls.tick();
+                watcher.read(&controls);
+            }
+            controls.abort()
+        },
+    )?;
     Ok(watcher.first.filter(|_| watcher.is_certain))
 }
 
@@ -109,7 +122,7 @@ fn with_little_load(scenario: &Scenario) -> Scenario {
     scenario
 }
 
-/// Ends a run as soon as it is known whether the cluster reacts.
+/// Finds out as early as possible whether the cluster reacts.
 #[derive(Default)]
 struct Watcher {
     records_seen: usize,
@@ -119,9 +132,10 @@ struct Watcher {
     is_certain: bool,
 }
 
-impl Conductor for Watcher {
-    fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
-        for Record { at_us, event, .. } in &now.records[self.records_seen..] {
+impl Watcher {
+    fn read(&mut self, controls: &Controls<'_>) {
+        let records = controls.records();
+        for Record { at_us, event, .. } in &records[self.records_seen..] {
             if event.begins(Phase::Disturb) {
                 self.formed_us = Some(*at_us);
             }
@@ -153,9 +167,7 @@ impl Conductor for Watcher {
             }
             self.is_certain |= is_won || is_by_probe;
         }
-        self.records_seen = now.records.len();
-        // The audit begins when the cluster has been healthy for a while, so no election is to come.
-        Vec::from_iter((self.is_certain || now.phase == Phase::Audit).then_some(Order::Abort))
+        self.records_seen = records.len();
     }
 }
 

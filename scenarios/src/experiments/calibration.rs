@@ -88,7 +88,7 @@ fn simulate(
         .without_repairs()
         .seeds(seeds)
         .jobs(jobs)
-        .run_with(|run| {
+        .simulate(&|run| {
             let shown = run.trace.zip(run.findings).and_then(|(trace, findings)| {
                 let lost = findings.ledger.lost.len() as u64;
                 trial(trace, &cast, lost)

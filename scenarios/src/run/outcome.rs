@@ -1,17 +1,21 @@
 //! The results of a drill, and how a test prints them.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use redrill_reports::summary::{DrillOutcome, Failure, Invocation, RunSummary, Summary};
 use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
 
+/// The name of the drill of a failed run, beside its report.
+pub(crate) const DRILL_FILE: &str = "drill.toml";
+
 /// The results of all runs of a drill.
 #[derive(Clone, PartialEq, Debug)]
+#[must_use = "a drill that has failed does not fail the test by itself: call `assert_valid()`"]
 pub struct Outcome {
     pub summary: Summary,
-    /// The report of the worst run, if one failed and [`crate::Drill::run`] could write it.
+    /// The report of the worst run, if one failed and [`crate::Drill::run`] could write it. Its drill is beside it, in `drill.toml`.
     pub report: Option<PathBuf>,
 }
 
@@ -26,6 +30,15 @@ impl Outcome {
             summary: Summary::new(scenario, world, invocation, runs),
             report: None,
         }
+    }
+
+    pub(crate) fn files_in_words(report: &Path) -> String {
+        let drill = report.with_file_name(DRILL_FILE);
+        format!(
+            "  report: {}\n  drill:  {}\n",
+            report.display(),
+            drill.display()
+        )
     }
 
     #[must_use]
@@ -54,8 +67,11 @@ impl Outcome {
     }
 }
 
-/// Seeds whose failures are printed; of the others only the number is printed.
-const MAX_SHOWN: usize = 10;
+/// Seeds whose failures are printed.
+const MAX_SHOWN: usize = 3;
+
+/// Further seeds whose numbers are printed.
+const MAX_LISTED: usize = 12;
 
 impl fmt::Display for Outcome {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -72,7 +88,10 @@ impl fmt::Display for Outcome {
         for (question, answer) in assessment.answers() {
             writeln!(formatter, "  {question} {answer}")?;
         }
+        let mut report = self.report.as_deref();
+        let reported_seed = self.summary.worst_seed();
         for (seed, failures) in failed.iter().take(MAX_SHOWN) {
+            writeln!(formatter)?;
             for failure in failures {
                 match seed {
                     Some(seed) => writeln!(formatter, "seed {seed}: {}", failure.words)?,
@@ -80,14 +99,34 @@ impl fmt::Display for Outcome {
                 }
             }
             for failure in failures.iter().take(1) {
-                writeln!(formatter, "  {}", failure.repeat)?;
+                writeln!(formatter, "  repeat: {}", failure.repeat)?;
+            }
+            if let Some(report) = report.take_if(|_| *seed == reported_seed) {
+                formatter.write_str(&Self::files_in_words(report))?;
             }
         }
-        if let Some(report) = &self.report {
-            writeln!(formatter, "report: {}", report.display())?;
+        let mut others: Vec<u64> = failed
+            .iter()
+            .skip(MAX_SHOWN)
+            .filter_map(|(seed, _)| *seed)
+            .collect();
+        others.sort_unstable();
+        if !others.is_empty() {
+            let listed: Vec<String> = others.iter().take(MAX_LISTED).map(u64::to_string).collect();
+            let rest = if others.len() > MAX_LISTED {
+                ", ..."
+            } else {
+                ""
+            };
+            let count = counted(others.len() as u64, "more seed");
+            writeln!(formatter, "\n{count} failed: {}{rest}", listed.join(", "))?;
         }
-        if failed.len() > MAX_SHOWN {
-            writeln!(formatter, "and {} more", failed.len() - MAX_SHOWN)?;
+        if let Some((report, seed)) = report.zip(reported_seed) {
+            write!(
+                formatter,
+                "\nseed {seed}:\n{}",
+                Self::files_in_words(report)
+            )?;
         }
         Ok(())
     }

@@ -283,7 +283,7 @@ fn replayed(run: &Run) {
     require_equal(run, kind, &run.json, &saved.json);
     // With one seed, `run` would add known bugs, which a log cannot show.
     let drill = parse(&run.case, &run.case.to_string()).seeds(run.case.seed..run.case.seed + 2);
-    let direct = serde_json::to_value(drill.run_with(|_| ()).unwrap().summary).unwrap();
+    let direct = serde_json::to_value(drill.simulate(&|_| ()).unwrap().summary).unwrap();
     require_equal(run, kind, &run.json["runs"][0], &direct["runs"][0]);
 }
 

@@ -52,8 +52,8 @@ pub(crate) fn simulate(case: &Case, text: &str) -> Trace {
             .trace;
     }
     let trace = OnceLock::new();
-    drill
-        .run_with(|run| trace.set(run.trace.unwrap().clone()).unwrap())
+    let _ = drill
+        .simulate(&|run| trace.set(run.trace.unwrap().clone()).unwrap())
         .unwrap();
     trace.into_inner().unwrap()
 }
@@ -127,7 +127,7 @@ impl Run {
             ..self.case.clone()
         };
         let outcome = parse(&built_in, &built_in.to_string())
-            .run_with(|_| ())
+            .simulate(&|_| ())
             .unwrap();
         outcome
             .summary

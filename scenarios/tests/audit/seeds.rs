@@ -12,7 +12,7 @@ const SEEDS: u64 = 4;
 pub(crate) fn check(run: &Run) {
     let seeds = run.case.seed..run.case.seed + SEEDS;
     let drill = parse(&run.case, &run.case.to_string()).seeds(seeds.clone());
-    let summary = drill.run_with(|_| ()).unwrap().summary;
+    let summary = drill.simulate(&|_| ()).unwrap().summary;
     let singles: Vec<Run> = seeds
         .map(|seed| {
             Run::new(&Case {

@@ -24,7 +24,7 @@ fn drill(rest: &str) -> Drill {
 /// The result of seed 0, and its page.
 fn run(drill: &Drill) -> (RunSummary, String) {
     let page = Mutex::new(String::new());
-    let outcome = drill.run_with(|run| *page.lock().unwrap() = run.report().unwrap());
+    let outcome = drill.simulate(&|run| *page.lock().unwrap() = run.report().unwrap());
     (
         outcome.unwrap().summary.runs.remove(0),
         page.into_inner().unwrap(),

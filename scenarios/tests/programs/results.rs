@@ -268,7 +268,7 @@ fn with_change_of_commands(before: &'static [&str], after: &'static [&str]) -> D
 #[test]
 fn a_kind_of_command_that_stops_silently_is_a_failure_also_in_the_saved_log() {
     let replayed = Mutex::new(Pass);
-    let outcome = with_change_of_commands(&["GET b", "INCR b"], &["GET b"]).run_with(|run| {
+    let outcome = with_change_of_commands(&["GET b", "INCR b"], &["GET b"]).simulate(&|run| {
         *replayed.lock().unwrap() = redrill::replay(run.trace.unwrap(), "", &|_| ())
             .summary
             .outcome;

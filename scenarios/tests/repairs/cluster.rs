@@ -1,113 +1,18 @@
-//! Pauses the simulation between the requests of the test, so that a seed repeats however long the test takes.
+//! The simulated cluster that broke. Time passes only when the test says so, so a seed repeats however long the test takes.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::rc::Rc;
 
 use redrill::sim::dead_ends::unwritable;
-use redrill::sim::live::{Conductor, Moment, Order, run_steered};
+use redrill::sim::live::{Controls, Progress, Setup, run_steered};
 use redrill::sim::scenario::{NodeChange, Scenario, Selector, Step, StepAction, Trigger};
 use redrill::sim::state::{ClusterState, NodeState};
-use redrill::sim::trace::{Event, NodeInfo, Phase};
+use redrill::sim::trace::{Event, NodeInfo};
 use redrill_node::NodeId;
-
-/// The operator of a drill gives up after 5 s.
-const REPLY_US: u64 = 6_000_000;
-
-struct Request {
-    action: Option<StepAction>,
-    /// The reply to a command ends it early.
-    wait_us: u64,
-}
-
-/// The cluster when a request has ended.
-#[derive(Default)]
-struct Sight {
-    reply: Option<Reply>,
-    since_start_us: u64,
-    /// When a step of the drill has last begun or ended.
-    disturbed_us: u64,
-    state: ClusterState,
-    addresses: Vec<Option<SocketAddr>>,
-}
 
 /// What `redis-cli` would print. An error is that of the server, or says why there was no reply.
 pub(crate) type Reply = Result<String, String>;
-
-struct Steering<'a> {
-    scenario: &'a Scenario,
-    requests: Receiver<Request>,
-    sights: Sender<Sight>,
-    start_us: Option<u64>,
-    disturbed_us: u64,
-    until_us: u64,
-    /// The node and the command whose reply we wait for.
-    asked: Option<(String, String)>,
-    records_seen: usize,
-}
-
-impl Conductor for Steering<'_> {
-    fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
-        let reply = self.read_log(now);
-        if now.phase != Phase::Disturb || reply.is_none() && now.now_us < self.until_us {
-            return Vec::new();
-        }
-        let start_us = *self.start_us.get_or_insert(now.now_us);
-        let nodes = 0..self.scenario.cluster.nodes.len() as u16;
-        let _ = self.sights.send(Sight {
-            reply,
-            since_start_us: now.now_us - start_us,
-            disturbed_us: self.disturbed_us.saturating_sub(start_us),
-            state: (now.state)(),
-            addresses: nodes.map(now.address).collect(),
-        });
-        let Ok(request) = self.requests.recv() else {
-            self.until_us = u64::MAX;
-            self.asked = None;
-            return vec![Order::Abort];
-        };
-        self.until_us = now.now_us + request.wait_us;
-        self.asked = match &request.action {
-            Some(StepAction::Run {
-                command,
-                on: Selector::Name(name),
-            }) => Some((name.clone(), command.clone())),
-            _ => None,
-        };
-        request.action.into_iter().map(at_once).collect()
-    }
-}
-
-impl Steering<'_> {
-    fn read_log(&mut self, now: Moment<'_>) -> Option<Reply> {
-        let mut found = None;
-        for record in &now.records[self.records_seen..] {
-            match &record.event {
-                Event::FaultBegan { step, .. } | Event::FaultEnded { step }
-                    if usize::from(*step) < self.scenario.steps.len() =>
-                {
-                    self.disturbed_us = record.at_us;
-                }
-                Event::Operator {
-                    node,
-                    command,
-                    reply,
-                    failed,
-                    ..
-                } => {
-                    let name = &self.scenario.cluster.nodes[usize::from(*node)].name;
-                    if self.asked == Some((name.clone(), command.clone())) {
-                        let text = reply.replace("(integer) ", "").replace("(error) ", "");
-                        found = Some(if *failed { Err(text) } else { Ok(text) });
-                    }
-                }
-                _ => {}
-            }
-        }
-        self.records_seen = now.records.len();
-        found
-    }
-}
 
 /// A built-in node answers the operator with a map, which has a name and its value in one line.
 fn as_array(reply: &str) -> String {
@@ -122,26 +27,14 @@ fn as_array(reply: &str) -> String {
     pairs.collect::<Vec<_>>().join("\n")
 }
 
-fn at_once(action: StepAction) -> Order {
-    Order::Run(Box::new(Step {
-        trigger: Trigger::At {
-            at_us: 0,
-            jitter_us: 0,
-        },
-        action,
-        lasts_us: None,
-        expectation: None,
-        optional: true,
-        while_forming: false,
-        line: 0,
-    }))
-}
-
 pub(crate) struct Cluster<'a> {
-    pub(crate) scenario: &'a Scenario,
-    requests: Sender<Request>,
-    sights: Receiver<Sight>,
-    sight: Sight,
+    pub(crate) scenario: Rc<Scenario>,
+    controls: Controls<'a>,
+    start_us: u64,
+    /// When a step of the drill has last begun or ended.
+    disturbed_us: u64,
+    records_seen: usize,
+    state: ClusterState,
     /// Each id that we have seen a node with.
     ids: BTreeMap<NodeId, usize>,
     last_ids: BTreeMap<usize, NodeId>,
@@ -154,44 +47,68 @@ pub(crate) fn steer<T>(
     seed: u64,
     operate: impl FnOnce(&mut Cluster<'_>) -> T,
 ) -> Option<T> {
-    let ((requests, requested), (seen, sights)) = (channel(), channel());
-    std::thread::scope(|scope| {
-        scope.spawn(move || {
-            let mut steering = Steering {
-                scenario,
-                requests: requested,
-                sights: seen,
-                start_us: None,
+    let (mut operate, mut result) = (Some(operate), None);
+    let _ = run_steered(
+        scenario,
+        seed,
+        &Setup::fastest(scenario),
+        &mut |mut controls| {
+            if !controls.form() {
+                return controls.abort();
+            }
+            let mut cluster = Cluster {
+                scenario: Rc::new(scenario.clone()),
+                start_us: controls.now_us(),
                 disturbed_us: 0,
-                until_us: 0,
-                asked: None,
                 records_seen: 0,
+                state: controls.state(),
+                controls,
+                ids: BTreeMap::new(),
+                last_ids: BTreeMap::new(),
+                last_addresses: BTreeMap::new(),
             };
-            let _ = run_steered(scenario, seed, &mut steering);
-        });
-        let sight = sights.recv().ok()?;
-        Some(operate(&mut Cluster {
-            scenario,
-            requests,
-            sights,
-            sight,
-            ids: BTreeMap::new(),
-            last_ids: BTreeMap::new(),
-            last_addresses: BTreeMap::new(),
-        }))
-    })
+            result = operate.take().map(|operate| operate(&mut cluster));
+            cluster.controls.abort()
+        },
+    );
+    result
 }
 
 impl Cluster<'_> {
-    fn request(&mut self, action: Option<StepAction>, wait_us: u64) {
-        self.requests.send(Request { action, wait_us }).unwrap();
-        self.sight = self.sights.recv().expect("the run has ended by itself");
-        for (node, state) in self.sight.state.nodes.iter().enumerate() {
+    fn begin(&mut self, action: StepAction) -> u16 {
+        self.controls.add_step(Step {
+            trigger: Trigger::At {
+                at_us: self.controls.now_us() - self.start_us,
+                jitter_us: 0,
+            },
+            action,
+            lasts_us: None,
+            expectation: None,
+            optional: true,
+            while_forming: false,
+            line: 0,
+        })
+    }
+
+    fn look(&mut self) {
+        assert!(self.controls.is_in_drill(), "the run has ended by itself");
+        let records = self.controls.records();
+        for record in &records[self.records_seen..] {
+            if let Event::FaultBegan { step, .. } | Event::FaultEnded { step } = &record.event
+                && usize::from(*step) < self.scenario.steps.len()
+            {
+                self.disturbed_us = record.at_us;
+            }
+        }
+        self.records_seen = records.len();
+        self.state = self.controls.state();
+        for (node, state) in self.state.nodes.iter().enumerate() {
             if let Some(state) = state {
                 self.ids.insert(state.id, node);
                 self.last_ids.insert(node, state.id);
+                let address = self.controls.address(node as u16);
                 self.last_addresses
-                    .extend(self.sight.addresses[node].map(|address| (node, address)));
+                    .extend(address.map(|address| (node, address)));
             }
         }
     }
@@ -206,14 +123,25 @@ impl Cluster<'_> {
         }
         let is_config = command.starts_with("CONFIG GET");
         let (command, on) = (command.to_owned(), self.selector(node));
-        self.request(Some(StepAction::Run { command, on }), REPLY_US);
-        let reply = self.sight.reply.take();
-        let text = reply.unwrap_or_else(|| Err("no reply".to_owned()))?;
+        let step = self.begin(StepAction::Run { command, on });
+        while self.controls.progress(step) != Progress::Over && self.controls.is_in_drill() {
+            self.controls.tick();
+        }
+        self.look();
+        let answer = self.controls.take_answer(step).ok_or("no reply")?;
+        let text = answer
+            .text
+            .replace("(integer) ", "")
+            .replace("(error) ", "");
+        if answer.failed {
+            return Err(text);
+        }
         Ok(if is_config { as_array(&text) } else { text })
     }
 
     pub(crate) fn act(&mut self, action: StepAction) {
-        self.request(Some(action), 1000);
+        self.begin(action);
+        self.sleep(1);
     }
 
     pub(crate) fn start(&mut self, node: usize) {
@@ -224,16 +152,17 @@ impl Cluster<'_> {
     }
 
     pub(crate) fn sleep(&mut self, ms: u64) {
-        self.request(None, ms * 1000);
+        self.controls.advance_to(self.controls.now_us() + ms * 1000);
+        self.look();
     }
 
     pub(crate) fn now_ms(&self) -> u64 {
-        self.sight.since_start_us / 1000
+        (self.controls.now_us() - self.start_us) / 1000
     }
 
     /// When a step of the drill has last begun or ended.
     pub(crate) fn disturbed_ms(&self) -> u64 {
-        self.sight.disturbed_us / 1000
+        self.disturbed_us.saturating_sub(self.start_us) / 1000
     }
 
     pub(crate) fn nodes(&self) -> std::ops::Range<usize> {
@@ -246,12 +175,12 @@ impl Cluster<'_> {
 
     /// `None` if its process does not run.
     pub(crate) fn state_of(&self, node: usize) -> Option<&NodeState> {
-        self.sight.state.nodes[node].as_ref()
+        self.state.nodes[node].as_ref()
     }
 
     /// The running nodes, without spare ones.
     pub(crate) fn members(&self) -> Vec<usize> {
-        let running = self.sight.state.running();
+        let running = self.state.running();
         running.map(|(node, _)| node.into()).collect()
     }
 
@@ -266,7 +195,7 @@ impl Cluster<'_> {
     }
 
     pub(crate) fn address(&self, node: usize) -> Option<SocketAddr> {
-        self.sight.addresses[node]
+        self.controls.address(node as u16)
     }
 
     /// The node that has this id, or had it.
@@ -302,7 +231,7 @@ impl Cluster<'_> {
             },
             ..NodeInfo::new(&spec.name, NodeId::from_hex(&[b'0'; 40]).unwrap())
         });
-        let state = &self.sight.state;
+        let state = &self.state;
         let mut masters = state.running().filter(|(_, node)| !node.slots.is_empty());
         unwritable(state, &infos.collect::<Vec<_>>()).is_empty()
             && masters.all(|(_, master)| master.silent.iter().all(|peer| peer.slots.is_empty()))

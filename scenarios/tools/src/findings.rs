@@ -59,7 +59,7 @@ pub fn share(
     let outcome = drill
         .without_repairs()
         .seeds(seeds)
-        .run_until(stop, |run| {
+        .simulate_until(stop, &|run| {
             shown.fetch_add(is_shown_by(finding, run).into(), Ordering::Relaxed);
         })?;
     let runs = outcome.summary.runs.iter();

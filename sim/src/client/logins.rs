@@ -14,7 +14,7 @@ use rustc_hash::FxBuildHasher;
 use crate::scenario::{Scenario, StepAction};
 
 /// Every `requirepass` that a node of a drill has at some time.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Logins {
     passwords: Arc<[Word]>,
     /// `None` for the default user.

@@ -93,7 +93,7 @@ impl Director<'_> {
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)
             || (state.nodes.iter().flatten())
                 .any(|it| !(2..=nodes.len()).contains(&(it.knows as usize)))
-            || self.steps.iter().any(is_foreign)
+            || self.steps.values().any(is_foreign)
             || self.supervision.has_interfered()
             || self
                 .scenario
@@ -104,7 +104,7 @@ impl Director<'_> {
         let began_us = now_us.saturating_sub(self.scenario.converge_within_us);
         (!is_excused).then(|| Exam {
             is_last_task: true,
-            ..Exam::new(Limits::of(self.scenario), began_us)
+            ..Exam::new(Limits::of(self.whole_drill()), began_us)
         })
     }
 
@@ -161,7 +161,7 @@ impl Director<'_> {
                 exam.pings = self.open_pings(world);
                 exam.begin(Task::Replication, now_us);
                 // An old server cannot copy the data of a new one, and the end of a migration changes epochs.
-                return self.scenario.engines().len() > 1
+                return self.whole_drill().engines().len() > 1
                     || members.iter().any(|it| it.migrates_slots);
             }
             Task::Replication if self.can_fail_over_at_once(exam) => {

@@ -24,9 +24,11 @@ mod snapshot;
 mod spares;
 mod stage;
 pub mod status;
+mod steering;
 mod supervisor;
 #[cfg(test)]
 mod tests;
+mod triggers;
 mod unhealthy;
 pub mod weather;
 pub mod world;
@@ -56,6 +58,8 @@ pub(crate) use node_infos::node_infos;
 use sequence::Prelude;
 use stage::Reply;
 pub(crate) use stage::{Begun, Ending, Stage};
+pub use steering::Progress;
+use triggers::PendingTrigger;
 use unhealthy::NodeNames;
 use weather::WeatherState;
 
@@ -87,8 +91,9 @@ pub struct Director<'a> {
     plan: &'a Plan,
     hosts: Hosts,
     recorder: Rc<RefCell<Recorder>>,
-    /// The steps of the scenario, and then those that were added while it ran.
-    steps: Vec<Step>,
+    /// By number: the steps of the scenario, and those that were added while it ran.
+    steps: BTreeMap<u16, Step>,
+    steering: steering::Steering,
     phase: Phase,
     /// When the current phase ends at the latest.
     phase_until_us: u64,
@@ -152,17 +157,6 @@ enum Due {
     Tick(FaultSource),
 }
 
-/// A step that waits for a line in a node's log.
-#[derive(Clone, Debug)]
-struct PendingTrigger {
-    step: u16,
-    text: String,
-    /// How often the text must still occur in facts, and in the logs of real servers. Many lines are both, so we count
-    /// them apart.
-    left: [u32; 2],
-    delay_us: u64,
-}
-
 /// A command that has not been answered yet.
 #[derive(Clone, Debug)]
 struct SentCommand {
@@ -220,7 +214,8 @@ impl<'a> Director<'a> {
             plan,
             hosts,
             recorder,
-            steps: scenario.steps.clone(),
+            steps: (0..).zip(scenario.steps.iter().cloned()).collect(),
+            steering: steering::Steering::of(scenario),
             phase: Phase::Form,
             phase_until_us: form_within_us,
             next_check_us: 0,
@@ -287,13 +282,19 @@ impl<'a> Director<'a> {
         due_us
             .min(start_us)
             .min(self.next_check_us)
-            .min(self.phase_until_us)
+            .min(self.phase_ends_us())
     }
 
-    /// Whether it waits for a record, so that the world must call [`Self::is_due`] after each one.
-    #[must_use]
-    pub fn is_listening(&self) -> bool {
-        !self.triggers.is_empty() || !self.sent.is_empty()
+    const fn is_held(&self) -> bool {
+        self.steering.is_held && matches!(self.phase, Phase::Disturb)
+    }
+
+    const fn phase_ends_us(&self) -> u64 {
+        if self.is_held() {
+            u64::MAX
+        } else {
+            self.phase_until_us
+        }
     }
 
     /// Whether to call [`Self::wake`] now: the time has come, there are new records that may
@@ -326,7 +327,7 @@ impl<'a> Director<'a> {
 
     /// Does everything that is due.
     pub fn wake(&mut self, now_us: u64, world: &mut dyn World) {
-        if now_us >= self.stop_us {
+        if now_us >= self.stop_us && !self.is_held() {
             let why = format!(
                 "the run was stopped after {} simulated seconds, in which its faults and phases should have ended",
                 now_us / 1_000_000
@@ -354,7 +355,7 @@ impl<'a> Director<'a> {
                 Due::Start(node) => self.start_when_ended(now_us, node, world),
             }
         }
-        if self.next_check_us <= now_us || self.phase_until_us <= now_us {
+        if self.next_check_us <= now_us || self.phase_ends_us() <= now_us {
             self.next_check_us = now_us + CHECK_EVERY_US;
             self.spares.watch(world, self.hosts.nodes);
             if matches!(self.phase, Phase::Disturb | Phase::Heal | Phase::Converge) {
@@ -371,7 +372,7 @@ impl Director<'_> {
         match self.phase {
             Phase::Form => self.form(now_us, world),
             Phase::Disturb => {
-                if now_us >= self.phase_until_us && !self.begin_repair(now_us, false, world) {
+                if now_us >= self.phase_ends_us() && !self.begin_repair(now_us, false, world) {
                     self.heal(now_us, world);
                 }
             }
@@ -426,6 +427,7 @@ impl Director<'_> {
         self.enter(now_us, Phase::Disturb, now_us + self.scenario.duration_us);
         self.record_bus_traffic(now_us, world);
         self.records_seen = self.recorder.borrow().len();
+        self.steering.start = Some((now_us, self.records_seen));
         self.start_weather(now_us);
         self.plan_steps(now_us, false);
         world.start_clients();
@@ -459,35 +461,6 @@ impl Director<'_> {
         }
     }
 
-    /// Adds a step while the drill runs. Its time counts from now.
-    pub fn add_step(&mut self, now_us: u64, step: Step) {
-        let index = self.steps.len() as u16;
-        // Lines that were logged before must not trigger it.
-        self.watch_triggers(now_us);
-        self.records_seen = self.recorder.borrow().len();
-        let after_us = match step.trigger {
-            Trigger::At { at_us, .. } => at_us,
-            Trigger::After { .. }
-            | Trigger::Then { .. }
-            | Trigger::Before
-            | Trigger::Repair { .. } => 0,
-        };
-        self.plan_step(now_us + after_us, &step, index);
-        self.steps.push(step);
-    }
-
-    /// Ends the fault of a step early, unless it waits for the reply to a command.
-    pub fn end_step(&mut self, now_us: u64, step: u16) {
-        self.due.insert((now_us, Due::End(FaultSource::Step(step))));
-    }
-
-    /// Ends the drill early: all faults end, and the cluster has to converge.
-    pub fn end_drill(&mut self, now_us: u64) {
-        if self.phase == Phase::Disturb {
-            self.phase_until_us = self.phase_until_us.min(now_us);
-        }
-    }
-
     #[must_use]
     pub const fn phase(&self) -> Phase {
         self.phase
@@ -495,7 +468,7 @@ impl Director<'_> {
 
     fn run_step(&mut self, now_us: u64, index: u16, world: &mut dyn World) {
         self.observe_roles(world);
-        let step = &self.steps[usize::from(index)];
+        let step = &self.steps[&index];
         let (fault, lasts_us, is_task) =
             (step.action.fault(), step.lasts_us, step.action.is_task());
         let mut stage = self.stage(now_us, FaultSource::Step(index), world);
@@ -585,7 +558,8 @@ impl Director<'_> {
         }
         if self.is_examined && !self.is_exam_over {
             let exam = self.exam.take();
-            let mut exam = exam.unwrap_or_else(|| Exam::new(Limits::of(self.scenario), now_us));
+            let mut exam =
+                exam.unwrap_or_else(|| Exam::new(Limits::of(self.whole_drill()), now_us));
             match self.examine(now_us, &mut exam, world) {
                 true => {
                     self.is_exam_over = true;
@@ -729,53 +703,6 @@ impl Director<'_> {
 }
 
 impl Director<'_> {
-    fn watch_triggers(&mut self, now_us: u64) {
-        if self.triggers.is_empty() {
-            return;
-        }
-        let recorder = Rc::clone(&self.recorder);
-        let recorder = recorder.borrow();
-        for record in recorder.records_from(self.records_seen) {
-            let Some((source, line)) = self.log_line(&record.event) else {
-                continue;
-            };
-            let program = self.program_of(&record.event);
-            let is_meant = |text: &str| match program {
-                Some(program) => attempt::is_about(text, program) && line.starts_with(text),
-                None => line.contains(text),
-            };
-            self.triggers.retain_mut(|waiting| {
-                waiting.left[source] -= u32::from(is_meant(&waiting.text));
-                if waiting.left[source] == 0 {
-                    let at_us = (record.at_us + waiting.delay_us).max(now_us);
-                    self.due.insert((at_us, Due::Fire(waiting.step)));
-                }
-                waiting.left[source] > 0
-            });
-        }
-        self.records_seen = recorder.len();
-    }
-
-    /// The line that triggers see, in lower case and with names in place of ids, and its index in [`PendingTrigger::left`].
-    fn log_line(&self, event: &Event) -> Option<(usize, String)> {
-        if let Event::Node { fact, .. } = event {
-            return Some((0, fact.log_line(&|id| self.id(id)).to_lowercase()));
-        }
-        if let Event::Attempt(attempt) = event {
-            return Some((0, attempt.line(self.program_of(event)?)?.to_lowercase()));
-        }
-        let Event::Logged { line, .. } = event else {
-            return None;
-        };
-        let named = line
-            .split_inclusive(|it: char| !it.is_ascii_hexdigit())
-            .map(|word| {
-                let id = word.get(..40).and_then(|hex| hex.parse().ok());
-                id.map_or_else(|| word.to_owned(), |id| self.id(id) + &word[40..])
-            });
-        Some((1, named.collect::<String>().to_lowercase()))
-    }
-
     fn handle_answers(&mut self, now_us: u64, world: &mut dyn World) {
         let command_ids: Vec<CommandId> = self.sent.keys().copied().collect();
         for command_id in command_ids {
@@ -791,7 +718,10 @@ impl Director<'_> {
                 answer,
             };
             match sent.sender {
-                Sender::Fault(source) => self.stage(now_us, source, world).answered(&reply),
+                Sender::Fault(source) => {
+                    self.steering.answered(source, &reply.answer);
+                    self.stage(now_us, source, world).answered(&reply);
+                }
                 Sender::Formation => {
                     self.record(now_us, reply.event(false));
                     if let Some(creation) = &mut self.creation {
@@ -857,7 +787,7 @@ impl Director<'_> {
     }
 
     fn is_optional(&self, step: u16) -> bool {
-        let step = self.steps.get(usize::from(step));
+        let step = self.steps.get(&step);
         step.is_some_and(|step| step.optional)
     }
 
@@ -874,12 +804,7 @@ impl Director<'_> {
 
     /// Updates the roles of all nodes. Selectors such as `master of slot 7` need them.
     fn observe_roles(&mut self, world: &dyn World) {
-        for node in 0..self.hosts.nodes {
-            let roles = &mut self.roles;
-            if !world.look(node, &mut |status| roles.observe(node, status.myself())) {
-                roles.observe_down(node);
-            }
-        }
+        self.roles.observe_all(world);
     }
 
     /// The present client address of a node.

@@ -16,7 +16,7 @@ use crate::machine::addresses::Addresses;
 use crate::machine::rng::{Purpose, Streams};
 use crate::scenario::addressing::{Announcement, with_bus};
 use crate::scenario::limits::NODES;
-use crate::scenario::{Formation, NodeSpec, Scenario, Trigger};
+use crate::scenario::{Formation, NodeSpec, Scenario, Step, Trigger};
 
 /// By default, nodes start at random times within one period of their cron, so that their crons do
 /// not run in step.
@@ -144,24 +144,9 @@ impl Plan {
                 },
             }
         });
-        let steps = scenario
-            .steps
-            .iter()
-            .zip(0..)
-            .map(|(step, index)| StepPlan {
-                due_us: match step.trigger {
-                    Trigger::At { at_us, jitter_us } => {
-                        let jitter = streams
-                            .stream(Purpose::StepTime, index)
-                            .below(jitter_us + 1);
-                        Some(at_us + jitter)
-                    }
-                    Trigger::After { .. }
-                    | Trigger::Then { .. }
-                    | Trigger::Before
-                    | Trigger::Repair { .. } => None,
-                },
-            });
+        let steps = (0..).zip(&scenario.steps).map(|(number, step)| StepPlan {
+            due_us: due_us(step, number, &streams),
+        });
         let (weather, cluster) = (&scenario.weather, &scenario.cluster);
         let weather_faults = weather::draw(weather, cluster, scenario.duration_us, &streams)?;
         Ok(Self {
@@ -211,6 +196,15 @@ impl NodePlan {
             None => self.address.to_string(),
         }
     }
+}
+
+/// See [`StepPlan::due_us`].
+pub(super) fn due_us(step: &Step, number: u16, streams: &Streams) -> Option<u64> {
+    let Trigger::At { at_us, jitter_us } = step.trigger else {
+        return None;
+    };
+    let mut stream = streams.stream(Purpose::StepTime, number.into());
+    Some(at_us + stream.below(jitter_us + 1))
 }
 
 /// The addresses that each node announces at the start, for clients and for the bus.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use redrill_node::{NodeId, Slot, SlotSet};
 
 use super::status::Peer;
+use super::world::World;
 use crate::log::trace::{ClientNumber, FaultTargets, NodeNumber};
 use crate::machine::rng::{Stream, draw};
 use crate::scenario::{Scenario, Selector};
@@ -95,6 +96,14 @@ impl Roles {
         self.nodes[usize::from(node)].runs = false;
     }
 
+    pub(crate) fn observe_all(&mut self, world: &dyn World) {
+        for node in self.numbers() {
+            if !world.look(node, &mut |status| self.observe(node, status.myself())) {
+                self.observe_down(node);
+            }
+        }
+    }
+
     /// The node with this id.
     #[must_use]
     pub fn find(&self, id: NodeId) -> Option<NodeNumber> {
@@ -132,7 +141,8 @@ impl Roles {
 
     /// The master that claims the slot with the highest config epoch. If there are several, a
     /// running one is preferred.
-    fn owner(&self, slot: Slot) -> Option<NodeNumber> {
+    #[must_use]
+    pub fn owner(&self, slot: Slot) -> Option<NodeNumber> {
         let claims = |node: &NodeNumber| {
             let role = self.role(*node);
             role.master.is_none() && role.slots.contains(slot)

@@ -39,10 +39,9 @@ impl Director<'_> {
     }
 
     fn next_of_prelude(&self, from: u16) -> Option<u16> {
-        let mut later = (0..).zip(&self.steps).skip(from.into());
-        later
-            .find(|it| it.1.trigger == Trigger::Before)
-            .map(|it| it.0)
+        let mut later = self.steps.range(from..);
+        let (number, _) = later.find(|(_, step)| step.trigger == Trigger::Before)?;
+        Some(*number)
     }
 
     pub(super) fn prelude_is_over(&mut self, now_us: u64, world: &dyn World) -> bool {
@@ -52,7 +51,10 @@ impl Director<'_> {
             return false;
         };
         let is_harmless = |it: &Step| matches!(it.action, StepAction::Preload { .. });
-        let mut steps = self.steps.iter().filter(|it| it.trigger == Trigger::Before);
+        let mut steps = self
+            .steps
+            .values()
+            .filter(|it| it.trigger == Trigger::Before);
         let is_over = steps.all(is_harmless) || settling.is_over(self, now_us, world);
         self.prelude = Prelude::Settling(settling);
         is_over
@@ -60,13 +62,16 @@ impl Director<'_> {
 
     /// A step has done what the next one has to wait for, see [`StepAction::is_task`].
     pub(super) fn step_is_done(&mut self, now_us: u64, index: u16) {
-        let (step, later) = self.steps[usize::from(index)..].split_at(1);
-        if step[0].trigger == Trigger::Before {
+        if matches!(self.steps[&index].action, StepAction::Wait {}) {
+            self.steering.waited.insert(index);
+        }
+        let next = self.steps.get(&(index + 1));
+        if self.steps[&index].trigger == Trigger::Before {
             match self.next_of_prelude(index + 1) {
                 Some(next) => drop(self.due.insert((now_us, Due::Fire(next)))),
                 None => self.prelude = Prelude::Settling(Box::new(Settling::new(now_us))),
             }
-        } else if let Some(Trigger::Then { delay_us }) = later.first().map(|it| &it.trigger) {
+        } else if let Some(Trigger::Then { delay_us }) = next.map(|step| &step.trigger) {
             if self.phase == Phase::Disturb || self.is_repairing {
                 self.due.insert((now_us + delay_us, Due::Fire(index + 1)));
             } else {
@@ -79,31 +84,29 @@ impl Director<'_> {
 
     /// The drill has ended before this step did. Records the first required step that waited for it.
     pub(super) fn miss_next_steps(&self, now_us: u64, index: u16) {
-        let required = (0..)
-            .zip(&self.steps)
-            .skip(usize::from(index) + 1)
+        let required = (self.steps.range(index + 1..))
             .take_while(|(_, step)| matches!(step.trigger, Trigger::Then { .. }))
             .find(|(_, step)| !step.optional);
         if let Some((next, _)) = required {
             let why = format!("the drill ended before step {} was done", index + 1);
-            self.missed(now_us, next, why);
+            self.missed(now_us, *next, why);
         }
     }
 
     /// Whether a step is a `wait` with which the drill or its repair ends.
     fn is_last_wait(&self, index: u16) -> bool {
-        let Some([step, later @ ..]) = self.scenario.steps.get(usize::from(index)..) else {
-            return false;
-        };
-        let mut later = later
-            .iter()
+        let step = &self.steps[&index];
+        let mut later = (self.steps.range(index + 1..))
+            .map(|(_, step)| step)
             .take_while(|it| !matches!(it.trigger, Trigger::Repair { .. }));
-        matches!(step.action, StepAction::Wait {}) && later.all(|it| it.trigger == Trigger::Before)
+        matches!(step.action, StepAction::Wait {})
+            && !self.steering.has_added(index)
+            && later.all(|it| it.trigger == Trigger::Before)
     }
 
     /// Begins the repair, if the scenario has one for this moment that has not begun. The phase lasts until it is over.
     pub(super) fn begin_repair(&mut self, now_us: u64, is_healed: bool, world: &dyn World) -> bool {
-        let repair = (0..).zip(&self.steps).find_map(|(index, step)| {
+        let repair = self.steps.iter().find_map(|(&index, step)| {
             let Trigger::Repair {
                 after_healing,
                 within_us,

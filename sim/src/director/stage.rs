@@ -211,7 +211,7 @@ impl Stage<'_, '_> {
         let FaultSource::Step(step) = self.source else {
             return None;
         };
-        let action = &self.director.steps[usize::from(step)].action;
+        let action = &self.director.steps[&step].action;
         action.is_task().then_some(step)
     }
 
@@ -466,11 +466,10 @@ impl Stage<'_, '_> {
 
     /// Records a command that may have worked. The run stays conclusive without its reply.
     pub(crate) fn record_unanswered(&self, node: NodeNumber, command: String, why: &str) {
-        let (text, failed) = (why.to_owned(), true);
         let reply = Reply {
             node,
             command,
-            answer: Answer { text, failed },
+            answer: Answer::missing(why),
         };
         self.director.record(self.now_us, reply.event(true));
     }

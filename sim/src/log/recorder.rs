@@ -48,12 +48,24 @@ const MAX_RESERVED: usize = 1 << 22;
 pub struct CommandId(pub u32);
 
 /// The reply to an operator's command.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct Answer {
     /// The reply as `redis-cli` shows it, or the reason why there is none.
     pub text: String,
     /// Whether the reply is an error, or there is none.
     pub failed: bool,
+    /// What the node has sent.
+    pub reply: Option<redrill_node::Reply>,
+}
+
+impl Answer {
+    pub(crate) fn missing(why: &str) -> Self {
+        Self {
+            text: why.to_owned(),
+            failed: true,
+            reply: None,
+        }
+    }
 }
 
 impl Recorder {

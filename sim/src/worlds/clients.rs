@@ -395,9 +395,12 @@ impl<C: Copy + PartialEq> Clients<C> {
                 self.ended_sessions.insert(id);
                 return;
             }
-            let failed = matches!(reply, Ok(Reply::Error(_)) | Err(_));
-            let text = reply.map_or_else(str::to_owned, |reply| operator::show(&reply));
-            (self.recorder.borrow_mut()).answered(id, Answer { text, failed });
+            let answer = reply.map_or_else(Answer::missing, |reply| Answer {
+                text: operator::show(&reply),
+                failed: matches!(reply, Reply::Error(_)),
+                reply: Some(reply),
+            });
+            self.recorder.borrow_mut().answered(id, answer);
         }
     }
 }

@@ -1,14 +1,28 @@
 //! Reports panics as text, so that one bad run does not end all others and no panic is lost.
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use std::sync::Once;
 
 thread_local! {
     /// Whether panics are only returned and not printed.
     static IS_CATCHING: Cell<bool> = const { Cell::new(false) };
     static IS_WATCHING: Cell<bool> = const { Cell::new(false) };
-    static MESSAGES: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
+    static MESSAGES: RefCell<Vec<Panic>> = const { RefCell::new(Vec::new()) };
+}
+
+#[derive(Clone, Debug)]
+pub struct Panic {
+    pub text: String,
+    /// File, line and column.
+    pub place: String,
+}
+
+impl Panic {
+    fn in_words(self) -> String {
+        format!("{} at {}", self.text, self.place)
+    }
 }
 
 /// Calls `work`. If it panics, returns the message and its place in the code.
@@ -16,14 +30,33 @@ thread_local! {
 /// # Errors
 /// The message of the panic.
 pub fn catch<T>(work: impl FnOnce() -> T) -> Result<T, String> {
+    catch_with_place(work).map_err(Panic::in_words)
+}
+
+/// As [`catch`].
+///
+/// # Errors
+/// The panic.
+pub fn catch_with_place<T>(work: impl FnOnce() -> T) -> Result<T, Panic> {
     install_hook();
     let before = IS_CATCHING.replace(true);
     let outcome = catch_unwind(AssertUnwindSafe(work));
     IS_CATCHING.set(before);
-    outcome.map_err(|_| {
-        let message = MESSAGES.with_borrow_mut(Vec::pop);
-        message.unwrap_or_else(|| "a panic without a message".to_owned())
+    // `resume_unwind` does not call the hook.
+    outcome.map_err(|payload| {
+        MESSAGES
+            .with_borrow_mut(Vec::pop)
+            .unwrap_or_else(|| describe(&*payload, None))
     })
+}
+
+fn describe(payload: &dyn Any, place: Option<&Location<'_>>) -> Panic {
+    let text = payload.downcast_ref::<&str>().copied();
+    let text = text.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
+    Panic {
+        text: text.unwrap_or("no message").to_owned(),
+        place: place.map_or_else(|| "an unknown place".to_owned(), Location::to_string),
+    }
 }
 
 /// From now on, remembers the panics of this thread until [`seen`] is called. Async runtimes catch the panics of their
@@ -38,7 +71,7 @@ pub fn watch() {
 #[must_use]
 pub fn seen() -> Vec<String> {
     IS_WATCHING.set(false);
-    MESSAGES.take()
+    MESSAGES.take().into_iter().map(Panic::in_words).collect()
 }
 
 /// Only a hook gets the line of code that panicked. It calls the previous hook too, for example that of the test
@@ -49,13 +82,8 @@ fn install_hook() {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             if IS_CATCHING.get() || IS_WATCHING.get() {
-                let payload = panic.payload();
-                let text = payload.downcast_ref::<&str>().copied();
-                let text = text.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
-                let text = text.unwrap_or("no message");
-                let place = panic.location();
-                let place = place.map_or_else(String::new, |place| format!(" at {place}"));
-                MESSAGES.with_borrow_mut(|messages| messages.push(format!("{text}{place}")));
+                let seen = describe(panic.payload(), panic.location());
+                MESSAGES.with_borrow_mut(|messages| messages.push(seen));
             }
             if !IS_CATCHING.get() {
                 before(panic);

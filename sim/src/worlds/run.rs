@@ -18,7 +18,7 @@ use crate::scenario::weather::Weather;
 use crate::scenario::{Scenario, Trigger};
 use crate::worlds;
 use crate::worlds::failure::{Failure, Halt};
-use crate::worlds::live::Conductor;
+use crate::worlds::live::{Setup, Steer};
 use crate::worlds::program::{Program, passwords};
 
 /// The result of a run.
@@ -105,15 +105,37 @@ pub fn try_run(
     world: WorldKind,
     programs: &[Program],
 ) -> Result<Run, Failure> {
-    let mut run = run_conducted(scenario, seed, world, programs, None)?;
+    let setup = Setup {
+        programs,
+        ..Setup::in_world(world)
+    };
+    run_and_compare(scenario, seed, &setup, &mut |controls| controls.finish())
+}
+
+/// Runs a scenario as `steer` leads it. The event log is that of [`run_programs`] if `steer` only advances and looks.
+///
+/// # Errors
+/// As [`run_programs`].
+#[doc(hidden)]
+pub fn run_steered(
+    scenario: &Scenario,
+    seed: u64,
+    setup: &Setup<'_>,
+    steer: Steer<'_>,
+) -> Result<Run, RunError> {
+    run_and_compare(scenario, seed, setup, steer).map_err(|failure| failure.error)
+}
+
+fn run_and_compare(
+    scenario: &Scenario,
+    seed: u64,
+    setup: &Setup<'_>,
+    steer: Steer<'_>,
+) -> Result<Run, Failure> {
+    let mut run = run_once(scenario, seed, setup, steer)?;
     if needs_comparison(&run.trace) {
-        let calm = run_conducted(
-            &without_faults(scenario, &run.trace),
-            seed,
-            world,
-            programs,
-            None,
-        )?;
+        let calm = without_faults(scenario, &run.trace);
+        let calm = run_once(&calm, seed, setup, &mut |controls| controls.finish())?;
         compare(&mut run.trace, &calm.trace);
         run.trace_hash = TraceHash::of(&run.trace);
     }
@@ -140,18 +162,20 @@ fn without_faults(scenario: &Scenario, trace: &Trace) -> Scenario {
     calm
 }
 
-pub(crate) fn run_conducted(
+fn run_once(
     scenario: &Scenario,
     seed: u64,
-    world: WorldKind,
-    programs: &[Program],
-    mut conductor: Option<&mut dyn Conductor>,
+    setup: &Setup<'_>,
+    steer: Steer<'_>,
 ) -> Result<Run, Failure> {
+    let Setup {
+        world, programs, ..
+    } = *setup;
     check_clients(scenario)?;
     check_code(scenario, programs)?;
     let mut plan = Plan::new(scenario, seed).map_err(RunError::Plan)?;
-    if let Some(conductor) = &mut conductor {
-        plan.epoch_ms = conductor.epoch_ms(plan.epoch_ms);
+    if let Some(move_epoch) = setup.move_epoch {
+        plan.epoch_ms = move_epoch(plan.epoch_ms);
     }
     let hosts = Hosts {
         nodes: plan.nodes.len() as u16,
@@ -160,13 +184,9 @@ pub(crate) fn run_conducted(
     let passwords = passwords::of(scenario, &plan);
     let ended = match world {
         WorldKind::Event if !programs.is_empty() => return Err(RunError::NeedsSockets.into()),
-        WorldKind::Event => Ok(worlds::event::run(scenario, &plan, hosts, conductor)),
-        WorldKind::Turmoil => {
-            worlds::turmoil::run(scenario, &plan, hosts, programs, conductor).map_err(Failure::from)
-        }
-        WorldKind::Real => {
-            worlds::real::run(scenario, &plan, hosts, &passwords, programs, conductor)
-        }
+        WorldKind::Event => worlds::event::run(scenario, &plan, hosts, steer),
+        WorldKind::Turmoil => worlds::turmoil::run(scenario, &plan, hosts, setup, steer),
+        WorldKind::Real => worlds::real::run(scenario, &plan, hosts, &passwords, setup, steer),
     };
     let secret = match scenario.program_clients().next() {
         Some(_) => &passwords[..],
@@ -181,7 +201,8 @@ pub(crate) fn run_conducted(
         Failure { error, halt }
     })?;
     passwords::hide_in_log(&mut ended.records, secret);
-    let header = header(scenario, &plan, seed, world, &ended);
+    let whole_drill = ended.whole_drill.as_ref().unwrap_or(scenario);
+    let header = header(whole_drill, &plan, seed, world, &ended);
     let trace = Trace {
         header,
         records: ended.records,
@@ -280,6 +301,8 @@ pub fn in_parallel<T: Send>(
 /// What a world returns at the end of a run.
 pub(crate) struct Ended {
     pub(crate) records: Vec<Record>,
+    /// The drill with the steps that were added while it ran.
+    pub(crate) whole_drill: Option<Scenario>,
     /// What the records can show.
     pub(crate) evidence: Vec<Evidence>,
     /// See [`Header::not_simulated`].

@@ -108,6 +108,17 @@ impl RunSummary {
         issues
     }
 
+    /// The failure of a script, or that of a program in a result that is too old to have its measures.
+    pub(super) fn unmeasured_error(&self) -> Option<&str> {
+        let programs = self.measures.iter().flat_map(|run| &run.programs);
+        let measured: Vec<&String> = programs.flat_map(|program| &program.failures).collect();
+        let error = self
+            .client_errors
+            .iter()
+            .find(|error| !measured.contains(error))?;
+        Some(error)
+    }
+
     /// The worst result of the verdict and the steps' expectations.
     #[must_use]
     pub fn outcome(&self) -> DrillOutcome {
@@ -171,6 +182,11 @@ impl<'a> Assessment<'a> {
             Some(Issue::Broken(_)) => "an invariant was violated",
             Some(Issue::NotRecovered) => "the cluster did not recover",
             Some(Issue::RefusedReplica) => "a master refuses its replica",
+            Some(Issue::ProgramFailed(_))
+                if self.runs.iter().any(|run| run.unmeasured_error().is_some()) =>
+            {
+                "your code failed"
+            }
             Some(Issue::ProgramFailed(_)) => "your program failed",
             Some(Issue::UnexpectedOutage(_)) => "a shard was down, and no failover ended that",
             Some(Issue::Step(_) | Issue::Limit(_)) if is_missed => "an expectation was missed",

@@ -96,7 +96,7 @@ fn used(arguments: &IncidentArguments, logs: &Logs) -> Vec<Used> {
 }
 
 fn compare(drill: &Drill, incidents: &Incidents, at: Option<&str>) -> Result<Prediction, Exit> {
-    let outcome = drill.run_with(|_| ()).or_exit(Exit::NothingRan)?;
+    let outcome = drill.simulate(&|_| ()).or_exit(Exit::NothingRan)?;
     incidents
         .against(drill, &outcome.summary, at)
         .or_exit(Exit::InvalidDrill)

@@ -2,8 +2,7 @@
 
 use std::sync::mpsc;
 
-use redrill::internal::LiveStep;
-use redrill::sim::live::{Moment, Order};
+use redrill::internal::{LiveStep, Session};
 use redrill::sim::trace::Phase;
 use tokio::sync::{oneshot, watch};
 
@@ -46,42 +45,36 @@ impl Steering {
         }
     }
 
-    pub(super) fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
-        let is_due = now.phase == Phase::Disturb && now.now_us >= self.updated_us + UPDATE_EVERY_US;
-        if is_due || !self.waiting.is_empty() || self.status.borrow().is_outdated(now) {
-            self.status.send_modify(|status| status.update(now));
-            self.updated_us = now.now_us;
+    pub(super) fn tick(&mut self, session: &mut Session<'_>) {
+        let (now_us, phase) = (session.controls.now_us(), session.controls.phase());
+        let is_due = phase == Phase::Disturb && now_us >= self.updated_us + UPDATE_EVERY_US;
+        if is_due || !self.waiting.is_empty() || self.status.borrow().is_outdated(&session.controls)
+        {
+            self.status.send_modify(|status| status.update(session));
+            self.updated_us = now_us;
         }
         for (request, steps) in self.waiting.drain(..) {
             let _ = request.send(steps);
         }
-        if now.phase != Phase::Disturb {
-            return Vec::new();
+        while phase == Phase::Disturb
+            && let Ok(wish) = self.wishes.try_recv()
+        {
+            self.carry_out(wish, session);
         }
-        let wishes: Vec<Wish> = self.wishes.try_iter().collect();
-        wishes
-            .into_iter()
-            .flat_map(|wish| self.order(wish))
-            .collect()
     }
 
-    fn order(&mut self, wish: Wish) -> Vec<Order> {
+    fn carry_out(&mut self, wish: Wish, session: &mut Session<'_>) {
         let Wish::Change(change, done) = wish else {
-            return vec![Order::End];
+            return session.end_drill();
         };
-        let orders = match change {
+        match change {
             Change::Run(step) => {
-                let LiveStep { step, keys } = *step;
-                (self.status).send_modify(|status| status.history.ordered(keys));
-                vec![Order::Run(Box::new(step))]
+                session.add(*step);
             }
-            Change::Undo(steps) => {
-                (self.status).send_modify(|status| status.history.undo(&steps));
-                steps.into_iter().map(Order::Undo).collect()
-            }
-        };
-        let steps = self.status.borrow().history.step_count();
-        self.waiting.push((done, steps));
-        orders
+            Change::Undo(steps) => steps.into_iter().for_each(|step| session.end_step(step)),
+        }
+        let transcript = session.transcript();
+        (self.status).send_modify(|status| status.history.transcript.clone_from(transcript));
+        self.waiting.push((done, transcript.steps.len()));
     }
 }

@@ -93,7 +93,7 @@ fn in_real_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String
     let rehearsal = Rehearsal::of(&control.drill, arguments.seed);
     let mut conductor = RealTime::new(steering, arguments.speed.0, rehearsal);
     let (json, exit) = run_and_report(&control, Some(&folder), |drill, repeat, each| {
-        drill.run(arguments.seed, repeat, program, &mut conductor, each)
+        drill.run(arguments.seed, repeat, &[program], &mut conductor, each)
     })?;
     // Sending fails only if the thread with the receiver has ended.
     let _ = finished.send(json);
@@ -114,7 +114,7 @@ fn in_simulated_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, S
     let mut conductor = Simulated::new(steering, &control);
     let (json, exit) =
         run_and_report(&control, arguments.out.as_deref(), |drill, repeat, each| {
-            drill.run_processes(arguments.seed, repeat, &mut conductor, each)
+            drill.run(arguments.seed, repeat, &[], &mut conductor, each)
         })?;
     output::result(&(json + "\n"));
     Ok(exit)
@@ -153,13 +153,13 @@ fn prepare(
 fn run_and_report(
     control: &Control,
     folder: Option<&Path>,
-    run: impl FnOnce(LiveDrill, &Path, Each<'_>) -> Result<Outcome, RunDrillError>,
+    run: impl FnOnce(&LiveDrill, &Path, Each<'_>) -> Result<Outcome, RunDrillError>,
 ) -> Result<(String, Exit), String> {
     let repeat = folder
         .map_or_else(PathBuf::new, Path::to_owned)
         .join("repeat.toml");
     let (errors, lock) = (Mutex::<Vec<String>>::default(), OnceLock::new());
-    let outcome = run(control.drill.clone(), &repeat, &|run| {
+    let outcome = run(&control.drill, &repeat, &|run| {
         if let Some(folder) = folder {
             lock.get_or_init(|| files::lock_folder(folder));
             let written = files::write_run(run, folder);

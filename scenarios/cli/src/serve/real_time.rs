@@ -7,7 +7,7 @@
 use std::time::{Duration, Instant, SystemTime};
 
 use redrill::LiveDrill;
-use redrill::sim::live::{Conductor, Moment, Order};
+use redrill::internal::{Leader, Session};
 use redrill::sim::trace::Phase;
 
 use super::conductor::Steering;
@@ -110,13 +110,13 @@ impl RealTime {
     }
 }
 
-impl Conductor for RealTime {
-    fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
+impl Leader for RealTime {
+    fn tick(&mut self, session: &mut Session<'_>) {
         // Only the drill itself keeps in step with the clock. The other phases run as fast as possible.
-        if now.phase == Phase::Disturb {
-            self.wait_for(now.now_us);
+        if session.controls.phase() == Phase::Disturb {
+            self.wait_for(session.controls.now_us());
         }
-        self.steering.tick(now)
+        self.steering.tick(session);
     }
 
     fn epoch_ms(&mut self, drawn_ms: i64) -> i64 {

@@ -1,105 +1,55 @@
 //! Writes a drill that repeats what happened in `redrill serve`.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use redrill::LiveDrill;
+use redrill::internal::Transcript;
+use redrill::sim::scenario::Trigger;
 use toml::{Table, Value};
 
-/// The keys of a step that say when it runs.
-const TRIGGER: [&str; 6] = ["at", "then", "jitter", "after", "nth", "delay"];
-
 /// The steps of a run, and when they ran.
+///
+/// The transcript alone would repeat the run only with the same clients. So we also write down what chance has decided.
 #[derive(Debug)]
 pub(super) struct History {
-    drill: Table,
+    pub(super) transcript: Transcript,
     seed: u64,
-    /// In the order of the event log: those of the drill, then those of requests.
-    steps: Vec<Step>,
     /// The number of steps that come from the drill.
     scripted: usize,
-    undone: Vec<usize>,
+    /// By step.
+    began: BTreeMap<usize, Began>,
     ended_ms: Option<u64>,
 }
 
 #[derive(Debug)]
-struct Step {
-    keys: Table,
-    began_ms: Option<u64>,
-}
-
-impl Step {
-    const fn new(keys: Table) -> Self {
-        Self {
-            keys,
-            began_ms: None,
-        }
-    }
+struct Began {
+    time_ms: u64,
+    nodes: Vec<String>,
 }
 
 impl History {
     pub(super) fn new(drill: &LiveDrill, seed: u64) -> Self {
-        let script = drill.planned().iter();
-        let steps: Vec<_> = script.map(|step| Step::new(step.keys.clone())).collect();
         Self {
-            drill: drill.keys().clone(),
+            transcript: drill.transcript().clone(),
             seed,
-            scripted: steps.len(),
-            steps,
-            undone: Vec::new(),
+            scripted: drill.transcript().steps.len(),
+            began: BTreeMap::new(),
             ended_ms: None,
         }
     }
 
     pub(super) const fn step_count(&self) -> usize {
-        self.steps.len()
-    }
-
-    pub(super) fn ordered(&mut self, mut keys: Table) {
-        keys.remove("while-forming");
-        self.steps.push(Step::new(keys));
+        self.transcript.steps.len()
     }
 
     pub(super) fn has_run(&self, step: usize) -> bool {
-        self.steps.get(step).is_some_and(|it| it.began_ms.is_some())
+        self.began.contains_key(&step)
     }
 
-    /// These steps end now because the user asks for it, if they can.
-    pub(super) fn undo(&mut self, steps: &[u16]) {
-        self.undone.extend(steps.iter().copied().map(usize::from));
-    }
-
-    /// Writes how long the faults lasted that [`Self::undo`] has ended. `goes_on`: those that it could not end.
-    pub(super) fn note_undone(&mut self, time_ms: u64, goes_on: impl Fn(usize) -> bool) {
-        for index in self.undone.drain(..).filter(|step| !goes_on(*step)) {
-            if let Some(Step {
-                keys,
-                began_ms: Some(began_ms),
-            }) = self.steps.get_mut(index)
-            {
-                let lasted_ms = time_ms.saturating_sub(*began_ms).max(1);
-                keys.remove("restart-after");
-                keys.insert("for".to_owned(), format!("{lasted_ms}ms").into());
-            }
-        }
-    }
-
-    /// Replaces what chance or the user has decided: the time of a step, and its random targets.
     pub(super) fn ran(&mut self, step: usize, time_ms: u64, nodes: &[String]) {
-        let Some(Step { keys, began_ms }) = self.steps.get_mut(step) else {
-            return;
-        };
-        *began_ms = Some(time_ms);
-        // With other clients, a log line comes at another time. But a request counts lines only from its own time on.
-        let waits_for_line = step < self.scripted && keys.contains_key("after");
-        let is_early = ["while-forming", "before"]
-            .iter()
-            .any(|it| keys.get(*it) == Some(&Value::Boolean(true)));
-        if !waits_for_line && !is_early && !keys.is_empty() {
-            let at = ("at".to_owned(), Value::from(format!("{time_ms}ms")));
-            let action = std::mem::take(keys)
-                .into_iter()
-                .filter(|(key, _)| !TRIGGER.contains(&key.as_str()));
-            *keys = std::iter::once(at).chain(action).collect();
-        }
-        name_targets(keys, nodes);
+        let nodes = nodes.to_vec();
+        self.began.entry(step).or_insert(Began { time_ms, nodes });
     }
 
     pub(super) const fn end(&mut self, time_ms: u64) {
@@ -108,25 +58,36 @@ impl History {
 
     /// The drill until now, or until its end.
     pub(super) fn text(&self, time_ms: u64) -> String {
-        let mut drill = self.drill.clone();
+        let mut transcript = self.transcript.clone();
+        for step in 0..self.step_count() {
+            match self.began.get(&step) {
+                Some(began) => self.pin(step, began, &mut transcript),
+                None if transcript.steps[step].contains_key("before") => {}
+                None => transcript.steps[step] = Arc::default(),
+            }
+        }
         // A step must start before the end.
-        let duration_ms = self.ended_ms.unwrap_or(time_ms) + 1;
-        drill.insert("duration".to_owned(), format!("{duration_ms}ms").into());
-        let has_run = |step: &&Step| step.began_ms.is_some() || step.keys.contains_key("before");
-        let steps = self
-            .steps
-            .iter()
-            .filter(has_run)
-            .filter(|it| !it.keys.is_empty());
-        drill.insert(
-            "step".to_owned(),
-            Value::Array(steps.map(|step| step.keys.clone().into()).collect()),
-        );
+        let mut drill = transcript.drill((self.ended_ms.unwrap_or(time_ms) + 1) * 1000);
         redrill::internal::replace_passwords(&mut drill);
         format!(
             "# What happened in `redrill serve`. Run or serve this drill with --seed {}.\n\n{drill}",
             self.seed
         )
+    }
+
+    /// Replaces what chance or the user has decided: the time of a step, and its random targets.
+    fn pin(&self, step: usize, began: &Began, transcript: &mut Transcript) {
+        let keys = &transcript.steps[step];
+        // With other clients, a log line comes at another time. But a request counts lines only from its own time on.
+        let waits_for_line = step < self.scripted && keys.contains_key("after");
+        let is_early = ["while-forming", "before"]
+            .iter()
+            .any(|it| keys.get(*it) == Some(&Value::Boolean(true)));
+        if !waits_for_line && !is_early && !keys.is_empty() {
+            let (at_us, jitter_us) = (began.time_ms * 1000, 0);
+            transcript.set_trigger(step, &Trigger::At { at_us, jitter_us });
+        }
+        name_targets(Arc::make_mut(&mut transcript.steps[step]), &began.nodes);
     }
 }
 

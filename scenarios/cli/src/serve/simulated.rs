@@ -8,8 +8,8 @@ use std::collections::btree_map::Entry;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
-use redrill::sim::live::{Conductor, Moment, Order};
-use redrill::sim::trace::Event;
+use redrill::internal::{Leader, Session};
+use redrill::sim::trace::{Event, Record};
 
 use super::conductor::Steering;
 use super::requests::{Answer, Control, invalid, with_status};
@@ -35,16 +35,22 @@ impl<'a> Simulated<'a> {
     }
 }
 
-impl Conductor for Simulated<'_> {
-    fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
-        let new = &now.records[std::mem::replace(&mut self.records_seen, now.records.len())..];
-        if new
-            .iter()
-            .any(|it| matches!(it.event, Event::ProgramEnded { .. }))
-        {
+impl Leader for Simulated<'_> {
+    fn tick(&mut self, session: &mut Session<'_>) {
+        if self.has_program_ended(&session.controls.records()) {
             self.control.end();
         }
-        self.steering.tick(now)
+        self.steering.tick(session);
+        let respond = &mut |connection, request: &[u8]| self.respond(connection, request);
+        session.controls.answer_programs(respond);
+    }
+}
+
+impl Simulated<'_> {
+    fn has_program_ended(&mut self, records: &[Record]) -> bool {
+        let new = &records[std::mem::replace(&mut self.records_seen, records.len())..];
+        new.iter()
+            .any(|record| matches!(record.event, Event::ProgramEnded { .. }))
     }
 
     fn respond(&mut self, connection: u64, request: &[u8]) -> Option<Vec<u8>> {

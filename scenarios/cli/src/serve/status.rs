@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 
-use redrill::sim::live::Moment;
+use redrill::Failover;
+use redrill::internal::Session;
+use redrill::sim::live::Controls;
 use redrill::sim::scenario::Cluster;
 use redrill::sim::state::ClusterState;
 use redrill::sim::trace::{
@@ -13,13 +15,6 @@ use redrill_node::{Fact, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::repeat::History;
-
-/// A failover is complete when the other nodes serve clients again. Those that are cut off never do, so we wait for them
-/// only this long.
-const SPREADS_WITHIN_MS: u64 = 1000;
-
-/// Some faults are commands, which have no effect until they reach their node.
-const FAULT_ARRIVES_WITHIN_MS: u64 = 100;
 
 #[derive(Debug)]
 pub(super) struct Status {
@@ -34,13 +29,10 @@ pub(super) struct Status {
     /// When the cluster had formed, in the time of the event log.
     began_us: Option<u64>,
     records_seen: usize,
-    /// When the last fault has had its effect.
-    settled_ms: u64,
     names: BTreeMap<NodeId, String>,
     /// The faults that have not ended.
     faults: BTreeMap<FaultSource, FaultTargets>,
-    /// Promotions that have not reached all nodes yet.
-    spreading: Vec<Event>,
+    failovers_seen: usize,
 }
 
 /// A node as it sees itself. One that is down keeps its last role, but has no slots.
@@ -112,10 +104,9 @@ impl Status {
             history,
             began_us: None,
             records_seen: 0,
-            settled_ms: 0,
             names: BTreeMap::new(),
             faults: BTreeMap::new(),
-            spreading: Vec::new(),
+            failovers_seen: 0,
         }
     }
 
@@ -141,36 +132,22 @@ impl Status {
     }
 
     /// Whether the phase has changed, or a port has to open or close.
-    pub(super) fn is_outdated(&self, now: Moment<'_>) -> bool {
+    pub(super) fn is_outdated(&self, now: &Controls<'_>) -> bool {
         let mut nodes = 0..self.nodes.len();
-        self.phase != now.phase
-            || nodes.any(|node| self.address(node) != (now.address)(node as NodeNumber))
+        self.phase != now.phase()
+            || nodes.any(|node| self.address(node) != now.address(node as NodeNumber))
     }
 
-    pub(super) fn update(&mut self, now: Moment<'_>) {
-        let state = (now.state)();
+    pub(super) fn update(&mut self, session: &mut Session<'_>) {
+        let state = session.controls.state();
         for (node, running) in state.running() {
             self.names.insert(running.id, self.name(node));
         }
-        self.time_ms = self.drill_ms(now.now_us);
-        // Before we read new promotions, so that their messages have had time to arrive.
-        self.complete_failovers(&state);
-        for record in &now.records[self.records_seen..] {
-            self.read(record);
-        }
-        self.records_seen = now.records.len();
-        let goes_on = |step| self.faults.contains_key(&FaultSource::Step(step as u16));
-        self.history.note_undone(self.time_ms, goes_on);
-        self.update_nodes(now, &state);
-        let all_run = self
-            .nodes
-            .iter()
-            .all(|node| node.process == Process::Running);
-        let is_healthy = self.phase != Phase::Form
-            && all_run
-            && self.time_ms >= self.settled_ms
-            && self.faults.values().all(|fault| fault.cut.is_empty())
-            && (now.is_healthy)();
+        self.time_ms = session.now_us() / 1000;
+        self.read_all(&session.controls.records());
+        self.add_failovers(session.failovers());
+        self.update_nodes(&session.controls, &state);
+        let is_healthy = self.phase != Phase::Form && session.problem().is_none();
         if is_healthy && !self.is_healthy {
             self.add(
                 self.time_ms,
@@ -182,9 +159,9 @@ impl Status {
         self.is_healthy = is_healthy;
     }
 
-    fn update_nodes(&mut self, now: Moment<'_>, state: &ClusterState) {
+    fn update_nodes(&mut self, now: &Controls<'_>, state: &ClusterState) {
         for ((number, node), state) in (0..).zip(&mut self.nodes).zip(&state.nodes) {
-            let address = (now.address)(number);
+            let address = now.address(number);
             node.address = address.unwrap_or(node.address);
             node.process = match (address, node.process) {
                 (None, _) => Process::Down,
@@ -203,18 +180,20 @@ impl Status {
         }
     }
 
-    fn complete_failovers(&mut self, state: &ClusterState) {
-        let all_serve = state
-            .running()
-            .all(|(_, node)| node.state_ok || node.knows == 1);
-        for promotion in std::mem::take(&mut self.spreading) {
-            if all_serve || self.time_ms >= promotion.time_ms + SPREADS_WITHIN_MS {
-                let text = promotion.nodes.join(" has replaced ");
-                self.add(self.time_ms, Kind::Failover, promotion.nodes, text);
-            } else {
-                self.spreading.push(promotion);
-            }
+    fn add_failovers(&mut self, all: &[Failover]) {
+        for failover in &all[self.failovers_seen..] {
+            let nodes = vec![failover.new_master.clone(), failover.old_master.clone()];
+            let text = nodes.join(" has replaced ");
+            self.add(self.time_ms, Kind::Failover, nodes, text);
         }
+        self.failovers_seen = all.len();
+    }
+
+    fn read_all(&mut self, records: &[trace::Record]) {
+        for record in &records[self.records_seen..] {
+            self.read(record);
+        }
+        self.records_seen = records.len();
     }
 
     #[expect(
@@ -262,7 +241,6 @@ impl Status {
                 if let FaultSource::Step(step) = source {
                     self.history.ran(step.into(), time_ms, &nodes);
                 }
-                self.settled_ms = time_ms + FAULT_ARRIVES_WITHIN_MS;
                 self.faults.insert(source, targets.clone());
                 self.add(time_ms, Kind::Fault, nodes, targets.words.clone());
             }
@@ -313,9 +291,6 @@ impl Status {
             nodes,
             text,
         };
-        if event.event == Kind::Promotion {
-            self.spreading.push(event.clone());
-        }
         self.events.push(event);
     }
 

@@ -118,7 +118,7 @@ fn compare(
     let jobs = super::threads(arguments.jobs);
     let run = |drill: &Drill| {
         let drill = drill.clone().seeds(seeds.clone()).jobs(jobs);
-        let outcome = drill.run_with(|_| ());
+        let outcome = drill.simulate(&|_| ());
         outcome.map(|it| it.summary).map_err(|why| why.to_string())
     };
     let summaries = [run(before)?, run(after)?];

@@ -12,7 +12,7 @@ const SIM: &str = "scenario log machine client judge director worlds";
 
 const REPORTS: &str = "text diagnostics statistics history results drawing experiments views";
 
-const SCENARIOS: &str = "drill run advice builder experiments hunt import";
+const SCENARIOS: &str = "drill run steer advice builder experiments hunt import";
 
 /// The source of a crate, its layers, and the files beside them.
 const CRATES: [(&str, &str, &str); 3] = [

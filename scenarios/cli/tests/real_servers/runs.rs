@@ -195,3 +195,37 @@ fn a_thread_that_takes_its_own_lock_again_gets_an_error_as_in_a_crash_report() {
     let printed = drill.ends_with(4, &["--load-module", &module]);
     assert!(printed.contains("again: 35"), "{printed}");
 }
+
+#[test]
+fn a_script_steers_real_servers_and_its_drill_gives_the_same_events() {
+    needs!(RedisServer);
+    let drill = Drill::new("");
+    let (file, saved) = (
+        drill.0.path().join("d.toml"),
+        drill.0.path().join("saved.toml"),
+    );
+    let on_servers = |file| {
+        redrill::Drill::from_file(file)
+            .unwrap()
+            .server("redis-server")
+            .unwrap()
+    };
+    let path = saved.clone();
+    let steered = on_servers(&file).script(move |cluster| {
+        assert_eq!(cluster.command("m1", "INCR orders")?, 1);
+        let partition = cluster.cut("m1")?;
+        assert_eq!(cluster.wait_for_failover()?.new_master, "r1");
+        assert!(cluster.node("m2").view_of("m1").is_failed());
+        assert!(cluster.node("m1").is_master() && !cluster.node("m1").is_cluster_ok());
+        partition.heal()?;
+        cluster.wait_until_healthy()?;
+        assert_eq!(cluster.node("m1").master(), Some("r1"));
+        Ok(std::fs::write(&path, cluster.drill())?)
+    });
+    let hash = |drill: redrill::Drill| {
+        drill.run().unwrap().assert_valid().summary.runs[0]
+            .trace_hash
+            .clone()
+    };
+    assert_eq!(hash(steered), hash(on_servers(&saved)));
+}

@@ -11,7 +11,7 @@ use redrill_reports::summary::{DrillOutcome, Invocation, Issue, ON_CLUSTER, RunS
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::Experiment;
 use redrill_sim::RunError;
-use redrill_sim::live::run_steered;
+use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::plan::Plan;
 use redrill_sim::scenario::deployment::Volume;
 use redrill_sim::scenario::{Measure, Scenario};
@@ -389,7 +389,10 @@ fn run_until(
     seed: u64,
     look: &(dyn Fn(&FinishedRun<'_>) + Sync),
 ) -> Result<RunSummary, RunError> {
-    let mut conductor = EarlyEnd::new(awaited, scenario);
-    let run = run_steered(scenario, seed, &mut conductor);
+    let mut early_end = EarlyEnd::new(awaited, scenario);
+    let setup = Setup::fastest(scenario);
+    let run = run_steered(scenario, seed, &setup, &mut |controls| {
+        early_end.steer(controls)
+    });
     judge(scenario, seed, &|_| (), run, "", look)
 }

@@ -1,9 +1,9 @@
 //! Ends the drill of a tuning as soon as its figure is known. It is long enough for a second election, which few runs need.
 
 use redrill_node::Fact;
-use redrill_sim::live::{Conductor, Moment, Order};
+use redrill_sim::live::{Controls, Finished};
 use redrill_sim::scenario::Scenario;
-use redrill_sim::trace::{Event, Outcome, Phase};
+use redrill_sim::trace::{Event, Outcome, Record};
 
 /// A client has stopped or begun to write if that has lasted for so long.
 const STEADY_US: u64 = 1_000_000;
@@ -45,16 +45,20 @@ impl EarlyEnd {
             }
         }
     }
-}
 
-impl Conductor for EarlyEnd {
-    fn tick(&mut self, now: Moment<'_>) -> Vec<Order> {
-        let records = &now.records[self.records_seen..];
-        self.records_seen = now.records.len();
-        if now.phase != Phase::Disturb {
-            return Vec::new();
+    pub(super) fn steer(&mut self, mut controls: Controls<'_>) -> Finished {
+        controls.form();
+        self.records_seen = controls.records().len();
+        while controls.is_in_drill() && !self.is_due(controls.now_us()) {
+            controls.tick();
+            self.read(&controls.records());
         }
-        for record in records {
+        controls.end_drill_at(controls.now_us());
+        controls.finish()
+    }
+
+    fn read(&mut self, records: &[Record]) {
+        for record in &records[self.records_seen..] {
             if let Event::Operation(operation) = &record.event
                 && operation.outcome == Outcome::Ok
             {
@@ -65,6 +69,6 @@ impl Conductor for EarlyEnd {
                 self.promoted_us = Some(record.at_us);
             }
         }
-        Vec::from_iter(self.is_due(now.now_us).then_some(Order::End))
+        self.records_seen = records.len();
     }
 }

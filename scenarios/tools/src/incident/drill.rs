@@ -53,10 +53,10 @@ impl Incidents {
     /// [`RepeatError`] if such a drill cannot run.
     pub fn repeat(&self, incident: &Incident) -> Result<Repetition, RepeatError> {
         let text = self.analysis.drill(incident);
-        let runs = Drill::parse(&text)?.seeds(0..RUNS).run()?;
+        let runs = Drill::parse(&text)?.seeds(0..RUNS).simulate(&|_| ())?;
         let mut agreement = compare(&incident.measures, &runs.summary.measures());
         // A bug is named only if the same run without it takes another course.
-        let single = Drill::parse(&text)?.run()?;
+        let single = Drill::parse(&text)?.simulate(&|_| ())?;
         let measures = single.summary.measures().into_iter();
         let mut outages = measures.flat_map(|it| &it.outages);
         let told = outages.find(|outage| outage.known_bug.is_some() || agreement.is_empty());

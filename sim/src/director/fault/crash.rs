@@ -116,6 +116,12 @@ impl Fault for Crash {
         }
     }
 
+    /// A supervisor starts the process, unless the step says how long it stays down.
+    fn can_end_early(&self, deployment: &Deployment) -> bool {
+        let is_ours = self.how == CrashKind::PowerOff || deployment.supervisors.is_empty();
+        is_ours && !self.change.is_gone
+    }
+
     fn effect(&self) -> Effect {
         Effect::Ends(self.target.clone())
     }

@@ -54,6 +54,7 @@ impl Fault for EditConfig {
             let answer = Answer {
                 failed: result.is_err(),
                 text: result.map_or_else(|error| error.to_string(), |()| "OK".to_owned()),
+                reply: None,
             };
             let command = format!("edit redis.conf: {} {}", self.directive, self.value);
             stage.record_reply(&Reply {

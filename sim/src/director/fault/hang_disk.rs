@@ -34,6 +34,10 @@ impl Fault for HangDisk {
         format!("the disk of {} hangs", wording.subject(&self.target))
     }
 
+    fn can_end_early(&self, _: &Deployment) -> bool {
+        false
+    }
+
     fn effect(&self) -> Effect {
         Effect::DelaysDisk {
             target: self.target.clone(),

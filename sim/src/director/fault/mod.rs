@@ -41,6 +41,7 @@ pub use wait::Settling;
 use crate::director::{Begun, Stage};
 pub use crate::log::fault_kind::FaultKind;
 use crate::machine::network::Port;
+use crate::scenario::deployment::Deployment;
 use crate::scenario::words::Wording;
 pub use crate::scenario::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
 use crate::scenario::{Selector, faults};
@@ -51,6 +52,7 @@ mod prelude {
     pub(super) use super::{Declared, Effect, Fault, FaultKind};
     pub(super) use crate::director::{Begun, Ending, Stage};
     pub(super) use crate::scenario::Selector;
+    pub(super) use crate::scenario::deployment::Deployment;
     pub(super) use crate::scenario::words::Wording;
 }
 
@@ -108,6 +110,11 @@ pub(crate) trait Fault {
 
     fn effect(&self) -> Effect {
         Effect::Disturbs
+    }
+
+    /// Whether it behaves the same until its end, however long it will last. Only then can a script end it at any time.
+    fn can_end_early(&self, _deployment: &Deployment) -> bool {
+        true
     }
 }
 

@@ -97,6 +97,10 @@ impl Fault for Restart {
         wording.clause(&self.target, "starts again", "start again") + &self.change.in_words()
     }
 
+    fn can_end_early(&self, _: &Deployment) -> bool {
+        false
+    }
+
     fn effect(&self) -> Effect {
         Effect::Starts(self.target.clone())
     }

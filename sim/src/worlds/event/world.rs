@@ -13,78 +13,72 @@ use crate::director::plan::Plan;
 use crate::director::status::NodeStatus;
 use crate::director::world::{CommandId, Hosts, KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
-use crate::log::trace::{Evidence, NodeNumber, StateLoad};
+use crate::log::trace::{NodeNumber, StateLoad};
 use crate::machine::disk::HostDisk;
 use crate::machine::network::{FaultNumber, Network};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::worlds::built_in;
-use crate::worlds::live::{Conductor, conduct};
+use crate::worlds::failure::Failure;
+use crate::worlds::live::{Controls, Machines, Steer};
 use crate::worlds::run::Ended;
-
-/// A conductor is called at least this often.
-const TICK_US: u64 = 1000;
 
 /// Runs a scenario to its end.
 pub(crate) fn run(
     scenario: &Scenario,
     plan: &Plan,
     hosts: Hosts,
-    mut conductor: Option<&mut dyn Conductor>,
-) -> Ended {
+    steer: Steer<'_>,
+) -> Result<Ended, Failure<String>> {
     let mut world = EventWorld::new(scenario, plan, hosts);
     let recorder = Rc::clone(&world.recorder);
     let addresses = world.simulation.addresses.clone();
-    let mut director = Director::new(scenario, plan, hosts, addresses, Rc::clone(&recorder));
-    let most_events_per_s = most_events_per_s(scenario);
-    while !director.is_done() {
-        let mut tick_us = u64::MAX;
-        if let Some(conductor) = &mut conductor {
-            let now_us = world.simulation.now_us;
-            let address = |node| world.simulation.addresses.of(node);
-            conduct(
-                *conductor,
-                &mut director,
-                (&world, &address),
-                &recorder,
-                now_us,
-            );
-            tick_us = now_us + TICK_US;
-        }
-        let until_us = director.next_wake_us().min(tick_us);
+    let director = Director::new(
+        scenario,
+        plan,
+        hosts,
+        addresses.clone(),
+        Rc::clone(&recorder),
+    );
+    let ended = steer(Controls::new(director, &mut world, recorder, addresses)).ended?;
+    Ok(Ended {
+        scheduled_events: Some(world.simulation.handled()),
+        ..ended
+    })
+}
+
+impl Machines for EventWorld<'_> {
+    fn now_us(&self) -> u64 {
+        self.simulation.now_us
+    }
+
+    fn world(&self) -> &dyn World {
+        self
+    }
+
+    fn work(&mut self, director: &mut Director<'_>, limit_us: u64) -> Result<(), Failure<String>> {
+        let until_us = director.next_wake_us().min(limit_us);
         // The clock can stand still if something happens again and again in the same instant.
         let most = (until_us / 1_000_000)
             .saturating_add(2)
-            .saturating_mul(most_events_per_s);
+            .saturating_mul(self.most_events_per_s);
         let is_listening = director.is_listening();
-        let seen = recorder.borrow().len();
-        while world.simulation.run_next(until_us) && world.simulation.handled() < most {
-            if is_listening {
-                let recorder = recorder.borrow();
-                if recorder.len() > seen || recorder.has_answers() {
-                    break;
-                }
+        let simulation = &mut self.simulation;
+        while simulation.run_next(until_us) && simulation.handled() < most {
+            if is_listening && director.is_interrupted(simulation.now_us) {
+                break;
             }
         }
-        let now_us = world.simulation.now_us;
-        if world.simulation.handled() >= most {
+        if simulation.handled() >= most {
             let why =
                 format!("the run was stopped after {most} events, which is too many for its size");
-            director.stop(now_us, why);
-            break;
+            director.stop(simulation.now_us, why);
         }
-        if now_us < tick_us || director.is_due(now_us) {
-            director.wake(now_us, &mut world);
-        }
+        Ok(())
     }
-    let not_formed = director.not_formed().map(str::to_owned);
-    let records = recorder.borrow_mut().take_records();
-    Ended {
-        records,
-        not_formed,
-        not_simulated: std::mem::take(&mut director.not_simulated),
-        evidence: Evidence::ALL.to_vec(),
-        scheduled_events: Some(world.simulation.handled()),
-        reached: Default::default(),
+
+    fn wake(&mut self, director: &mut Director<'_>) -> Result<(), Failure<String>> {
+        director.wake(self.simulation.now_us, self);
+        Ok(())
     }
 }
 
@@ -103,6 +97,7 @@ struct EventWorld<'a> {
     hosts: Hosts,
     simulation: Simulation,
     recorder: Rc<RefCell<Recorder>>,
+    most_events_per_s: u64,
 }
 
 impl<'a> EventWorld<'a> {
@@ -123,6 +118,7 @@ impl<'a> EventWorld<'a> {
             hosts,
             simulation,
             recorder,
+            most_events_per_s: most_events_per_s(scenario),
         }
     }
 }

@@ -43,9 +43,8 @@ use redrill_process::OneCore;
 
 use super::clients::{Caller, Clients};
 use super::failure::{Failure, Halt};
-use super::live::{Conductor, conduct};
+use super::live::{Controls, Machines, Respond, Setup, Steer};
 use super::net::{AddressBook, Net};
-use super::program::Program;
 use super::program::processes::{PROGRAM_IP, Processes, Traced};
 use super::run::Ended;
 use super::run_folder::{RunFolder, folder_error};
@@ -73,7 +72,7 @@ use kernel::{Kernel, ObjectId, Outside, Tap};
 use observer::{History, Need};
 use programs::Programs;
 
-/// How often a conductor and the async programs of users get a turn.
+/// How often the async programs of users get a turn.
 const TICK_US: u64 = 1_000;
 
 /// Only for tests: with this variable we read each table after each turn. That must show no further facts.
@@ -178,8 +177,8 @@ pub(crate) fn run(
     plan: &Plan,
     hosts: Hosts,
     passwords: &[String],
-    programs: &[Program],
-    mut conductor: Option<&mut dyn Conductor>,
+    setup: &Setup<'_>,
+    steer: Steer<'_>,
 ) -> Result<Ended, Failure<String>> {
     let servers = scenario
         .servers
@@ -189,7 +188,7 @@ pub(crate) fn run(
     let (_core, folder) = (OneCore::take(), RunFolder::new().map_err(folder_error)?);
     let recorder = Rc::new(RefCell::new(Recorder::new()));
     let addresses = plan.addresses(scenario);
-    let mut director = Director::new(
+    let director = Director::new(
         scenario,
         plan,
         hosts,
@@ -215,50 +214,58 @@ pub(crate) fn run(
         &addresses,
         &recorder,
         certificate,
-        conductor.is_some(),
+        setup.takes_requests,
     );
-    let programs = Programs::new(&shared, hosts, programs, processes);
+    let programs = Programs::new(&shared, hosts, setup.programs, processes);
     let mut world = RealWorld::new(shared, hosts, programs, &folder).map_err(folder_error)?;
-    let mut tick_us = conductor.as_ref().map_or(u64::MAX, |_| 0);
-    while !director.is_done() {
-        world.run_until(director.next_wake_us().min(tick_us));
-        if let Some(conductor) = conductor.as_mut().filter(|_| tick_us <= world.run.now_us) {
-            let address = |node| addresses.of(node);
-            conduct(
-                *conductor,
-                &mut director,
-                (&world, &address),
-                &recorder,
-                tick_us,
-            );
-            world.programs.processes.pass_requests(*conductor);
-            tick_us += TICK_US;
-        }
-        if director.is_due(world.run.now_us) {
-            world.prepare_statuses(director.phase());
-            director.wake(world.run.now_us, &mut world);
-            world.plan_wakes();
-        }
+    let finished = steer(Controls::new(director, &mut world, recorder, addresses));
+    let mut ended = finished.ended?;
+    let has_formed = ended.not_formed.is_none();
+    let is_done = |last: &mut Record| last.event.begins(Phase::Done) && has_formed;
+    if let Some(done) = ended.records.pop_if(is_done) {
+        let at_us = done.at_us;
+        let found = world.inspect(finished.is_healthy).into_iter();
+        let found = found.map(|event| Record { at_us, event });
+        ended.records.extend(found.chain([done]));
         world.check_failure()?;
     }
-    world.programs.finish(&world.run);
-    let mut records = recorder.borrow_mut().take_records();
-    let not_formed = director.not_formed().map(str::to_owned);
-    let is_done = |last: &mut Record| last.event.begins(Phase::Done) && not_formed.is_none();
-    if let Some(done) = records.pop_if(is_done) {
-        let (at_us, is_healthy) = (done.at_us, director.find_problem(&world).is_none());
-        let found = world.inspect(is_healthy).into_iter();
-        records.extend(found.map(|event| Record { at_us, event }).chain([done]));
-        world.check_failure()?;
-    }
+    let whole_drill = ended.whole_drill.as_ref().unwrap_or(scenario);
     Ok(Ended {
-        records,
-        not_formed,
-        scheduled_events: None,
         reached: std::mem::take(&mut world.reached),
-        evidence: evidence(scenario, &world.run.history),
+        evidence: evidence(whole_drill, &world.run.history),
         not_simulated: std::mem::take(&mut world.run.not_simulated),
+        ..ended
     })
+}
+
+impl Machines for RealWorld<'_> {
+    fn now_us(&self) -> u64 {
+        self.run.now_us
+    }
+
+    fn world(&self) -> &dyn World {
+        self
+    }
+
+    fn work(&mut self, director: &mut Director<'_>, limit_us: u64) -> Result<(), Failure<String>> {
+        self.run_until(director.next_wake_us().min(limit_us));
+        self.check_failure()
+    }
+
+    fn wake(&mut self, director: &mut Director<'_>) -> Result<(), Failure<String>> {
+        self.prepare_statuses(director.phase());
+        director.wake(self.run.now_us, self);
+        self.plan_wakes();
+        self.check_failure()
+    }
+
+    fn answer_programs(&mut self, respond: Respond<'_>) {
+        self.programs.processes.pass_requests(respond);
+    }
+
+    fn finish(&mut self) {
+        self.programs.finish(&self.run);
+    }
 }
 
 impl<'a> Shared<'a> {

@@ -23,7 +23,7 @@ use crate::director::plan::Plan;
 use crate::director::status::NodeStatus;
 use crate::director::world::{CommandId, Hosts, KeyReply, KeyRequest, World};
 use crate::log::recorder::Recorder;
-use crate::log::trace::{ClientNumber, Evidence, NodeNumber, PauseKind, ProcessChange};
+use crate::log::trace::{ClientNumber, NodeNumber, PauseKind, ProcessChange};
 use crate::machine::addresses::Addresses;
 use crate::machine::clock::HostClock;
 use crate::machine::disk::HostDisk;
@@ -31,7 +31,8 @@ use crate::machine::network::{FaultNumber, HostNumber, Network};
 use crate::scenario::{CrashKind, NodeChange, Scenario};
 use crate::worlds::built_in;
 use crate::worlds::clients::{Caller, Clients};
-use crate::worlds::live::{Conductor, conduct};
+use crate::worlds::failure::Failure;
+use crate::worlds::live::{Controls, Machines, Respond, Setup, Steer};
 use crate::worlds::net::{AddressBook, Net};
 use crate::worlds::program::Program;
 use crate::worlds::program::host::{self as program_host, ProgramHost};
@@ -54,9 +55,9 @@ pub(crate) fn run(
     scenario: &Scenario,
     plan: &Plan,
     hosts: Hosts,
-    programs: &[Program],
-    mut conductor: Option<&mut dyn Conductor>,
-) -> Result<Ended, String> {
+    setup: &Setup<'_>,
+    steer: Steer<'_>,
+) -> Result<Ended, Failure<String>> {
     let mut sim = turmoil::Builder::new()
         .tick_duration(Duration::from_micros(TICK_US))
         .simulation_duration(FOR_EVER)
@@ -71,42 +72,47 @@ pub(crate) fn run(
         &addresses,
         &recorder,
         None,
-        conductor.is_some(),
+        setup.takes_requests,
     );
-    let mut world = TurmoilWorld::new(
+    let world = TurmoilWorld::new(
         scenario,
         plan,
         (hosts, &addresses),
-        (programs, processes),
+        (setup.programs, processes),
         &recorder,
         &mut sim,
     );
-    let mut director = Director::new(
+    let director = Director::new(
         scenario,
         plan,
         hosts,
         addresses.clone(),
         Rc::clone(&recorder),
     );
-    loop {
-        if let Some(conductor) = &mut conductor {
-            let address = |node| addresses.of(node);
-            conduct(
-                *conductor,
-                &mut director,
-                (&world, &address),
-                &recorder,
-                world.now_us,
-            );
-            world.processes.pass_requests(*conductor);
-        }
-        if director.is_due(world.now_us) {
-            director.wake(world.now_us, &mut world);
-        }
-        if director.is_done() {
-            break;
-        }
-        sim.step().map_err(|error| error.to_string())?;
+    let mut running = Running { world, sim };
+    let finished = steer(Controls::new(director, &mut running, recorder, addresses));
+    drop(running);
+    program_host::clear();
+    finished.ended
+}
+
+struct Running<'a> {
+    world: TurmoilWorld<'a>,
+    sim: turmoil::Sim<'a>,
+}
+
+impl Machines for Running<'_> {
+    fn now_us(&self) -> u64 {
+        self.world.now_us
+    }
+
+    fn world(&self) -> &dyn World {
+        &self.world
+    }
+
+    fn work(&mut self, _: &mut Director<'_>, _: u64) -> Result<(), Failure<String>> {
+        let world = &mut self.world;
+        self.sim.step().map_err(|error| error.to_string())?;
         world.failure.take().map_or(Ok(()), Err)?;
         world.runtimes.iter_mut().for_each(|it| it.tick(TICK_US));
         world.now_us += TICK_US;
@@ -116,19 +122,21 @@ pub(crate) fn run(
             &mut world.processes,
         )?;
         world.note_pauses();
+        Ok(())
     }
-    program_host::record_panics(world.now_us, &world.programs);
-    let ended = Ended {
-        not_formed: director.not_formed().map(str::to_owned),
-        records: recorder.borrow_mut().take_records(),
-        not_simulated: std::mem::take(&mut director.not_simulated),
-        evidence: Evidence::ALL.to_vec(),
-        scheduled_events: None,
-        reached: Default::default(),
-    };
-    drop((director, world, sim));
-    program_host::clear();
-    Ok(ended)
+
+    fn wake(&mut self, director: &mut Director<'_>) -> Result<(), Failure<String>> {
+        director.wake(self.world.now_us, &mut self.world);
+        Ok(())
+    }
+
+    fn answer_programs(&mut self, respond: Respond<'_>) {
+        self.world.processes.pass_requests(respond);
+    }
+
+    fn finish(&mut self) {
+        program_host::record_panics(self.world.now_us, &self.world.programs);
+    }
 }
 
 struct TurmoilWorld<'a> {

@@ -84,8 +84,8 @@ fn run(seed: u64) -> Option<Trace> {
             .collect(),
     };
     let drill = drill.seed(seed).jobs(1);
-    drill
-        .run_with(|run| {
+    let _ = drill
+        .simulate(&|run| {
             *kept.lock().unwrap() = run.trace.filter(|_| run.findings.is_some()).map(keep)
         })
         .ok()?;

@@ -200,7 +200,11 @@ mod tests {
 
     fn answer(text: &str, failed: bool) -> Answer {
         let text = text.to_owned();
-        Answer { text, failed }
+        Answer {
+            text,
+            failed,
+            reply: None,
+        }
     }
 
     /// Runs all commands; `says` is the reply to each.

@@ -15,10 +15,10 @@ use crate::log::trace::ClientNumber;
 use crate::machine::sockets::{self, SocketError};
 use crate::machine::tcp::ConnectionError;
 use crate::scenario::NodeSpec;
-use crate::worlds::live::Conductor;
+use crate::worlds::live::Respond;
 use crate::worlds::net::Net;
 
-/// Where a program reaches the conductor.
+/// Where a program sends control requests.
 pub(super) const CONTROL: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
 
 /// The owner of a program's socket.
@@ -30,8 +30,8 @@ pub(super) struct Connections {
     pub(super) recorder: Rc<RefCell<Recorder>>,
     clients: BTreeMap<ClientNumber, ObservedClient>,
     to_nodes: BTreeMap<SocketId, ToNode>,
-    /// `None` without a conductor.
-    to_conductor: Option<BTreeMap<SocketId, Exchange>>,
+    /// `None` if the run takes no control requests.
+    requests: Option<BTreeMap<SocketId, Exchange>>,
 }
 
 struct ToNode {
@@ -53,13 +53,13 @@ struct Exchange {
 pub(super) struct OnNet<'a, Owner>(&'a mut Connections, &'a mut Net<Owner>);
 
 impl Connections {
-    pub(super) fn new(hosts: Hosts, recorder: Rc<RefCell<Recorder>>, has_conductor: bool) -> Self {
+    pub(super) fn new(hosts: Hosts, recorder: Rc<RefCell<Recorder>>, takes_requests: bool) -> Self {
         Self {
             hosts,
             recorder,
             clients: BTreeMap::new(),
             to_nodes: BTreeMap::new(),
-            to_conductor: has_conductor.then(BTreeMap::new),
+            requests: takes_requests.then(BTreeMap::new),
         }
     }
 
@@ -98,14 +98,10 @@ impl Connections {
         });
     }
 
-    pub(super) fn pass_requests(
-        &mut self,
-        conductor: &mut dyn Conductor,
-        mut notice: impl FnMut(SocketId),
-    ) {
-        let exchanges = self.to_conductor.iter_mut().flatten();
+    pub(super) fn pass_requests(&mut self, respond: Respond<'_>, mut notice: impl FnMut(SocketId)) {
+        let exchanges = self.requests.iter_mut().flatten();
         for (id, exchange) in exchanges.filter(|it| it.1.response.is_none()) {
-            exchange.response = conductor.respond(*id, &exchange.request);
+            exchange.response = respond(*id, &exchange.request);
             if exchange.response.is_some() {
                 notice(*id);
             }
@@ -113,7 +109,7 @@ impl Connections {
     }
 
     fn exchange(&mut self, id: SocketId) -> Option<&mut Exchange> {
-        self.to_conductor.as_mut()?.get_mut(&id)
+        self.requests.as_mut()?.get_mut(&id)
     }
 
     fn observe<T>(
@@ -141,7 +137,7 @@ impl<Owner: Copy + From<Traced>> Network for OnNet<'_, Owner> {
         options: &TcpOptions,
     ) -> Option<SocketAddr> {
         let Self(all, net) = self;
-        if let Some(exchanges) = all.to_conductor.as_mut().filter(|_| to == CONTROL) {
+        if let Some(exchanges) = all.requests.as_mut().filter(|_| to == CONTROL) {
             exchanges.insert(id, Exchange::default());
             return Some(CONTROL);
         }
@@ -182,7 +178,7 @@ impl<Owner: Copy> redrill_tracer::Connections for OnNet<'_, Owner> {
     fn status(&self, id: SocketId) -> Status<'_> {
         let Some(socket) = (self.0.to_nodes.get(&id)).map(|it| self.1.sockets.get(it.socket))
         else {
-            let exchange = self.0.to_conductor.as_ref().and_then(|it| it.get(&id));
+            let exchange = self.0.requests.as_ref().and_then(|it| it.get(&id));
             let response = exchange.and_then(|it| it.response.as_deref());
             return Status {
                 is_connected: true,
@@ -267,6 +263,6 @@ impl<Owner: Copy> redrill_tracer::Connections for OnNet<'_, Owner> {
             sockets.close(it.socket, *now_us);
         });
         all.to_nodes.remove(&id);
-        all.to_conductor.as_mut().map(|it| it.remove(&id));
+        all.requests.as_mut().map(|it| it.remove(&id));
     }
 }

@@ -22,7 +22,7 @@ use crate::machine::addresses::Addresses;
 use crate::machine::tcp::NEVER;
 use crate::scenario::login::Login;
 use crate::scenario::{CrashKind, Scenario};
-use crate::worlds::live::Conductor;
+use crate::worlds::live::Respond;
 use crate::worlds::net::Net;
 use crate::worlds::run_folder::{RunFolder, folder_error};
 pub(in crate::worlds) use connections::Traced;
@@ -52,12 +52,12 @@ impl<'a> Processes<'a> {
         addresses: &Addresses,
         recorder: &Rc<RefCell<Recorder>>,
         certificate: Option<PathBuf>,
-        has_conductor: bool,
+        takes_requests: bool,
     ) -> Self {
         let mut variables = variables(scenario, plan, addresses);
         let certificate = certificate.filter(|_| Login::of(scenario).tls);
         variables.extend(certificate.map(|it| ("REDRILL_CERTIFICATE", it.into())));
-        let control = has_conductor.then(|| format!("http://{CONTROL}"));
+        let control = takes_requests.then(|| format!("http://{CONTROL}"));
         variables.extend(control.map(|it| ("REDRILL_CONTROL", it.into())));
         Self {
             scenario,
@@ -65,7 +65,7 @@ impl<'a> Processes<'a> {
             hosts,
             variables,
             traced: None,
-            connections: Connections::new(hosts, Rc::clone(recorder), has_conductor),
+            connections: Connections::new(hosts, Rc::clone(recorder), takes_requests),
             running: Vec::new(),
             restarts: 0,
         }
@@ -176,10 +176,10 @@ impl<'a> Processes<'a> {
         Ok(())
     }
 
-    /// Passes the requests of programs to the conductor, and its responses back.
-    pub(in crate::worlds) fn pass_requests(&mut self, conductor: &mut dyn Conductor) {
+    /// Passes the control requests of programs to `respond`, and its responses back.
+    pub(in crate::worlds) fn pass_requests(&mut self, respond: Respond<'_>) {
         if let Some((tracer, _)) = &mut self.traced {
-            (self.connections).pass_requests(conductor, |socket| tracer.notice(socket));
+            (self.connections).pass_requests(respond, |socket| tracer.notice(socket));
         }
     }
 

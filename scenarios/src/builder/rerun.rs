@@ -1,0 +1,121 @@
+//! How a user runs the present test or program again.
+
+use std::path::{Path, PathBuf};
+
+use redrill_reports::summary::{SEED_VARIABLE, command_line};
+
+use crate::run::RunDrillError;
+
+/// The words of a command that starts this code again.
+#[derive(Clone, Debug)]
+pub(super) struct Rerun(Vec<String>);
+
+impl Rerun {
+    /// `None` unless cargo has built this program as a test.
+    pub(super) fn of_test() -> Option<Self> {
+        let program = std::env::current_exe().ok()?;
+        let mut words = vec!["cargo".to_owned(), "test".to_owned()];
+        words.extend(package());
+        if program.file_stem()? == "rust_out" {
+            words.push("--doc".to_owned());
+            return Some(Self(words));
+        }
+        let deps = deps_folder(&program)?;
+        if deps.parent()?.ends_with("release") {
+            words.push("--release".to_owned());
+        }
+        words.extend(
+            test_file(&program)
+                .into_iter()
+                .flat_map(|name| ["--test".to_owned(), name]),
+        );
+        let mut filter = Vec::new();
+        if std::env::args_os().any(|word| word == "--ignored" || word == "--include-ignored") {
+            filter.push("--include-ignored".to_owned());
+        }
+        filter.extend(
+            test_name()
+                .into_iter()
+                .flat_map(|name| ["--exact".to_owned(), name]),
+        );
+        if !filter.is_empty() {
+            words.push("--".to_owned());
+            words.append(&mut filter);
+        }
+        Some(Self(words))
+    }
+
+    /// The command line of this process.
+    pub(super) fn of_program() -> Self {
+        let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+        Self(words.collect())
+    }
+
+    /// `None`: with all seeds.
+    pub(super) fn command(&self, seed: Option<u64>) -> String {
+        let command = command_line(&self.0);
+        match seed {
+            Some(seed) => format!("{SEED_VARIABLE}={seed} {command}"),
+            None => command,
+        }
+    }
+}
+
+/// The seed that the user wants to repeat, from the environment.
+pub(super) fn selected_seed() -> Result<Option<u64>, RunDrillError> {
+    let Ok(text) = std::env::var(SEED_VARIABLE) else {
+        return Ok(None);
+    };
+    let seed = text.trim().parse();
+    seed.map(Some).map_err(|_| RunDrillError::BadSeed(text))
+}
+
+/// The test harness runs each test on a thread with its name. Threads that a test starts have other names, or none.
+pub(super) fn test_name() -> Option<String> {
+    let thread = std::thread::current();
+    let name = thread.name().filter(|name| *name != "main")?;
+    let is_of_path = |letter: char| letter.is_alphanumeric() || "_:#".contains(letter);
+    name.chars().all(is_of_path).then(|| name.to_owned())
+}
+
+/// Cargo's target folder, if this program is in one.
+pub(super) fn target_folder() -> Option<PathBuf> {
+    let program = std::env::current_exe().ok()?;
+    let is_tagged = |folder: &&Path| folder.join("CACHEDIR.TAG").is_file();
+    let of_test = || deps_folder(&program)?.parent()?.parent();
+    let of_program = || program.ancestors().take(5).find(is_tagged);
+    Some(of_test().or_else(of_program)?.to_owned())
+}
+
+fn deps_folder(program: &Path) -> Option<&Path> {
+    program.parent().filter(|folder| folder.ends_with("deps"))
+}
+
+fn package_folder() -> Option<PathBuf> {
+    std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from)
+}
+
+/// The option that selects the package, if it is a member of a workspace. Only the root has a lock file.
+fn package() -> Vec<String> {
+    let is_member = package_folder().is_some_and(|folder| !folder.join("Cargo.lock").exists());
+    match std::env::var("CARGO_PKG_NAME") {
+        Ok(name) if is_member => vec!["-p".to_owned(), name],
+        Ok(_) | Err(_) => Vec::new(),
+    }
+}
+
+/// The name of the integration test that this program was built from.
+fn test_file(program: &Path) -> Option<String> {
+    let (name, _hash) = program.file_stem()?.to_str()?.rsplit_once('-')?;
+    // The unit tests of a package can have the same name as one of its integration tests.
+    let package = std::env::var("CARGO_PKG_NAME").ok()?.replace('-', "_");
+    let tests = package_folder()?.join("tests");
+    let exists = |name: &String| {
+        tests.join(format!("{name}.rs")).is_file() || tests.join(name).join("main.rs").is_file()
+    };
+    let spellings = [name.to_owned(), name.replace('_', "-")];
+    spellings
+        .into_iter()
+        .find(exists)
+        .filter(|_| name != package)
+}

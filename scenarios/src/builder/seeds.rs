@@ -1,0 +1,237 @@
+//! Runs and judges the seeds of a drill.
+//!
+//! Nothing here is generic, so the simulation is compiled in this crate and not in the user's, which may have no optimization.
+
+use std::sync::Arc;
+
+use redrill_reports::summary::{Invocation, RunSummary};
+use redrill_sim::live::Setup;
+use redrill_sim::program::Program;
+use redrill_sim::scenario::Scenario;
+use redrill_sim::{RunError, WorldKind, in_parallel};
+use toml::{Table, Value};
+
+use super::Drill;
+use crate::advice::repair;
+use crate::drill::InvalidDrill;
+use crate::run::RunDrillError;
+use crate::run::culprit::name_known_bugs;
+use crate::run::finished::FinishedRun;
+use crate::run::judge::judge;
+use crate::run::outcome::Outcome;
+use crate::steer::script::{ScriptEnd, ScriptedDrill, ScriptedRun};
+
+/// A run that has ended.
+pub(super) struct Seen<'a> {
+    pub(super) run: &'a FinishedRun<'a>,
+    /// The text of the drill that its script has made.
+    pub(super) steered_drill: Option<&'a str>,
+}
+
+pub(super) type Each<'a> = &'a (dyn Fn(&Seen<'_>) + Sync);
+type IsStopped<'a> = &'a (dyn Fn() -> bool + Sync);
+
+/// What all runs of one call share.
+struct Batch<'a> {
+    drill: &'a Drill,
+    invocation: Invocation,
+    programs: Vec<Program>,
+    scripted: Option<Arc<ScriptedDrill>>,
+    names_bugs: bool,
+    tries_repairs: bool,
+    each: Each<'a>,
+}
+
+impl Drill {
+    pub(super) fn run_all(
+        &self,
+        is_stopped: IsStopped<'_>,
+        each: Each<'_>,
+    ) -> Result<Outcome, RunDrillError> {
+        let seeds = self.seeds_and_jobs()?.0;
+        let count = seeds.len();
+        let mut runs = self.run_seeds(&seeds, count == 1, is_stopped, each)?;
+        // A repair takes several runs, so only the worst of many seeds gets one. With a script, its drill is gone by now.
+        let problems = |run: &RunSummary| {
+            let aftermath = run.measures.as_ref()?.aftermath.as_ref()?;
+            Some((
+                aftermath.is_down,
+                !aftermath.problems.is_empty(),
+                !aftermath.at_end.is_empty(),
+            ))
+        };
+        if count > 1
+            && !is_stopped()
+            && self.script.is_none()
+            && let Some(worst) = runs.iter_mut().rev().max_by_key(|run| problems(run))
+        {
+            self.add_repair(worst, self.scenario());
+        }
+        let (world, invocation) = (self.used_world().name(), self.invocation());
+        let mut outcome = Outcome::new(self.scenario(), world, &invocation, runs);
+        if outcome.summary.runs.len() < count {
+            outcome.summary.interrupt(self.command());
+        }
+        if let Some(rerun) = &self.rerun {
+            for failure in &mut outcome.summary.failures {
+                failure.repeat = rerun.command(failure.seed);
+            }
+        }
+        Ok(outcome)
+    }
+
+    pub(super) fn run_seeds(
+        &self,
+        seeds: &[u64],
+        tries_repairs: bool,
+        is_stopped: IsStopped<'_>,
+        each: Each<'_>,
+    ) -> Result<Vec<RunSummary>, RunDrillError> {
+        let scripted = self.script.clone().map(|script| {
+            let (scenario, keys) = (self.scenario().clone(), self.keys_with_clients());
+            Arc::new(ScriptedDrill::new(
+                script,
+                scenario,
+                keys,
+                self.servers.clone(),
+            ))
+        });
+        let batch = Batch {
+            drill: self,
+            invocation: self.invocation(),
+            programs: self
+                .clients
+                .iter()
+                .map(|client| client.program.clone())
+                .collect(),
+            scripted,
+            // Only the event world repeats a run in almost no time.
+            names_bugs: seeds.len() == 1 && self.used_world() == WorldKind::Event,
+            tries_repairs,
+            each,
+        };
+        let judged = in_parallel(seeds.len(), self.threads()?, |index| {
+            let seed = seeds[index];
+            if is_stopped() {
+                None
+            } else if self.has_user_code() {
+                Some(with_seeded_thread(seed, || batch.run(seed)))
+            } else {
+                Some(batch.run(seed))
+            }
+        })?;
+        let finished = judged.into_iter().flatten();
+        Ok(finished.collect::<Result<_, RunError>>()?)
+    }
+
+    fn add_repair(&self, summary: &mut RunSummary, scenario: &Scenario) {
+        if self.tries_repairs {
+            repair::add_to(summary, &|| self.layout(&[]).ok(), scenario);
+        }
+    }
+
+    /// Its keys for a file that redrill writes: with its name, and a `[[program]]` for each client, so that steps can name it.
+    pub(super) fn keys_with_clients(&self) -> Table {
+        let scenario = self.scenario();
+        let mut keys = Table::from_iter([("name".to_owned(), scenario.name.as_str().into())]);
+        keys.extend(self.keys());
+        if self.clients.is_empty() {
+            return keys;
+        }
+        let programs = scenario
+            .workload
+            .clients
+            .iter()
+            .filter(|client| client.is_program);
+        let programs = programs.map(|program| {
+            let zone = &scenario.cluster.zones[program.zone];
+            let keys = [("name", &program.name), ("zone", zone)];
+            Table::from_iter(keys.map(|(key, value)| (key.to_owned(), Value::from(value.as_str()))))
+        });
+        let mut with_programs = keys.clone();
+        with_programs.insert("program".to_owned(), programs.collect::<Vec<_>>().into());
+        // In Rust, a client can have any name.
+        match self.parse_whole(with_programs.to_string()) {
+            Ok(_) => with_programs,
+            Err(_) => keys,
+        }
+    }
+
+    /// Parses another text for the same servers and clients.
+    fn parse_whole(&self, text: String) -> Result<Scenario, InvalidDrill> {
+        let file = crate::drill::DrillFile::new("drill.toml", "drill", text);
+        Ok(self.parse_with_clients(&file, &[])?.scenario)
+    }
+}
+
+impl Batch<'_> {
+    fn run(&self, seed: u64) -> Result<RunSummary, RunError> {
+        let drill = self.drill;
+        let ScriptedRun { run, end } = self.simulate(seed);
+        let whole = end.whole.as_ref();
+        let scenario = whole.map_or(drill.scenario(), |whole| &whole.scenario);
+        let explain = |summary: &mut RunSummary| {
+            summary.client_errors.splice(..0, end.failure.clone());
+            if let Some(whole) = whole {
+                whole.advise(summary);
+            }
+            if self.names_bugs {
+                name_known_bugs(scenario, summary);
+            }
+            if self.tries_repairs {
+                drill.add_repair(summary, scenario);
+            }
+        };
+        let command = match &drill.rerun {
+            Some(rerun) => rerun.command(Some(seed)),
+            None => self.invocation.repeat(seed),
+        };
+        judge(scenario, seed, &explain, run, &command, &|run| {
+            let steered_drill = whole.map(|whole| whole.text.as_str());
+            (self.each)(&Seen { run, steered_drill });
+        })
+    }
+
+    fn simulate(&self, seed: u64) -> ScriptedRun {
+        let (drill, programs) = (self.drill, &self.programs);
+        let world = drill.used_world();
+        match &self.scripted {
+            Some(scripted) => {
+                let setup = Setup {
+                    programs,
+                    ..Setup::in_world(world)
+                };
+                scripted.run(seed, &setup, &|text| drill.parse_whole(text))
+            }
+            None => ScriptedRun {
+                run: redrill_sim::run_programs(drill.scenario(), seed, world, programs),
+                end: ScriptEnd::default(),
+            },
+        }
+    }
+}
+
+/// Runs `work` on a new thread whose random numbers depend only on the seed.
+fn with_seeded_thread<T: Send>(seed: u64, work: impl FnOnce() -> T + Send) -> T {
+    let name = std::thread::current().name().map(str::to_owned);
+    std::thread::scope(|scope| {
+        let mut thread = std::thread::Builder::new();
+        if let Some(name) = name {
+            thread = thread.name(name);
+        }
+        let work = || {
+            redrill_entropy::seed_thread(seed);
+            work()
+        };
+        let joined = thread
+            .spawn_scoped(scope, work)
+            .map(std::thread::ScopedJoinHandle::join);
+        match joined {
+            Ok(Ok(done)) => done,
+            Ok(Err(panic)) => std::panic::resume_unwind(panic),
+            Err(error) => {
+                std::panic::resume_unwind(Box::new(format!("cannot start a thread: {error}")))
+            }
+        }
+    })
+}

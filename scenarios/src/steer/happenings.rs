@@ -1,0 +1,99 @@
+//! What the event log of a steered run has said so far.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use redrill_node::{Fact, NodeId};
+use redrill_sim::trace::{Event, FaultEvent, FaultSource, NodeNumber, ProcessChange, Record};
+
+/// A replica has replaced its master.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Failover {
+    pub old_master: String,
+    pub new_master: String,
+    /// When the replica became a master, as [`SteeredCluster::now`](crate::SteeredCluster::now) counts.
+    pub promoted_at: Duration,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Promotion {
+    pub(super) at_us: u64,
+    pub(super) winner: NodeNumber,
+    pub(super) old_master: NodeId,
+}
+
+/// Times are those of the event log.
+#[derive(Debug, Default)]
+pub(super) struct Happenings {
+    records_read: usize,
+    /// By step.
+    pub(super) began_us: BTreeMap<u16, u64>,
+    /// Why a step had no effect.
+    pub(super) missed: BTreeMap<u16, String>,
+    pub(super) last_fault_us: Option<u64>,
+    /// The faults that cut links now, with their sentences.
+    pub(super) cuts: BTreeMap<FaultSource, String>,
+    pub(super) paused: BTreeSet<NodeNumber>,
+    /// Those that are no [`Failover`] yet.
+    pub(super) promotions: Vec<Promotion>,
+}
+
+impl Happenings {
+    pub(super) fn read(&mut self, records: &[Record]) {
+        for record in &records[self.records_read..] {
+            if record.event.data().is_none() {
+                self.note(record);
+            }
+        }
+        self.records_read = records.len();
+    }
+
+    fn note(&mut self, record: &Record) {
+        let at_us = record.at_us;
+        if let Some(fault) = record.event.fault() {
+            self.note_fault(at_us, fault);
+        } else if let Event::FaultMissed { step, why, .. } = &record.event {
+            self.missed.entry(*step).or_insert_with(|| why.clone());
+        } else if let Event::Process { node, change } = record.event {
+            if matches!(change, ProcessChange::Stalled(_)) {
+                self.paused.insert(node);
+            } else {
+                self.paused.remove(&node);
+            }
+        } else if let Event::Node {
+            node,
+            fact: Fact::ElectionWon { master, .. },
+        } = record.event
+        {
+            self.promotions.push(Promotion {
+                at_us,
+                winner: node,
+                old_master: master,
+            });
+        }
+    }
+
+    fn note_fault(&mut self, at_us: u64, fault: FaultEvent<'_>) {
+        match fault {
+            FaultEvent::Began {
+                source, targets, ..
+            } => {
+                self.last_fault_us = Some(at_us);
+                if !targets.cut.is_empty() {
+                    self.cuts.insert(source, targets.words.clone());
+                }
+                if let FaultSource::Step(step) = source {
+                    self.began_us.entry(step).or_insert(at_us);
+                    if targets.is_empty() {
+                        self.missed
+                            .insert(step, "no node or client was affected".to_owned());
+                    }
+                }
+            }
+            FaultEvent::Ended(source) => {
+                self.cuts.remove(&source);
+            }
+        }
+    }
+}
