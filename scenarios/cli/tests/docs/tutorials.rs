@@ -196,3 +196,25 @@ fn each_recipe_is_a_drill_that_passes_without_a_warning() {
         assert!(passes, "{}\n{}{}", recipe.code, done.err, done.out);
     }
 }
+
+/// The example crate compiles and runs these tests.
+#[test]
+fn the_rust_tests_of_the_manual_are_those_of_the_example() {
+    let example = root().join("docs/examples/your-service");
+    let read = |name| fs::read_to_string(example.join(name)).unwrap();
+    let (tests, cluster) = (read("tests/tutorial.rs"), read("cluster.toml"));
+    let pages = [
+        "README.md",
+        "scenarios/README.md",
+        "docs/tutorials/rust.md",
+        "docs/guides/rust.md",
+    ];
+    for block in pages.into_iter().flat_map(|name| Page::read(name).blocks) {
+        if block.code.starts_with("# cluster.toml") {
+            assert_eq!(block.code, cluster);
+        } else if block.language == "rust" {
+            let mut lines = block.code.lines().filter(|line| !line.starts_with("use "));
+            assert_eq!(lines.find(|line| !tests.contains(line.trim())), None);
+        }
+    }
+}
