@@ -10,6 +10,7 @@ pub mod judge;
 pub mod log;
 #[doc(hidden)]
 pub mod machine;
+mod released;
 pub mod scenario;
 mod worlds;
 

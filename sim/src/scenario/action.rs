@@ -4,12 +4,14 @@ use redrill_node::{Config, Engine, SlotRange};
 use serde::{Deserialize, Serialize};
 
 use super::hosts::Port;
-use super::{Latency, Selector};
+use super::{Latency, Selector, StepAction};
 
 /// Passes the list of all faults to a macro: the file in `director/fault`, its type, and the fields of that type. The
-/// list repeats them, because programs of users build and match the cases of [`StepAction`] by their fields.
+/// list repeats them, because programs of users build and match the cases of [`StepAction`] by their fields. Add a
+/// fault after `later:`.
 macro_rules! faults {
     ($user:ident) => { $user! {
+        released:
         partition::Partition { groups: Vec<Vec<Selector>>, port: Option<Port> }
         isolate::Isolate { targets: Vec<Selector>, port: Option<Port> }
         block::Block { from: Selector, to: Selector, port: Option<Port> }
@@ -35,17 +37,19 @@ macro_rules! faults {
         delete_pod::DeletePod { target: Selector, is_forced: bool, revision: Option<String> }
         drain::Drain { target: Selector }
         rolling_update::RollingUpdate { target: Selector, revision: Option<String> }
-        scale_down::ScaleDown { set: String, replicas: usize }
+        scale_down::ScaleDown { set: String, replicas: usize };
+
+        later:
     } };
 }
 pub(crate) use faults;
 
 macro_rules! define_actions {
-    ($($file:ident::$name:ident { $($field:ident: $type:ty),* })*) => {
-        /// What a step of a drill does. The fields are the keys of the action in `docs/reference/drills.md`.
-        #[derive(Clone, PartialEq, Debug)]
-        pub enum StepAction {
-            $($name { $($field: $type),* },)*
+    ($($part:ident: $($file:ident::$name:ident { $($field:ident: $type:ty),* })*);*) => {
+        /// What a step of a drill does. [`StepAction::open`] returns it.
+        #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+        pub enum AnyAction {
+            $($($name { $($field: $type),* },)*)*
         }
     };
 }
@@ -63,12 +67,11 @@ impl StepAction {
 
     /// The lines of a `run` or a `session`.
     pub(crate) fn commands(&self) -> impl Iterator<Item = &str> {
-        let (mut one, mut several) = (None, "");
+        let mut one = None;
         if let Self::Run { command, .. } = self {
             one = Some(command.as_str());
-        } else if let Self::Session { commands, .. } = self {
-            several = commands;
         }
+        let several = self.session().unwrap_or_default();
         one.into_iter().chain(super::commands::lines(several))
     }
 
@@ -160,7 +163,7 @@ pub enum StallKind {
 pub const RESTART_TAKES_US: u64 = 1_000_000;
 
 /// How a node differs from before when its process starts again.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NodeChange {
     /// The server version that it runs from now on.
     pub engine: Option<Engine>,

@@ -40,9 +40,12 @@ use redrill_node::{Config, Engine, NodeId, SlotRange, UnknownServer};
 use serde::{Deserialize, Serialize};
 
 pub use self::measure::{Measure, Per, Unit};
+pub use crate::released::StepAction;
 use crate::scenario::weather::Weather;
+#[doc(hidden)]
+pub use action::AnyAction;
 pub(crate) use action::faults;
-pub use action::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
+pub use action::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind};
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Scenario {
@@ -293,7 +296,7 @@ pub enum Trigger {
 }
 
 /// Selects nodes, and for network faults also clients, by name or by role.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Selector {
     /// The node or client with this name.
     Name(String),

@@ -14,9 +14,12 @@ const REPORTS: &str = "text diagnostics statistics history results drawing exper
 
 const SCENARIOS: &str = "drill run steer advice builder experiments hunt import";
 
+/// The views of released types belong to all layers.
+const RELEASED: &str = "released";
+
 /// The source of a crate, its layers, and the files beside them.
 const CRATES: [(&str, &str, &str); 3] = [
-    ("sim/src", SIM, "lib"),
+    ("sim/src", SIM, "lib released"),
     ("reports/src", REPORTS, "damaged_logs lib sample"),
     ("scenarios/src", SCENARIOS, "lib old_names"),
 ];
@@ -76,8 +79,9 @@ fn each_folder_uses_only_those_before_it() {
     for (source, layers, _) in CRATES {
         let layers = Vec::from_iter(layers.split(' '));
         for (layer, name) in layers.iter().enumerate() {
+            let allowed = [&layers[..=layer], &[RELEASED]].concat();
             for (file, depth, code) in modules(&root().join(source), name, 1) {
-                let statements = forbidden(&code, &layers[..=layer], depth);
+                let statements = forbidden(&code, &allowed, depth);
                 found.extend(
                     statements
                         .iter()

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::Address;
 use redrill_reports::escape::markdown;
 use redrill_sim::network::Port;
-use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, Step, StepAction};
+use redrill_sim::scenario::{AnyAction, CrashKind, NodeChange, Scenario, Step};
 use redrill_sim::trace::FaultTargets;
 
 use super::{pods, signals};
@@ -46,8 +46,8 @@ pub(super) fn action(
     };
     let all = Vec::from_iter(nodes.all());
     let once = |begin| Action { begin, end: None };
-    match &step.action {
-        StepAction::Crash {
+    match &step.action.open() {
+        AnyAction::Crash {
             how: how @ (CrashKind::Kill | CrashKind::Shutdown),
             change,
             ..
@@ -61,12 +61,12 @@ pub(super) fn action(
             end: (step.length_us().is_some() || change.is_gone)
                 .then(|| pods::restart(&names, *change)),
         },
-        StepAction::Restart { change, .. } if nodes.are_pods() => once(format!(
+        AnyAction::Restart { change, .. } if nodes.are_pods() => once(format!(
             "{}\n{}",
             nodes.signal("TERM"),
             pods::restart(&names, *change)
         )),
-        StepAction::Crash { how, change, .. } => Action {
+        AnyAction::Crash { how, change, .. } => Action {
             begin: match how {
                 CrashKind::Kill => nodes.signal("KILL"),
                 CrashKind::Shutdown => nodes.signal("TERM"),
@@ -76,39 +76,39 @@ pub(super) fn action(
             },
             end: (!change.is_gone).then(|| start(&names, *change)),
         },
-        StepAction::Restart { change, .. } => Action {
+        AnyAction::Restart { change, .. } => Action {
             begin: format!("{}\n{}", nodes.signal("TERM"), start(&names, *change)),
             end: None,
         },
-        StepAction::Stall { .. } => Action {
+        AnyAction::Stall { .. } => Action {
             begin: nodes.signal("STOP"),
             end: Some(nodes.signal("CONT")),
         },
-        StepAction::Partition { port, .. }
-        | StepAction::Isolate { port, .. }
-        | StepAction::Block { port, .. } => Action {
+        AnyAction::Partition { port, .. }
+        | AnyAction::Isolate { port, .. }
+        | AnyAction::Block { port, .. } => Action {
             begin: nodes.firewall("-I", *port),
             end: Some(nodes.firewall("-D", *port)),
         },
-        StepAction::Run { command, .. } => Action {
+        AnyAction::Run { command, .. } => Action {
             begin: nodes.run(command),
             end: None,
         },
-        StepAction::Session { commands, .. } => once(format!(
+        AnyAction::Session { commands, .. } => once(format!(
             "Type these commands into one `redis-cli` for each of {names}, and leave it open:\n\n{}",
             code(std::slice::from_ref(commands))
         )),
-        StepAction::Poll { command, until, .. } => Action {
+        AnyAction::Poll { command, until, .. } => Action {
             begin: code(&Vec::from_iter(nodes.all().flat_map(|it| {
                 shell.poll(it, command, until, drill_limit_s(scenario))
             }))),
             end: None,
         },
-        StepAction::Wait {} | StepAction::Preload { .. } => Action {
+        AnyAction::Wait {} | AnyAction::Preload { .. } => Action {
             begin: "Wait until `CLUSTER NODES` no longer changes.\n".to_owned(),
             end: None,
         },
-        StepAction::EditConfig {
+        AnyAction::EditConfig {
             directive, value, ..
         } => Action {
             begin: format!(
@@ -120,62 +120,62 @@ pub(super) fn action(
             ),
             end: None,
         },
-        StepAction::Degrade { loss, delay_us, .. } => hint(
+        AnyAction::Degrade { loss, delay_us, .. } => hint(
             &format!(
                 "`tc qdisc add dev DEVICE root netem loss {}% delay {delay_us}us`, with a filter for these links.",
                 loss * 100.0
             ),
             "`tc qdisc del dev DEVICE root`.",
         ),
-        StepAction::Mtu { bytes, .. } => hint(
+        AnyAction::Mtu { bytes, .. } => hint(
             &format!(
                 "drop long packets of these links, with `iptables -I INPUT -s ADDRESS -m length ! --length 0:{bytes} -j DROP`."
             ),
             "remove the rules, with `-D` in place of `-I`.",
         ),
-        StepAction::Overload { .. } => hint(
+        AnyAction::Overload { .. } => hint(
             "limit the processor time of the server, for example with its cgroup's `cpu.max`.",
             "remove the limit.",
         ),
-        StepAction::Clock { jump_ms, .. } => hint(
+        AnyAction::Clock { jump_ms, .. } => hint(
             &format!("stop the time service, and move the clock by {jump_ms} ms."),
             "",
         ),
-        StepAction::SlowDisk { .. } => hint(
+        AnyAction::SlowDisk { .. } => hint(
             "delay the device of the data folder, for example with `dm-delay`.",
             "remove the delay.",
         ),
-        StepAction::FullDisk { .. } => hint(
+        AnyAction::FullDisk { .. } => hint(
             "fill the disk of the data folder, with `fallocate`.",
             "remove that file.",
         ),
-        StepAction::HangDisk { .. } => hint(
+        AnyAction::HangDisk { .. } => hint(
             "`fsfreeze --freeze` the data folder.",
             "`fsfreeze --unfreeze` it.",
         ),
-        StepAction::Resync { .. } => hint(
+        AnyAction::Resync { .. } => hint(
             "`DEBUG CHANGE-REPL-ID` on the master, then `CLIENT KILL TYPE master` on the replica.",
             "",
         ),
-        StepAction::MoveSlots { .. } => {
+        AnyAction::MoveSlots { .. } => {
             hint("move the slots with `redis-cli --cluster reshard`.", "")
         }
-        StepAction::DeletePod {
+        AnyAction::DeletePod {
             is_forced,
             revision,
             ..
         } => once(pods::delete(shell, &all, *is_forced, revision.as_deref())),
-        StepAction::Drain { target } => {
+        AnyAction::Drain { target } => {
             once(pods::drain(scenario, shell, (target, &all), step.lasts_us))
         }
-        StepAction::RollingUpdate { revision, .. } => once(pods::update(
+        AnyAction::RollingUpdate { revision, .. } => once(pods::update(
             shell,
             &all,
             revision.as_deref(),
             drill_limit_s(scenario),
         )),
-        StepAction::ScaleDown { set, replicas } => once(pods::scale_down(scenario, set, *replicas)),
-        StepAction::Load { factor } => Action {
+        AnyAction::ScaleDown { set, replicas } => once(pods::scale_down(scenario, set, *replicas)),
+        AnyAction::Load { factor } => Action {
             begin: format!("Multiply the load of your clients by {factor}.\n"),
             end: Some("Return to the usual load.\n".to_owned()),
         },

@@ -277,9 +277,11 @@ impl CheckedWeather {
         let Some(action) = action(&fault.action, reader.what, written.span, names, checker) else {
             return;
         };
-        if action.value.as_ref().is_some_and(|it| {
-            it.is_waiting() || it.is_about_pods() || matches!(it, StepAction::Session { .. })
-        }) {
+        if action
+            .value
+            .as_ref()
+            .is_some_and(|it| it.is_waiting() || it.is_about_pods() || it.session().is_some())
+        {
             let message = format!("`{}` is no fault", action.syntax.name());
             checker.add(Draft::error(message, action.span, "only for a [[step]]"));
         }

@@ -43,8 +43,8 @@ pub use crate::log::fault_kind::FaultKind;
 use crate::machine::network::Port;
 use crate::scenario::deployment::Deployment;
 use crate::scenario::words::Wording;
+use crate::scenario::{AnyAction, Selector, faults};
 pub use crate::scenario::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
-use crate::scenario::{Selector, faults};
 
 /// What the file of a fault needs.
 mod prelude {
@@ -56,23 +56,23 @@ mod prelude {
     pub(super) use crate::scenario::words::Wording;
 }
 
-/// Connects each case of [`StepAction`] with the type in its file.
+/// Connects each case of [`AnyAction`] with the type in its file.
 macro_rules! connect_files {
-    ($($file:ident::$name:ident { $($field:ident: $type:ty),* })*) => {
+    ($($part:ident: $($file:ident::$name:ident { $($field:ident: $type:ty),* })*);*) => {
         /// All faults, in the order of `docs/reference/drills.md`.
         #[doc(hidden)]
-        pub const FAULTS: &[Listed] = &[$(Listed {
+        pub const FAULTS: &[Listed] = &[$($(Listed {
             syntax: $file::$name::SYNTAX,
             read: |values| {
                 let $file::$name { $($field),* } = Declared::read(values)?;
-                Some(StepAction::$name { $($field),* })
+                Some(AnyAction::$name { $($field),* }.into())
             },
-        }),*];
+        },)*)*];
 
         impl StepAction {
             pub(crate) fn fault(&self) -> Box<dyn Fault> {
-                match self.clone() {
-                    $(Self::$name { $($field),* } => Box::new($file::$name { $($field),* }),)*
+                match self.open() {
+                    $($(AnyAction::$name { $($field),* } => Box::new($file::$name { $($field),* }),)*)*
                 }
             }
         }
