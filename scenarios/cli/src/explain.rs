@@ -4,7 +4,7 @@ use redrill::hunt::{Exhibit, Known};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::WorldKind;
-use redrill::sim::checkers::{Check, Invariant, LossCause};
+use redrill::sim::checkers::{AnyCheck, Invariant, LossCause};
 use redrill::sim::scenario::{Measure, Per, Unit};
 use redrill::upgrade::Differences;
 use redrill_node::{Bug, Engine};
@@ -144,7 +144,7 @@ fn engine(name: &str) -> Option<String> {
 }
 
 fn check(name: &str) -> Option<String> {
-    let check: Check = serde_json::from_value(name.into()).ok()?;
+    let check: AnyCheck = serde_json::from_value(name.into()).ok()?;
     let (invariant, words) = (check.invariant().label(), check.words());
     Some(format!(
         "A check of the invariant {invariant}: {words}. docs/reference/promises.md says which promise it judges."

@@ -161,7 +161,7 @@ impl Alarm {
         let alarm = |violations: Vec<&Violation>| {
             let first = violations.first()?;
             let kind = AlarmKind::Broken(first.code);
-            let identity = Identity::of(first, trace)?;
+            let identity = Identity::of(findings.check_of(first)?, first, trace)?;
             let words = match identity.crashed_function() {
                 Some(function) => format!("{}, in {function}", first.words),
                 None => first.words.clone(),
@@ -200,8 +200,10 @@ fn by_problem<'a>(trace: &Trace, findings: &'a Findings) -> Vec<Vec<&'a Violatio
         if has_crashed && !is_own && violation.code == Invariant::C {
             continue;
         }
-        let id =
-            is_own.then(|| Identity::of(violation, trace).map(|identity| identity.to_string()));
+        let id = is_own.then(|| {
+            let identity = Identity::of(findings.check_of(violation)?, violation, trace)?;
+            Some(identity.to_string())
+        });
         let index = *indexes
             .entry((violation.code, id))
             .or_insert(problems.len());

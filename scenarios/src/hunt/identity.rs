@@ -5,7 +5,7 @@ use std::fmt;
 
 use redrill_node::Fact;
 use redrill_reports::measures::programs::{Problem, ProblemKind};
-use redrill_sim::checkers::{Check, Violation};
+use redrill_sim::checkers::{AnyCheck, Violation};
 use redrill_sim::exam::Task;
 use redrill_sim::log::defect::DefectKind;
 use redrill_sim::state::{ClusterState, NodeState};
@@ -31,7 +31,7 @@ pub(super) enum Identity {
     TwoMajorities,
     /// An acknowledged write is lost without an allowed cause.
     Loss(Occasion),
-    Broken(Check),
+    Broken(AnyCheck),
     Panic(String),
     EndlessLoop,
     NotFormed,
@@ -105,9 +105,7 @@ impl Occasion {
 }
 
 impl Identity {
-    /// `None` for a violation from before version 0.4.
-    pub(super) fn of(violation: &Violation, trace: &Trace) -> Option<Self> {
-        let check = violation.check?;
+    pub(super) fn of(check: AnyCheck, violation: &Violation, trace: &Trace) -> Option<Self> {
         let before = violation
             .evidence
             .last()
@@ -115,16 +113,16 @@ impl Identity {
         let before = before.unwrap_or_default();
         Some(match (check, before.last().map(|record| &record.event)) {
             (_, Some(Event::Defect(defect))) => Self::Defect(defect.kind),
-            (Check::NoCrash, Some(Event::Node { node, fact })) => Self::Crash {
+            (AnyCheck::NoCrash, Some(Event::Node { node, fact })) => Self::Crash {
                 report: fact.crash()?,
                 function: crashed_function(*node, before),
             },
-            (Check::Recovery, Some(Event::Examined(_))) => {
+            (AnyCheck::Recovery, Some(Event::Examined(_))) => {
                 Self::NotRecovered(last_state(before).map_or(Damage::Other, Damage::of))
             }
             (_, Some(Event::Examined(examined))) => Self::SlowExam(examined.task),
-            (Check::Election, _) if has_two_majorities(violation, before) => Self::TwoMajorities,
-            (Check::LossCause, _) => Self::Loss(Occasion::of(violation, trace)),
+            (AnyCheck::Election, _) if has_two_majorities(violation, before) => Self::TwoMajorities,
+            (AnyCheck::LossCause, _) => Self::Loss(Occasion::of(violation, trace)),
             _ => Self::Broken(check),
         })
     }

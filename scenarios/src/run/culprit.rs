@@ -4,7 +4,7 @@ use redrill_node::{Bug, Engine};
 use redrill_reports::measures::{Measures, OutageReason, ShardOutage};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::time;
-use redrill_sim::checkers::{Check, Findings, Invariant, check};
+use redrill_sim::checkers::{AnyCheck, Findings, Invariant, check};
 use redrill_sim::scenario::Scenario;
 use redrill_sim::{WorldKind, run};
 
@@ -110,11 +110,16 @@ impl Suspects<'_> {
     /// broken another check in the same run, lost writes and a cluster that does not recover can follow from that.
     pub(crate) fn that_can_cause(&self, code: Invariant) -> Vec<Bug> {
         let run = run(self.scenario, self.seed, WorldKind::Event);
-        let violations = run.map_or_else(|_| Vec::new(), |it| check(&it.trace).violations);
-        let broken = || violations.iter().filter_map(|it| it.check);
-        let own: Vec<Check> = broken().filter(|it| it.invariant() == code).collect();
+        let findings = run.map(|run| check(&run.trace)).unwrap_or_default();
+        let violations = &findings.violations;
+        let broken = || {
+            violations
+                .iter()
+                .filter_map(|violation| findings.check_of(violation))
+        };
+        let own: Vec<AnyCheck> = broken().filter(|it| it.invariant() == code).collect();
         let can_cause = |bug: &Bug| {
-            let explains = |it: &Check| is_symptom(*it, *bug) || CONSEQUENCES.contains(it);
+            let explains = |it: &AnyCheck| is_symptom(*it, *bug) || CONSEQUENCES.contains(it);
             broken().any(|it| is_symptom(it, *bug)) && !own.is_empty() && own.iter().all(explains)
         };
         self.bugs().filter(can_cause).collect()
@@ -122,7 +127,7 @@ impl Suspects<'_> {
 
     /// Whether a known bug lets a server of the drill crash.
     pub(crate) fn can_crash(&self) -> bool {
-        self.bugs().any(|bug| is_symptom(Check::NoCrash, bug))
+        self.bugs().any(|bug| is_symptom(AnyCheck::NoCrash, bug))
     }
 
     pub(crate) fn passes_without(&self, bug: Bug, code: Invariant) -> bool {
@@ -146,11 +151,11 @@ impl Suspects<'_> {
 }
 
 /// The checks of results, which any earlier mistake can break.
-const CONSEQUENCES: &[Check] = &[
-    Check::LossCause,
-    Check::Recovery,
-    Check::Exam,
-    Check::SlotMove,
+const CONSEQUENCES: &[AnyCheck] = &[
+    AnyCheck::LossCause,
+    AnyCheck::Recovery,
+    AnyCheck::Exam,
+    AnyCheck::SlotMove,
 ];
 
 /// Whether a known bug breaks a check by itself. None does for a check that is not listed here.
@@ -158,37 +163,37 @@ const CONSEQUENCES: &[Check] = &[
     clippy::wildcard_enum_match_arm,
     reason = "a new check has no known bug"
 )]
-fn is_symptom(check: Check, bug: Bug) -> bool {
+fn is_symptom(check: AnyCheck, bug: Bug) -> bool {
     let invites = [Bug::MeetsUnheardNodes, Bug::GreetsNewOwner].contains(&bug);
     let crashes = [Bug::ReplicatesReset, Bug::ExitsWithoutMaster].contains(&bug);
     let is_listed = breaks(bug, check.invariant());
     match check {
-        Check::Invitation => invites,
-        Check::NoCrash => crashes,
-        Check::Successor => bug == Bug::PromotesItself,
+        AnyCheck::Invitation => invites,
+        AnyCheck::NoCrash => crashes,
+        AnyCheck::Successor => bug == Bug::PromotesItself,
         // What makes a failover slow, or the owner of a slot wrong, can also last for good.
-        Check::Recovery => {
+        AnyCheck::Recovery => {
             (is_listed || breaks(bug, Invariant::L) || breaks(bug, Invariant::S))
                 && !invites
                 && !crashes
         }
-        Check::Lineage | Check::SameKeys => {
+        AnyCheck::Lineage | AnyCheck::SameKeys => {
             [Bug::HistoryOutlivesReset, Bug::KeepsLostKeys].contains(&bug)
         }
-        Check::NextElection | Check::Refusal => [
+        AnyCheck::NextElection | AnyCheck::Refusal => [
             Bug::LoserWaits,
             Bug::RefusesSilently,
             Bug::KeepsEpochInTakeover,
         ]
         .contains(&bug),
-        Check::OneVote
-        | Check::VoteIsSaved
-        | Check::Election
-        | Check::EpochsGrow
-        | Check::FailQuorum
-        | Check::SlotMove
-        | Check::Exam
-        | Check::LossCause => is_listed,
+        AnyCheck::OneVote
+        | AnyCheck::VoteIsSaved
+        | AnyCheck::Election
+        | AnyCheck::EpochsGrow
+        | AnyCheck::FailQuorum
+        | AnyCheck::SlotMove
+        | AnyCheck::Exam
+        | AnyCheck::LossCause => is_listed,
         _ => false,
     }
 }

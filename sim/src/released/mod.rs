@@ -11,5 +11,8 @@
 //! This folder is no layer: it may use all others, and all may use it.
 
 mod action;
+mod check;
+mod names;
 
 pub use action::StepAction;
+pub use check::{Check, FindingsAnnex};

@@ -239,7 +239,7 @@ fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Markup {
         RuleResult::Held => ("valid", "✓"),
         RuleResult::PartlyChecked | RuleResult::NotChecked | RuleResult::NotTested => ("", "–"),
     };
-    let not_checked = run.findings.not_checked.iter().filter(|it| it.code == code);
+    let not_checked = run.findings.all_not_checked().filter(|it| it.code == code);
     let found: Vec<(u64, &str)> = broken.into_iter().chain(open).collect();
     html! {
         tr {

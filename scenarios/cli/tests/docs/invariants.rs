@@ -3,7 +3,7 @@
 
 use crate::docs::root;
 use crate::support::redrill;
-use redrill::sim::checkers::{Check, Invariant, LossCause};
+use redrill::sim::checkers::{AnyCheck, Invariant, LossCause};
 
 fn page() -> String {
     std::fs::read_to_string(root().join("docs/reference/invariants.md")).unwrap()
@@ -80,7 +80,7 @@ fn a_section_fits_a_terminal_and_has_no_markup() {
 #[test]
 fn each_check_judges_a_promise() {
     let page = std::fs::read_to_string(root().join("docs/reference/promises.md")).unwrap();
-    for check in Check::ALL {
+    for check in AnyCheck::ALL {
         let (name, code) = (serde_json::json!(check), check.invariant().label());
         let mut rows = page
             .lines()

@@ -1,6 +1,7 @@
 //! The findings that the built-in nodes do not have, and the messages by which a real server shows them.
 
 use redrill_node::Engine;
+use redrill_sim::checkers::AnyCheck;
 use redrill_sim::checkers::{Check, Violation};
 use redrill_sim::log::defect::DefectKind;
 use redrill_sim::trace::{Event, Record};
@@ -151,7 +152,7 @@ const WORDED: &[Worded] = &[
         is_in_valkey: false,
         symptoms: &[
             Symptom::Is(Identity::Loss(Occasion::SlotMove)),
-            Symptom::Is(Identity::Broken(Check::SameKeys)),
+            Symptom::Is(Identity::Broken(AnyCheck::SameKeys)),
         ],
         logged: &["destination is sending an error to its source"],
         within_us: u64::MAX,

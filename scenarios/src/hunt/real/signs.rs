@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Bug, Engine, Fact, NodeId, RoleChange, SlotChange, SlotSet};
-use redrill_sim::checkers::{Check, Violation};
+use redrill_sim::checkers::AnyCheck;
+use redrill_sim::checkers::Violation;
 use redrill_sim::failure::EndlessLoop;
 
 use redrill_sim::exam::Task;
@@ -58,7 +59,8 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
         trace.records.get(..=*violation.evidence.last()?)?,
         trace.header.engine,
     );
-    let identity = Identity::of(violation, trace)?;
+    // No known bug breaks a later check.
+    let identity = Identity::of(violation.check?.open(), violation, trace)?;
     let known = |bug: Bug, is_shown: bool| (is_shown && bug.is_in(engine)).then(|| Known::of(bug));
 
     if let Some(known) = findings::shown_by(violation, &identity, before, engine) {
@@ -84,21 +86,21 @@ fn bug_of(violation: &Violation, trace: &Trace) -> Option<Known> {
             && follows_old_master(violation, before))
         .then_some(DEMOTED_KEEPS_SLOTS),
         Identity::Defect(DefectKind::SecondMaster) => why_second_master(before.last()?, trace),
-        Identity::Broken(Check::FailQuorum) => {
+        Identity::Broken(AnyCheck::FailQuorum) => {
             known(Bug::QuorumOfOne, has_not_counted_masters(before))
         }
-        Identity::Broken(Check::SlotMove) => {
+        Identity::Broken(AnyCheck::SlotMove) => {
             known(Bug::GivesBackMovedSlot, has_just_got_slot(violation, trace))
                 .or_else(|| known(Bug::LoserWaits, was_outbid(violation, before)))
         }
-        Identity::Broken(Check::Invitation) => {
+        Identity::Broken(AnyCheck::Invitation) => {
             known(Bug::MeetsUnheardNodes, was_called_unheard(violation, trace))
         }
-        Identity::Broken(Check::EpochIsSaved) => known(
+        Identity::Broken(AnyCheck::EpochIsSaved) => known(
             Bug::VotesBeforeSaving,
             ended_while_asking(violation, before),
         ),
-        Identity::Broken(Check::WaitCount) => {
+        Identity::Broken(AnyCheck::WaitCount) => {
             known(Bug::PromotesItself, !promoted_by_report(before).is_empty())
         }
         _ => None,
@@ -365,6 +367,7 @@ fn disputes_forgotten_slots(records: &[Record]) -> bool {
 mod tests {
     use redrill_node::EpochChange;
     use redrill_sim::WorldKind;
+    use redrill_sim::checkers::Check;
     use redrill_sim::checkers::{Invariant, check};
     use redrill_sim::exam::Examined;
     use redrill_sim::state::NodeState;

@@ -1,24 +1,25 @@
 //! The parts of each invariant, and the evidence that they read.
 //!
-//! A checker reports under a [`Check`]. If the log lacks evidence for it, the report is dropped and the result says
+//! A checker reports under an [`AnyCheck`]. If the log lacks evidence for it, the report is dropped and the result says
 //! "not checked". So checkers do not ask what a log has, and none can raise an alarm about a record that was never written.
 
 use serde::{Deserialize, Serialize};
 
-use super::Invariant;
+use super::{Check, Invariant};
 use crate::log::evidence::Evidence;
 use crate::log::trace::Header;
 
 macro_rules! checks {
     ($($invariant:ident $check:ident $words:literal reads $($kind:ident),+;)*) => {
-        /// A part of an invariant.
+        /// A part of an invariant. Later releases add more.
         #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case")]
-        pub enum Check {
+        #[non_exhaustive]
+        pub enum AnyCheck {
             $(#[doc = $words] $check,)*
         }
 
-        impl Check {
+        impl AnyCheck {
             pub const ALL: &'static [Self] = &[$(Self::$check,)*];
 
             #[must_use]
@@ -96,28 +97,30 @@ checks! {
 /// A part of an invariant for which the log lacks evidence. Unlike [`super::Unknown`], it is the same in all runs of a
 /// world, and does not change the verdict.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct NotChecked {
+pub struct NotChecked<C = Check> {
     pub code: Invariant,
-    pub check: Check,
+    pub check: C,
     pub lacks: Vec<Evidence>,
 }
 
-impl NotChecked {
+impl NotChecked<AnyCheck> {
     pub(super) fn all(header: &Header) -> Vec<Self> {
-        let each = Check::ALL.iter().map(|&check| Self {
+        let each = AnyCheck::ALL.iter().map(|&check| Self {
             code: check.invariant(),
             check,
             lacks: header.lacks(check.reads()),
         });
         each.filter(|it| !it.lacks.is_empty()).collect()
     }
+}
 
+impl<C: Copy + Into<AnyCheck>> NotChecked<C> {
     /// `no server crashes: the log does not show failed assertions`.
     #[must_use]
     pub fn words(&self) -> String {
         format!(
             "{}: {}",
-            self.check.words(),
+            self.check.into().words(),
             Evidence::not_shown(&self.lacks)
         )
     }

@@ -82,7 +82,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub use checks::{Check, NotChecked};
+pub use crate::released::Check;
+#[doc(hidden)]
+pub use crate::released::FindingsAnnex;
+pub use checks::{AnyCheck, NotChecked};
 #[doc(hidden)]
 pub use cluster_model::ClusterModel;
 pub use dual_masters::DualMaster;
@@ -126,7 +129,8 @@ pub trait Checker {
 #[serde(rename_all = "kebab-case")]
 pub struct Violation {
     pub code: Invariant,
-    /// The part of the invariant; `None` in results from before version 0.4.
+    /// The part of the invariant; `None` in results from before version 0.4, and for a check that is newer than
+    /// release 0.5. [`Findings::check_of`] knows that too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<Check>,
     /// Microseconds since the run began.
@@ -173,7 +177,7 @@ pub struct Findings {
     pub violations: Vec<Violation>,
     /// Ordered by time.
     pub unknowns: Vec<Unknown>,
-    /// The parts of invariants for which the log lacks evidence.
+    /// The parts of invariants for which the log lacks evidence. See also [`Self::all_not_checked`].
     #[serde(default)]
     pub not_checked: Vec<NotChecked>,
     /// The invariants that had an occasion to break.
@@ -184,11 +188,11 @@ pub struct Findings {
     /// Times in which slots had two masters or none.
     #[serde(rename = "exposure")]
     pub coverage: SlotCoverage,
-    /// The same as `coverage`.
+    /// Reads as `coverage`, and carries what the other fields cannot say about later checks.
     #[doc(hidden)]
     #[deprecated(since = "0.2.0", note = "is now called `coverage`")]
     #[serde(skip)]
-    pub exposure: SlotCoverage,
+    pub exposure: FindingsAnnex,
 }
 
 impl Findings {
@@ -216,48 +220,48 @@ impl Findings {
         codes
     }
 
-    /// Whether the log has the evidence for a check.
-    #[must_use]
-    pub fn can(&self, check: Check) -> bool {
-        self.not_checked.iter().all(|it| it.check != check)
-    }
-
     /// Whether a node has broken a check before. A node that ignores a kind of packet does so again and again.
-    fn has(&self, check: Check, node: NodeNumber) -> bool {
+    fn has(&self, check: impl Into<AnyCheck>, node: NodeNumber) -> bool {
+        let check = check.into();
         let mut violations = self.violations.iter();
-        violations.any(|it| it.check == Some(check) && it.nodes.first() == Some(&node))
+        violations.any(|violation| {
+            self.check_of(violation) == Some(check) && violation.nodes.first() == Some(&node)
+        })
     }
 
     pub(crate) fn violation(
         &mut self,
-        check: Check,
+        check: impl Into<AnyCheck>,
         at_us: u64,
         nodes: &[NodeNumber],
         evidence: &[usize],
         words: String,
     ) {
+        let check = check.into();
         if !self.can(check) {
             return;
         }
         let (nodes, evidence) = (nodes.to_vec(), evidence.to_vec());
-        self.violations.push(Violation {
+        let violation = Violation {
             code: check.invariant(),
-            check: Some(check),
+            check: check.released(),
             at_us,
             nodes,
             words,
             evidence,
-        });
+        };
+        self.add_violation(check, violation);
     }
 
     /// A check has its evidence, but cannot decide this case.
     pub(crate) fn undecided(
         &mut self,
-        check: Check,
+        check: impl Into<AnyCheck>,
         at_us: u64,
         evidence: &[usize],
         words: String,
     ) {
+        let check = check.into();
         if self.can(check) {
             self.unknown(Some(check.invariant()), at_us, evidence, words);
         }
@@ -276,10 +280,10 @@ impl Findings {
 /// Checks all invariants on a log.
 #[must_use]
 pub fn check(trace: &Trace) -> Findings {
-    let mut findings = Findings {
-        not_checked: NotChecked::all(&trace.header),
-        ..Findings::default()
-    };
+    let mut findings = Findings::default();
+    for part in NotChecked::all(&trace.header) {
+        findings.add_not_checked(part);
+    }
     let mut occasions = occasions::Occasions::default();
     let mut cluster = ClusterModel::new(&trace.header);
     let mut checkers = list::Checkers::new(trace, &cluster);

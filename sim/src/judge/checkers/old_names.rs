@@ -15,7 +15,7 @@ pub type Exposure = SlotCoverage;
 
 impl Findings {
     pub(crate) fn set_coverage(&mut self, coverage: SlotCoverage) {
-        self.exposure = coverage.clone();
+        self.exposure.coverage = coverage.clone();
         self.coverage = coverage;
     }
 }

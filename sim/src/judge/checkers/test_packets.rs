@@ -2,7 +2,7 @@
 
 use redrill_node::{Fact, MessageKind, Packet, SlotClaim};
 
-use super::Check;
+use super::AnyCheck;
 use super::test_log::{Log, THIRDS, id, number};
 use crate::log::contact::ContactChange;
 use crate::log::evidence::Evidence;
@@ -93,9 +93,13 @@ impl Log {
     }
 
     /// Ends the log a second later, and returns the first violation of a check; empty if there is none.
-    pub(super) fn said(&mut self, check: Check) -> String {
-        let mut violations = self.later(1000).check().violations.into_iter();
-        let first = violations.find(|it| it.check == Some(check));
-        first.map(|it| it.words).unwrap_or_default()
+    pub(super) fn said(&mut self, check: impl Into<AnyCheck>) -> String {
+        let check = check.into();
+        let findings = self.later(1000).check();
+        let mut violations = findings.violations.iter();
+        let first = violations.find(|violation| findings.check_of(violation) == Some(check));
+        first
+            .map(|violation| violation.words.clone())
+            .unwrap_or_default()
     }
 }
