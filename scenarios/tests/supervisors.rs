@@ -56,14 +56,16 @@ impl Story {
 
     /// The second, the node and the words.
     fn all(&self, what: Happening) -> Vec<(f64, &str, &str)> {
-        let each = self.events().filter_map(|(at, event)| match event {
-            Event::Supervised(it) if it.what == what => Some((
-                at,
-                &*self.trace.header.nodes[usize::from(it.node)].name,
-                &*it.words,
-            )),
-            _ => None,
-        });
+        let each = self
+            .events()
+            .filter_map(|(at, event)| match event.supervised() {
+                Some(it) if it.what == what => Some((
+                    at,
+                    &*self.trace.header.nodes[usize::from(it.node)].name,
+                    &*it.words,
+                )),
+                _ => None,
+            });
         each.collect()
     }
 

@@ -153,7 +153,7 @@ impl Seen {
             // A `poll` leaves a remark, and each change begins with one.
             let is_work = matches!(event, Event::Remark { .. })
                 || worked_us.is_some()
-                    && matches!(event, Event::Operator { .. } | Event::Supervised(_));
+                    && (matches!(event, Event::Operator { .. }) || event.supervised().is_some());
             if let Event::State(state) = event {
                 states.push(&**state);
             } else if let Event::AddressChanged { node, .. } = event {
@@ -197,21 +197,14 @@ fn supervised(trace: &Trace) -> impl Iterator<Item = (&str, &Supervised)> {
         .iter()
         .take_while(|it| !it.event.begins(Phase::Heal));
     records.filter_map(|record| {
-        let Event::Supervised(it) = &record.event else {
-            return None;
-        };
-        Some((
-            trace.header.nodes[usize::from(it.node)].name.as_str(),
-            &**it,
-        ))
+        let it = record.event.supervised()?;
+        Some((trace.header.nodes[usize::from(it.node)].name.as_str(), it))
     })
 }
 
 fn stop_by_probe(trace: &Trace) -> Option<String> {
     trace.records.iter().find_map(|record| {
-        let Event::Supervised(event) = &record.event else {
-            return None;
-        };
+        let event = record.event.supervised()?;
         let name = &trace.header.nodes[usize::from(event.node)].name;
         (event.what == Happening::ProbeFailed).then(|| format!("{name} {}", event.words))
     })

@@ -157,7 +157,7 @@ impl Watcher {
                 }
             );
             let is_by_probe =
-                matches!(event, Event::Supervised(it) if it.what == Happening::ProbeFailed);
+                matches!(event.supervised(), Some(it) if it.what == Happening::ProbeFailed);
             if is_marked || is_won || is_by_probe {
                 let after_us = at_us - formed_us;
                 self.first.get_or_insert(Reaction {

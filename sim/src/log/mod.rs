@@ -8,6 +8,8 @@ pub mod defect;
 pub mod evidence;
 pub(crate) mod exam;
 pub(crate) mod fault_kind;
+#[doc(hidden)]
+pub mod hidden_event;
 mod old_names;
 #[doc(hidden)]
 pub mod output;

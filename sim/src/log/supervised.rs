@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::hidden_event::HiddenEvent;
+use super::trace::Event;
 use crate::scenario::hosts::NodeNumber;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -14,6 +16,17 @@ pub struct Supervised {
     /// With [`Happening::Scheduled`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,
+}
+
+impl Event {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn supervised(&self) -> Option<&Supervised> {
+        let Some(HiddenEvent::Supervised(supervised)) = self.hidden() else {
+            return None;
+        };
+        Some(supervised)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -204,6 +204,7 @@ pub struct Record {
 /// Most of these are rare. Nearly all records are about what clients write and read, see [`Event::data`].
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
+#[serde(expecting = "its event is unknown, or a field is missing or has a wrong value")]
 pub enum Event {
     /// A phase of the run began.
     Phase { phase: Phase },
@@ -292,9 +293,6 @@ pub enum Event {
         /// As in [`Event::WeatherBegan`].
         weather: u32,
     },
-    /// A supervisor has seen or done something.
-    #[doc(hidden)]
-    Supervised(Box<super::supervised::Supervised>),
     /// Some hosts can no longer reach others, or can again.
     Contact(Box<ContactChange>),
     /// An operator's command was answered, or timed out.
@@ -371,6 +369,10 @@ pub enum Event {
     /// Something a reader of the log should know, such as that the cluster did not converge in
     /// time.
     Remark { text: String },
+    /// Any event of the open list, not only that of a supervisor. Use [`Self::hidden`] and `From`.
+    #[doc(hidden)]
+    #[serde(untagged)]
+    Supervised(Box<super::hidden_event::HiddenEvent>),
 }
 
 /// The hosts that a fault affects.

@@ -12,6 +12,7 @@
 
 mod action;
 mod check;
+mod event;
 mod names;
 
 pub use action::StepAction;

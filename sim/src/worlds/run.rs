@@ -319,7 +319,7 @@ pub(crate) struct Ended {
 fn schema_version(scenario: &Scenario, world: WorldKind, records: &[Record]) -> u32 {
     let is_defect = |record: &Record| matches!(record.event, Event::Defect(_));
     let has_defect = world == WorldKind::Real && records.iter().any(is_defect);
-    if (0..scenario.steps.len()).any(|step| scenario.accepts_any_outcome(step)) {
+    let of_scenario = if (0..scenario.steps.len()).any(|step| scenario.accepts_any_outcome(step)) {
         SCHEMA_VERSION
     } else if has_defect || scenario.program_clients().next().is_some() {
         VERSION_WITH_PROGRAMS
@@ -327,7 +327,11 @@ fn schema_version(scenario: &Scenario, world: WorldKind, records: &[Record]) -> 
         VERSION_WITHOUT_PROGRAMS
     } else {
         VERSION_WITH_SUPERVISORS
-    }
+    };
+    let hidden = records.iter().filter_map(|record| record.event.hidden());
+    hidden.fold(of_scenario, |version, event| {
+        version.max(event.schema_version())
+    })
 }
 
 fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: &Ended) -> Header {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::log::supervised::{Happening, Supervised};
-use redrill_sim::trace::{Event, NodeNumber, Record};
+use redrill_sim::trace::{NodeNumber, Record};
 
 use super::{RunTimes, SideEffect};
 
@@ -17,7 +17,7 @@ pub(super) fn find(
 ) -> Vec<SideEffect> {
     let mut by_node: BTreeMap<NodeNumber, Vec<(u64, &Supervised)>> = BTreeMap::new();
     for record in records {
-        if let Event::Supervised(it) = &record.event {
+        if let Some(it) = record.event.supervised() {
             by_node.entry(it.node).or_default().push((record.at_us, it));
         }
     }

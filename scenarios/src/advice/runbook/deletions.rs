@@ -15,7 +15,7 @@ pub(super) fn moments(scenario: &Scenario, records: &[Record], began_us: u64) ->
     let mut by_step: BTreeMap<u16, Vec<(u64, u16)>> = BTreeMap::new();
     let mut without_signal = Vec::new();
     for (index, record) in records.iter().enumerate() {
-        if let Event::Supervised(it) = &record.event
+        if let Some(it) = record.event.supervised()
             && matches!(it.what, Happening::Deleted | Happening::Refused)
         {
             let step = signalling_step(&records[index..], it.node).filter(is_about_pods);
@@ -53,7 +53,7 @@ pub(super) fn moments(scenario: &Scenario, records: &[Record], began_us: u64) ->
 
 /// The step that ends the process of a node before it gets a new pod.
 fn signalling_step(later: &[Record], node: u16) -> Option<u16> {
-    let is_replaced = |event: &Event| matches!(event, Event::Supervised(it) if it.node == node && it.what == Happening::Scheduled);
+    let is_replaced = |event: &Event| matches!(event.supervised(), Some(it) if it.node == node && it.what == Happening::Scheduled);
     let mut events = later
         .iter()
         .map(|it| &it.event)

@@ -66,6 +66,10 @@ impl Hasher {
                 }
             }
             None if matches!(record.event, Event::Logged { .. } | Event::Printed { .. }) => {}
+            None if record
+                .event
+                .hidden()
+                .is_some_and(|event| !event.is_hashed()) => {}
             None => {
                 self.bytes.0.push(RecordType::Other as u8);
                 self.add(record);

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use facts::fact_line;
 use redrill_node::LogLevel;
+use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::scenario::words::key_counts;
 use redrill_sim::trace::{
@@ -323,7 +324,6 @@ impl<'a> Reader<'a> {
                 node,
                 outcome: StateLoad::Torn,
             } => line(Kind::StateFile, "the state file cannot be read").on(*node),
-            Event::Supervised(action) => line(Kind::Remark, &action.words).on(action.node),
             Event::Defect(defect) => line(Kind::Remark, &defect.words).on(defect.node),
             Event::DiskErased { node } => line(Kind::StateFile, "all its files are gone").on(*node),
             Event::AddressChanged { node, address } => {
@@ -346,7 +346,12 @@ impl<'a> Reader<'a> {
             },
             Event::Stopped { why } => line(Kind::Remark, why),
             Event::Remark { text } => line(Kind::Remark, text).with(Importance::Low),
-            _ => return None,
+            event => match event.hidden()? {
+                HiddenEvent::Supervised(action) => {
+                    line(Kind::Remark, &action.words).on(action.node)
+                }
+                _ => return None,
+            },
         })
     }
 
