@@ -5,6 +5,7 @@ pub mod diagnostics;
 mod drawing;
 mod experiments;
 mod history;
+mod released;
 mod results;
 pub mod statistics;
 #[doc(hidden)]

@@ -64,7 +64,7 @@ pub fn check_version(file: &Value, known: u32) -> Result<(), BadResults> {
 /// # Errors
 /// [`BadResults`] if it is something else.
 pub fn sweep(mut sweep: Value) -> Result<SweepData, BadResults> {
-    check_version(&sweep, sweep::SCHEMA_VERSION_OF_OMISSIONS)?;
+    check_version(&sweep, sweep::SCHEMA_VERSION_OF_LATER_GOALS)?;
     let configurations = sweep
         .get_mut("configurations")
         .and_then(Value::as_array_mut);
@@ -79,7 +79,9 @@ pub fn sweep(mut sweep: Value) -> Result<SweepData, BadResults> {
         // 0.1 did not save this. Weather that never took a master out is as good as none.
         sweep.entry("has_weather").or_insert(saw_weather.into());
     }
+    let goals = take_list(&mut sweep, "goals")?;
     let sweep: SweepData = serde_json::from_value(sweep).map_err(BadResults::Malformed)?;
+    let sweep = sweep.with_goals(goals);
     match sweep.configurations.get(sweep.current.unwrap_or(0)) {
         Some(_) => Ok(sweep),
         None => Err(BadResults::Malformed(serde_json::Error::custom(
@@ -112,7 +114,7 @@ pub fn tuning(file: Value) -> Result<tuning::TuningData, BadResults> {
 /// # Errors
 /// [`BadResults`] if it is something else.
 pub fn summary(mut summary: Value) -> Result<Summary, BadResults> {
-    check_version(&summary, summary::SCHEMA_VERSION)?;
+    check_version(&summary, summary::SCHEMA_VERSION_OF_LATER_LIMITS)?;
     let runs = summary.get_mut("runs").and_then(Value::as_array_mut);
     for run in runs.into_iter().flatten() {
         update_run(run).map_err(BadResults::Malformed)?;
@@ -120,7 +122,19 @@ pub fn summary(mut summary: Value) -> Result<Summary, BadResults> {
     if let Some(version) = summary.get_mut("schema_version") {
         *version = summary::SCHEMA_VERSION.into();
     }
-    serde_json::from_value(summary).map_err(BadResults::Malformed)
+    let expectations = take_list(&mut summary, "expectations")?;
+    let mut summary: Summary = serde_json::from_value(summary).map_err(BadResults::Malformed)?;
+    summary.set_expectations(expectations);
+    Ok(summary)
+}
+
+/// Empties a list whose released field cannot name all measures. If the list is missing, parsing the rest says so.
+fn take_list<T: DeserializeOwned>(file: &mut Value, name: &str) -> Result<Vec<T>, BadResults> {
+    let Some(list) = file.get_mut(name) else {
+        return Ok(Vec::new());
+    };
+    let list = std::mem::replace(list, Value::Array(Vec::new()));
+    serde_json::from_value(list).map_err(BadResults::Malformed)
 }
 
 /// Reads a run.

@@ -8,10 +8,14 @@
 //! values.
 
 use redrill_sim::scenario::{
-    Comparison, Expectation, ExpectedStep, Measure, Per, Statistic, StepExpectation, Unit,
+    AnyMeasure, Comparison, Expectation, ExpectedStep, Measure, Per, Statistic, StepExpectation,
+    Unit,
 };
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::released::all_of_run;
+pub use crate::released::evaluate;
 use crate::results::measures::Measures;
 pub use crate::results::measures::Value;
 use crate::statistics::quantile;
@@ -28,12 +32,12 @@ pub enum ExpectationOutcome {
 
 /// An expectation from `[expect]` and its result.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct EvaluatedExpectation {
+pub struct EvaluatedExpectation<M = Measure> {
     /// The expectation as it was written.
     pub text: String,
     /// Its line in the drill file.
     pub line: usize,
-    pub measure: Measure,
+    pub measure: M,
     pub statistic: Statistic,
     /// The expected bound, in ms for times.
     pub bound: f64,
@@ -50,7 +54,7 @@ pub struct EvaluatedExpectation {
     pub outcome: ExpectationOutcome,
 }
 
-impl EvaluatedExpectation {
+impl<M: Copy + Into<AnyMeasure>> EvaluatedExpectation<M> {
     /// The unit of the measured value. `count` is always a number.
     #[must_use]
     pub fn unit(&self) -> Unit {
@@ -60,7 +64,7 @@ impl EvaluatedExpectation {
             | Statistic::Mean
             | Statistic::Median
             | Statistic::Percentile(_)
-            | Statistic::Max => self.measure.unit(),
+            | Statistic::Max => self.measure.into().unit(),
         }
     }
 }
@@ -88,14 +92,19 @@ const fn is_false(value: &bool) -> bool {
 /// The values of a measure in several runs.
 #[doc(hidden)]
 #[must_use]
-pub fn values(measure: Measure, runs: &[&Measures]) -> Vec<Value> {
+pub fn values(measure: impl Into<AnyMeasure>, runs: &[&Measures]) -> Vec<Value> {
+    let measure = measure.into();
     runs.iter().flat_map(|run| run.values(measure)).collect()
 }
 
 /// A statistic over all runs; `None` without values.
 #[must_use]
-pub fn summarize(measure: Measure, statistic: Statistic, runs: &[&Measures]) -> Option<Value> {
-    let (least, most) = range(measure, statistic, runs)?;
+pub fn summarize(
+    measure: impl Into<AnyMeasure>,
+    statistic: Statistic,
+    runs: &[&Measures],
+) -> Option<Value> {
+    let (least, most) = range(measure.into(), statistic, runs)?;
     Some(Value {
         value: least,
         at_least: most > least,
@@ -103,11 +112,11 @@ pub fn summarize(measure: Measure, statistic: Statistic, runs: &[&Measures]) -> 
 }
 
 /// The true result lies between these two: what was not measured is as low as it can be, or infinite.
-fn range(measure: Measure, wanted: Statistic, runs: &[&Measures]) -> Option<(f64, f64)> {
+fn range(measure: AnyMeasure, wanted: Statistic, runs: &[&Measures]) -> Option<(f64, f64)> {
     let mut values = values(measure, runs);
     let is_missing = |run: &&&Measures| match measure.per() {
         Per::Run => run.values(measure).is_empty(),
-        Per::Failover | Per::Mistake => run.lower_bounds.contains_key(&measure),
+        Per::Failover | Per::Mistake => run.why_incomplete(measure).is_some(),
     };
     let missing = runs.iter().filter(is_missing).count();
     if wanted == Statistic::Count && measure.per() != Per::Run && !runs.is_empty() {
@@ -126,16 +135,22 @@ fn range(measure: Measure, wanted: Statistic, runs: &[&Measures]) -> Option<(f64
     of(|it| it.value).zip(of(Value::or_infinity))
 }
 
-/// Evaluates the expectations of a drill.
+/// Evaluates limits for any measures.
 #[must_use]
-pub fn evaluate(expectations: &[Expectation], runs: &[&Measures]) -> Vec<EvaluatedExpectation> {
+pub fn evaluate_all(
+    expectations: &[Expectation<AnyMeasure>],
+    runs: &[&Measures],
+) -> Vec<EvaluatedExpectation<AnyMeasure>> {
     expectations
         .iter()
         .map(|expectation| evaluate_one(expectation, runs))
         .collect()
 }
 
-fn evaluate_one(expectation: &Expectation, runs: &[&Measures]) -> EvaluatedExpectation {
+fn evaluate_one(
+    expectation: &Expectation<AnyMeasure>,
+    runs: &[&Measures],
+) -> EvaluatedExpectation<AnyMeasure> {
     let (measure, bound) = (expectation.measure, expectation.bound);
     let range = range(measure, expectation.statistic, runs);
     let outcome = range.map_or(ExpectationOutcome::NotEnoughData, |(least, most)| {
@@ -147,7 +162,7 @@ fn evaluate_one(expectation: &Expectation, runs: &[&Measures]) -> EvaluatedExpec
             _ => ExpectationOutcome::NotEnoughData,
         }
     });
-    let why = runs.iter().find_map(|run| run.lower_bounds.get(&measure));
+    let why = runs.iter().find_map(|run| run.why_incomplete(measure));
     EvaluatedExpectation {
         text: expectation.text.clone(),
         line: expectation.line,
@@ -156,7 +171,7 @@ fn evaluate_one(expectation: &Expectation, runs: &[&Measures]) -> EvaluatedExpec
         bound: expectation.bound,
         measured: range.map(|(least, _)| least),
         at_least: range.is_some_and(|(least, most)| most > least),
-        why_incomplete: why.cloned(),
+        why_incomplete: why.map(str::to_owned),
         samples: values(measure, runs).len(),
         outcome,
     }

@@ -5,7 +5,7 @@ use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::WorldKind;
 use redrill::sim::checkers::{AnyCheck, Invariant, LossCause};
-use redrill::sim::scenario::{Measure, Per, Unit};
+use redrill::sim::scenario::{AnyMeasure, Per, Unit};
 use redrill::upgrade::Differences;
 use redrill_node::{Bug, Engine};
 
@@ -109,10 +109,10 @@ fn breaks(bug: Bug) -> String {
 }
 
 fn measure(name: &str) -> Option<String> {
-    let measure = Measure::ALL.into_iter().find(|it| it.name() == name)?;
+    let measure = AnyMeasure::ALL.iter().find(|it| it.name() == name)?;
     let per = match measure.per() {
         Per::Run => "run",
-        Per::Failover if matches!(measure, Measure::WriteGap | Measure::ReadGap) => "outage",
+        Per::Failover if matches!(measure, AnyMeasure::WriteGap | AnyMeasure::ReadGap) => "outage",
         Per::Failover => "failover",
         Per::Mistake => "false suspicion",
     };
@@ -192,7 +192,13 @@ fn list() -> String {
             Vec::from_iter(LossCause::ALL.iter().map(|it| it.label())),
         ),
         ("Codes of diagnostics", codes()),
-        ("Measures", Measure::ALL.map(Measure::name).to_vec()),
+        (
+            "Measures",
+            AnyMeasure::ALL
+                .iter()
+                .map(|measure| measure.name())
+                .collect(),
+        ),
     ];
     let lists = lists
         .map(|(title, names)| wrapped(&format!("{title}: {}.", names.join(", ")), TERMINAL_WIDTH));

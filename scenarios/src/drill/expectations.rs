@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use redrill_sim::scenario::{Comparison, Expectation, Measure, Per, Statistic, Unit};
+use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic, Unit};
 
 use super::diagnostic::Draft;
 use super::read::{Context, FromNode, OneOrMany};
@@ -11,9 +11,10 @@ use super::suggest::did_you_mean;
 use super::tree::{Table, Value};
 use super::units::{Duration, FromText, ParseError};
 
-pub(super) fn measure_of(name: &str) -> Option<Measure> {
-    Measure::ALL
-        .into_iter()
+pub(super) fn measure_of(name: &str) -> Option<AnyMeasure> {
+    AnyMeasure::ALL
+        .iter()
+        .copied()
         .find(|measure| measure.name() == name)
 }
 
@@ -22,12 +23,15 @@ pub(crate) fn is_measure(name: &str) -> bool {
 }
 
 /// Reads `[expect]`.
-pub(crate) fn read(table: &Table, context: &mut Context<'_>) -> Vec<Spanned<Expectation>> {
+pub(crate) fn read(
+    table: &Table,
+    context: &mut Context<'_>,
+) -> Vec<Spanned<Expectation<AnyMeasure>>> {
     let mut expectations = Vec::new();
     for entry in &table.entries {
         let name = &entry.key.value;
         let Some(measure) = measure_of(name) else {
-            let names = Measure::ALL.into_iter().map(Measure::name);
+            let names = AnyMeasure::ALL.iter().copied().map(AnyMeasure::name);
             context.diagnostics.add(
                 Draft::error(
                     format!("unknown measure `{name}` in [expect]"),
@@ -71,7 +75,7 @@ pub(crate) fn read(table: &Table, context: &mut Context<'_>) -> Vec<Spanned<Expe
 const USAGE: &str = "write a statistic, a comparison and a bound, as in \"p(99) < 10s\" or \
                      \"count == 0\"";
 
-fn parse(text: &str, measure: Measure) -> Result<Expectation, ParseError> {
+fn parse(text: &str, measure: AnyMeasure) -> Result<Expectation<AnyMeasure>, ParseError> {
     let (comparison, symbol) = comparison(text, USAGE)?;
     let statistic =
         statistic(text[..symbol.start].trim()).map_err(|error| error.at(0..symbol.start))?;
@@ -163,7 +167,11 @@ pub(super) fn statistic(text: &str) -> Result<Statistic, ParseError> {
 }
 
 /// Parses a bound into the unit of [`Expectation::bound`].
-pub(super) fn bound(text: &str, statistic: Statistic, measure: Measure) -> Result<f64, ParseError> {
+pub(super) fn bound(
+    text: &str,
+    statistic: Statistic,
+    measure: AnyMeasure,
+) -> Result<f64, ParseError> {
     if text.is_empty() {
         return Err(ParseError::new(
             "this expectation has no bound",
@@ -203,8 +211,8 @@ pub(super) fn number(text: &str, label: &str) -> Result<f64, ParseError> {
 mod tests {
     use super::*;
 
-    fn time(text: &str) -> Result<Expectation, ParseError> {
-        parse(text, Measure::FailoverTime)
+    fn time(text: &str) -> Result<Expectation<AnyMeasure>, ParseError> {
+        parse(text, AnyMeasure::FailoverTime)
     }
 
     #[test]
@@ -220,11 +228,11 @@ mod tests {
 
     #[test]
     fn a_bound_is_in_the_unit_of_its_measure() {
-        let share = |text| parse(text, Measure::FailedOperations);
+        let share = |text| parse(text, AnyMeasure::FailedOperations);
         assert_eq!(share("max < 5%").unwrap().bound, 0.05);
         assert_eq!(share("max < 0.05").unwrap().bound, 0.05);
         assert!(share("count == 0").is_err());
-        let count = |text| parse(text, Measure::LostAckedWrites);
+        let count = |text| parse(text, AnyMeasure::LostAckedWrites);
         assert_eq!(count("max <= 600").unwrap().bound, 600.0);
         assert!(count("max <= 6s").is_err());
         assert!(time("max < 5").is_err());

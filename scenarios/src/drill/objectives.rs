@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use redrill_reports::sweep::{Goal, GoalStatistic, PERIODS};
-use redrill_sim::scenario::{Comparison, Measure, Statistic, Unit};
+use redrill_sim::scenario::{AnyMeasure, Comparison, Statistic, Unit};
 
 use super::expectations;
 use super::suggest::did_you_mean;
@@ -12,7 +12,7 @@ use super::units::{Duration, FromText, ParseError};
 const USAGE: &str = "write limits such as \"write-gap p99 < 10s, false-failovers < 0.01/day\"";
 
 /// Parses one or more objectives separated by commas.
-pub(crate) fn parse(text: &str) -> Result<Vec<Goal>, ParseError> {
+pub(crate) fn parse(text: &str) -> Result<Vec<Goal<AnyMeasure>>, ParseError> {
     let mut goals = Vec::new();
     let mut start = 0;
     for piece in text.split(',') {
@@ -29,7 +29,7 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Goal>, ParseError> {
     Ok(goals)
 }
 
-fn goal(text: &str) -> Result<Goal, ParseError> {
+fn goal(text: &str) -> Result<Goal<AnyMeasure>, ParseError> {
     if text.trim().is_empty() {
         return Err(ParseError::new("empty objective", "expected an objective").help(USAGE));
     }
@@ -75,7 +75,7 @@ fn with_position(error: ParseError, range: Range<usize>) -> ParseError {
 }
 
 /// The measure at the start of an objective, and the range of its name.
-fn measure(text: &str) -> Result<(Measure, Range<usize>), ParseError> {
+fn measure(text: &str) -> Result<(AnyMeasure, Range<usize>), ParseError> {
     let start = text.len() - text.trim_start().len();
     let end = text[start..]
         .find(|letter: char| letter.is_whitespace() || "<>=!".contains(letter))
@@ -84,7 +84,7 @@ fn measure(text: &str) -> Result<(Measure, Range<usize>), ParseError> {
     match expectations::measure_of(name) {
         Some(measure) => Ok((measure, start..end)),
         None => {
-            let names = Measure::ALL.into_iter().map(Measure::name);
+            let names = AnyMeasure::ALL.iter().copied().map(AnyMeasure::name);
             let error = ParseError::new(format!("unknown measure `{name}`"), "not a measure")
                 .at(start..end.max(start + 1));
             Err(match did_you_mean(name, names) {
@@ -112,7 +112,7 @@ fn statistic(text: &str) -> Result<GoalStatistic, ParseError> {
     }
 }
 
-fn limit(text: &str, statistic: GoalStatistic, measure: Measure) -> Result<f64, ParseError> {
+fn limit(text: &str, statistic: GoalStatistic, measure: AnyMeasure) -> Result<f64, ParseError> {
     if let Some(slash) = text.find('/') {
         return Err(ParseError::new(
             "a statistic cannot be combined with a rate",
@@ -129,7 +129,7 @@ fn limit(text: &str, statistic: GoalStatistic, measure: Measure) -> Result<f64, 
 }
 
 /// Parses a rate such as `0.01/day`.
-fn rate(text: &str, measure: Measure) -> Result<(GoalStatistic, f64), ParseError> {
+fn rate(text: &str, measure: AnyMeasure) -> Result<(GoalStatistic, f64), ParseError> {
     let Some(slash) = text.find('/') else {
         return Err(no_statistic(measure));
     };
@@ -164,7 +164,7 @@ fn rate(text: &str, measure: Measure) -> Result<(GoalStatistic, f64), ParseError
     Ok((GoalStatistic::PerDay, amount / days))
 }
 
-fn no_statistic(measure: Measure) -> ParseError {
+fn no_statistic(measure: AnyMeasure) -> ParseError {
     let name = measure.name();
     let error = ParseError::new(
         "this objective has no statistic",
@@ -181,7 +181,7 @@ fn no_statistic(measure: Measure) -> ParseError {
     }
 }
 
-const fn example(measure: Measure) -> &'static str {
+const fn example(measure: AnyMeasure) -> &'static str {
     match measure.unit() {
         Unit::Time => "10s",
         Unit::Number => "10",
@@ -194,7 +194,7 @@ const fn example(measure: Measure) -> &'static str {
 mod tests {
     use super::*;
 
-    fn one(text: &str) -> Goal {
+    fn one(text: &str) -> Goal<AnyMeasure> {
         let mut goals = parse(text).unwrap_or_else(|error| panic!("{text}: {error:?}"));
         assert_eq!(goals.len(), 1);
         goals.remove(0)
@@ -203,7 +203,7 @@ mod tests {
     #[test]
     fn an_objective_is_a_measure_and_a_limit() {
         let goals = parse("write-gap p99 < 10s, false-failovers < 0.01/day").unwrap();
-        assert_eq!(goals[0].measure, Measure::WriteGap);
+        assert_eq!(goals[0].measure, AnyMeasure::WriteGap);
         assert_eq!(goals[0].statistic, GoalStatistic::Quantile(0.99));
         assert_eq!(goals[0].bound, 10_000.0);
         assert_eq!(goals[1].statistic, GoalStatistic::PerDay);

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use redrill_reports::summary::ON_CLUSTER;
 use redrill_reports::sweep::Goal;
+use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::scenario::passwords;
 
 use super::diagnostic::{Diagnostics, Draft};
@@ -23,7 +24,7 @@ pub(crate) struct SweepTable {
     /// The seeds that each configuration runs.
     pub(crate) seeds: Option<Range<u64>>,
     /// The objectives of `slo`.
-    pub(crate) goals: Vec<Goal>,
+    pub(crate) goals: Vec<Goal<AnyMeasure>>,
     /// Number of masters that really fail per year.
     pub(crate) failures_per_year: Option<f64>,
 }
@@ -45,7 +46,7 @@ pub(crate) struct Arguments {
     /// Each `--set` with several values, and `--engine`.
     pub(crate) axes: Vec<Axis>,
     /// The objectives of `--slo`.
-    pub(crate) goals: Vec<Goal>,
+    pub(crate) goals: Vec<Goal<AnyMeasure>>,
 }
 
 impl Axis {

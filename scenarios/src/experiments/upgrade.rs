@@ -223,7 +223,7 @@ fn scenario(drill: &Scenario, from: Engine, to: Engine, order: Order) -> Scenari
         }
     }
     scenario.weather = Weather::default();
-    scenario.expectations.clear();
+    scenario.set_expectations(&[]);
     let data_us = scenario.config.data_speed.copy_time_us(scenario.cold_bytes);
     let timeout_us = scenario.config.node_timeout_us();
     let mut plan = Plan {

@@ -73,7 +73,7 @@ pub fn replay(trace: &Trace, command: &str, each: &(dyn Fn(&FinishedRun<'_>) + S
         ),
         false => not_formed(trace, header.seed, why_not_formed(trace), command, each),
     };
-    let mut summary = Summary::of_log(header, &Invocation::default(), run);
+    let mut summary = Summary::of_trace(trace, &Invocation::default(), run);
     for failure in &mut summary.failures {
         command.clone_into(&mut failure.repeat);
     }

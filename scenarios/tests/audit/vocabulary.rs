@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::strategy::ValueTree;
 use redrill::Drill;
 use redrill::internal::{selector_words, tables};
-use redrill::sim::scenario::Measure;
+use redrill::sim::scenario::AnyMeasure;
 use redrill_sim::fault::FAULTS;
 use redrill_sim::fault::syntax::Type;
 use toml::Value;
@@ -114,7 +114,11 @@ fn language() -> BTreeSet<String> {
     for (path, keys) in tables() {
         all.extend(keys.iter().map(|key| below(path, key)));
     }
-    all.extend(Measure::ALL.map(|measure| format!("expect.{}", measure.name())));
+    all.extend(
+        AnyMeasure::ALL
+            .iter()
+            .map(|measure| format!("expect.{}", measure.name())),
+    );
     for key in FAULTS.iter().flat_map(|fault| fault.syntax.keys) {
         match key.value {
             Type::Word(words) => all.extend(

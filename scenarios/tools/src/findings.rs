@@ -72,7 +72,7 @@ pub fn share(
 fn is_shown_by(finding: Finding, run: &FinishedRun<'_>) -> bool {
     let mut violations = run.summary.violations.iter();
     match finding.signs {
-        [] => (run.expectations.iter()).any(|it| it.outcome == ExpectationOutcome::Missed),
+        [] => (run.all_expectations().iter()).any(|it| it.outcome == ExpectationOutcome::Missed),
         signs => violations.any(|it| signs.iter().any(|sign| it.words.contains(sign))),
     }
 }

@@ -3,21 +3,25 @@
 use serde::{Deserialize, Serialize};
 
 use super::supervised::Supervised;
+use super::trace::{VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUPERVISORS};
+use crate::scenario::{AnyMeasure, Expectation};
 
 /// An event that the Rust API does not show. In a saved log, its line looks like any other.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum HiddenEvent {
     /// A supervisor has seen or done something.
     Supervised(Supervised),
+    /// A limit of `[expect]` that the header cannot name, because its measure is newer than release 0.5.
+    Limit(Expectation<AnyMeasure>),
 }
 
 impl HiddenEvent {
     /// The first version of the log that may have it. Releases that read only older versions would fail on its line.
     pub(crate) const fn schema_version(&self) -> u32 {
         match self {
-            Self::Supervised(_) => super::trace::VERSION_WITH_SUPERVISORS,
+            Self::Supervised(_) => VERSION_WITH_SUPERVISORS,
+            Self::Limit(_) => VERSION_WITH_LATER_LIMITS,
         }
     }
 
@@ -25,6 +29,8 @@ impl HiddenEvent {
     pub(super) const fn is_hashed(&self) -> bool {
         match self {
             Self::Supervised(_) => true,
+            // The hash says what happened, not what was expected.
+            Self::Limit(_) => false,
         }
     }
 }

@@ -13,7 +13,9 @@
 mod action;
 mod check;
 mod event;
+mod measure;
 mod names;
 
 pub use action::StepAction;
 pub use check::{Check, FindingsAnnex};
+pub use measure::Measure;

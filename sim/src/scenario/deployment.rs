@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CrashKind, NodeChange, StepAction};
+use super::{AnyMeasure, CrashKind, Expectation, NodeChange, StepAction};
 
 const SECOND_US: u64 = 1_000_000;
 
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Deployment {
     pub hosts: Vec<Host>,
     /// By node, an index into [`Self::hosts`]. Empty if the drill names no host.
@@ -19,6 +19,8 @@ pub struct Deployment {
     pub next_start: NodeChange,
     /// No part of a deployment; [`super::any_outcome`] says why it is here.
     pub(super) any_outcome: BTreeSet<super::any_outcome::StepId>,
+    /// No part of a deployment either: the limits that [`super::Scenario::expectations`] cannot name.
+    pub(crate) later_limits: Vec<Expectation<AnyMeasure>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,18 +2,19 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Defines [`Measure`]: for each one its keyword, its unit, what it has one value for, and its meaning.
+/// Defines [`AnyMeasure`]: for each one its keyword, its unit, what it has one value for, and its meaning.
 macro_rules! measures {
     ($($measure:ident $name:literal $unit:ident per $per:ident $($sum:ident)?: $meaning:literal;)*) => {
-        /// What a run measures. An engineer can set limits for each of them in `expect`.
+        /// What a run measures. An engineer can set limits for each of them in `expect`. Later releases add more.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-        pub enum Measure {
+        #[non_exhaustive]
+        pub enum AnyMeasure {
             $(#[doc = $meaning] #[serde(rename = $name)] $measure,)*
         }
 
-        impl Measure {
+        impl AnyMeasure {
             /// In the order of the reference in `docs/reference/drills.md`.
-            pub const ALL: [Self; [$($name),*].len()] = [$(Self::$measure),*];
+            pub const ALL: &'static [Self] = &[$(Self::$measure),*];
 
             /// Its keyword in a drill.
             #[must_use]

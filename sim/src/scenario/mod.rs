@@ -39,8 +39,8 @@ use std::net::IpAddr;
 use redrill_node::{Config, Engine, NodeId, SlotRange, UnknownServer};
 use serde::{Deserialize, Serialize};
 
-pub use self::measure::{Measure, Per, Unit};
-pub use crate::released::StepAction;
+pub use self::measure::{AnyMeasure, Per, Unit};
+pub use crate::released::{Measure, StepAction};
 use crate::scenario::weather::Weather;
 #[doc(hidden)]
 pub use action::AnyAction;
@@ -77,7 +77,7 @@ pub struct Scenario {
     pub weather: Weather,
     /// The faults and commands that the drill scripts.
     pub steps: Vec<Step>,
-    /// Limits for measures, such as `failover-time max < 11s`.
+    /// Limits for measures, such as `failover-time max < 11s`. See also [`Self::all_expectations`].
     pub expectations: Vec<Expectation>,
     /// How long clients send requests and faults happen, counted from the moment when the cluster
     /// has formed.
@@ -340,7 +340,7 @@ pub enum StepExpectation {
 pub struct Expected {
     /// The steps that have an `expect`. One with `expect = "any"` is listed twice, once for each outcome.
     pub steps: Vec<ExpectedStep>,
-    /// The limits of `[expect]`.
+    /// The limits of `[expect]`. See also [`crate::trace::Trace::all_expectations`].
     pub limits: Vec<Expectation>,
     #[serde(default)]
     pub assumed: Assumed,
@@ -378,8 +378,8 @@ pub struct ExpectedStep {
 /// A limit for a statistic of a measure, over all seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Expectation {
-    pub measure: Measure,
+pub struct Expectation<M = Measure> {
+    pub measure: M,
     pub statistic: Statistic,
     pub comparison: Comparison,
     /// In ms if the measure is a time.

@@ -202,6 +202,7 @@ fn run_once(
     })?;
     passwords::hide_in_log(&mut ended.records, secret);
     let whole_drill = ended.whole_drill.as_ref().unwrap_or(scenario);
+    whole_drill.add_later_limits(&mut ended.records);
     let header = header(whole_drill, &plan, seed, world, &ended);
     let trace = Trace {
         header,

@@ -1,12 +1,12 @@
 //! Recommends a configuration.
 
-use redrill_sim::scenario::Measure;
+use redrill_sim::scenario::{AnyMeasure, Measure};
 use serde::Serialize;
 
 use super::costs::FAILURES_PER_YEAR;
 use super::goal::{Judged, Judgement};
 use super::record::{RecordEvidence, is_too_short, limits_false_failovers, node_timeouts};
-use super::statistics::Statistics;
+use super::statistics::{MeasureStatistics, Statistics};
 use super::tested::{can_miss, not_tested};
 use super::total::Cost;
 use super::weather_runs::by_seed;
@@ -19,7 +19,7 @@ const SAME_COSTS: f64 = 0.02;
 /// The recommendation, and what it is based on.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Advice {
-    /// The result of every objective for each configuration; empty without objectives.
+    /// The result of each of [`SweepData::all_goals`] for each configuration; empty without objectives.
     pub judged: Vec<Vec<Judged>>,
     /// The best trade-offs between fast and false failovers.
     pub pareto: Pareto,
@@ -81,9 +81,9 @@ impl Advice {
         let mut costs = Vec::new();
         for (configuration, statistics) in data.configurations.iter().zip(statistics) {
             costs.push(YearlyCosts::of(&configuration.runs, statistics, data));
-            if !data.goals.is_empty() {
-                let judge = |goal| judge(goal, configuration, statistics, data);
-                judged.push(data.goals.iter().map(judge).collect());
+            if data.has_goals() {
+                let judge = |goal| judge(&goal, configuration, statistics, data);
+                judged.push(data.all_goals().map(judge).collect());
             }
         }
         Self {
@@ -124,22 +124,27 @@ impl Advice {
 }
 
 fn judge(
-    goal: &Goal,
+    goal: &Goal<AnyMeasure>,
     configuration: &Configuration,
     statistics: &Statistics,
     data: &SweepData,
 ) -> Judged {
     let measures = measures_of(&configuration.runs);
     let independence = Independence::of(data.recorded_ms, &measures);
+    let values = statistics.of_any(goal.measure, &configuration.runs, data.recorded_ms);
     let mut judged = if !can_miss(goal, data) {
         Judged::NOT_TESTED
     } else if data.has_yearly_rates && goal.statistic == GoalStatistic::PerDay {
         let seeds = by_seed(&configuration.runs).len();
-        goal.judge_rate(statistics.rate(goal.measure), seeds, independence)
+        goal.judge_rate(
+            values.as_ref().and_then(MeasureStatistics::rate),
+            seeds,
+            independence,
+        )
     } else {
         goal.judge(&measures, independence)
     };
-    if statistics.is_incomplete(goal.measure) {
+    if values.is_some_and(|values| values.lower_bounds > 0) {
         judged = judged.of_lower_bounds(goal);
     }
     if data
@@ -193,7 +198,7 @@ impl Sweep {
         let is_measured = self.false_failovers(index).is_some_and(|rate| {
             rate.estimate > 0.0 || rate.high.is_some_and(|high| high <= FAILURES_PER_YEAR)
         });
-        let is_limited = data.goals.iter().any(limits_false_failovers);
+        let is_limited = data.all_goals().any(|goal| limits_false_failovers(&goal));
         data.has_yearly_rates && is_lower && !is_measured && !is_limited
     }
 
@@ -208,7 +213,7 @@ impl Sweep {
     /// Those whose estimates are within all limits, if there are any.
     fn likeliest(&self, mut candidates: Vec<usize>) -> Vec<usize> {
         let is_likely = |index: &usize| {
-            let mut goals = self.data.goals.iter().zip(&self.advice.judged[*index]);
+            let mut goals = self.data.all_goals().zip(&self.advice.judged[*index]);
             goals.all(|(goal, judged)| goal.allows_estimate(judged))
         };
         if candidates.iter().any(is_likely) {
@@ -247,7 +252,7 @@ impl Sweep {
 
     /// The highest upper bound as a share of its limit, for a configuration that meets every objective.
     fn use_of_limit(&self, index: usize) -> f64 {
-        let goals = self.data.goals.iter().zip(&self.advice.judged[index]);
+        let goals = self.data.all_goals().zip(&self.advice.judged[index]);
         let shares = goals.map(|(goal, judged)| match judged.high {
             Some(high) if goal.bound > 0.0 => high / goal.bound,
             Some(_) | None => 1.0,

@@ -1,6 +1,6 @@
 //! All runs of a sweep as comma-separated values, for notebooks.
 
-use redrill_sim::scenario::{Measure, Per};
+use redrill_sim::scenario::{AnyMeasure, Measure, Per};
 
 use super::weather_runs::{per_year, samples_weather};
 use super::{Sweep, values};
@@ -36,7 +36,7 @@ pub fn csv(sweep: &Sweep) -> String {
     ] {
         head.push(name.to_owned());
     }
-    head.extend(Measure::ALL.into_iter().map(|measure| match measure.per() {
+    head.extend(AnyMeasure::ALL.iter().map(|&measure| match measure.per() {
         Per::Run => measure_key(measure),
         Per::Failover | Per::Mistake => format!("{}_greatest", measure_key(measure)),
     }));
@@ -75,7 +75,7 @@ fn cells(run: &RunSummary, has_rates: bool) -> Vec<String> {
         cell(run.trace_hash),
         cell(measures.map(unanswered_outages)),
     ];
-    cells.extend(Measure::ALL.into_iter().map(|measure| {
+    cells.extend(AnyMeasure::ALL.iter().map(|&measure| {
         let values = values(measure, measures.as_slice());
         cell(values.into_iter().max_by(f64::total_cmp))
     }));
@@ -84,7 +84,9 @@ fn cells(run: &RunSummary, has_rates: bool) -> Vec<String> {
         let lost = |it: &Measures| it.lost_by_cause.get(*cause).copied();
         cell(measures.map(|it| lost(it).unwrap_or(0)))
     }));
-    let incomplete = measures.iter().flat_map(|it| it.lower_bounds.keys());
+    let is_incomplete =
+        |measure: &&AnyMeasure| measures.is_some_and(|run| run.why_incomplete(**measure).is_some());
+    let incomplete = AnyMeasure::ALL.iter().filter(is_incomplete);
     cells.push(Vec::from_iter(incomplete.map(|it| measure_key(*it))).join(" "));
     cells
 }

@@ -38,7 +38,7 @@ impl SweepData {
             if simulations.is_some_and(|(new, old)| new != old) {
                 return Err(MergeError::OtherSimulation(number));
             }
-            if part.without_runs() != common {
+            if part.without_runs() != common || !part.all_goals().eq(whole.all_goals()) {
                 return Err(MergeError::OtherSweep(number));
             }
             if let Some(seed) = part.seeds.iter().find(|seed| whole.seeds.contains(seed)) {

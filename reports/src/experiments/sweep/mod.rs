@@ -26,7 +26,7 @@ mod weather_runs;
 
 use std::collections::BTreeMap;
 
-use redrill_sim::scenario::Measure;
+use redrill_sim::scenario::{AnyMeasure, Measure};
 use serde::{Deserialize, Serialize};
 
 use crate::experiments::parts::{self, Part};
@@ -59,15 +59,17 @@ pub const SCHEMA_VERSION_OF_ROUNDS: u32 = 2;
 /// The version in which only the first seeds of a configuration may have [`WeatherRun`]s.
 pub const SCHEMA_VERSION_OF_OMISSIONS: u32 = 3;
 
+/// The version in which `goals` may name a measure that is newer than release 0.5.
+pub const SCHEMA_VERSION_OF_LATER_GOALS: u32 = 4;
+
 /// The setting that trades fast failovers for false ones.
 #[doc(hidden)]
 pub const NODE_TIMEOUT: &str = "config.cluster-node-timeout";
 
 /// A finished sweep with its evaluation.
-#[derive(Clone, PartialEq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct Sweep {
     /// The configurations and their runs.
-    #[serde(flatten)]
     pub data: SweepData,
     /// The statistics of each configuration, in the order of the configurations.
     pub statistics: Vec<Statistics>,
@@ -82,9 +84,9 @@ pub struct Sweep {
 }
 
 /// The configurations and their runs.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Deserialize)]
 pub struct SweepData {
-    /// [`SCHEMA_VERSION`], [`SCHEMA_VERSION_OF_ROUNDS`] or [`SCHEMA_VERSION_OF_OMISSIONS`].
+    /// From [`SCHEMA_VERSION`] to [`SCHEMA_VERSION_OF_LATER_GOALS`].
     pub schema_version: u32,
     /// Identifies the file as a sweep.
     pub kind: Kind,
@@ -100,23 +102,23 @@ pub struct SweepData {
     /// The seeds in ascending order. Every configuration ran all of them, or from version 2 on the first ones.
     pub seeds: Vec<u64>,
     /// The parts that these runs are, if other machines ran the rest. Empty for a whole sweep.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     pub parts: Vec<Part>,
-    /// The objectives that were given with `--slo`.
+    /// The objectives that were given with `--slo`. See also [`Self::all_goals`].
     pub goals: Vec<Goal>,
     /// Whether the drill has background faults (`[weather]`). Without them it cannot show how often
     /// healthy masters are replaced.
     #[serde(default)]
     pub has_weather: bool,
     /// What happens to the cluster. `None`: older sweeps did not record it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub faults: Option<Faults>,
     /// Whether rates follow from [`WeatherRun`]s and from the number of real failures per year. Older
     /// sweeps counted what happened in the time that they observed.
     #[serde(default)]
     pub has_yearly_rates: bool,
     /// Length of the recorded weather that the runs replay, ms. More runs do not make it longer.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub recorded_ms: Option<f64>,
     /// Number of masters that really fail per cluster and year, for the yearly costs.
     #[serde(default = "default_failures_per_year")]
@@ -309,6 +311,17 @@ impl Sweep {
         sweep
     }
 
+    /// The statistics of any measure for the configuration with this index; `None` if it has no values.
+    #[must_use]
+    pub fn statistics_of(
+        &self,
+        configuration: usize,
+        measure: impl Into<AnyMeasure>,
+    ) -> Option<MeasureStatistics> {
+        let runs = &self.data.configurations.get(configuration)?.runs;
+        (self.statistics.get(configuration)?).of_any(measure.into(), runs, self.data.recorded_ms)
+    }
+
     /// How a configuration differs from the base in one statistic.
     pub(crate) fn difference(&self, index: usize, of: (Measure, Compared)) -> Option<&Difference> {
         let mut differences = self.differences[index].iter();
@@ -368,13 +381,13 @@ pub(crate) fn distinct<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Vec
 }
 
 /// Whether a measure depends on the weather alone, so that sweeps compare its rate.
-const fn is_rate(measure: Measure) -> bool {
-    matches!(measure, Measure::FalseFailovers | Measure::Mistakes)
+const fn is_rate(measure: AnyMeasure) -> bool {
+    matches!(measure, AnyMeasure::FalseFailovers | AnyMeasure::Mistakes)
 }
 
 /// The values of a measure in one run. With `days`, what only the weather does is a rate for this many days.
-fn values_of_run(measure: Measure, run: &RunSummary, days: Option<f64>) -> Vec<f64> {
-    let per_year = || weather_runs::per_year(measure, run);
+fn values_of_run(measure: AnyMeasure, run: &RunSummary, days: Option<f64>) -> Vec<f64> {
+    let per_year = || weather_runs::per_year(measure.released()?, run);
     match (days.filter(|_| is_rate(measure)), &run.measures) {
         (Some(days), _) => Vec::from_iter(per_year().map(|it| it * days / DAYS_PER_YEAR)),
         (None, Some(measures)) => values(measure, &[measures]),
@@ -383,14 +396,14 @@ fn values_of_run(measure: Measure, run: &RunSummary, days: Option<f64>) -> Vec<f
 }
 
 /// Whether one of these runs has a value of a measure, as far as its seed decides that.
-fn is_sampled(measure: Measure, runs: &[RunSummary]) -> impl Fn(&RunSummary) -> bool + use<> {
+fn is_sampled(measure: AnyMeasure, runs: &[RunSummary]) -> impl Fn(&RunSummary) -> bool + use<> {
     let samples_weather = weather_runs::samples_weather(runs);
     move |run| !is_rate(measure) || samples_weather(run)
 }
 
 /// Compares runs that have the same seed.
 fn paired(
-    measure: Measure,
+    measure: AnyMeasure,
     compared: Compared,
     runs: &[(&RunSummary, &RunSummary)],
     days: Option<f64>,
@@ -402,9 +415,9 @@ fn paired(
 }
 
 /// Whether all runs took a measure completely. The difference between lower bounds says nothing.
-fn is_complete<'a>(measure: Measure, runs: impl IntoIterator<Item = &'a RunSummary>) -> bool {
+fn is_complete<'a>(measure: AnyMeasure, runs: impl IntoIterator<Item = &'a RunSummary>) -> bool {
     let mut measures = runs.into_iter().filter_map(|it| it.measures.as_ref());
-    measures.all(|it| !it.lower_bounds.contains_key(&measure))
+    measures.all(|run| run.why_incomplete(measure).is_none())
 }
 
 fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDifference> {
@@ -414,15 +427,15 @@ fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDiffer
     let days = data.has_yearly_rates.then_some(DAYS_PER_YEAR);
     COMPARED
         .into_iter()
-        .filter(|(measure, _)| is_complete(*measure, base.iter().chain(other)))
+        .filter(|(measure, _)| is_complete(measure.open(), base.iter().chain(other)))
         // We compute the yearly rate of false failovers from the weather, so we omit it if the drill has none.
-        .filter(|(measure, _)| days.is_none() || data.has_weather || !is_rate(*measure))
+        .filter(|(measure, _)| days.is_none() || data.has_weather || !is_rate(measure.open()))
         .filter_map(|(measure, compared)| {
-            let counts = [base, other].map(|runs| is_sampled(measure, runs));
+            let counts = [base, other].map(|runs| is_sampled(measure.open(), runs));
             let mut pairs = Vec::from_iter(base.iter().zip(other));
             pairs.retain(|(one, other)| counts[0](one) && counts[1](other));
-            let independent = independence_of(measure, independence).runs(pairs.len());
-            let difference = paired(measure, compared, &pairs, days, independent)?;
+            let independent = independence_of(measure.open(), independence).runs(pairs.len());
+            let difference = paired(measure.open(), compared, &pairs, days, independent)?;
             Some(MeasureDifference {
                 measure,
                 difference,

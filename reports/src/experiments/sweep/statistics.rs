@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::Verdict;
-use redrill_sim::scenario::{Measure, Per, Unit};
+use redrill_sim::scenario::{AnyMeasure, Measure, Per, Unit};
 use serde::Serialize;
 
 use super::failures::survived_gaps;
@@ -19,7 +19,7 @@ pub(super) const DAY_MS: f64 = 86_400_000.0;
 
 /// The statistics of a configuration.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct Statistics {
+pub struct Statistics<M = Measure> {
     /// Number of runs.
     pub runs: usize,
     /// Number of runs in which the cluster did not form.
@@ -39,8 +39,8 @@ pub struct Statistics {
     /// The write gaps of hosts that survived: they were paused, or had bad links. `None` if there
     /// were none.
     pub survived: Option<MeasureStatistics>,
-    /// Statistics of each measure that has values.
-    pub measures: BTreeMap<Measure, MeasureStatistics>,
+    /// Statistics of each measure that has values. See also [`super::Sweep::statistics_of`].
+    pub measures: BTreeMap<M, MeasureStatistics>,
 }
 
 /// The statistics of a measure.
@@ -107,11 +107,11 @@ pub struct Share {
 /// measures with one value per run keep their bounds, and [`MeasureStatistics::lower_bounds`] counts them.
 #[doc(hidden)]
 #[must_use]
-pub fn values(measure: Measure, runs: &[&Measures]) -> Vec<f64> {
-    values_in(Scope::Failures, measure, runs)
+pub fn values(measure: impl Into<AnyMeasure>, runs: &[&Measures]) -> Vec<f64> {
+    values_in(Scope::Failures, measure.into(), runs)
 }
 
-pub(super) fn values_in(scope: Scope, measure: Measure, runs: &[&Measures]) -> Vec<f64> {
+pub(super) fn values_in(scope: Scope, measure: AnyMeasure, runs: &[&Measures]) -> Vec<f64> {
     let values = runs.iter().flat_map(|run| run.values_in(scope, measure));
     match measure.per() {
         Per::Run => values.map(|it| it.value).collect(),
@@ -120,7 +120,7 @@ pub(super) fn values_in(scope: Scope, measure: Measure, runs: &[&Measures]) -> V
 }
 
 /// The same values with what is known of those that had not ended.
-pub(super) fn least_values_in(scope: Scope, measure: Measure, runs: &[&Measures]) -> Vec<f64> {
+pub(super) fn least_values_in(scope: Scope, measure: AnyMeasure, runs: &[&Measures]) -> Vec<f64> {
     let values = runs.iter().flat_map(|run| run.values_in(scope, measure));
     values.map(|it| it.value).collect()
 }
@@ -157,7 +157,8 @@ impl Statistics {
             measures: Measure::ALL
                 .into_iter()
                 .filter_map(|measure| {
-                    let statistics = MeasureStatistics::of(measure, &measures, independence)?;
+                    let statistics =
+                        MeasureStatistics::of(measure.open(), &measures, independence)?;
                     Some((measure, statistics))
                 })
                 .collect(),
@@ -216,6 +217,20 @@ impl Statistics {
     pub fn measure(&self, measure: Measure) -> Option<&MeasureStatistics> {
         self.measures.get(&measure)
     }
+
+    /// [`Self::measures`] cannot keep those of a later measure, so we compute them from the runs when they are needed.
+    pub(super) fn of_any(
+        &self,
+        measure: AnyMeasure,
+        runs: &[RunSummary],
+        recorded_ms: Option<f64>,
+    ) -> Option<MeasureStatistics> {
+        if let Some(released) = measure.released() {
+            return self.measure(released).cloned();
+        }
+        let measures = measures_of(runs);
+        MeasureStatistics::of(measure, &measures, Independence::of(recorded_ms, &measures))
+    }
 }
 
 impl MeasureStatistics {
@@ -225,12 +240,12 @@ impl MeasureStatistics {
         self.per_day.filter(|_| !self.per_day_not_tested)
     }
 
-    fn of(measure: Measure, runs: &[&Measures], independence: Independence) -> Option<Self> {
+    fn of(measure: AnyMeasure, runs: &[&Measures], independence: Independence) -> Option<Self> {
         let independence = independence_of(measure, independence);
         let values = values(measure, runs);
         let adds_up = measure.adds_up() && measure.per() == Per::Run;
         let hits = values.iter().filter(|value| **value > 0.0).count();
-        let is_incomplete = |run: &&&Measures| run.lower_bounds.contains_key(&measure);
+        let is_incomplete = |run: &&&Measures| run.why_incomplete(measure).is_some();
         Some(Self {
             lower_bounds: runs.iter().filter(is_incomplete).count(),
             per_day: adds_up
@@ -274,7 +289,7 @@ impl MeasureStatistics {
 
 /// Recordings contain only pauses and bad links, which no master fails of. So real failures are
 /// independent, and a recording limits only what the background faults cause.
-pub(super) fn independence_of(measure: Measure, independence: Independence) -> Independence {
+pub(super) fn independence_of(measure: AnyMeasure, independence: Independence) -> Independence {
     match measure.per() {
         Per::Failover => Independence::FULL,
         Per::Run | Per::Mistake => independence,
@@ -307,7 +322,7 @@ impl PerDay {
     /// bootstrapped over whole runs.
     #[doc(hidden)]
     #[must_use]
-    pub fn of(measure: Measure, runs: &[&Measures], independence: Independence) -> Option<Self> {
+    pub fn of(measure: AnyMeasure, runs: &[&Measures], independence: Independence) -> Option<Self> {
         let by_run: Vec<(f64, f64)> = runs
             .iter()
             .map(|run| (values(measure, &[run]).iter().sum(), days(run)))
@@ -336,8 +351,8 @@ impl PerDay {
 }
 
 /// Whether the measure counts independent events.
-pub(super) fn has_independent_events(measure: Measure) -> bool {
-    matches!(measure, Measure::Failovers | Measure::FalseFailovers)
+pub(super) fn has_independent_events(measure: AnyMeasure) -> bool {
+    matches!(measure, AnyMeasure::Failovers | AnyMeasure::FalseFailovers)
 }
 
 impl Share {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::Findings;
-use redrill_sim::scenario::{Measure, Unit};
+use redrill_sim::scenario::{AnyMeasure, Unit};
 use redrill_sim::trace::{Event, Evidence, Header, Phase, Trace};
 
 use super::{Availability, Definition, Measures};
@@ -86,11 +86,11 @@ impl Value {
 impl Measures {
     /// The measures of a run that was aborted: all are unknown.
     pub(crate) fn not_taken() -> Self {
-        let each = Measure::ALL.map(|it| (it, "a run was aborted".to_owned()));
-        Self {
-            lower_bounds: each.into(),
-            ..Self::default()
+        let mut measures = Self::default();
+        for &measure in AnyMeasure::ALL {
+            measures.mark_incomplete(measure, "a run was aborted".to_owned());
         }
+        measures
     }
 }
 
@@ -100,7 +100,7 @@ pub(super) fn of(
     findings: &Findings,
     clients: &Availability,
     is_down: bool,
-) -> BTreeMap<Measure, String> {
+) -> BTreeMap<AnyMeasure, String> {
     let trace = history.trace;
     let is_complete = (trace.records.iter().rev()).any(|it| it.event.begins(Phase::Done));
     let is_open = is_down || history.longest_outage().is_lower_bound;
@@ -109,11 +109,11 @@ pub(super) fn of(
     let has_pauses = faults.any(|(fault, _)| fault.spares_the_host());
     let was_failing = |is_write| is_open || !has_pauses && clients.was_cut_short(is_write);
     let growing = [
-        (Measure::CoverageGap, is_open),
-        (Measure::WriteUnavailability, was_failing(true)),
-        (Measure::ReadUnavailability, was_failing(false)),
+        (AnyMeasure::CoverageGap, is_open),
+        (AnyMeasure::WriteUnavailability, was_failing(true)),
+        (AnyMeasure::ReadUnavailability, was_failing(false)),
     ];
-    let why = |measure: Measure| {
+    let why = |measure: AnyMeasure| {
         let definition = Definition::of(measure);
         let lacks = trace.header.lacks(definition.reads);
         if !lacks.is_empty() {
@@ -127,9 +127,9 @@ pub(super) fn of(
             grows.then(|| "the drill ended before the outage did".to_owned())
         }
     };
-    Measure::ALL
-        .into_iter()
-        .filter_map(|it| Some((it, why(it)?)))
+    AnyMeasure::ALL
+        .iter()
+        .filter_map(|&measure| Some((measure, why(measure)?)))
         .collect()
 }
 
@@ -138,30 +138,30 @@ pub(super) fn of(
     clippy::wildcard_enum_match_arm,
     reason = "the others have no values without clients, or do not need them"
 )]
-fn of_clients(measure: Measure, trace: &Trace, findings: &Findings) -> Option<String> {
+fn of_clients(measure: AnyMeasure, trace: &Trace, findings: &Findings) -> Option<String> {
     let has = |is_write: bool| {
         let mut events = trace.records.iter().map(|it| &it.event);
         events.any(|it| matches!(it, Event::Operation(it) if it.write.is_some() == is_write))
     };
     let ledger = &findings.ledger;
     match measure {
-        Measure::WriteUnavailability | Measure::DualMasterTime if !has(true) => {
+        AnyMeasure::WriteUnavailability | AnyMeasure::DualMasterTime if !has(true) => {
             Some("no client wrote".to_owned())
         }
-        Measure::ReadUnavailability if !has(false) => Some("no client read".to_owned()),
-        Measure::LostAckedWrites if !trace.header.has(Evidence::ClientWrites) => Some(
+        AnyMeasure::ReadUnavailability if !has(false) => Some("no client read".to_owned()),
+        AnyMeasure::LostAckedWrites if !trace.header.has(Evidence::ClientWrites) => Some(
             "not checked, because a client used TLS, a write command that redrill does not know, or very large keys"
                 .to_owned(),
         ),
-        Measure::LostAckedWrites if ledger.evicted_or_lost > 0 => Some(format!(
+        AnyMeasure::LostAckedWrites if ledger.evicted_or_lost > 0 => Some(format!(
             "servers evicted keys, so {} of {} acknowledged writes could not be checked",
             grouped(ledger.unchecked as u64),
             grouped(ledger.acknowledged as u64)
         )),
-        Measure::LostAckedWrites if ledger.unchecked > 0 && expiry_hides_versions(&trace.header) => Some(
+        AnyMeasure::LostAckedWrites if ledger.unchecked > 0 && expiry_hides_versions(&trace.header) => Some(
             "keys that expire hid which writes the real servers had. Built-in nodes can tell".to_owned(),
         ),
-        Measure::LostAckedWrites if ledger.unchecked > 0 => Some(format!(
+        AnyMeasure::LostAckedWrites if ledger.unchecked > 0 => Some(format!(
             "{} of {} acknowledged writes could not be checked",
             grouped(ledger.unchecked as u64),
             grouped(ledger.acknowledged as u64)

@@ -39,6 +39,8 @@ use serde::{Deserialize, Serialize};
 use crate::history::{History, RunTimes, ms, since_ms};
 use crate::statistics::quantile;
 
+#[doc(hidden)]
+pub use crate::released::Annex;
 pub use aftermath::{Aftermath, Problem};
 pub(crate) use definitions::{Definition, Scope};
 pub use failovers::{Failover, FailoverHow};
@@ -120,10 +122,10 @@ pub struct Measures {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_evicted: bool,
     pub operations: Operations,
-    /// The user's own clients.
+    /// Reads as the list of the user's own clients, and carries what the other fields cannot say about later measures.
     #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub programs: Vec<programs::ProgramResult>,
+    #[serde(flatten)]
+    pub programs: Annex,
     /// Bytes per second that a node sent on the cluster bus under load, averaged over the nodes.
     /// `None` if the world does not count them.
     #[serde(default)]
@@ -131,10 +133,15 @@ pub struct Measures {
     /// The effect of each step that took place.
     pub steps: Vec<StepMeasure>,
     /// The measures that could not be taken completely, each with the reason. Their true values may be higher, and a 0 means
-    /// "unknown". [`Self::values`] has both together.
+    /// "unknown". [`Self::values`] has both together. See also [`Self::why_incomplete`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lower_bounds: BTreeMap<Measure, String>,
 }
+
+/// The values of measures that are newer than release 0.5. `None` means unknown, as in results of older releases.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct LaterValues {}
 
 /// The operations of all clients.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -206,6 +213,7 @@ impl Measures {
         let unserved = tally.states.unserved(&trace.header);
         let aftermath = tally.states.aftermath(history, unserved.as_deref());
         let is_down = aftermath.as_ref().is_some_and(|left| left.is_down);
+        let lower_bounds = lower_bounds::of(history, findings, &tally.availability, is_down);
         let failovers = failovers::all(history);
         let load_end_us = times.load_end_us();
         let unavailable = tally.availability.end(load_end_us);
@@ -218,7 +226,9 @@ impl Measures {
             Vec::from_iter(tally.unprotected.end(model, times)),
         ];
         let by_cause = findings.ledger.by_cause().into_iter();
-        Self {
+        let programs = programs::all(trace, findings, times, is_down);
+        let later = LaterValues {};
+        let mut measures = Self {
             observed_ms: ms(load_end_us.saturating_sub(times.formed_us)),
             false_failovers: count(failovers.iter().filter(|failover| failover.is_false)),
             steps: steps(history, &failovers),
@@ -242,9 +252,13 @@ impl Measures {
             losses: findings.ledger.groups(),
             lost_shards: old_data::lost_shards(trace),
             operations: tally.operations.sum(),
-            programs: programs::all(trace, findings, times, is_down),
-            lower_bounds: lower_bounds::of(history, findings, &tally.availability, is_down),
+            programs: Annex::new(programs, later, findings),
+            lower_bounds: BTreeMap::new(),
+        };
+        for (measure, why) in lower_bounds {
+            measures.mark_incomplete(measure, why);
         }
+        measures
     }
 }
 

@@ -6,6 +6,8 @@
 use std::cmp::Reverse;
 use std::fmt;
 
+use redrill_sim::scenario::AnyMeasure;
+
 use super::{BrokenRule, DrillOutcome, PASSED, RunSummary, Summary};
 use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, ExpectationOutcome};
 use crate::results::measures::Measures;
@@ -35,7 +37,7 @@ pub enum Issue<'a> {
     /// The `expect` of a step was missed, or the step did not run.
     Step(&'a EvaluatedStep),
     /// A limit of `[expect]` was missed, or the values do not decide it.
-    Limit(&'a EvaluatedExpectation),
+    Limit(&'a EvaluatedExpectation<AnyMeasure>),
     Interrupted,
     NotJudged(Shown<'a>),
 }
@@ -132,13 +134,14 @@ impl RunSummary {
 pub struct Assessment<'a> {
     pub(super) runs: Vec<&'a RunSummary>,
     issues: Vec<Issue<'a>>,
+    unmet: Vec<EvaluatedExpectation<AnyMeasure>>,
 }
 
 impl Summary {
     #[doc(hidden)]
     #[must_use]
     pub fn assessment(&self) -> Assessment<'_> {
-        let mut assessment = Assessment::new(&self.runs, &self.expectations);
+        let mut assessment = Assessment::new(&self.runs, &self.all_expectations());
         assessment
             .issues
             .extend(self.interrupted.then_some(Issue::Interrupted));
@@ -149,24 +152,32 @@ impl Summary {
 impl<'a> Assessment<'a> {
     pub fn new(
         runs: impl IntoIterator<Item = &'a RunSummary>,
-        limits: &'a [EvaluatedExpectation],
+        limits: &[EvaluatedExpectation<AnyMeasure>],
     ) -> Self {
         let runs: Vec<&RunSummary> = runs.into_iter().collect();
         let unmet = limits
             .iter()
             .filter(|limit| limit.outcome != ExpectationOutcome::Met);
         let mut issues: Vec<Issue<'_>> = runs.iter().flat_map(|run| run.issues()).collect();
-        issues.extend(unmet.map(Issue::Limit));
         issues.extend(
             runs.is_empty()
                 .then_some(Issue::NotJudged(Shown("nothing ran"))),
         );
-        Self { runs, issues }
+        Self {
+            runs,
+            issues,
+            unmet: unmet.cloned().collect(),
+        }
     }
 
     #[must_use]
-    pub fn worst(&self) -> Option<Issue<'a>> {
-        self.issues.iter().copied().min_by_key(|issue| issue.key())
+    pub fn worst(&self) -> Option<Issue<'_>> {
+        let limits = self.unmet.iter().map(Issue::Limit);
+        self.issues
+            .iter()
+            .copied()
+            .chain(limits)
+            .min_by_key(|issue| issue.key())
     }
 
     #[must_use]

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_sim::scenario::{Expectation, ExpectedStep, Measure, Statistic, StepExpectation};
+use redrill_sim::scenario::{AnyMeasure, Expectation, ExpectedStep, Statistic, StepExpectation};
 use serde::{Deserialize, Serialize};
 
 use super::{DrillOutcome, Invocation, Issue, RunSummary, Summary};
 use crate::history::{Fault, History};
 use crate::results::expectations::{
-    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, summarize,
+    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate_all, summarize,
 };
 use crate::results::measures::{Measures, Value};
 use crate::text::{bound, counted};
@@ -27,8 +27,8 @@ pub struct Failure {
 
 /// The failures of all runs. `results` are those of `limits`.
 pub(super) fn worst_first(
-    limits: &[Expectation],
-    results: &[EvaluatedExpectation],
+    limits: &[Expectation<AnyMeasure>],
+    results: &[EvaluatedExpectation<AnyMeasure>],
     invocation: &Invocation,
     runs: &[RunSummary],
 ) -> Vec<Failure> {
@@ -154,22 +154,22 @@ pub(super) fn unexpected_outages(
 /// The runs that miss a limit by themselves, the worst first. The result over all runs comes before
 /// them if it says more than the worst run does, as a quantile or a sum.
 fn missed(
-    limit: &Expectation,
-    overall: &EvaluatedExpectation,
+    limit: &Expectation<AnyMeasure>,
+    overall: &EvaluatedExpectation<AnyMeasure>,
     invocation: &Invocation,
     runs: &[RunSummary],
 ) -> Vec<Failure> {
     if overall.outcome == ExpectationOutcome::Met {
         return Vec::new();
     }
-    let failure = |seed: Option<u64>, result: &EvaluatedExpectation, repeat| Failure {
+    let failure = |seed: Option<u64>, result: &EvaluatedExpectation<AnyMeasure>, repeat| Failure {
         outcome: result.outcome.into(),
         seed,
         words: missed_words(limit, result),
         repeat,
     };
     let alone = runs.iter().filter_map(|run| {
-        let alone = evaluate(std::slice::from_ref(limit), &[run.measures.as_ref()?]).pop()?;
+        let alone = evaluate_all(std::slice::from_ref(limit), &[run.measures.as_ref()?]).pop()?;
         (alone.outcome == overall.outcome && alone.measured.is_some()).then_some((run.seed, alone))
     });
     let mut alone: Vec<_> = alone.collect();
@@ -187,29 +187,29 @@ fn missed(
 }
 
 /// How far the measured value is from its bound.
-fn distance(result: &EvaluatedExpectation) -> f64 {
+fn distance(result: &EvaluatedExpectation<AnyMeasure>) -> f64 {
     result
         .measured
         .map_or(0.0, |value| (value - result.bound).abs())
 }
 
 /// The value that a limit is about, in one run.
-pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation) -> Option<f64> {
+pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure>) -> Option<f64> {
     Some(summarize(limit.measure, limit.statistic, &[run.measures.as_ref()?])?.value)
 }
 
 /// Whether a limit is not met, and one run is on the same side of it as all runs together.
-fn misses_too(run: &RunSummary, limit: &EvaluatedExpectation) -> bool {
+fn misses_too(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure>) -> bool {
     let side = |value: f64| value.total_cmp(&limit.bound);
     limit.outcome != ExpectationOutcome::Met
         && value_in(run, limit).map(side) == limit.measured.map(side)
 }
 
 /// Why a value of this measure is a lower bound.
-fn why_undecided(measure: Measure) -> &'static str {
-    if measure == Measure::FailoverTime {
+fn why_undecided(measure: AnyMeasure) -> &'static str {
+    if measure == AnyMeasure::FailoverTime {
         "an outage had no failover during the drill. To accept that, limit write-gap instead"
-    } else if [Measure::WriteGap, Measure::ReadGap].contains(&measure) {
+    } else if [AnyMeasure::WriteGap, AnyMeasure::ReadGap].contains(&measure) {
         "the drill is too short to decide it, or its clients tried too rarely during the outage"
     } else {
         "the drill is too short to decide it"
@@ -217,7 +217,10 @@ fn why_undecided(measure: Measure) -> &'static str {
 }
 
 /// `write-gap 123.80 s, expected < 15 s`.
-fn missed_words(expectation: &Expectation, result: &EvaluatedExpectation) -> String {
+fn missed_words(
+    expectation: &Expectation<AnyMeasure>,
+    result: &EvaluatedExpectation<AnyMeasure>,
+) -> String {
     let name = match result.samples {
         1 if result.statistic != Statistic::Count => result.measure.name().to_owned(),
         _ => format!("{} {}", result.measure.name(), result.statistic),
@@ -243,7 +246,7 @@ fn missed_words(expectation: &Expectation, result: &EvaluatedExpectation) -> Str
 
 /// Formats the measured value of an expectation: `at least 32.00 s`.
 #[must_use]
-pub fn measured(evaluated: &EvaluatedExpectation) -> String {
+pub fn measured(evaluated: &EvaluatedExpectation<impl Copy + Into<AnyMeasure>>) -> String {
     let Some(value) = evaluated.measured else {
         return "-".to_owned();
     };
@@ -303,8 +306,8 @@ impl Summary {
     pub fn examples(&self) -> Vec<u64> {
         let runs: BTreeMap<u64, &RunSummary> =
             self.runs.iter().map(|run| (run.seed, run)).collect();
-        let unmet = self
-            .expectations
+        let limits = self.all_expectations();
+        let unmet = limits
             .iter()
             .filter(|limit| limit.outcome != ExpectationOutcome::Met);
         let kind = |run: &RunSummary| {
@@ -326,14 +329,12 @@ impl Summary {
     #[must_use]
     pub fn distinct_failed_seeds(&self) -> Vec<u64> {
         let (mut kinds, mut broken) = (BTreeSet::new(), BTreeSet::new());
+        let limits = self.all_expectations();
         let mut seeds = self.examples();
         seeds.retain(|seed| {
             let known = kinds.len() + broken.len();
             for run in self.runs.iter().filter(|run| run.seed == *seed) {
-                let missed = self
-                    .expectations
-                    .iter()
-                    .filter(|limit| misses_too(run, limit));
+                let missed = limits.iter().filter(|limit| misses_too(run, limit));
                 let issues = run.issues().into_iter().chain(missed.map(Issue::Limit));
                 kinds.extend(issues.map(Issue::key));
                 broken.extend(run.violations.iter().map(|rule| rule.code));

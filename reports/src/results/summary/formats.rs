@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use redrill_sim::scenario::Measure;
 use redrill_sim::scenario::Statistic::{Max, Median, Percentile};
+use redrill_sim::scenario::{AnyMeasure, Measure};
 
 use super::failures::value_in;
 use super::{DrillOutcome, Failure, Issue, Summary, by_result, measure_key};
@@ -38,7 +38,8 @@ impl Summary {
             wall_time: None,
             outcome: outcome_of(of_seed(Some(*seed))),
         });
-        let expectations = self.expectations.iter().map(|expectation| Case {
+        let limits = self.all_expectations();
+        let expectations = limits.iter().map(|expectation| Case {
             // A history of results needs the same name in each run, so it has no measured value.
             name: expectation.text.clone(),
             wall_time: None,
@@ -70,7 +71,7 @@ impl Summary {
         skipped.collect()
     }
 
-    fn outcome_of_expectation(&self, expectation: &EvaluatedExpectation) -> Outcome {
+    fn outcome_of_expectation(&self, expectation: &EvaluatedExpectation<AnyMeasure>) -> Outcome {
         let issue = Issue::Limit(expectation);
         // A run with the measured value repeats it. A quantile or a sum needs all seeds.
         let mut runs = self.runs.iter();

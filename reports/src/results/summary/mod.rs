@@ -18,14 +18,16 @@ use std::collections::BTreeMap;
 use redrill_node::UnknownServer;
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::{Findings, Invariant, NotChecked, RuleResult, Verdict};
-use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Statistic, Unit};
+use redrill_sim::scenario::{
+    AnyMeasure, Expectation, Expected, Measure, Scenario, Statistic, Unit,
+};
 use redrill_sim::trace::{Evidence, Header, SIMULATION, Trace};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::history::History;
 use crate::results::expectations::{
-    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, evaluate_steps, summarize,
-    values,
+    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate_all, evaluate_steps,
+    summarize, values,
 };
 use crate::results::measures::{Measures, Value};
 pub use crate::statistics::Quantiles;
@@ -40,10 +42,13 @@ use weather_run::WeatherRun;
 /// Version of the format. A change of meaning requires a new version.
 pub const SCHEMA_VERSION: u32 = 2;
 
-/// The summary of all runs of a drill.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+/// The version in which `expectations` may name a measure that is newer than release 0.5.
+pub const SCHEMA_VERSION_OF_LATER_LIMITS: u32 = 3;
+
+/// The summary of all runs of a drill. `saved::summary` reads the JSON of any release.
+#[derive(Clone, PartialEq, Debug, Deserialize)]
 pub struct Summary {
-    /// Always [`SCHEMA_VERSION`].
+    /// [`SCHEMA_VERSION`] or [`SCHEMA_VERSION_OF_LATER_LIMITS`].
     pub schema_version: u32,
     /// Name of the drill.
     pub drill: String,
@@ -52,7 +57,7 @@ pub struct Summary {
     pub world: String,
     pub engine: String,
     /// The servers that the drill is about, if redrill does not know them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     pub unknown_servers: Vec<UnknownServer>,
     /// The configuration as written in the drill, including overrides.
     pub config: BTreeMap<String, String>,
@@ -65,14 +70,14 @@ pub struct Summary {
     pub explanations: Vec<String>,
     pub seeds: Vec<u64>,
     /// Whether it was stopped before all seeds had run. Then the outcome is inconclusive at best.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     pub interrupted: bool,
     /// The runs in the order of the seeds.
     pub runs: Vec<RunSummary>,
     /// The distribution of each measure over all runs. The key is the result of [`measure_key`].
     /// Measures without values are omitted.
     pub quantiles: BTreeMap<String, Quantiles>,
-    /// The results of `[expect]`.
+    /// The results of `[expect]`. See also [`Self::all_expectations`].
     pub expectations: Vec<EvaluatedExpectation>,
     /// Everything that went wrong, worst first, with the commands that reproduce it.
     pub failures: Vec<Failure>,
@@ -388,15 +393,30 @@ impl Summary {
             world: world.to_owned(),
             engine: scenario.nodes_in_words(),
             config: scenario.config_text.clone(),
-            ..Self::of_runs(&scenario.expectations, invocation, runs)
+            ..Self::of_runs(&scenario.all_expectations(), invocation, runs)
         }
     }
 
     /// Summarizes a run of which only the event log is left.
     #[must_use]
+    pub fn of_trace(trace: &Trace, invocation: &Invocation, run: RunSummary) -> Self {
+        Self::of_header(&trace.header, &trace.all_expectations(), invocation, run)
+    }
+
+    /// Like [`Self::of_trace`], but a header lacks the limits for measures that are newer than release 0.5.
+    #[must_use]
     pub fn of_log(header: &Header, invocation: &Invocation, run: RunSummary) -> Self {
-        let expected = header.expected.as_ref();
-        let limits = expected.map_or(&[][..], |expected| &expected.limits);
+        let limits = header.expected.iter().flat_map(|expected| &expected.limits);
+        let limits: Vec<_> = limits.map(Expectation::open).collect();
+        Self::of_header(header, &limits, invocation, run)
+    }
+
+    fn of_header(
+        header: &Header,
+        limits: &[Expectation<AnyMeasure>],
+        invocation: &Invocation,
+        run: RunSummary,
+    ) -> Self {
         Self {
             drill: header.drill.clone(),
             question: header.question.clone(),
@@ -423,13 +443,14 @@ impl Summary {
     /// A statistic of a measure over the runs that were not aborted; `None` without values. Unlike [`Self::quantiles`], it says
     /// whether this number is a lower bound.
     #[must_use]
-    pub fn statistic(&self, measure: Measure, statistic: Statistic) -> Option<Value> {
+    pub fn statistic(&self, measure: impl Into<AnyMeasure>, statistic: Statistic) -> Option<Value> {
         summarize(measure, statistic, &self.measures())
     }
 
     /// [`Self::statistic`] for a table.
     #[must_use]
-    pub fn cell(&self, measure: Measure, statistic: Statistic) -> String {
+    pub fn cell(&self, measure: impl Into<AnyMeasure>, statistic: Statistic) -> String {
+        let measure = measure.into();
         let value = self.statistic(measure, statistic);
         value.map_or_else(|| "-".to_owned(), |it| it.cell(measure.unit()))
     }
@@ -442,9 +463,13 @@ impl Summary {
     }
 
     /// The summary without the description of the drill.
-    fn of_runs(limits: &[Expectation], invocation: &Invocation, runs: Vec<RunSummary>) -> Self {
+    fn of_runs(
+        limits: &[Expectation<AnyMeasure>],
+        invocation: &Invocation,
+        runs: Vec<RunSummary>,
+    ) -> Self {
         let seeds: Vec<u64> = runs.iter().map(|run| run.seed).collect();
-        let expectations = with_aborted(&runs, |all| evaluate(limits, all));
+        let expectations = with_aborted(&runs, |all| evaluate_all(limits, all));
         let quantiles = quantiles(&measures_of(&runs));
         let verdict = runs
             .iter()
@@ -453,7 +478,7 @@ impl Summary {
             .unwrap_or(Verdict::Unknown);
         let failures = failures::worst_first(limits, &expectations, invocation, &runs);
         let outcome = Assessment::new(&runs, &expectations).outcome();
-        Self {
+        let mut summary = Self {
             schema_version: SCHEMA_VERSION,
             drill: String::new(),
             question: None,
@@ -468,9 +493,11 @@ impl Summary {
             interrupted: false,
             runs,
             quantiles,
-            expectations,
+            expectations: Vec::new(),
             failures,
-        }
+        };
+        summary.set_expectations(expectations);
+        summary
     }
 }
 
@@ -507,9 +534,9 @@ pub(crate) fn unknown_servers<'a>(
 }
 
 fn quantiles(runs: &[&Measures]) -> BTreeMap<String, Quantiles> {
-    Measure::ALL
-        .into_iter()
-        .filter_map(|measure| {
+    AnyMeasure::ALL
+        .iter()
+        .filter_map(|&measure| {
             let values = values(measure, runs);
             let mut sorted: Vec<f64> = values.iter().map(|it| it.value).collect();
             sorted.sort_unstable_by(f64::total_cmp);
@@ -524,7 +551,8 @@ fn quantiles(runs: &[&Measures]) -> BTreeMap<String, Quantiles> {
 
 /// The JSON key of a measure: its name, with the suffix `_ms` if it is a time.
 #[must_use]
-pub fn measure_key(measure: Measure) -> String {
+pub fn measure_key(measure: impl Into<AnyMeasure>) -> String {
+    let measure = measure.into();
     let name = measure.name().replace('-', "_");
     match measure.unit() {
         Unit::Time => name + "_ms",

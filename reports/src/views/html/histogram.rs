@@ -1,7 +1,7 @@
 //! The distribution of a measure over many runs, as bars that adapt to the width of the page.
 
 use maud::{Markup, html};
-use redrill_sim::scenario::{Measure, Statistic, Unit};
+use redrill_sim::scenario::{AnyMeasure, Statistic, Unit};
 
 use super::sections::outcome_words;
 use crate::drawing::scale::Scale;
@@ -32,9 +32,9 @@ struct Bar {
 
 /// Draws the values of a measure with the bounds of its expectations. `None` without values.
 pub(super) fn histogram(
-    measure: Measure,
+    measure: AnyMeasure,
     runs: &[&Measures],
-    expectations: &[EvaluatedExpectation],
+    expectations: &[EvaluatedExpectation<AnyMeasure>],
 ) -> Option<Markup> {
     let values = values(measure, runs);
     let mut sorted: Vec<f64> = values.iter().map(|it| it.value).collect();
@@ -96,7 +96,7 @@ fn bars(scale: &Scale, values: &[Value]) -> Vec<Option<Bar>> {
 }
 
 /// One bar. The part above the line stands for outages that had not ended when the drill did.
-fn column(place: usize, bar: Bar, tallest: f64, measure: Measure) -> Markup {
+fn column(place: usize, bar: Bar, tallest: f64, measure: AnyMeasure) -> Markup {
     let share = |count: u32| f64::from(count) / tallest * 100.0;
     let height = share(bar.count).max(MIN_HEIGHT);
     let open = height * f64::from(bar.at_least) / f64::from(bar.count);
@@ -122,7 +122,7 @@ fn column(place: usize, bar: Bar, tallest: f64, measure: Measure) -> Markup {
 
 /// The values below the bars. Each label is moved to the left by its position, so that none leaves
 /// the page.
-fn axis(scale: &Scale, measure: Measure) -> Markup {
+fn axis(scale: &Scale, measure: AnyMeasure) -> Markup {
     let mut labels: Vec<(f64, String)> = Vec::new();
     let is_count = measure.unit() == Unit::Number;
     let ticks = scale.ticks(5.0).into_iter();

@@ -21,10 +21,11 @@ mod sweep;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::Findings;
+use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::trace::Trace;
 
 use crate::drawing::model::Model;
-use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep};
+use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, all_of_run};
 use crate::results::measures::Measures;
 use crate::results::summary::{Assessment, DrillOutcome, RunSummary};
 use crate::views::timeline;
@@ -58,6 +59,12 @@ pub struct RunReport<'a> {
     pub explanations: &'a [String],
     /// The command that reproduces the run.
     pub command: &'a str,
+}
+
+impl RunReport<'_> {
+    fn all_expectations(&self) -> Vec<EvaluatedExpectation<AnyMeasure>> {
+        all_of_run(self.expectations, self.trace, self.measures)
+    }
 }
 
 /// The `<head>` of a page. `policy` is its Content-Security-Policy; `styles` is added to the common
@@ -96,7 +103,7 @@ pub fn report(run: &RunReport<'_>) -> String {
         run.findings,
         run.measures.clone(),
     );
-    let assessment = Assessment::new([&summary], run.expectations);
+    let assessment = Assessment::new([&summary], &run.all_expectations());
     let data = Data::of(&model, run.trace);
     let title = format!("{} (seed {})", model.header.drill, model.header.seed);
     let body = html! {

@@ -4,7 +4,7 @@
 use maud::{Markup, html};
 use redrill_sim::checkers::Verdict;
 use redrill_sim::scenario::Statistic::{Max, Median, Min, Percentile};
-use redrill_sim::scenario::{Measure, Unit};
+use redrill_sim::scenario::{AnyMeasure, Unit};
 
 use super::data::Data;
 use super::histogram::histogram;
@@ -21,7 +21,7 @@ const FIRST_FAILED: usize = 10;
 const MAX_FAILED: usize = 200;
 
 /// The measures that are shown if the drill expects none.
-const USUAL: [Measure; 2] = [Measure::FailoverTime, Measure::WriteGap];
+const USUAL: [AnyMeasure; 2] = [AnyMeasure::FailoverTime, AnyMeasure::WriteGap];
 
 /// The content of a report on many seeds.
 #[derive(Clone, Copy, Debug)]
@@ -183,8 +183,9 @@ fn failures_table(failed: &[(Option<u64>, Vec<&Failure>)], drawn: &[u64]) -> Mar
 
 /// The distribution of every measure in `[expect]`.
 fn distributions(summary: &Summary) -> Markup {
-    let mut shown: Vec<Measure> = Vec::new();
-    for expectation in &summary.expectations {
+    let mut shown: Vec<AnyMeasure> = Vec::new();
+    let limits = summary.all_expectations();
+    for expectation in &limits {
         if !shown.contains(&expectation.measure) {
             shown.push(expectation.measure);
         }
@@ -200,7 +201,7 @@ fn distributions(summary: &Summary) -> Markup {
                 "The dashed line is the expected limit. Hatched: only a lower bound, for example because the outage had not ended when the drill did."
             }
             @for measure in shown {
-                @match histogram(measure, &runs, &summary.expectations) {
+                @match histogram(measure, &runs, &limits) {
                     Some(histogram) => (histogram),
                     None => p { b { (measure.name()) } ": no run has a value" },
                 }
@@ -228,7 +229,7 @@ fn all_measures(summary: &Summary) -> Markup {
         section aria-labelledby="measures" {
             h2 #measures { "All measures" }
             (table(&titles, &html! {
-                @for measure in Measure::ALL {
+                @for &measure in AnyMeasure::ALL {
                     @if let Some(it) = summary.quantiles.get(&measure_key(measure)) {
                         tr {
                             th scope="row" { (measure.name()) }

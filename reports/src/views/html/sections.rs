@@ -3,7 +3,7 @@
 use maud::{Markup, PreEscaped, html};
 use redrill_node::SlotRange;
 use redrill_sim::checkers::{Invariant, LossCause, LostWrite, RuleResult};
-use redrill_sim::scenario::{Measure, Per, StepExpectation, Unit};
+use redrill_sim::scenario::{AnyMeasure, Measure, Per, StepExpectation, Unit};
 use redrill_sim::trace::NodeNumber;
 use redrill_sim::weather::WeatherKind;
 
@@ -81,10 +81,10 @@ pub(super) fn verdicts(model: &Model, run: &RunReport<'_>, assessment: &Assessme
             @if model.failovers.is_empty() {
                 (card("failovers", "none", "no replica was promoted"))
             }
-            @if !run.expectations.is_empty() || !run.steps.is_empty() {
+            @if !run.all_expectations().is_empty() || !run.steps.is_empty() {
                 (expectations_card(run))
             }
-            @for (measure, value) in run.measures.headlines() {
+            @for (measure, value) in run.measures.all_headlines() {
                 (card(&measure.name().replace('-', " "), &cell(measure, value), measure.meaning()))
             }
             (card(
@@ -265,11 +265,9 @@ fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Markup {
 }
 
 fn expectations_card(run: &RunReport<'_>) -> Markup {
+    let limits = run.all_expectations();
     let outcomes = || {
-        let whole = run
-            .expectations
-            .iter()
-            .map(|expectation| expectation.outcome);
+        let whole = limits.iter().map(|expectation| expectation.outcome);
         whole.chain(run.steps.iter().map(|step| step.outcome))
     };
     let met = outcomes()
@@ -299,7 +297,7 @@ pub(super) const fn outcome_words(
 
 /// The expected and the measured values.
 pub(super) fn expectations(run: &RunReport<'_>) -> Markup {
-    if run.expectations.is_empty() && run.steps.is_empty() {
+    if run.all_expectations().is_empty() && run.steps.is_empty() {
         return html! {};
     }
     let state = |outcome| {
@@ -310,7 +308,7 @@ pub(super) fn expectations(run: &RunReport<'_>) -> Markup {
         section aria-labelledby="expectations" {
             h2 #expectations { "Expectations" }
             (table(&[Words("Expectation"), Number("Measured"), Number("Values"), Words("Result")], &html! {
-                @for expectation in run.expectations {
+                @for expectation in &run.all_expectations() {
                     tr {
                         td { code { (expectation.text) } }
                         td.number { (measured(expectation)) }
@@ -344,7 +342,7 @@ const fn step_words(expected: StepExpectation) -> &'static str {
 }
 
 /// A value with the precision of the timeline.
-fn cell(measure: Measure, value: Value) -> String {
+fn cell(measure: AnyMeasure, value: Value) -> String {
     match measure.unit() {
         Unit::Time => value.marked("≥ ", length_ms(value.value)),
         Unit::Number | Unit::Share | Unit::ByteRate => value.cell(measure.unit()),
@@ -360,11 +358,14 @@ fn lost(run: &RunReport<'_>) -> Value {
 pub(super) fn measures(model: &Model, run: &RunReport<'_>) -> Markup {
     let measures = run.measures;
     let operations = &measures.operations;
-    let per_run = Measure::ALL.into_iter().filter(|it| it.per() == Per::Run);
+    let per_run = AnyMeasure::ALL
+        .iter()
+        .copied()
+        .filter(|it| it.per() == Per::Run);
     let mut rows: Vec<(&str, String, &str)> = per_run
         .filter_map(|measure| {
             let value = cell(measure, *measures.values(measure).first()?);
-            let value = match measures.lower_bounds.get(&measure) {
+            let value = match measures.why_incomplete(measure) {
                 Some(why) => format!("{value}: {why}"),
                 None => value,
             };

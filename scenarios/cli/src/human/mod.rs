@@ -21,7 +21,7 @@ use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, time, world, wrapped};
 use redrill::sim::checkers::{LossCause, RuleResult, Verdict};
 use redrill::sim::scenario::Statistic::{Max, Median, Min, Percentile};
-use redrill::sim::scenario::{Measure, Statistic, Unit};
+use redrill::sim::scenario::{AnyMeasure, Measure, Statistic, Unit};
 use redrill::sim::trace::Evidence;
 
 use crate::output::{Styled, ViewArguments};
@@ -30,10 +30,10 @@ use crate::output::{Styled, ViewArguments};
 const MOST_FAILOVERS: usize = 4;
 
 /// What the three answers do not tell.
-const MAIN_MEASURES: [Measure; 3] = [
-    Measure::FailoverTime,
-    Measure::WriteGap,
-    Measure::FailedOperations,
+const MAIN_MEASURES: [AnyMeasure; 3] = [
+    AnyMeasure::FailoverTime,
+    AnyMeasure::WriteGap,
+    AnyMeasure::FailedOperations,
 ];
 const MAIN_STATISTICS: [Statistic; 4] = [Min, Median, Percentile(95.0), Max];
 const ALL_STATISTICS: [Statistic; 6] = [
@@ -200,7 +200,7 @@ impl Page {
         for program in &measures.programs {
             self.line(&wrapped(&format!("  {}", program.words()), TERMINAL_WIDTH));
         }
-        for (measure, value) in measures.headlines() {
+        for (measure, value) in measures.all_headlines() {
             let value = match value.at_least || value.value > 0.0 {
                 true => value.words(measure.unit()),
                 false => "none".to_owned(),
@@ -256,7 +256,7 @@ impl Page {
 
     fn many_runs(&mut self, summary: &Summary) {
         if self.view.details {
-            self.measurements(summary, &Measure::ALL, &ALL_STATISTICS);
+            self.measurements(summary, AnyMeasure::ALL, &ALL_STATISTICS);
         } else if summary.failures.is_empty() && summary.repair().is_none() {
             self.measurements(summary, &MAIN_MEASURES, &MAIN_STATISTICS);
         }
@@ -282,7 +282,12 @@ impl Page {
         }
     }
 
-    fn measurements(&mut self, summary: &Summary, measures: &[Measure], statistics: &[Statistic]) {
+    fn measurements(
+        &mut self,
+        summary: &Summary,
+        measures: &[AnyMeasure],
+        statistics: &[Statistic],
+    ) {
         self.title("Measurements over all seeds");
         let names: Vec<_> = statistics.iter().map(ToString::to_string).collect();
         let mut columns = vec![("", Side::Left), ("values", Side::Right)];
@@ -316,8 +321,8 @@ impl Page {
         for line in lines {
             self.line(&wrapped(&format!("  {line}"), TERMINAL_WIDTH));
         }
-        let not_checked = summary.runs.iter().flat_map(|run| &run.not_checked);
-        let lacks: BTreeSet<Evidence> = not_checked.flat_map(|it| it.lacks.clone()).collect();
+        let not_checked = summary.runs.iter().flat_map(RunSummary::all_not_checked);
+        let lacks: BTreeSet<Evidence> = not_checked.flat_map(|it| it.lacks).collect();
         if !lacks.is_empty() {
             let why = Evidence::not_shown(&Vec::from_iter(lacks));
             self.line(&wrapped(&format!("  {why}"), TERMINAL_WIDTH));
@@ -325,7 +330,7 @@ impl Page {
     }
 
     fn expectations(&mut self, summary: &Summary) {
-        let mut expectations: Vec<_> = summary.expectations.iter().collect();
+        let mut expectations = summary.all_expectations();
         if !self.view.details && !summary.failures.is_empty() {
             expectations.retain(|limit| limit.outcome != ExpectationOutcome::Met);
         }
@@ -338,7 +343,7 @@ impl Page {
             ("", Side::Left),
             ("measured", Side::Right),
         ]);
-        for expectation in expectations {
+        for expectation in &expectations {
             let (word, color) = match expectation.outcome {
                 ExpectationOutcome::Met => ("met", GREEN),
                 ExpectationOutcome::NotEnoughData => ("no data", YELLOW),

@@ -20,7 +20,7 @@ const RELEASED: &str = "released";
 /// The source of a crate, its layers, and the files beside them.
 const CRATES: [(&str, &str, &str); 3] = [
     ("sim/src", SIM, "lib released"),
-    ("reports/src", REPORTS, "damaged_logs lib sample"),
+    ("reports/src", REPORTS, "damaged_logs lib released sample"),
     ("scenarios/src", SCENARIOS, "lib old_names"),
 ];
 

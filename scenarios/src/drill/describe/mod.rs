@@ -263,10 +263,11 @@ pub(crate) fn step_text(step: &Step, zones: &[String]) -> String {
 
 fn expected(scenario: &Scenario) -> String {
     let mut text = String::new();
-    for expectation in &scenario.expectations {
+    let limits = scenario.all_expectations();
+    for expectation in &limits {
         let _ = writeln!(text, "  {}", expectation.text);
     }
-    if scenario.expectations.is_empty() {
+    if limits.is_empty() {
         let _ = writeln!(
             text,
             "  No limits in [expect]. The invariants are always checked."

@@ -218,7 +218,11 @@ pub(super) fn scenario(
         |period| period.value.us,
     );
     let action_spans = steps.iter().map(|spanned| spanned.action).collect();
-    let expectation_spans = expectations.iter().map(|it| it.span).collect();
+    // Warnings about limits need only those of `Scenario::expectations`.
+    let released = expectations
+        .iter()
+        .filter(|limit| limit.value.measure.released().is_some());
+    let expectation_spans = released.map(|limit| limit.span).collect();
     let text = |written: &Option<Spanned<String>>| written.as_ref().map(|it| it.value.clone());
     let mut scenario = Scenario {
         name: name(drill, default_name, &mut checker),
@@ -239,7 +243,7 @@ pub(super) fn scenario(
         workload,
         weather: weather.weather,
         steps: steps.iter().map(|spanned| spanned.step.clone()).collect(),
-        expectations: expectations.into_iter().map(|it| it.value).collect(),
+        expectations: Vec::new(),
         duration_us,
         converge_within_us,
         has_exam: drill.exam.as_ref().is_some_and(|exam| exam.value),
@@ -247,6 +251,8 @@ pub(super) fn scenario(
         processes: Default::default(),
         deployment,
     };
+    let limits: Vec<_> = expectations.into_iter().map(|limit| limit.value).collect();
+    scenario.set_expectations(&limits);
     for index in (0..steps.len()).filter(|index| steps[*index].accepts_any) {
         scenario.accept_any_outcome(index);
     }

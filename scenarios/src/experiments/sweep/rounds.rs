@@ -10,6 +10,7 @@
 //! A 99th percentile needs hundreds of real failures, and a yearly rate far fewer seeds. So once the objectives for rates are
 //! settled, further seeds leave out the short runs that count what the weather does.
 
+use redrill_sim::scenario::AnyMeasure;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -177,11 +178,11 @@ fn more(sweep: &SweepResult, index: usize, count: Count, budget: Budget) -> Opti
     if advice.judgement(index) == Some(Judgement::Missed) || needs_record {
         return None;
     }
-    let is_rate = |goal: &Goal| goal.statistic == GoalStatistic::PerDay;
+    let is_rate = |goal: &Goal<AnyMeasure>| goal.statistic == GoalStatistic::PerDay;
     let (mut next, mut has_hope) = (count, true);
     let mut is_open = false;
-    for (goal, judged) in data.goals.iter().zip(&advice.judged[index]) {
-        let seeds = if is_rate(goal) {
+    for (goal, judged) in data.all_goals().zip(&advice.judged[index]) {
+        let seeds = if is_rate(&goal) {
             count.with_weather
         } else {
             count.seeds
@@ -197,7 +198,7 @@ fn more(sweep: &SweepResult, index: usize, count: Count, budget: Budget) -> Opti
         } else if !is_met || !is_clear && seeds < budget.planned {
             is_open = true;
             next.seeds = next.seeds.max(budget.doubled(seeds));
-            if is_rate(goal) {
+            if is_rate(&goal) {
                 next.with_weather = budget.doubled(seeds);
             }
         }

@@ -240,7 +240,7 @@ impl Sweep {
     /// What no number of runs can decide, if there is such a thing.
     #[must_use]
     pub fn forewarning(&self) -> Option<String> {
-        if self.goals.is_empty() && !self.base.expectations.is_empty() {
+        if self.goals.is_empty() && !self.base.all_expectations().is_empty() {
             return Some(
                 "note: a sweep passes even if it misses [expect]. Give your limits with --slo."
                     .to_owned(),
@@ -309,7 +309,7 @@ impl Sweep {
             current: (self.configurations.iter()).position(|it| it.scenario == self.base),
             seeds,
             parts: self.shard.part(self.seeds.clone()).into_iter().collect(),
-            goals: self.goals.clone(),
+            goals: Vec::new(),
             has_weather: !self.base.weather.is_calm(),
             faults: Some(Faults::of(&self.base, longest_timeout_ms * 1000)),
             has_yearly_rates,
@@ -323,5 +323,6 @@ impl Sweep {
             },
             configurations: configurations.collect(),
         }
+        .with_goals(self.goals.clone())
     }
 }

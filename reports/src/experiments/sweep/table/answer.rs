@@ -29,7 +29,7 @@ pub fn answer(sweep: &Sweep) -> Lead {
     };
     let mut lead = Lead {
         headline: page.choice(),
-        is_alarm: !is_met && !sweep.data.goals.is_empty(),
+        is_alarm: !is_met && sweep.data.has_goals(),
         writes_stopped: value.map_or_else(|| "see the table".to_owned(), |it| page.outages(it)),
         data_lost: value.map_or_else(|| "see the table".to_owned(), |it| page.losses(it)),
         to_do: page.to_do(),
@@ -77,7 +77,7 @@ pub(super) fn lines(sweep: &Sweep, lead: &Lead) -> [String; 2] {
 #[must_use]
 pub fn forewarning(data: &SweepData) -> Option<String> {
     let names = Vec::from_iter(not_tested(data).into_iter().map(|it| it.name()));
-    if !names.is_empty() && !data.goals.is_empty() {
+    if !names.is_empty() && data.has_goals() {
         let step = match data.faults {
             Some(Faults::None) => "a step that crashes a master, and ",
             _ => "",
@@ -90,7 +90,7 @@ pub fn forewarning(data: &SweepData) -> Option<String> {
         return Some(wrapped(&format!("note: {text}"), TERMINAL_WIDTH) + &example);
     }
     let recorded_ms = data.recorded_ms?;
-    let limits = data.goals.iter().filter(|it| limits_false_failovers(it));
+    let limits = data.all_goals().filter(limits_false_failovers);
     let needed_ms = limits
         .filter_map(|it| needed_ms(it.bound))
         .reduce(f64::max)?;
@@ -114,8 +114,8 @@ fn basis(sweep: &Sweep) -> String {
         None => ". No master really failed in it, so the costs omit real failures".to_owned(),
     };
     let mut lines = Vec::new();
-    if !data.goals.is_empty() {
-        let goals: Vec<&str> = data.goals.iter().map(|goal| goal.text.as_str()).collect();
+    if data.has_goals() {
+        let goals: Vec<String> = data.all_goals().map(|goal| goal.text).collect();
         lines.push(format!("Objectives: {}.", goals.join(", ")));
     }
     let advised = sweep.advice.recommended();
@@ -126,7 +126,7 @@ fn basis(sweep: &Sweep) -> String {
             "False failovers with this choice: {} per year.",
             count(rate)
         );
-        if !data.goals.iter().any(limits_false_failovers) {
+        if !data.all_goals().any(|goal| limits_false_failovers(&goal)) {
             line += " No objective limits this rate.";
         }
         lines.push(line);
@@ -141,7 +141,7 @@ fn basis(sweep: &Sweep) -> String {
 impl Page<'_> {
     fn choice(&self) -> String {
         let Sweep { data, advice, .. } = self.sweep;
-        if data.goals.is_empty() {
+        if !data.has_goals() {
             return "Without objectives there is no advice.".to_owned();
         }
         if !advice.not_tested.is_empty() {
@@ -164,7 +164,7 @@ impl Page<'_> {
             return format!("Take {}: {}.", self.words(chosen), self.why(chosen));
         }
         if let Some(preferred) = advice.preferred {
-            let mut goals = data.goals.iter().zip(&advice.judged[preferred]);
+            let mut goals = data.all_goals().zip(&advice.judged[preferred]);
             let missed =
                 goals.find(|(goal, it)| it.estimate.is_some() && !goal.allows_estimate(it));
             let doubt = missed.map(|(goal, _)| format!(" Its estimate misses {}.", goal.text));
@@ -177,7 +177,7 @@ impl Page<'_> {
         if advice.best() == Some(Judgement::Missed) {
             return "None of these configurations meets every objective. Compare what each one costs.".to_owned();
         }
-        let why = match data.goals.iter().any(limits_false_failovers) {
+        let why = match data.all_goals().any(|goal| limits_false_failovers(&goal)) {
             true => "This sweep cannot show that false failovers would be rare enough.",
             false => {
                 "No objective limits the rate of false failovers. Add one to --slo, \
@@ -211,7 +211,7 @@ impl Page<'_> {
         let order =
             |one: &&AxisValue, other: &&AxisValue| position(one).total_cmp(&position(other));
         let is_number = fault.values.iter().all(|value| value.position.is_some());
-        let mut goals = self.sweep.data.goals.iter();
+        let mut goals = self.sweep.data.all_goals();
         let can_search = is_number && goals.all(|goal| goal.statistic == GoalStatistic::Max);
         let values = fault.values.iter();
         let ends = values.clone().min_by(order).zip(values.max_by(order));
@@ -264,7 +264,7 @@ impl Page<'_> {
 
     fn to_do(&self) -> String {
         let Sweep { data, advice, .. } = self.sweep;
-        if let Some(fault) = data.varied_fault().filter(|_| !data.goals.is_empty()) {
+        if let Some(fault) = data.varied_fault().filter(|_| data.has_goals()) {
             return self.how_to_find(fault);
         }
         let today = data.current.and_then(|index| {
@@ -287,7 +287,7 @@ impl Page<'_> {
             }
         });
         let action = match (advice.chosen, self.sweep.between()) {
-            _ if data.goals.is_empty() => "Add objectives with --slo.".to_owned(),
+            _ if !data.has_goals() => "Add objectives with --slo.".to_owned(),
             (Some(chosen), _) if data.current == Some(chosen) => {
                 "Change nothing: that is today's configuration.".to_owned()
             }

@@ -11,7 +11,7 @@ mod year;
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::{LossCause, Verdict};
-use redrill_sim::scenario::{Measure, Unit};
+use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
 
 use super::compare::{self, BetterOrWorse};
 use super::goal::{Judged, Judgement};
@@ -86,7 +86,7 @@ pub fn render(sweep: &Sweep, color: bool) -> String {
 /// The same with only the advice, its table and the notes. Without objectives, the other tables are the result.
 #[must_use]
 pub fn render_advice(sweep: &Sweep, color: bool) -> String {
-    if sweep.data.goals.is_empty() {
+    if !sweep.data.has_goals() {
         return render(sweep, color);
     }
     let mut page = Page::new(sweep, color);
@@ -101,7 +101,7 @@ pub fn render_advice(sweep: &Sweep, color: bool) -> String {
 
 fn with_answer(sweep: &Sweep, color: bool, parts: &[Part]) -> String {
     let rest: String = parts.iter().map(|part| part.text(color)).collect();
-    if sweep.data.goals.is_empty() {
+    if !sweep.data.has_goals() {
         return rest;
     }
     let lead = answer(sweep);
@@ -601,7 +601,7 @@ impl<'a> Page<'a> {
             return;
         }
         let reasons = self.reasons(programs::failures);
-        let about = match reasons.is_empty() || self.sweep.data.goals.is_empty() {
+        let about = match reasons.is_empty() || !self.sweep.data.has_goals() {
             true => "",
             false => "A configuration in which a program fails misses every objective.",
         };
@@ -697,7 +697,7 @@ impl<'a> Page<'a> {
     }
 
     fn goals(&mut self) {
-        let goals = &self.sweep.data.goals;
+        let goals: Vec<_> = self.sweep.data.all_goals().collect();
         if goals.is_empty() {
             return;
         }
@@ -711,7 +711,7 @@ impl<'a> Page<'a> {
         let titles: Vec<&str> = goals.iter().map(|goal| goal.text.as_str()).collect();
         let (sweep, color) = (self.sweep, self.color);
         self.rows(&titles, |configuration| {
-            let judged = sweep.advice.judged[configuration].iter().zip(goals);
+            let judged = sweep.advice.judged[configuration].iter().zip(&goals);
             judged
                 .map(|(judged, goal)| judgement(color, judged, goal))
                 .collect()
@@ -854,7 +854,7 @@ fn difference(color: bool, it: &Difference, unit: Unit) -> String {
     }
 }
 
-fn judgement(color: bool, judged: &Judged, goal: &Goal) -> String {
+fn judgement(color: bool, judged: &Judged, goal: &Goal<AnyMeasure>) -> String {
     let value = |value| in_unit_of(goal, value);
     if !judged.is_tested {
         return paint(color, YELLOW, "not tested");
@@ -873,7 +873,7 @@ fn judgement(color: bool, judged: &Judged, goal: &Goal) -> String {
     }
 }
 
-fn in_unit_of(goal: &Goal, value: f64) -> String {
+fn in_unit_of(goal: &Goal<AnyMeasure>, value: f64) -> String {
     let (period, days) = goal.period();
     match goal.statistic {
         GoalStatistic::PerDay => match goal.measure.unit() {

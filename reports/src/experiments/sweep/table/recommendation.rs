@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_sim::scenario::{Measure, Per};
+use redrill_sim::scenario::{AnyMeasure, Per};
 
 use super::{Page, Role, in_unit_of};
 use crate::experiments::sweep::goal::Judgement;
@@ -28,9 +28,9 @@ pub(super) const PAUSES: [&str; 5] = [
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Lack {
     Record,
-    Values(Measure),
-    CompleteRuns(Measure),
-    Events(Measure),
+    Values(AnyMeasure),
+    CompleteRuns(AnyMeasure),
+    Events(AnyMeasure),
     Distance,
     /// How many in all.
     Seeds(u64),
@@ -60,7 +60,7 @@ impl Lack {
 impl Page<'_> {
     pub(super) fn advice(&mut self) {
         self.section(Role::Advice, "Advice", "");
-        if self.sweep.data.goals.is_empty() {
+        if !self.sweep.data.has_goals() {
             self.line(
                 "  To get a recommendation, add objectives: --slo \"write-gap p99 < 10s, \
                  false-failovers < 1/month\"",
@@ -99,7 +99,7 @@ impl Page<'_> {
             let what = format!("show less than one false failover per {period}");
             (what, needed_ms(1.0 / days))
         });
-        let aims: Vec<_> = match data.goals.iter().any(limits_false_failovers) {
+        let aims: Vec<_> = match data.all_goals().any(|goal| limits_false_failovers(&goal)) {
             true => vec![("meet the objective".to_owned(), record.needed_ms)],
             false => examples.collect(),
         };
@@ -115,8 +115,8 @@ impl Page<'_> {
     /// Whether the record is too short to decide an objective for this configuration.
     fn needs_longer_record(&self, configuration: usize) -> bool {
         let Sweep { data, advice, .. } = self.sweep;
-        let mut goals = data.goals.iter().zip(&advice.judged[configuration]);
-        (data.recorded_ms).is_some_and(|ms| goals.any(|(goal, it)| is_too_short(ms, goal, it)))
+        let mut goals = data.all_goals().zip(&advice.judged[configuration]);
+        (data.recorded_ms).is_some_and(|ms| goals.any(|(goal, it)| is_too_short(ms, &goal, it)))
     }
 
     /// Says what the drill cannot show, and how to change that.
@@ -185,15 +185,15 @@ impl Page<'_> {
 
     pub(super) fn objectives(&self, configuration: usize, wanted: Judgement) -> String {
         let Sweep { data, advice, .. } = self.sweep;
-        let goals = data.goals.iter().zip(&advice.judged[configuration]);
+        let goals = data.all_goals().zip(&advice.judged[configuration]);
         let goals = goals.filter(|(_, judged)| judged.judgement == wanted);
         let each = goals.map(|(goal, judged)| {
-            let values = self.sweep.statistics[configuration].measure(goal.measure);
+            let values = self.sweep.statistics_of(configuration, goal.measure);
             let is_exact =
                 judged.values > 0 && values.is_some_and(|values| values.lower_bounds == 0);
             match judged.estimate.filter(|_| is_exact) {
                 Some(estimate) => {
-                    format!("{} (estimate: {})", goal.text, in_unit_of(goal, estimate))
+                    format!("{} (estimate: {})", goal.text, in_unit_of(&goal, estimate))
                 }
                 None => goal.text.clone(),
             }
@@ -213,10 +213,10 @@ impl Page<'_> {
 
     fn lack(&self, configuration: usize) -> Lack {
         let Sweep { data, advice, .. } = self.sweep;
-        let statistics = &self.sweep.statistics[configuration];
-        let goals = data.goals.iter().zip(&advice.judged[configuration]);
+        let statistics = |measure| self.sweep.statistics_of(configuration, measure);
+        let goals = data.all_goals().zip(&advice.judged[configuration]);
         let mut open = goals.filter(|(_, it)| it.judgement == Judgement::Inconclusive);
-        let of_measure = open.find_map(|(goal, judged)| match statistics.measure(goal.measure) {
+        let of_measure = open.find_map(|(goal, judged)| match statistics(goal.measure) {
             None => Some(Lack::Values(goal.measure)),
             Some(it) if it.lower_bounds > 0 || it.censored > 0 && judged.estimate.is_none() => {
                 Some(Lack::CompleteRuns(goal.measure))
@@ -237,11 +237,12 @@ impl Page<'_> {
     /// Explains objectives that this drill cannot decide, and how to change it.
     fn missing_data(&mut self) {
         let sweep = self.sweep;
-        let has_no_values = |measure: Measure| {
-            let mut statistics = sweep.statistics.iter();
-            measure.per() == Per::Failover && statistics.all(|it| it.measure(measure).is_none())
+        let has_no_values = |measure: AnyMeasure| {
+            let mut configurations = 0..sweep.statistics.len();
+            measure.per() == Per::Failover
+                && configurations.all(|index| sweep.statistics_of(index, measure).is_none())
         };
-        let goals = sweep.data.goals.iter();
+        let goals = sweep.data.all_goals();
         if let Some(goal) = goals.clone().find(|goal| has_no_values(goal.measure)) {
             let name = goal.measure.name();
             self.line(&match sweep.has_failures() {

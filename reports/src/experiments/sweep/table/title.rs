@@ -49,7 +49,7 @@ impl Title {
 
     fn of_advice(sweep: &Sweep) -> Self {
         let advice = &sweep.advice;
-        if sweep.data.goals.is_empty() {
+        if !sweep.data.has_goals() {
             Self::new("MEASURED", "Without objectives there is no advice")
         } else if advice.best() == Some(Judgement::Missed) {
             Self::new(

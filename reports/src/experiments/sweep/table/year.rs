@@ -104,7 +104,7 @@ impl Page<'_> {
             "  One year{failures}, with 95 % intervals. A shard takes no writes in real and false failovers, \
              and in pauses of 1 s or more that end without one:"
         ));
-        let mut titles = Vec::from_iter((!data.goals.is_empty()).then_some("SLO"));
+        let mut titles = Vec::from_iter((data.has_goals()).then_some("SLO"));
         titles.extend([
             "minutes in failovers",
             "minutes in pauses",

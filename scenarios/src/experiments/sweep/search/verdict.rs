@@ -1,12 +1,12 @@
 //! Decides whether one run of a search has failed.
 
-use redrill_reports::expectations::{EvaluatedExpectation, ExpectationOutcome, evaluate};
+use redrill_reports::expectations::{EvaluatedExpectation, ExpectationOutcome, evaluate_all};
 use redrill_reports::measures::Measures;
 use redrill_reports::search::Trial;
 use redrill_reports::summary::{Assessment, DrillOutcome, Issue, RunSummary, measured};
 use redrill_reports::sweep::{Goal, GoalStatistic};
 use redrill_sim::scenario::{
-    Comparison, Expectation, Measure, Per, Scenario, Statistic, StepExpectation,
+    AnyMeasure, Comparison, Expectation, Per, Scenario, Statistic, StepExpectation,
 };
 
 use crate::drill::{Diagnostic, InvalidDrill};
@@ -17,11 +17,14 @@ pub(super) enum Limits {
     /// `[expect]`, and the `expect` of the steps.
     OfDrill,
     /// Objectives replace these.
-    Given(Vec<Expectation>),
+    Given(Vec<Expectation<AnyMeasure>>),
 }
 
 impl Limits {
-    pub(super) fn of(goals: &[Goal], scenario: &Scenario) -> Result<Self, InvalidDrill> {
+    pub(super) fn of(
+        goals: &[Goal<AnyMeasure>],
+        scenario: &Scenario,
+    ) -> Result<Self, InvalidDrill> {
         if !goals.is_empty() {
             let limits: Result<_, _> = goals.iter().map(for_one_run).collect();
             return limits.map(Self::Given);
@@ -41,7 +44,7 @@ impl Limits {
     }
 
     pub(super) fn texts(&self, scenario: &Scenario) -> Vec<String> {
-        let limits = self.limits(scenario).iter().map(|limit| limit.text.clone());
+        let limits = self.limits(scenario).into_iter().map(|limit| limit.text);
         let steps = scenario.expected().steps;
         // A step that accepts both outcomes has two entries.
         let steps = steps.chunk_by(|one, next| one.step == next.step);
@@ -53,11 +56,12 @@ impl Limits {
 
     /// What users may not expect of these limits.
     pub(super) fn notes(&self, scenario: &Scenario) -> Vec<String> {
-        let mut limits = self.limits(scenario).iter();
+        let all = self.limits(scenario);
+        let mut limits = all.iter();
         let is_false_only = limits
             .clone()
-            .any(|limit| limit.measure == Measure::FalseFailovers)
-            && limits.all(|limit| limit.measure != Measure::Failovers);
+            .any(|limit| limit.measure == AnyMeasure::FalseFailovers)
+            && limits.all(|limit| limit.measure != AnyMeasure::Failovers);
         let has_absence = scenario
             .steps
             .iter()
@@ -65,13 +69,13 @@ impl Limits {
         let note = "A stall or a cut that lasts for the node-timeout is a real failure, so its failover does not count as \
                     false. To find where failovers begin, use \"failovers max <= 0\".";
         let mut notes = Vec::from_iter((is_false_only && has_absence).then(|| note.to_owned()));
-        let is_of_many = |limit: &&Expectation| {
+        let is_of_many = |limit: &&Expectation<AnyMeasure>| {
             matches!(
                 limit.statistic,
                 Statistic::Mean | Statistic::Median | Statistic::Percentile(_)
             )
         };
-        notes.extend(self.limits(scenario).iter().find(is_of_many).map(|limit| {
+        notes.extend(all.iter().find(is_of_many).map(|limit| {
             format!(
                 "Each run is judged by itself, so \"{}\" is a limit for every run. Over many runs, a median still holds \
                  where less than half of them fail, and a p95 where less than 5 % do.",
@@ -81,20 +85,21 @@ impl Limits {
         notes
     }
 
-    fn limits<'a>(&'a self, scenario: &'a Scenario) -> &'a [Expectation] {
+    fn limits(&self, scenario: &Scenario) -> Vec<Expectation<AnyMeasure>> {
         match self {
-            Self::OfDrill => &scenario.expectations,
-            Self::Given(limits) => limits,
+            Self::OfDrill => scenario.all_expectations(),
+            Self::Given(limits) => limits.clone(),
         }
     }
 
     pub(super) fn judge(&self, scenario: &Scenario, run: &RunSummary) -> Trial {
         let limits = self.limits(scenario);
         let evaluated = run.measures.iter().flat_map(|measures| {
-            let evaluated = evaluate(limits, &[measures]).into_iter().zip(limits);
+            let evaluated = evaluate_all(&limits, &[measures]).into_iter().zip(&limits);
             evaluated.filter(|(result, limit)| !had_no_occasion(limit, result, measures))
         });
-        let evaluated: Vec<EvaluatedExpectation> = evaluated.map(|(result, _)| result).collect();
+        let evaluated: Vec<EvaluatedExpectation<AnyMeasure>> =
+            evaluated.map(|(result, _)| result).collect();
         let unmet = evaluated
             .iter()
             .filter(|result| result.outcome != ExpectationOutcome::Met);
@@ -128,7 +133,7 @@ impl Limits {
     }
 }
 
-fn for_one_run(goal: &Goal) -> Result<Expectation, InvalidDrill> {
+fn for_one_run(goal: &Goal<AnyMeasure>) -> Result<Expectation<AnyMeasure>, InvalidDrill> {
     let statistic = match goal.statistic {
         GoalStatistic::Max => Statistic::Max,
         GoalStatistic::Quantile(share) => Statistic::Percentile(share * 100.0),
@@ -154,13 +159,17 @@ fn for_one_run(goal: &Goal) -> Result<Expectation, InvalidDrill> {
 
 /// A fault that is too short for a failover has no failover time, and so stays below any limit. That differs from an outage
 /// that no client has measured.
-fn had_no_occasion(limit: &Expectation, result: &EvaluatedExpectation, run: &Measures) -> bool {
+fn had_no_occasion(
+    limit: &Expectation<AnyMeasure>,
+    result: &EvaluatedExpectation<AnyMeasure>,
+    run: &Measures,
+) -> bool {
     let is_upper = matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual);
     let is_unmeasured =
-        |clients: Measure| !run.outages.is_empty() || run.lower_bounds.contains_key(&clients);
-    let lacks_clients = limit.measure == Measure::WriteGap
-        && is_unmeasured(Measure::WriteUnavailability)
-        || limit.measure == Measure::ReadGap && is_unmeasured(Measure::ReadUnavailability);
+        |clients: AnyMeasure| !run.outages.is_empty() || run.why_incomplete(clients).is_some();
+    let lacks_clients = limit.measure == AnyMeasure::WriteGap
+        && is_unmeasured(AnyMeasure::WriteUnavailability)
+        || limit.measure == AnyMeasure::ReadGap && is_unmeasured(AnyMeasure::ReadUnavailability);
     let is_empty =
         result.samples == 0 && result.why_incomplete.is_none() && run.failovers.is_empty();
     is_upper && limit.measure.per() != Per::Run && is_empty && !lacks_clients

@@ -267,7 +267,7 @@ impl Risks {
     fn disturbed(&self, scenario: &Scenario, chosen: &[Chosen]) -> Scenario {
         let mut scenario = scenario.clone();
         scenario.steps.clear();
-        scenario.expectations.clear();
+        scenario.set_expectations(&[]);
         let mut extra = Extra {
             faults: Vec::new(),
             starts_us: warm_up_us(&scenario),
