@@ -39,6 +39,7 @@ use pipeline::Pipeline;
 pub use redrill_node::key_digest;
 use writer::Writer;
 
+use crate::log::reads::Read;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation};
 use crate::machine::addresses::Addresses;
 use crate::machine::rng::{Purpose, Streams};
@@ -102,6 +103,8 @@ pub enum ClientAction {
     },
     /// Close a connection, whether it is established or not. There is no answer.
     Close { connection: ConnectionId },
+    /// A read has succeeded. Its [`Self::Done`] follows at once.
+    Read(Read),
     /// An operation has ended. Its `node` is still the number of an address.
     Done(Operation),
 }

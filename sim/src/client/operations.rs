@@ -2,10 +2,13 @@
 
 use indexmap::IndexSet;
 use rand_distr::{Distribution, Zipf};
-use redrill_node::{CommandLine, Slot, SlotSet, Word, key_digest, key_slot, write_digest_of};
+use redrill_node::{
+    CommandLine, Reply, Slot, SlotSet, Word, key_digest, key_slot, write_digest_of,
+};
 use rustc_hash::FxBuildHasher;
 
-use super::{Setup, WrittenKey};
+use super::{ClientAction, Setup, WrittenKey};
+use crate::log::reads::Read;
 use crate::log::trace::ClientNumber;
 use crate::machine::rng::{Purpose, Stream};
 use crate::scenario::Keys;
@@ -80,6 +83,22 @@ pub(super) struct PlannedOperation {
     /// Random bits that choose among the master and its replicas; `None`: only the master may
     /// answer.
     pub(super) replica_choice: Option<u64>,
+}
+
+impl PlannedOperation {
+    /// Reports what a read has returned. `reply` is no error.
+    pub(super) fn report_read(&self, client: ClientNumber, reply: &Reply) -> Option<ClientAction> {
+        let returned = match (self.write, reply) {
+            (None, Reply::Bulk(value)) => Some(write_digest_of(self.key_digest, value)),
+            (None, Reply::Nil) => None,
+            _ => return None,
+        };
+        Some(ClientAction::Read(Read {
+            client,
+            number: self.number,
+            returned,
+        }))
+    }
 }
 
 impl OperationGenerator {

@@ -310,6 +310,7 @@ impl Pipeline {
                 let command = command.collect();
                 return self.ask(now_us, node, command, Asked::Wait(number), false, actions);
             }
+            actions.extend(task.work.report_read(self.number, reply));
             return self.finish(number, Outcome::Ok, actions);
         };
         let refusal = ErrorReply::of(text, &self.addresses);

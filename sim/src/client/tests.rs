@@ -243,6 +243,7 @@ impl Bench {
                     of != Some(connection)
                 });
             }
+            ClientAction::Read(_) => {}
             ClientAction::Done(operation) => self.done.push((self.now_us, operation)),
         }
     }

@@ -287,7 +287,7 @@ impl Writer {
                     }
                 }
             }
-            TargetEvent::Reply(_) => self.finish(Outcome::Ok, actions),
+            TargetEvent::Reply(reply) => self.succeed(&reply, actions),
         }
     }
 
@@ -380,7 +380,7 @@ impl Writer {
             if !self.addresses.is_service(node) {
                 self.set_owner(slot, node);
             }
-            return self.finish(Outcome::Ok, actions);
+            return self.succeed(reply, actions);
         };
         match ErrorReply::of(text, &self.addresses) {
             ErrorReply::Moved(slot, owner) if owner != target => {
@@ -444,6 +444,13 @@ impl Writer {
         if usize::from(node) < self.owners.len() && !self.others.contains(&node) {
             self.others.push_back(node);
         }
+    }
+
+    fn succeed(&mut self, reply: &Reply, actions: &mut Vec<ClientAction>) {
+        if let Some(task) = &self.task {
+            actions.extend(task.work.report_read(self.number, reply));
+        }
+        self.finish(Outcome::Ok, actions);
     }
 
     fn finish(&mut self, outcome: Outcome, actions: &mut Vec<ClientAction>) {

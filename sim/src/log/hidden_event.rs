@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::reads::Read;
 use super::supervised::Supervised;
-use super::trace::{VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUPERVISORS};
+use super::trace::{VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS};
 use crate::scenario::{AnyMeasure, Expectation};
 
 /// An event that the Rust API does not show. In a saved log, its line looks like any other.
@@ -14,6 +15,8 @@ pub enum HiddenEvent {
     Supervised(Supervised),
     /// A limit of `[expect]` that the header cannot name, because its measure is newer than release 0.5.
     Limit(Expectation<AnyMeasure>),
+    /// What all reads returned. It has no line of its own, see [`super::reads`].
+    Reads { reads: Vec<Read> },
 }
 
 impl HiddenEvent {
@@ -22,6 +25,7 @@ impl HiddenEvent {
         match self {
             Self::Supervised(_) => VERSION_WITH_SUPERVISORS,
             Self::Limit(_) => VERSION_WITH_LATER_LIMITS,
+            Self::Reads { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
 
@@ -31,6 +35,8 @@ impl HiddenEvent {
             Self::Supervised(_) => true,
             // The hash says what happened, not what was expected.
             Self::Limit(_) => false,
+            // Releases that ignore the values must get the same hash from a saved log.
+            Self::Reads { .. } => false,
         }
     }
 }

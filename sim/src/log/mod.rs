@@ -13,6 +13,8 @@ pub mod hidden_event;
 mod old_names;
 #[doc(hidden)]
 pub mod output;
+#[doc(hidden)]
+pub mod reads;
 pub mod recorder;
 #[doc(hidden)]
 pub mod server_lines;

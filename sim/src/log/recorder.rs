@@ -6,6 +6,7 @@ use redrill_node::{Fact, SavedState, SleepReason};
 
 use crate::log::attempt::Attempt;
 use crate::log::contact::{Reach, RecordedContact};
+use crate::log::reads::{self, Read};
 use crate::log::trace::{
     Event, NodeNumber, Operation, PauseKind, ProcessChange, Record, StateLoad,
 };
@@ -16,6 +17,7 @@ use crate::scenario::hosts::Port;
 #[derive(Debug, Default)]
 pub struct Recorder {
     records: Vec<Record>,
+    reads: Vec<Read>,
     answers: BTreeMap<CommandId, Answer>,
     saving: BTreeMap<NodeNumber, (u64, u64)>,
     paused: BTreeMap<NodeNumber, PauseReasons>,
@@ -269,6 +271,11 @@ impl Recorder {
         self.record(at_us, Event::Operation(operation));
     }
 
+    /// Keeps the reply to a read. Its operation must be the next one that is recorded.
+    pub(crate) fn read(&mut self, read: Read) {
+        self.reads.push(read);
+    }
+
     /// The operation with this index in the log, to correct it.
     pub(crate) fn operation_mut(&mut self, index: usize) -> Option<&mut Operation> {
         let Event::Operation(operation) = &mut self.records.get_mut(index)?.event else {
@@ -327,6 +334,7 @@ impl Recorder {
     }
 
     pub fn take_records(&mut self) -> Vec<Record> {
+        reads::add(std::mem::take(&mut self.reads), &mut self.records);
         std::mem::take(&mut self.records)
     }
 }

@@ -367,6 +367,7 @@ impl<C: Copy + PartialEq> Clients<C> {
                         net.disconnect(connection);
                     }
                 }
+                ClientAction::Read(read) => self.recorder.borrow_mut().read(read),
                 ClientAction::Done(mut done) => {
                     done.node = done.node.map(|address| host.nodes[usize::from(address)]);
                     self.recorder.borrow_mut().operation(now_us, done);

@@ -293,7 +293,7 @@ impl RunSummary {
         Self {
             seed: trace.header.seed,
             verdict: findings.verdict().max(of_clients),
-            events: trace.records.len(),
+            events: trace.saved_records(),
             trace_hash: Some(trace_hash),
             simulation: trace.header.simulation,
             violations: broken_rules(&trace.header, findings),

@@ -1,6 +1,7 @@
 //! Reads and writes event logs as NDJSON, and hashes them.
 
 mod canonical;
+mod line;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,7 +10,9 @@ use std::io::{self, BufRead, Write};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::log::trace::{Evidence, Header, Record, SCHEMA_VERSION, Trace};
+use self::line::Line;
+use crate::log::reads::{self, Reads};
+use crate::log::trace::{Event, Evidence, Header, SCHEMA_VERSION, Trace};
 
 /// The last version of the format whose header does not list its evidence.
 const LAST_WITHOUT_EVIDENCE: u32 = 2;
@@ -59,8 +62,9 @@ crate::scenario::words::debug_as_display!(TraceError);
 /// If `out` fails.
 pub fn write(trace: &Trace, mut out: impl Write) -> io::Result<()> {
     write_line(&trace.header, &mut out)?;
-    for record in &trace.records {
-        write_line(record, &mut out)?;
+    let mut reads = Reads::of(trace);
+    for line in (trace.records.iter()).filter_map(|record| Line::of(record, &mut reads)) {
+        write_line(&line, &mut out)?;
     }
     out.flush()
 }
@@ -85,10 +89,12 @@ pub fn read(input: impl BufRead) -> Result<Trace, TraceError> {
     }
     let mut header: Header = lines.parse("header")?;
     let mut records = Vec::new();
-    while let Some(mut record) = lines.next::<Record>("record")? {
-        record.event.fill_old_names();
-        records.push(record);
+    let mut all_reads = Vec::new();
+    while let Some(line) = lines.next::<Line<Event>>("record")? {
+        all_reads.extend(line.read());
+        records.push(line.into_record());
     }
+    reads::add(all_reads, &mut records);
     if header.schema_version <= LAST_WITHOUT_EVIDENCE {
         header.evidence = Evidence::of_old_log(&header, &records);
     }
@@ -203,7 +209,7 @@ mod tests {
     use redrill_node::{Engine, Fact, NodeId, ReplicationId, SlotRange, VoteRefusal};
 
     use super::*;
-    use crate::log::trace::{Event, NodeInfo, Operation, Outcome, Phase, StateLoad};
+    use crate::log::trace::{NodeInfo, Operation, Outcome, Phase, Record, StateLoad};
 
     fn trace() -> Trace {
         let node = NodeInfo {

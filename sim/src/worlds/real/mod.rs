@@ -225,8 +225,10 @@ pub(crate) fn run(
     if let Some(done) = ended.records.pop_if(is_done) {
         let at_us = done.at_us;
         let found = world.inspect(finished.is_healthy).into_iter();
-        let found = found.map(|event| Record { at_us, event });
-        ended.records.extend(found.chain([done]));
+        let records = &mut ended.records;
+        let reads = records.pop_if(|record| record.event.reads().is_some());
+        records.extend(found.map(|event| Record { at_us, event }));
+        records.extend(reads.into_iter().chain([done]));
         world.check_failure()?;
     }
     let whole_drill = ended.whole_drill.as_ref().unwrap_or(scenario);
