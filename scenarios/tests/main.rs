@@ -31,6 +31,7 @@ mod scripts;
 mod searches;
 mod shutdowns;
 mod simulation;
+mod stale_reads;
 mod steps;
 mod supervisors;
 mod sweep_advice;

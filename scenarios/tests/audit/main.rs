@@ -47,6 +47,7 @@ mod seeds;
 mod sentences;
 mod settings;
 mod span;
+mod stale_reads;
 mod verdict;
 mod vocabulary;
 mod warnings;

@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::case::Case;
 use crate::log::Log;
 use crate::result::{Outage, RunResult};
-use crate::{clients, explanations, failovers, formats, outages, verdict, warnings};
+use crate::{clients, explanations, failovers, formats, outages, stale_reads, verdict, warnings};
 
 /// The first evidence of each kind.
 pub(crate) type Contradictions = BTreeMap<&'static str, String>;
@@ -81,6 +81,7 @@ impl Run {
         outages::check(self);
         failovers::check(self);
         clients::check(self);
+        stale_reads::check(self);
         explanations::check(self);
         verdict::check(self);
         formats::check(self);
@@ -105,6 +106,7 @@ impl Run {
 
     pub(crate) fn is_lower_bound(&self, measure: &str) -> bool {
         self.result.lower_bounds.contains_key(measure)
+            || self.field("more_lower_bounds").get(measure).is_some()
     }
 
     /// The outcomes that a step accepts; none if it has no `expect`.

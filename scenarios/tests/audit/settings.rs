@@ -130,6 +130,7 @@ pub(crate) const LIMITS: &[&str] = &[
     "false-failovers = 'max < 1'",
     "failovers = 'max < 2' | 'min >= 1'",
     "mistakes = 'max < 1'",
+    "stale-reads = 'max == 0'",
     "mistake-time = 'max < 1s'",
     "failed-operations = 'max < 10%'",
     "latency-p99 = 'max < 100ms'",

@@ -35,6 +35,12 @@ impl<'a> Reads<'a> {
         }
     }
 
+    /// Whether no further operation has one.
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.left.is_empty()
+    }
+
     /// `None` for a write, a failed read, and a read whose reply the log does not have.
     pub fn take(&mut self, operation: &Operation) -> Option<Read> {
         let (next, later) = self.left.split_first()?;

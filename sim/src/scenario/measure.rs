@@ -87,6 +87,7 @@ measures! {
     LatencyP99 "latency-p99" Time per Run: "99th percentile of the latency of successful operations";
     DualMasterTime "dual-master-time" Time per Run: "longest time in which two masters acknowledged writes to one slot";
     BusBandwidth "bus-bandwidth" ByteRate per Run: "what a node sends on the cluster bus; mean over nodes";
+    StaleReads "stale-reads" Number per Run: "reads that returned an older value than an acknowledged write";
 }
 
 /// What a measure yields one value for.

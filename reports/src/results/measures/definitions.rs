@@ -71,7 +71,7 @@ pub(super) enum Headline {
 impl Definition {
     pub(crate) fn of(measure: AnyMeasure) -> Self {
         use Evidence::{BusTraffic, Drill, FailMarks, Operations, Roles, Suspicions, Votes};
-        use Source::{CausedFailovers, Failovers, Other, Run};
+        use Source::{CausedFailovers, Failovers, Later, Other, Run};
         let new = |reads, source| Self {
             reads,
             source,
@@ -133,6 +133,11 @@ impl Definition {
                     .not_compared()
             }
             AnyMeasure::BusBandwidth => new(&[BusTraffic], Run(|it| it.bus_bytes_per_node_s)),
+            AnyMeasure::StaleReads => new(
+                &[Operations],
+                Later(|later| Some(later.stale_reads? as f64)),
+            )
+            .headline(Headline::IfAboveZero),
             // The list is in another crate. `cargo lint` names a measure that would come here.
             _ => unreachable!("{} has no definition", measure.name()),
         }

@@ -11,6 +11,7 @@ mod bus;
 mod definitions;
 mod failovers;
 mod late_programs;
+mod later;
 mod lower_bounds;
 mod mistakes;
 mod obstacles;
@@ -19,6 +20,7 @@ mod outages;
 #[doc(hidden)]
 pub mod programs;
 mod side_effects;
+mod stale_reads;
 mod stories;
 mod stranded_clients;
 mod supervised;
@@ -44,6 +46,7 @@ pub use crate::released::Annex;
 pub use aftermath::{Aftermath, Problem};
 pub(crate) use definitions::{Definition, Scope};
 pub use failovers::{Failover, FailoverHow};
+pub(crate) use later::LaterValues;
 pub use lower_bounds::Value;
 pub use mistakes::Mistakes;
 #[doc(hidden)]
@@ -138,11 +141,6 @@ pub struct Measures {
     pub lower_bounds: BTreeMap<Measure, String>,
 }
 
-/// The values of measures that are newer than release 0.5. `None` means unknown, as in results of older releases.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct LaterValues {}
-
 /// The operations of all clients.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Operations {
@@ -213,7 +211,8 @@ impl Measures {
         let unserved = tally.states.unserved(&trace.header);
         let aftermath = tally.states.aftermath(history, unserved.as_deref());
         let is_down = aftermath.as_ref().is_some_and(|left| left.is_down);
-        let lower_bounds = lower_bounds::of(history, findings, &tally.availability, is_down);
+        let mut lower_bounds = lower_bounds::of(history, findings, &tally.availability, is_down);
+        let later = LaterValues::of(trace, findings, &tally, &mut lower_bounds);
         let failovers = failovers::all(history);
         let load_end_us = times.load_end_us();
         let unavailable = tally.availability.end(load_end_us);
@@ -227,7 +226,6 @@ impl Measures {
         ];
         let by_cause = findings.ledger.by_cause().into_iter();
         let programs = programs::all(trace, findings, times, is_down);
-        let later = LaterValues {};
         let mut measures = Self {
             observed_ms: ms(load_end_us.saturating_sub(times.formed_us)),
             false_failovers: count(failovers.iter().filter(|failover| failover.is_false)),
