@@ -37,8 +37,11 @@ impl FinishedRun<'_> {
     #[must_use]
     pub fn report(&self) -> Option<String> {
         let explanations = explanations(std::slice::from_ref(self.summary));
-        self.report_data(&explanations)
-            .map(|report| html::report(&report))
+        let report = self.report_data(&explanations)?;
+        Some(html::report_with_errors(
+            &report,
+            Some(&self.summary.client_errors),
+        ))
     }
 
     /// What its report contains; `None` if the run was aborted.

@@ -37,6 +37,7 @@ fn a_failed_assertion_has_its_seed_its_line_its_report_and_its_drill() {
     );
     assert!(message.contains(&format!("at {}:", file!())), "{message}");
     assert!(message.contains("4 more seeds failed: "), "{message}");
+    assert!(report(&outcome).contains("MISSED</span> Your code failed"));
     assert!(report(&outcome).contains("&lt;b&gt;no luck&lt;/b&gt;. Really"));
 
     let saved = outcome

@@ -110,17 +110,6 @@ impl RunSummary {
         issues
     }
 
-    /// The failure of a script, or that of a program in a result that is too old to have its measures.
-    pub(super) fn unmeasured_error(&self) -> Option<&str> {
-        let programs = self.measures.iter().flat_map(|run| &run.programs);
-        let measured: Vec<&String> = programs.flat_map(|program| &program.failures).collect();
-        let error = self
-            .client_errors
-            .iter()
-            .find(|error| !measured.contains(error))?;
-        Some(error)
-    }
-
     /// The worst result of the verdict and the steps' expectations.
     #[must_use]
     pub fn outcome(&self) -> DrillOutcome {
@@ -193,9 +182,7 @@ impl<'a> Assessment<'a> {
             Some(Issue::Broken(_)) => "an invariant was violated",
             Some(Issue::NotRecovered) => "the cluster did not recover",
             Some(Issue::RefusedReplica) => "a master refuses its replica",
-            Some(Issue::ProgramFailed(_))
-                if self.runs.iter().any(|run| run.unmeasured_error().is_some()) =>
-            {
+            Some(Issue::ProgramFailed(_)) if self.unmeasured_error().is_some() => {
                 "your code failed"
             }
             Some(Issue::ProgramFailed(_)) => "your program failed",
@@ -217,6 +204,16 @@ impl<'a> Assessment<'a> {
             }
             None => PASSED,
         }
+    }
+
+    /// The failure of a script, or that of a program in a result that is too old to have its measures.
+    pub(super) fn unmeasured_error(&self) -> Option<&'a str> {
+        self.runs.iter().find_map(|run| {
+            let programs = run.measures.iter().flat_map(|measures| &measures.programs);
+            let measured: Vec<&String> = programs.flat_map(|program| &program.failures).collect();
+            let mut errors = run.client_errors.iter();
+            Some(errors.find(|error| !measured.contains(error))?.as_str())
+        })
     }
 
     /// The measures of the runs that were not aborted.

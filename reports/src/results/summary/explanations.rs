@@ -15,8 +15,6 @@ const MAX_EXPLANATIONS: usize = 5;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Topic {
     Broken(Invariant),
-    /// See [`RunSummary::unmeasured_error`].
-    Code,
     Program,
     LostShards,
     NotRecovered,
@@ -61,14 +59,7 @@ impl Topic {
 #[must_use]
 pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
     let lines = Assessment::new(runs, &[]).explanations();
-    // A page shows what a program has printed in a section of its own.
-    let text = |line: Line<'_>| {
-        let output = line.output.iter().filter(|_| line.topic == Topic::Code);
-        output.fold(line.text, |text, printed| {
-            text + "\n" + printed.trim_start()
-        })
-    };
-    lines.into_iter().map(text).collect()
+    lines.into_iter().map(|line| line.text).collect()
 }
 
 impl<'a> Assessment<'a> {
@@ -132,16 +123,11 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
         return lines;
     };
     let headline = programs::worst(run.programs.iter()).and_then(|program| program.headline());
-    let count = summary.client_errors.len() as u64;
-    lines.extend(headline.map(|(text, output)| Line {
-        output,
-        ..Topic::Program.line(count, text)
-    }));
-    if let Some(error) = summary.unmeasured_error() {
-        let (text, output) = programs::saved_headline(error);
+    let saved = || Some(programs::saved_headline(summary.client_errors.first()?));
+    if let Some((text, output)) = headline.or_else(saved) {
         lines.push(Line {
             output,
-            ..Topic::Code.line(count, text)
+            ..Topic::Program.line(summary.client_errors.len() as u64, text)
         });
     }
     lines.extend(

@@ -63,6 +63,11 @@ impl Assessment<'_> {
 
     /// The worst issue as a sentence, if the title has no room for it. With it comes what a program printed.
     pub(crate) fn long_issue(&self) -> Option<(String, Vec<&str>)> {
+        if let Some(Issue::ProgramFailed(_)) = self.worst()
+            && let Some(error) = self.unmeasured_error()
+        {
+            return Some(programs::saved_headline(error));
+        }
         let program = programs::worst(self.measures().flat_map(|run| &run.programs));
         let sentence = match (
             self.worst()?,

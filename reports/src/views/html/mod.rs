@@ -93,16 +93,26 @@ fn page(title: &str, styles: &str, body: &Markup) -> String {
 /// Creates the report of a run as an HTML document.
 #[must_use]
 pub fn report(run: &RunReport<'_>) -> String {
+    report_with_errors(run, None)
+}
+
+/// The event log does not say whether a script has failed. `client_errors` replaces those that it has.
+#[doc(hidden)]
+#[must_use]
+pub fn report_with_errors(run: &RunReport<'_>, client_errors: Option<&[String]>) -> String {
     let model = Model::new(run.trace, run.findings, run.measures);
     let expected = run.trace.header.expected.as_ref();
     // The page does not show the hash.
-    let summary = RunSummary::judged(
+    let mut summary = RunSummary::judged(
         expected,
         run.trace,
         TraceHash(0),
         run.findings,
         run.measures.clone(),
     );
+    if let Some(errors) = client_errors {
+        summary.client_errors = errors.to_vec();
+    }
     let assessment = Assessment::new([&summary], &run.all_expectations());
     let data = Data::of(&model, run.trace);
     let title = format!("{} (seed {})", model.header.drill, model.header.seed);
