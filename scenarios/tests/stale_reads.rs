@@ -16,13 +16,12 @@ use redrill::sweep::{Options, Sweep};
 use redrill::{Drill, replay};
 
 /// One client uses one key, and half of its reads go to a replica that stops getting writes. The load pauses until the
-/// replica has caught up. `CLUSTER SLOTS` lists a replica only after its first write, so the client must ask again.
+/// replica has caught up.
 const FROZEN_REPLICA: &str = "
     duration = '15s'
     config.cluster-node-timeout = 5000
     workload.keys = 'uniform(1)'
     workload.read-from-replicas = true
-    workload.refresh-interval = '500ms'
     workload.clients = { count = 1, rate = '50/s', slots-of = 'm1' }
     [[step]]
     at = '5s'

@@ -220,6 +220,8 @@ impl Pipeline {
         task.requests = task.requests.saturating_add(1);
         task.node = Some(node);
         let readonly = task.work.replica_choice.is_some();
+        // `CLUSTER SLOTS` lists a replica only after its first write, which is too late for the first request of a drill.
+        self.refresh.wanted |= readonly && !self.slots.knows_replica(task.work.slot);
         let command = self.operations.command(&mut task.work);
         if asking {
             self.ask(

@@ -83,6 +83,13 @@ impl Slots {
         }
     }
 
+    pub(crate) fn knows_replica(&self, slot: Slot) -> bool {
+        let replicas = self
+            .master(slot)
+            .and_then(|master| self.replicas.get(&master));
+        replicas.is_some_and(|replicas| !replicas.is_empty())
+    }
+
     pub(crate) fn set_master(&mut self, slot: Slot, node: NodeNumber) {
         self.masters[usize::from(slot)] = node;
     }
