@@ -1,10 +1,12 @@
 //! The values of measures that are newer than release 0.5. [`Measures`](super::Measures) can get no field for them.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 
 use redrill_sim::checkers::Findings;
 use redrill_sim::scenario::AnyMeasure;
-use redrill_sim::trace::Trace;
+use redrill_sim::scenario::effects::{Effect, Slots};
+use redrill_sim::trace::{Event, Record, Trace};
 use serde::{Deserialize, Serialize};
 
 use super::Tally;
@@ -15,6 +17,9 @@ use super::stale_reads::StaleReads;
 #[serde(default)]
 pub(crate) struct LaterValues {
     pub(super) stale_reads: Option<u64>,
+    /// The acknowledged writes of steps and scripts. The search for lost writes follows only those of clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unchecked_writes: Option<NonZeroUsize>,
 }
 
 impl LaterValues {
@@ -31,8 +36,21 @@ impl LaterValues {
         if let Some(doubt) = stale.doubt.clone() {
             lower_bounds.entry(AnyMeasure::StaleReads).or_insert(doubt);
         }
+        let of_steps = trace
+            .records
+            .iter()
+            .filter(|record| is_write_of_step(record));
         Self {
             stale_reads: stale.count(!lower_bounds.contains_key(&AnyMeasure::StaleReads)),
+            unchecked_writes: NonZeroUsize::new(of_steps.count()),
         }
     }
+}
+
+fn is_write_of_step(record: &Record) -> bool {
+    matches!(
+        &record.event,
+        Event::Operator { command, failed: false, .. }
+            if matches!(Effect::of(command), Effect::Writes(Slots::Named(_)))
+    )
 }

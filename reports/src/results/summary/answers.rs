@@ -157,10 +157,16 @@ impl Assessment<'_> {
             )
         } else if lost.at_least {
             self.unknown(Measure::LostAckedWrites)
-        } else if self.result(Invariant::D) == Some(RuleResult::NotTested) {
-            "no write was acknowledged".to_owned()
         } else {
-            "no".to_owned()
+            let has_unchecked = |run: &Measures| run.later().unchecked_writes.is_some();
+            let has_none = self.result(Invariant::D) == Some(RuleResult::NotTested);
+            match (has_none, self.measures().any(has_unchecked)) {
+                (true, true) => "unknown: the writes of steps and scripts are not checked",
+                (true, false) => "no write was acknowledged",
+                (false, true) => "no write of a client; those of steps and scripts are not checked",
+                (false, false) => "no",
+            }
+            .to_owned()
         }
     }
 
@@ -214,6 +220,9 @@ impl Assessment<'_> {
             (_, Some(problem), _) => return format!("{}.", problem.remedy),
             (worst, ..) if worst == Some(Issue::NotRecovered) || problems.next().is_some() => {
                 "unknown: `redrill run` with the seed tries a repair"
+            }
+            (Some(Issue::ProgramFailed(_)), ..) if self.unmeasured_error().is_some() => {
+                "Look at the line that the error names, and at the cluster at that time."
             }
             (Some(Issue::ProgramFailed(_)), ..) => {
                 "Look at the output of the program, and at its commands around the fault."
