@@ -277,7 +277,8 @@ impl Drill {
     /// # }
     /// ```
     ///
-    /// The run fails if the code returns an error or panics. It is also judged like any other run.
+    /// The run fails if the code returns an error or panics. It is also judged like any other run. A second script runs after the
+    /// first.
     ///
     /// The drill ends when the code returns. If it has steps or a `duration`, it lasts at least as long as without the script. A
     /// script may take an hour of simulated time, or the `duration` if that is longer. With `[weather]`, the duration is its limit.
@@ -286,7 +287,13 @@ impl Drill {
         mut self,
         code: impl Fn(&SteeredCluster<'_>) -> Result<(), Box<dyn Error>> + Send + Sync + 'static,
     ) -> Self {
-        self.script = Some(Script(Arc::new(code)));
+        let earlier = self.script.take();
+        self.script = Some(Script(Arc::new(move |cluster| {
+            if let Some(Script(earlier)) = &earlier {
+                earlier(cluster)?;
+            }
+            code(cluster)
+        })));
         self
     }
 

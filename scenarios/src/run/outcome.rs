@@ -67,6 +67,17 @@ impl Outcome {
     }
 }
 
+impl Outcome {
+    /// The explanation of the first outage, if the run has failed because no failover ended one.
+    fn why_down(&self, seed: Option<u64>) -> Option<&str> {
+        let mut runs = self.summary.runs.iter();
+        let run = runs.find(|run| Some(run.seed) == seed && !run.unexpected_outages.is_empty())?;
+        let mut outages = run.measures.as_ref()?.outages.iter();
+        let outage = outages.find(|outage| !outage.failed_over && !outage.reason.is_knock_on())?;
+        Some(&outage.explanation)
+    }
+}
+
 /// Seeds whose failures are printed.
 const MAX_SHOWN: usize = 3;
 
@@ -97,6 +108,9 @@ impl fmt::Display for Outcome {
                     Some(seed) => writeln!(formatter, "seed {seed}: {}", failure.words)?,
                     None => writeln!(formatter, "{}", failure.words)?,
                 }
+            }
+            if let Some(why) = self.why_down(*seed).filter(|_| *seed == reported_seed) {
+                writeln!(formatter, "  why: {why}")?;
             }
             for failure in failures.iter().take(1) {
                 writeln!(formatter, "  repeat: {}", failure.repeat)?;

@@ -137,9 +137,12 @@ impl<'a> Session<'a> {
     pub fn problem(&mut self) -> Option<String> {
         self.happenings();
         let seen = &self.happenings;
-        let mut nodes = 0..self.names.len() as NodeNumber;
-        if let Some(down) = nodes.find(|node| self.controls.address(*node).is_none()) {
-            return Some(format!("{} does not run", self.name(down)));
+        let nodes = 0..self.names.len() as NodeNumber;
+        let down = nodes.filter(|node| self.controls.address(*node).is_none());
+        match &down.map(|node| self.name(node)).collect::<Vec<_>>()[..] {
+            [] => {}
+            [one] => return Some(format!("{one} does not run")),
+            several => return Some(format!("{} do not run", several.join(", "))),
         }
         if let Some(paused) = seen.paused.first() {
             return Some(format!("{} is paused", self.name(*paused)));

@@ -3,6 +3,8 @@
 use std::fmt;
 
 use redrill_sim::live::{Progress, TICK_US};
+use redrill_sim::scenario::commands::needs_other_commands;
+use redrill_sim::scenario::passwords::shown_command;
 use toml::Value;
 
 use super::error::{Kind, ScriptError};
@@ -112,7 +114,8 @@ impl<'a> SteeredCluster<'a> {
     /// Sends a command to a node, and waits up to 5 s for the reply. Write it as in `redis-cli`; `{id:m1}` is the id of m1, and
     /// `{address:m1}` its address. No fault affects the connection, and no redirection is followed.
     ///
-    /// The command is a step of the run, so it takes time. To change nothing, use [`Self::node`].
+    /// The command is a step of the run, so it takes time. To change nothing, use [`Self::node`]. What it writes does not count
+    /// for `lost-acked-writes`: read it back, and assert.
     ///
     /// ```
     /// # redrill::Drill::parse("config.cluster-node-timeout = 1000")?.script(|cluster| {
@@ -125,17 +128,25 @@ impl<'a> SteeredCluster<'a> {
     ///
     /// # Errors
     /// If there is no reply, or if it is [an error](ScriptError::server_error). The run still passes if the script handles that.
+    /// Each command gets a new connection, so `MULTI`, `WAIT`, `READONLY` and their like are errors too.
     ///
     /// # Panics
     /// If the cluster has no node with this name.
     #[track_caller]
     pub fn command(&self, node: &str, command: &str) -> Result<Reply, ScriptError> {
         number_of(&self.session().names, node);
+        let shown = shown_command(command);
+        if needs_other_commands(command) {
+            let message = format!(
+                "{shown} would have no effect, because each command gets a new connection. \
+                 Send it from your own code, with Drill::client"
+            );
+            return Err(ScriptError::new(Kind::Other, message));
+        }
         let (run, on) = (Value::from(command), Value::from(node));
         let step = self.step(format!("run = {run}\non = {on}\noptional = true"))?;
         step.wait_for_end()?;
         let answer = self.session().controls.take_answer(step.number);
-        let shown = redrill_sim::scenario::passwords::shown_command(command);
         let why = match answer {
             Some(answer) => match answer.reply.map(Reply::of) {
                 Some(Reply::Error(error)) => {

@@ -337,3 +337,50 @@ fn a_test_can_name_the_facts_of_the_event_log() {
     });
     outcome.unwrap().assert_valid();
 }
+
+#[test]
+fn the_answer_says_that_the_writes_of_a_script_are_not_checked() {
+    let answer = |keys, command: &'static str| {
+        let drill = drill(keys).script(move |cluster| {
+            cluster.command("m1", command)?;
+            cluster.advance(SECOND);
+            Ok(())
+        });
+        let [.., (_, answer)] = drill.run().unwrap().summary.assessment().answers();
+        answer
+    };
+    assert_eq!(answer("", "GET orders"), "no");
+    assert!(answer("", "SET orders 1").ends_with("steps and scripts are not checked"));
+    assert!(answer("workload.writes = 0", "SET orders 1").starts_with("unknown: "));
+}
+
+#[test]
+fn a_command_that_needs_others_on_its_connection_is_an_error() {
+    let why = failure("", |cluster| {
+        cluster.command("m1", "wait 1 200")?;
+        Ok(())
+    });
+    assert!(why.contains("each command gets a new connection"), "{why}");
+}
+
+#[test]
+fn a_wait_that_fails_names_all_dead_nodes_and_why_no_replica_took_over() {
+    let message = run("", |cluster| {
+        cluster.crash("m1,m2")?;
+        cluster.wait_for_failover()?;
+        Ok(())
+    })
+    .to_string();
+    assert!(message.contains("Now m1, m2 do not run"), "{message}");
+    assert!(message.contains("2 of the 3 masters"), "{message}");
+    let message = run("", |_| Err("no luck".into())).to_string();
+    assert!(!message.contains("why:"), "{message}");
+}
+
+#[test]
+fn a_second_script_runs_after_the_first() {
+    let drill = drill("").script(|cluster| Ok(cluster.crash("r1").map(drop)?));
+    let drill = drill.script(|cluster| Err(cluster.node("r1").is_running().to_string().into()));
+    let errors = drill.run().unwrap().summary.runs[0].client_errors.concat();
+    assert!(errors.ends_with("false"), "{errors}");
+}

@@ -16,6 +16,11 @@ const OF_CLIENTS: &str = "MULTI, EXEC, DISCARD, UNWATCH, READONLY, READWRITE, AS
     CLUSTER GETKEYSINSLOT, CLUSTER GETSLOTMIGRATIONS, CLUSTER INFO, CLUSTER KEYSLOT, CLUSTER LINKS, CLUSTER MYID, \
     CLUSTER MYSHARDID, CLUSTER NODES, CLUSTER REPLICAS, CLUSTER SHARDS, CLUSTER SLAVES, CLUSTER SLOT-STATS, CLUSTER SLOTS";
 
+/// Further commands that only read. Clients do not send them.
+const QUESTIONS: &str = "CONFIG GET, COMMAND, TIME, CLIENT ID, CLIENT GETNAME, OBJECT, MEMORY USAGE, MEMORY DOCTOR, \
+    SLOWLOG GET, SLOWLOG LEN, LATENCY LATEST, LATENCY DOCTOR, DEBUG DIGEST, CLUSTER HELP, XINFO, SCRIPT EXISTS, \
+    FUNCTION LIST, MODULE LIST, ACL WHOAMI, ACL LIST, AUTH";
+
 /// The starts of the other commands after which a cluster must recover, or be in a known dead end.
 const HARMLESS: &str = "CLUSTER FAILOVER, CLUSTER BUMPEPOCH, CLUSTER REPLICATE, CLUSTER MEET, CLUSTER RESET, \
     CLUSTER MIGRAT, CLUSTER CANCELSLOTMIGRATIONS, CLUSTER SAVECONFIG, SAVE, BGSAVE, BGREWRITEAOF, CLIENT KILL, \
@@ -24,6 +29,9 @@ const HARMLESS: &str = "CLUSTER FAILOVER, CLUSTER BUMPEPOCH, CLUSTER REPLICATE, 
 /// After these commands, replies no longer match commands.
 const OTHER_REPLIES: &str = "SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE, SUNSUBSCRIBE, CLIENT REPLY, \
     MONITOR, SYNC, PSYNC, SCRIPT DEBUG";
+
+/// These commands refer to earlier or later ones on their connection.
+const OF_CONNECTIONS: &str = "MULTI, EXEC, DISCARD, WATCH, WAIT, WAITAOF, READONLY, ASKING";
 
 /// A year. No run sees the end of a longer sleep, and sums of times must not overflow.
 const LONGEST_SLEEP_S: f64 = 365.0 * 86_400.0;
@@ -51,6 +59,12 @@ pub fn has_one_reply(line: &str) -> bool {
     !is_one_of(OTHER_REPLIES, line)
 }
 
+/// Whether the reply to a command would mislead if it had a connection of its own: `WAIT` then waits for no write.
+#[must_use]
+pub fn needs_other_commands(line: &str) -> bool {
+    is_one_of(OF_CONNECTIONS, line)
+}
+
 /// Whether a node that imports its slot accepts this command, but no transaction with it.
 pub(crate) fn is_of_migration(line: &str) -> bool {
     is_one_of("MIGRATE, RESTORE-ASKING", line)
@@ -66,6 +80,16 @@ pub fn has_spare_keys(line: &str) -> bool {
 #[must_use]
 pub fn is_of_client(line: &str) -> bool {
     has_spare_keys(line) || is_one_of(OF_CLIENTS, line)
+}
+
+/// Whether a command that has a connection of its own changes nothing.
+#[must_use]
+pub fn only_asks(line: &str) -> bool {
+    let name = line.split_whitespace().next().unwrap_or_default();
+    let flags = super::command_table::flags(&name.to_ascii_uppercase());
+    flags.is_some_and(|flags| flags.only_reads)
+        || is_one_of(OF_CLIENTS, line)
+        || is_one_of(QUESTIONS, line)
 }
 
 /// Whether a cluster must keep its promises after this command.

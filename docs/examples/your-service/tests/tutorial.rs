@@ -26,8 +26,9 @@ fn a_master_that_was_cut_off_returns_as_a_replica() -> Result<(), Box<dyn Error>
 #[test]
 fn a_killed_master_is_replaced_within_4_s() {
     let drill = Drill::from_file("cluster.toml").unwrap().script(|cluster| {
+        let crashed_at = cluster.now();
         cluster.crash("m1")?;
-        let time = cluster.wait_for_failover()?.promoted_at;
+        let time = cluster.wait_for_failover()?.promoted_at - crashed_at;
         assert!(time < Duration::from_secs(4), "it took {time:?}");
         Ok(())
     });
