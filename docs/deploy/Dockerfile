@@ -7,6 +7,7 @@ COPY . /redrill
 RUN cargo install --path /redrill/scenarios/cli --locked --root /usr/local
 
 FROM debian:bookworm-slim
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 COPY --from=build /usr/local/bin/redrill /usr/local/bin/redrill
 ENTRYPOINT []
 CMD ["redrill", "--help"]

@@ -1,6 +1,6 @@
-# For a repository of Redis or Valkey: fails if a pull request breaks the cluster in a way that its base does not. The
-# variable REDRILL_REPOSITORY of your repository is the address from which you clone redrill,
-# and REDRILL_COMMIT is the commit to use. It is compiled once, and then comes from the cache.
+# For a repository of Redis or Valkey: fails if a pull request breaks the cluster in a way that its base does not.
+# Fill in the two values under `env`: pull requests from forks cannot read the variables of a repository.
+# redrill is compiled once, and then comes from the cache.
 name: cluster hunt
 on:
   pull_request:
@@ -8,8 +8,8 @@ on:
   push:
     branches: [unstable]
 env:
-  REDRILL_REPOSITORY: ${{ vars.REDRILL_REPOSITORY }}
-  REDRILL_COMMIT: ${{ vars.REDRILL_COMMIT }}
+  REDRILL_REPOSITORY: "" # the address from which you clone redrill
+  REDRILL_COMMIT: "" # the commit to use
   SERVER: src/valkey-server
 jobs:
   install:

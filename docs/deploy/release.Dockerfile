@@ -10,6 +10,7 @@ ADD redrill-aarch64-unknown-linux-gnu.tar.gz /
 FROM archive-$TARGETARCH AS archive
 
 FROM debian:bookworm-slim
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 COPY --from=archive /redrill-*/redrill /usr/local/bin/
 COPY --from=archive /redrill-*/LICENSE* /usr/local/share/doc/redrill/
 CMD ["redrill", "--help"]
