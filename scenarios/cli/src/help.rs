@@ -21,6 +21,10 @@ const TASKS: [(&str, &[(&str, &str)]); 8] = [
                 "Run the usual failures on your cluster, and say what to fix",
             ),
             ("run", "Run one drill"),
+            (
+                "lab",
+                "Break a cluster by hand in your browser, and turn back time",
+            ),
             ("runbook", "Write a drill as instructions for real servers"),
             ("upgrade", "Show what another server version changes"),
         ],

@@ -19,6 +19,7 @@ mod incident;
 mod init;
 mod interrupt;
 mod kubernetes;
+mod lab;
 mod markdown;
 mod memory;
 mod merge;
@@ -71,6 +72,7 @@ enum Command {
     Rehearse(rehearse::RehearseArguments),
     Runbook(runbook::RunbookArguments),
     Run(run::RunArguments),
+    Lab(lab::LabArguments),
     Serve(serve::ServeArguments),
     Tune(tune::TuneArguments),
     Sweep(sweep::SweepArguments),
@@ -158,6 +160,7 @@ fn execute(command: Command) -> Result<Exit, Exit> {
         Command::Rehearse(arguments) => rehearse::rehearse(&arguments)?,
         Command::Runbook(arguments) => runbook::runbook(&arguments),
         Command::Run(arguments) => run::run(&arguments),
+        Command::Lab(arguments) => lab::lab(&arguments)?,
         Command::Serve(arguments) => serve::serve(&arguments),
         Command::Tune(arguments) => tune::tune(&arguments)?,
         Command::Sweep(arguments) => sweep::sweep(&arguments),

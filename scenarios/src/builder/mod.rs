@@ -136,6 +136,32 @@ impl Drill {
         Self::read_for(file, overrides, servers)
     }
 
+    /// Reads a text as if it were in the file `path`.
+    ///
+    /// # Errors
+    /// As [`Drill::from_file_on`].
+    #[doc(hidden)]
+    pub fn from_text(
+        path: &Path,
+        text: &str,
+        overrides: &[String],
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        let name = path.file_stem().unwrap_or_default().to_string_lossy();
+        let file = DrillFile::new(&path.to_string_lossy(), &name, text.to_owned());
+        Self::read_for(file, overrides, servers)
+    }
+
+    /// If it takes its cluster from another file: the text of one drill that has both, without their passwords.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn merged_with_its_cluster(&self) -> Option<String> {
+        self.loaded.cluster_text.as_ref()?;
+        let mut keys = self.keys();
+        drill::stand_ins::replace_passwords(&mut keys);
+        Some(keys.to_string())
+    }
+
     pub(crate) fn parse_with(text: &str, overrides: &[String]) -> Result<Self, InvalidDrill> {
         let file = DrillFile::new("drill.toml", "drill", text.to_owned());
         Ok(Self {

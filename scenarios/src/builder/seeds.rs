@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use redrill_reports::summary::{Invocation, RunSummary};
-use redrill_sim::live::Setup;
+use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::program::Program;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::{RunError, WorldKind, in_parallel};
@@ -20,6 +20,9 @@ use crate::run::finished::FinishedRun;
 use crate::run::judge::judge;
 use crate::run::outcome::Outcome;
 use crate::steer::script::{ScriptEnd, ScriptedDrill, ScriptedRun};
+
+/// How much simulated time passes between two chances to cancel a run.
+const WATCHED_EVERY_US: u64 = 200_000;
 
 /// A run that has ended.
 pub(super) struct Seen<'a> {
@@ -87,29 +90,7 @@ impl Drill {
         is_stopped: IsStopped<'_>,
         each: Each<'_>,
     ) -> Result<Vec<RunSummary>, RunDrillError> {
-        let scripted = self.script.clone().map(|script| {
-            let (scenario, keys) = (self.scenario().clone(), self.keys_with_clients());
-            Arc::new(ScriptedDrill::new(
-                script,
-                scenario,
-                keys,
-                self.servers.clone(),
-            ))
-        });
-        let batch = Batch {
-            drill: self,
-            invocation: self.invocation(),
-            programs: self
-                .clients
-                .iter()
-                .map(|client| client.program.clone())
-                .collect(),
-            scripted,
-            // Only the event world repeats a run in almost no time.
-            names_bugs: seeds.len() == 1 && self.used_world() == WorldKind::Event,
-            tries_repairs,
-            each,
-        };
+        let batch = Batch::new(self, seeds.len() == 1, tries_repairs, each);
         let judged = in_parallel(seeds.len(), self.threads()?, |index| {
             let seed = seeds[index];
             if is_stopped() {
@@ -122,6 +103,48 @@ impl Drill {
         })?;
         let finished = judged.into_iter().flatten();
         Ok(finished.collect::<Result<_, RunError>>()?)
+    }
+
+    /// Runs one seed on this thread, for a page. `goes_on` gets the share of the drill that is done, and can cancel the run,
+    /// which then has no result. `in_detail` adds what `redrill run` adds to a single run, except for a repair, which takes
+    /// many more runs.
+    ///
+    /// # Errors
+    /// If the drill cannot run.
+    #[doc(hidden)]
+    pub fn simulate_watched(
+        &self,
+        seed: u64,
+        in_detail: bool,
+        goes_on: &dyn Fn(f64) -> bool,
+        each: &(dyn Fn(&FinishedRun<'_>) + Sync),
+    ) -> Result<Option<RunSummary>, RunError> {
+        self.threads()?;
+        let (scenario, mut is_cancelled) = (self.scenario(), false);
+        let run = run_steered(
+            scenario,
+            seed,
+            &Setup::in_world(self.used_world()),
+            &mut |mut controls| {
+                while !controls.is_over() && !is_cancelled {
+                    controls.advance_to(controls.now_us() + WATCHED_EVERY_US);
+                    let done_us = controls
+                        .began_us()
+                        .map_or(0, |began_us| controls.now_us() - began_us);
+                    is_cancelled =
+                        !goes_on((done_us as f64 / scenario.duration_us as f64).min(1.0));
+                }
+                controls.abort()
+            },
+        );
+        if is_cancelled {
+            return Ok(None);
+        }
+        let each: Each<'_> = &|seen| each(seen.run);
+        let end = ScriptEnd::default();
+        Batch::new(self, in_detail, false, each)
+            .judge(seed, ScriptedRun { run, end })
+            .map(Some)
     }
 
     fn add_repair(&self, summary: &mut RunSummary, scenario: &Scenario) {
@@ -164,10 +187,43 @@ impl Drill {
     }
 }
 
-impl Batch<'_> {
+impl<'a> Batch<'a> {
+    fn new(drill: &'a Drill, is_single: bool, tries_repairs: bool, each: Each<'a>) -> Self {
+        let scripted = drill.script.clone().map(|script| {
+            let (scenario, keys) = (drill.scenario().clone(), drill.keys_with_clients());
+            Arc::new(ScriptedDrill::new(
+                script,
+                scenario,
+                keys,
+                drill.servers.clone(),
+            ))
+        });
+        Self {
+            drill,
+            invocation: drill.invocation(),
+            programs: drill
+                .clients
+                .iter()
+                .map(|client| client.program.clone())
+                .collect(),
+            scripted,
+            // Only the event world repeats a run in almost no time.
+            names_bugs: is_single && drill.used_world() == WorldKind::Event,
+            tries_repairs,
+            each,
+        }
+    }
+
     fn run(&self, seed: u64) -> Result<RunSummary, RunError> {
+        self.judge(seed, self.simulate(seed))
+    }
+
+    fn judge(
+        &self,
+        seed: u64,
+        ScriptedRun { run, end }: ScriptedRun,
+    ) -> Result<RunSummary, RunError> {
         let drill = self.drill;
-        let ScriptedRun { run, end } = self.simulate(seed);
         let whole = end.whole.as_ref();
         let scenario = whole.map_or(drill.scenario(), |whole| &whole.scenario);
         let explain = |summary: &mut RunSummary| {

@@ -269,6 +269,26 @@ impl Diagnostic {
         &self.message
     }
 
+    /// Its line in the drill, from 1. `None` if it is about no line, or about another file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn line(&self) -> Option<usize> {
+        let (0, offset) = self.position else {
+            return None;
+        };
+        let before = self.source.as_ref()?.text.as_bytes().get(..offset)?;
+        Some(1 + before.iter().filter(|byte| **byte == b'\n').count())
+    }
+
+    /// The way out.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hint(&self) -> Option<&str> {
+        self.help
+            .as_deref()
+            .or_else(|| self.labels.first()?.label())
+    }
+
     /// The first messages of a list as text, and how many there are in addition.
     #[must_use]
     pub fn render_list(all: &[Self], style: TextStyle) -> String {

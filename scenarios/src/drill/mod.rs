@@ -55,6 +55,7 @@ pub(crate) use diagnostic::{Diagnostics, Draft};
 pub(crate) use directives::is_simulated;
 pub(crate) use file::DrillFile;
 use read::{Context, FromNode};
+pub use resolved::named_files;
 pub(crate) use resolved::resolved;
 pub(crate) use source::Sources;
 use source::Spanned;

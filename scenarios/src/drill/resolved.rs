@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use redrill_reports::summary::ON_CLUSTER;
+
 use super::diagnostic::Diagnostics;
 use super::source::Sources;
 use super::tree::{self, Table, Value};
@@ -15,11 +17,29 @@ pub(crate) fn resolved(shown: &str, text: &str, overrides: &[String]) -> toml::T
     table(&root, folder)
 }
 
+/// The keys of `[weather]` that name a file or a folder.
+const RECORDINGS: [&str; 3] = ["trace", "rtt-trace", "records"];
+
+/// The paths that reading this text would open, as they are written.
+#[must_use]
+pub fn named_files(text: &str) -> Vec<String> {
+    let whole = Sources::default().add("", text);
+    let root = tree::parse(text, whole, &mut Diagnostics::default());
+    let recordings = RECORDINGS.map(|key| root.table("weather")?.get(key));
+    let named = recordings
+        .into_iter()
+        .chain([root.get(ON_CLUSTER)])
+        .flatten();
+    named
+        .filter_map(|entry| entry.value.value.as_text().map(str::to_owned))
+        .collect()
+}
+
 fn table(table: &Table, folder: &Path) -> toml::Table {
     let entries = table.entries.iter().filter_map(|entry| {
         let key = entry.key.value.as_str();
         let value = match (key, &entry.value.value) {
-            ("trace" | "rtt-trace" | "records", Value::Text(path)) => {
+            (_, Value::Text(path)) if RECORDINGS.contains(&key) => {
                 let path = super::weather_traces::path(key, path, entry.value.span, folder);
                 std::path::absolute(&path)
                     .unwrap_or(path)

@@ -15,7 +15,7 @@ use crate::drawing::theme::{INK, SOFT_INK, Shape, mark, rank};
 use crate::views::timeline::MAX_FAILOVERS;
 use redrill_node::LogLevel;
 use redrill_sim::scenario::CrashKind;
-use redrill_sim::trace::{NodeNumber, PauseKind, Trace};
+use redrill_sim::trace::{FaultSource, NodeNumber, PauseKind, Phase, Trace};
 
 /// With more events than this, details are omitted to keep the file small.
 const MAX_EVENTS: usize = 12_000;
@@ -30,6 +30,8 @@ const SOME_NODES: usize = 20;
 #[derive(Serialize)]
 pub(super) struct Data {
     origin: u64,
+    /// What times count from.
+    since: &'static str,
     run: [u64; 2],
     window: [u64; 2],
     zones: Vec<ZoneData>,
@@ -60,8 +62,8 @@ pub(super) struct Data {
 #[derive(Serialize)]
 struct FaultData {
     label: String,
-    /// Start, end, whether it has a duration, description.
-    spans: Vec<(u64, u64, bool, String)>,
+    /// Start, end, whether it has a duration, description, and the step unless it is weather.
+    spans: Vec<(u64, u64, bool, String, Option<u16>)>,
 }
 
 #[derive(Serialize)]
@@ -174,6 +176,7 @@ impl Data {
         let (events, left_out) = events(model, &mut strings);
         Self {
             origin: model.origin_us,
+            since: "first fault",
             run: ends(model.run),
             window: ends(model.window),
             zones: zones.collect(),
@@ -201,13 +204,31 @@ impl Data {
         }
     }
 
+    /// An edit can change the first fault, so the lab shows the whole drill, with the times of its steps.
+    pub(super) fn for_lab(mut self, trace: &Trace, hosts: &[Option<String>]) -> Self {
+        let mut records = trace.records.iter();
+        if let Some(began) = records.find(|record| record.event.begins(Phase::Disturb)) {
+            self.origin = began.at_us;
+            self.since = "the start";
+            self.window = [began.at_us, self.run[1]];
+        }
+        if let Some(moments) = &mut self.moments {
+            moments.name_hosts(hosts);
+        }
+        self
+    }
+
+    pub(super) fn json(&self) -> String {
+        // Serializing numbers, strings and lists cannot fail.
+        serde_json::to_string(self).unwrap_or_else(|_| "null".to_owned())
+    }
+
     /// The data and the script that draws it. Characters that could end a `<script>` element are
     /// escaped, and so are the line separators U+2028 and U+2029, which old browsers reject in
     /// scripts.
     pub(super) fn scripts(&self) -> Markup {
-        // Serializing numbers, strings and lists cannot fail.
-        let json = serde_json::to_string(self)
-            .unwrap_or_else(|_| "null".to_owned())
+        let json = self
+            .json()
             .replace('<', "\\u003c")
             .replace('>', "\\u003e")
             .replace('&', "\\u0026")
@@ -215,7 +236,7 @@ impl Data {
             .replace('\u{2029}', "\\u2029");
         html! {
             script #run type="application/json" { (PreEscaped(json)) }
-            script { (PreEscaped(super::SCRIPT)) }
+            script { (PreEscaped(super::script::of_report())) }
         }
     }
 }
@@ -306,7 +327,11 @@ fn faults(model: &Model) -> Vec<FaultData> {
             spans: (group.faults.iter())
                 .map(|fault| {
                     let [from, to] = ends(fault.span);
-                    (from, to, fault.lasts, fault.words.clone())
+                    let step = match fault.source {
+                        FaultSource::Step(step) => Some(step),
+                        FaultSource::Weather(_) => None,
+                    };
+                    (from, to, fault.lasts, fault.words.clone(), step)
                 })
                 .collect(),
         })

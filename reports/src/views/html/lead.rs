@@ -31,15 +31,32 @@ pub(super) fn headline_of_runs(assessment: &Assessment<'_>, basis: &Markup) -> M
 
 /// `facts` says what was simulated.
 pub(super) fn of_runs(assessment: &Assessment<'_>, facts: &str) -> Markup {
-    let head = html! {
+    section(
+        &long_issue(assessment),
+        &assessment.answers(),
+        &assessment.to_do(),
+        facts,
+    )
+}
+
+/// Only the three answers, for a page that has little room.
+pub(super) fn answers(assessment: &Assessment<'_>) -> Markup {
+    html! { section.lead aria-label="The results" { (long_issue(assessment)) dl { (terms(&assessment.answers())) } } }
+}
+
+fn terms(rows: &[(&str, String)]) -> Markup {
+    html! { @for (question, answer) in rows { div { dt { (question) } dd { (answer) } } } }
+}
+
+fn long_issue(assessment: &Assessment<'_>) -> Markup {
+    html! {
         @if let Some((issue, output)) = assessment.long_issue() {
             p.headline.invalid[assessment.outcome() > DrillOutcome::Inconclusive] { (issue) }
             @if !output.is_empty() {
                 pre.log aria-label="The last output of the program" { (output.join("\n")) }
             }
         }
-    };
-    section(&head, &assessment.answers(), &assessment.to_do(), facts)
+    }
 }
 
 fn section(head: &Markup, rows: &[(&str, String)], to_do: &str, basis: &str) -> Markup {
@@ -47,7 +64,7 @@ fn section(head: &Markup, rows: &[(&str, String)], to_do: &str, basis: &str) -> 
         section.lead aria-label="The results" {
             (head)
             dl {
-                @for (question, answer) in rows { div { dt { (question) } dd { (answer) } } }
+                (terms(rows))
                 div { dt { "What to do" } dd { (to_do) } }
             }
             p.note { (basis) }

@@ -1,6 +1,6 @@
 //! `report.html`: a run or a sweep as a single file that works offline.
 //!
-//! Texts and tables are plain HTML. A small script draws an interactive timeline from JSON that is
+//! Texts and tables are plain HTML. A small script draws the cluster and an interactive timeline from JSON that is
 //! embedded in the file. Without JavaScript, a static picture of the timeline is shown.
 
 mod advice;
@@ -14,7 +14,9 @@ mod map;
 mod moments;
 mod programs;
 mod rehearsal;
+mod run_view;
 mod runs;
+mod script;
 mod sections;
 mod sweep;
 
@@ -37,11 +39,18 @@ pub use incident::{
     Statement, Timeline, incident_page,
 };
 pub use rehearsal::rehearsal_report;
+#[doc(hidden)]
+pub use run_view::LiveRun;
 pub use runs::{RunsReport, runs_report, seed_folder};
+#[doc(hidden)]
+pub use script::script_with;
 pub use sweep::sweep_report;
 
 const STYLE: &str = include_str!("report.css");
-const SCRIPT: &str = include_str!("report.js");
+
+/// The style sheet of the pages that show one run.
+#[doc(hidden)]
+pub const RUN_STYLES: [&str; 2] = [STYLE, include_str!("picture.css")];
 
 /// The content of a run's report.
 #[derive(Clone, Copy, Debug)]
@@ -121,7 +130,7 @@ pub fn report_with_errors(run: &RunReport<'_>, client_errors: Option<&[String]>)
         (sections::head(&model.header.drill, model.header.question.as_deref()))
         main {
             (lead::headline_of_runs(&assessment, &html! { "This is a simulation of " (model.header.nodes_in_words()) "." }))
-            (timeline_section(&model))
+            (opening(&model))
             (lead::of_runs(&assessment, &timeline::facts(&model)))
             (sections::command(run.command))
             (sections::verdicts(&model, run, &assessment))
@@ -131,7 +140,7 @@ pub fn report_with_errors(run: &RunReport<'_>, client_errors: Option<&[String]>)
             (sections::expectations(run))
             (sections::measures(&model, run))
             (sections::losses(&model, run))
-            (events_section(&model, data.left_out))
+            (events_section(data.left_out))
             (sections::configuration(&model))
         }
         footer {
@@ -140,7 +149,7 @@ pub fn report_with_errors(run: &RunReport<'_>, client_errors: Option<&[String]>)
         }
         (data.scripts())
     };
-    page(&title, "", &body)
+    page(&title, RUN_STYLES[1], &body)
 }
 
 /// The page cannot load anything, whatever the names in a drill contain.
@@ -148,87 +157,29 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; \
                       script-src 'unsafe-inline'; img-src data:; base-uri 'none'; \
                       form-action 'none'";
 
-fn timeline_section(model: &Model) -> Markup {
+fn opening(model: &Model) -> Markup {
     let still = timeline::svg_without_fonts(model, &timeline::Options::default());
+    let below = html! {
+        (sections::legend(model))
+        noscript { (PreEscaped(still.unwrap_or_default())) }
+    };
     html! {
-        section.opening aria-labelledby="timeline" {
-            h2.unseen #timeline { "Timeline" }
-            div.tools {
-                button #in type="button" { "Zoom in" }
-                button #out type="button" { "Zoom out" }
-                button #earlier type="button" { "Earlier" }
-                button #later type="button" { "Later" }
-                button #incident type="button" { "Incident" }
-                button #whole type="button" { "Whole run" }
-                label.check { input #details type="checkbox"; "Show all events" }
-                span.where #where aria-live="off" {}
-            }
-            div.chart #chart {
-                svg.overview #overview role="img" aria-label="The whole run; drag to select a part" {}
-                svg.main #main tabindex="0" role="application"
-                    aria-label=(format!("Timeline of {}", model.header.drill))
-                    aria-describedby="how" {
-                    defs { (PreEscaped(PATTERNS)) }
-                    g #paint {}
-                }
-                div.tip #tip hidden {}
-                (sections::legend(model))
-                noscript { (PreEscaped(still.unwrap_or_default())) }
-            }
-            figure.moment #moment hidden {
-                svg role="img" aria-label="The cluster at the moment under the cursor" viewBox="0 0 220 150" {}
-                figcaption {}
-            }
-            p.note #how {
-                "Drag to move. Use " kbd { "Ctrl" } " and the mouse wheel to zoom. Point at or tap anything for details. "
-                "Keyboard: left and right select the next event, up and down stay on the same node, "
-                kbd { "+" } " and " kbd { "-" } " zoom, " kbd { "0" } " shows the incident, "
-                kbd { "f" } " shows the full run."
-            }
-            div.unseen #announcer role="status" aria-live="polite" {}
+        div.opening {
+            (run_view::picture())
+            (run_view::timeline(&model.header.drill, &below))
         }
     }
 }
 
-/// The hatch patterns: vertical for a paused process, crossed for a crashed one, diagonal for
-/// isolated nodes.
-const PATTERNS: &str = r#"
-<pattern id="h-stalled" width="5" height="5" patternUnits="userSpaceOnUse"><path d="M2.5 0V5" stroke="var(--hatch)" stroke-width="1.4"/></pattern>
-<pattern id="h-crashed" width="8" height="8" patternUnits="userSpaceOnUse"><path d="M0 0 8 8M8 0 0 8" stroke="var(--hatch)" stroke-width="1.3"/></pattern>
-<pattern id="h-isolated" width="7" height="7" patternUnits="userSpaceOnUse"><path d="M-1.75 1.75 1.75-1.75M0 7 7 0M5.25 8.75 8.75 5.25" stroke="var(--hatch)" stroke-width="1.2"/></pattern>
-<pattern id="h-partly" width="18" height="18" patternUnits="userSpaceOnUse"><path d="M0 18 18 0" stroke="var(--hatch)" stroke-width="1.2"/></pattern>
-"#;
-
-fn events_section(model: &Model, left_out: usize) -> Markup {
-    html! {
-        section aria-labelledby="events" {
-            h2 #events { "Events" }
-            div.tools {
-                input #find type="search" placeholder="Search the log lines" aria-label="Search the log lines" size="28";
-                select #who aria-label="Node" {
-                    option value="-1" { "All nodes" }
-                    @for node in model.nodes() {
-                        option value=(node.number) { (node.name) }
-                    }
-                }
-                label.check { input #everything type="checkbox"; "Include details" }
-                label.check { input #in-view type="checkbox"; "Only events in the visible timeline" }
-                span.where #count role="status" {}
-            }
-            div.events tabindex="0" role="region" aria-labelledby="events" {
-                table {
-                    (sections::table_head(&["After first fault", "Node", "Event (in Redis's words)"].map(sections::Column::Words)))
-                    tbody #rows {}
-                }
-                button #more type="button" hidden { "Show more" }
-            }
-            @if left_out > 0 {
-                p.note {
-                    (left_out) " detail events are not included in this file. The event log contains them."
-                }
+fn events_section(left_out: usize) -> Markup {
+    let note = html! {
+        @if left_out > 0 {
+            p.note {
+                (left_out) " detail events are not included in this file. The event log contains them."
             }
         }
-    }
+    };
+    run_view::events("After first fault", &note)
 }
 
 /// The CSS class, the symbol and the name of a verdict.

@@ -1,119 +1,238 @@
-//! Collects all suspicions and cut links with their times, for the small picture of the cluster beside the timeline.
+//! How the cluster, and each node's view of it, changed during a run. `script/moment.js` replays that up to one time.
+//!
+//! The checkers' model already follows each node's table. We compare a node's table with its last one after each of its
+//! records, so that a page gets only the changes.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
+use indexmap::IndexSet;
 use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
-use redrill_sim::trace::{Event, FaultEvent, FaultSource, NodeNumber, ProcessChange, Trace};
+use redrill_sim::checkers::cluster_model::{NodeModel, Process};
+use redrill_sim::contact::BusContact;
+use redrill_sim::trace::{Event, Header, NodeNumber, Phase, Record, Trace};
 use serde::Serialize;
 
 /// More nodes do not fit into the picture.
-const MOST_NODES: usize = 16;
+const MOST_NODES: usize = 200;
 
 /// With more, the file would be large, and a part of them would mislead.
-const MOST_SPANS: usize = 20_000;
+const MOST_CHANGES: usize = 60_000;
 
-/// From this node, to that one, start, end.
-type Span = (NodeNumber, NodeNumber, u64, u64);
+/// The master or -1, the mark (none, PFAIL, FAIL, not in the table), the config epoch, and the index of the slots.
+type Belief = (i32, u8, u64, usize);
 
-/// `report.js` reads these fields by their name.
+/// The process, `cluster_state:ok`, whether it is in sync with a master, and the current epoch.
+type State = (&'static str, bool, bool, u64);
+
+/// `script/types.d.ts` describes these fields.
 #[derive(Default, Serialize)]
 pub(super) struct Moments {
-    suspicions: Vec<Span>,
-    cuts: Vec<Span>,
+    began: u64,
+    zones: Vec<String>,
+    nodes: Vec<Place>,
+    clients: Vec<Place>,
+    slots: Vec<String>,
+    first: Vec<Belief>,
+    beliefs: Vec<(u64, NodeNumber, NodeNumber, Belief)>,
+    states: Vec<(u64, NodeNumber, &'static str, bool, bool, u64)>,
+    links: Vec<(u64, NodeNumber, NodeNumber, bool)>,
+    elections: Vec<(u64, NodeNumber, u16)>,
+    votes: Vec<(u64, NodeNumber, NodeNumber, bool)>,
+}
+
+#[derive(Serialize)]
+struct Place {
+    name: String,
+    zone: usize,
+    host: Option<String>,
+}
+
+/// Follows the model from the start of the drill on.
+struct Collector {
+    moments: Moments,
+    slots: IndexSet<String, rustc_hash::FxBuildHasher>,
+    /// By observer and peer.
+    beliefs: Vec<Vec<Belief>>,
+    states: Vec<Option<State>>,
+    /// The log does not say which epochs a node finds in its first state file. The cluster has formed, so they are those
+    /// that the peers have themselves.
+    first_epochs: Vec<u64>,
 }
 
 impl Moments {
-    /// `None` if there is too much to draw.
+    /// `None` if there is too much to draw, or if the cluster did not form.
     pub(super) fn of(trace: &Trace) -> Option<Self> {
-        let count = trace.header.nodes.len();
-        if count > MOST_NODES {
+        let header = &trace.header;
+        if header.nodes.len() > MOST_NODES {
             return None;
         }
-        let end_us = trace
-            .records
-            .last()
-            .map_or(0, |it| it.at_us)
-            .saturating_add(1);
-        let mut model = ClusterModel::new(&trace.header);
-        let mut all = Self::default();
-        // The indexes of the spans that have not ended.
-        let mut suspects: BTreeMap<(NodeNumber, NodeNumber), usize> = BTreeMap::new();
-        let mut faults: BTreeMap<FaultSource, std::ops::Range<usize>> = BTreeMap::new();
-        for record in trace.records.iter().filter(|it| it.event.data().is_none()) {
-            let at_us = record.at_us;
-            match (record.event.fault(), &record.event) {
-                (
-                    Some(FaultEvent::Began {
-                        source, targets, ..
-                    }),
-                    _,
-                ) => {
-                    let first = all.cuts.len();
-                    let links = targets
-                        .cut
-                        .iter()
-                        .filter(|(from, to)| usize::from(*from.max(to)) < count);
-                    all.cuts
-                        .extend(links.map(|(from, to)| (*from, *to, at_us, end_us)));
-                    faults.insert(source, first..all.cuts.len());
-                }
-                (Some(FaultEvent::Ended(source)), _) => {
-                    faults
-                        .remove(&source)
-                        .into_iter()
-                        .flatten()
-                        .for_each(|it| all.cuts[it].3 = at_us);
-                }
-                (
-                    _,
-                    Event::Process {
-                        node,
-                        change: ProcessChange::Crashed(_),
-                    },
-                ) => {
-                    for (_, index) in suspects.range((*node, 0)..=(*node, NodeNumber::MAX)) {
-                        all.suspicions[*index].3 = at_us;
-                    }
-                    suspects.retain(|pair, _| pair.0 != *node);
-                }
-                (_, Event::Node { node, fact }) => match opinion(fact, &model) {
-                    Some((other, true)) => {
-                        suspects.entry((*node, other)).or_insert_with(|| {
-                            all.suspicions.push((*node, other, at_us, end_us));
-                            all.suspicions.len() - 1
-                        });
-                    }
-                    Some((other, false)) => suspects
-                        .remove(&(*node, other))
-                        .into_iter()
-                        .for_each(|it| all.suspicions[it].3 = at_us),
-                    None => {}
-                },
-                _ => {}
-            }
-            if all.cuts.len() + all.suspicions.len() > MOST_SPANS {
-                return None;
-            }
+        let (mut model, mut contact) = (ClusterModel::new(header), BusContact::new(header));
+        let (mut collector, mut links) = (None, Vec::new());
+        let about_cluster = |record: &&Record| record.event.data().is_none();
+        for record in trace.records.iter().filter(about_cluster) {
             model.apply(record);
+            if let Some(change) = contact.change(record) {
+                for (pairs, is_cut) in [(&change.lost, true), (&change.regained, false)] {
+                    links.extend(
+                        pairs
+                            .iter()
+                            .map(|&(from, to)| (record.at_us, from, to, is_cut)),
+                    );
+                }
+            }
+            if record.event.begins(Phase::Disturb) {
+                collector = Some(Collector::new(&model, record.at_us));
+            } else if let Some(collector) = &mut collector {
+                collector.note(record, &model);
+                if collector.moments.beliefs.len() + links.len() > MOST_CHANGES {
+                    return None;
+                }
+            }
         }
-        Some(all)
+        let collector = collector?;
+        Some(Self {
+            links,
+            slots: collector.slots.into_iter().collect(),
+            ..collector.moments
+        })
+    }
+
+    /// The event log has only the addresses of the nodes, and not the names of their hosts.
+    pub(super) fn name_hosts(&mut self, hosts: &[Option<String>]) {
+        for (node, host) in self.nodes.iter_mut().zip(hosts) {
+            node.host = host.clone().or(node.host.take());
+        }
     }
 }
 
-/// The node that a fact is about, and whether it is suspected from now on.
-fn opinion(fact: &Fact, model: &ClusterModel<'_>) -> Option<(NodeNumber, bool)> {
-    if let Fact::PossiblyFailing { node, .. }
-    | Fact::MarkedFailing { node, .. }
-    | Fact::FailReceived { node, .. } = fact
-    {
-        return Some((model.number(*node)?, true));
+impl Collector {
+    fn new(model: &ClusterModel<'_>, began_us: u64) -> Self {
+        let header = model.header();
+        let clients = header.clients.iter().map(|client| Place {
+            name: client.name.clone(),
+            zone: client.zone,
+            host: None,
+        });
+        let mut collector = Self {
+            moments: Moments {
+                began: began_us,
+                zones: header.zones.clone(),
+                nodes: places(header),
+                clients: clients.collect(),
+                ..Moments::default()
+            },
+            slots: IndexSet::default(),
+            beliefs: Vec::new(),
+            states: vec![None; header.nodes.len()],
+            first_epochs: model.nodes().map(|(_, node)| node.config_epoch).collect(),
+        };
+        let own = model
+            .nodes()
+            .map(|(number, node)| collector.table_of(number, node)[usize::from(number)]);
+        collector.moments.first = own.collect();
+        collector.beliefs = vec![collector.moments.first.clone(); header.nodes.len()];
+        for (number, node) in model.nodes() {
+            collector.look_at(began_us, number, node);
+        }
+        collector
     }
-    let (Fact::NoLongerPossiblyFailing { node }
-    | Fact::FailCleared { node, .. }
-    | Fact::NodeRemoved { node }) = fact
-    else {
-        return None;
-    };
-    Some((model.number(*node)?, false))
+
+    fn note(&mut self, record: &Record, model: &ClusterModel<'_>) {
+        let (Event::Node { node, .. } | Event::Process { node, .. }) = record.event else {
+            return;
+        };
+        if let Event::Node { fact, .. } = &record.event {
+            self.note_election(record.at_us, node, fact, model);
+        }
+        if let Some(seen) = model.node(node) {
+            self.look_at(record.at_us, node, seen);
+        }
+    }
+
+    fn note_election(
+        &mut self,
+        at_us: u64,
+        node: NodeNumber,
+        fact: &Fact,
+        model: &ClusterModel<'_>,
+    ) {
+        if let Fact::ElectionStarted { needed, .. } = fact {
+            self.moments.elections.push((at_us, node, *needed));
+        } else if let Fact::VoteGranted { to, .. } | Fact::VoteRefused { to, .. } = fact
+            && let Some(candidate) = model.number(*to)
+        {
+            let is_granted = matches!(fact, Fact::VoteGranted { .. });
+            self.moments
+                .votes
+                .push((at_us, node, candidate, is_granted));
+        }
+    }
+
+    fn look_at(&mut self, at_us: u64, number: NodeNumber, node: &NodeModel) {
+        let process = match node.process {
+            Process::Running => "running",
+            Process::Stalled => "paused",
+            Process::Down | Process::Unknown => "down",
+        };
+        let state = (
+            process,
+            node.state_ok,
+            node.master_link_up,
+            node.current_epoch,
+        );
+        if self.states[usize::from(number)].replace(state) != Some(state) {
+            let (process, is_ok, is_in_sync, epoch) = state;
+            (self.moments.states).push((at_us, number, process, is_ok, is_in_sync, epoch));
+        }
+        let table = self.table_of(number, node);
+        let before = &mut self.beliefs[usize::from(number)];
+        for ((peer, belief), before) in (0..).zip(table).zip(before) {
+            if std::mem::replace(before, belief) != belief {
+                self.moments.beliefs.push((at_us, number, peer, belief));
+            }
+        }
+    }
+
+    fn table_of(&mut self, observer: NodeNumber, node: &NodeModel) -> Vec<Belief> {
+        let mut slots = vec![Vec::new(); self.first_epochs.len()];
+        for range in node.view.slots.ranges() {
+            if let Some(owned) = slots.get_mut(usize::from(range.owner)) {
+                owned.push(range.slots.to_string());
+            }
+        }
+        let beliefs = (0..).zip(slots).map(|(number, slots)| {
+            let peer = node.view.peer(number);
+            let (master, epoch) = if number == observer {
+                (node.replica_of, node.config_epoch)
+            } else if peer.config_epoch == 0 {
+                (peer.replica_of, self.first_epochs[usize::from(number)])
+            } else {
+                (peer.replica_of, peer.config_epoch)
+            };
+            let marks = [peer.suspected, peer.failed, !peer.known];
+            let mark = marks
+                .iter()
+                .rposition(|has| *has)
+                .map_or(0, |index| index as u8 + 1);
+            let slots = self.slots.insert_full(slots.join(", ")).0;
+            (master.map_or(-1, i32::from), mark, epoch, slots)
+        });
+        beliefs.collect()
+    }
+}
+
+/// An address shows a host only if some nodes share it, and others do not.
+fn places(header: &Header) -> Vec<Place> {
+    let hosts: Vec<&str> = (header.nodes.iter())
+        .map(|node| node.address.rsplit_once(':').map_or("", |(host, _)| host))
+        .collect();
+    let different = BTreeSet::from_iter(&hosts).len();
+    let shows_hosts = 1 < different && different < hosts.len();
+    let places = header.nodes.iter().zip(&hosts).map(|(node, host)| Place {
+        name: node.name.clone(),
+        zone: node.zone,
+        host: shows_hosts.then(|| (*host).to_owned()),
+    });
+    places.collect()
 }

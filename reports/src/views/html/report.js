@@ -1,6 +1,7 @@
-"use strict";
-(() => {
-  const D = JSON.parse(document.getElementById("run").textContent);
+// The timeline and the list of events. `script/types.d.ts` has its `Timeline` and its hooks.
+// @ts-nocheck
+export const mountTimeline = (data, hooks) => {
+  let D = data;
   const by = (id) => document.getElementById(id);
   const escape = (text) => String(text).replace(/[&<>"']/g, (c) => "&#" + c.charCodeAt(0) + ";");
   const clamp = (value, low, high) => Math.min(Math.max(value, low), high);
@@ -46,9 +47,10 @@
   const word = (index) => D.strings[index];
   const many = (count, noun) => count + " " + noun + (count === 1 ? "" : "s");
 
-  const events = D.events.map(([time, node, kind, important, level, text, short, note, about, group], index) => ({
+  const readEvents = () => D.events.map(([time, node, kind, important, level, text, short, note, about, group], index) => ({
     index, time, node, kind, important: important === 1, level, text: word(text), short: word(short), note: note < 0 ? "" : word(note), about, group,
   }));
+  let events = readEvents();
   // Lists names like Model::listed: up to six, otherwise the first four.
   const listed = (numbers) => {
     const names = numbers.map((number) => D.nodes[number].short);
@@ -187,13 +189,14 @@
     right = W - 14;
     hits = [];
     let y = 8, out = "";
-    const activeFaults = [];
+    const activeFaults = [], bars = [];
     const area = (l, t, r, b, html) => hits.push({ l, t, r: Math.max(r, l + 3), b, html });
 
     // Faults. Many similar ones share a row with one label.
     const rows = [], similar = [], faultsTop = y;
-    const faultBand = ([from, to, lasts, all], t, b, isSingle) => {
+    const faultBand = ([from, to, lasts, all, step], t, b, isSingle) => {
       const [l, r] = part(from, to);
+      if (step !== null) bars.push({ step, from, to, lasts, words: all, l, t, r, b });
       out += rect(l, t, Math.max(r, l + 3), b, "var(--fault-bar)") + rect(l, t, l + 3, b, "var(--fault)");
       area(l, t, r, b, `<div class="when">${at(from)}${lasts ? " to " + at(to) + ", " + duration(to - from) : ""}</div><b>${escape(all)}</b>`);
       activeFaults.push([l, r, isSingle && from >= view.from, isSingle && lasts && to <= view.to]);
@@ -290,7 +293,7 @@
       if (zero) out += rect(px - textWidth(words, true) / 2 - 3, y + 2, px + textWidth(words, true) / 2 + 3, y + 18, "var(--paper)");
       out += text(px, y + 13, words, zero ? "b" : "soft", anchor);
     }
-    if (isWide) out += text(left - 12, y + 13, "since first fault", "soft", "end");
+    if (isWide) out += text(left - 12, y + 13, "since " + D.since, "soft", "end");
     y += 22;
 
     // Slots come before the nodes, so that an outage is on the first screen in a cluster of any size.
@@ -317,7 +320,7 @@
         if (isWritten) {
           const only = unserved === row.count;
           if (isolated || contested || !only && unserved) out += rect(l + 3, y + 1.5, l + 9 + textWidth(words, true), y + 14.5, "var(--paper)");
-          out += `<text x="${(l + 6).toFixed(1)}" y="${y + 12}" font-size="11" class="b"${only ? ' style="fill:var(--on-unserved)"' : ""}>${escape(words)}</text>`;
+          out += `<text x="${(l + 6).toFixed(1)}" y="${y + 12}" font-size="11" class="b${only ? " on-unserved" : ""}">${escape(words)}</text>`;
         }
         if (isWritten) before = words;
         else if (words !== before && r - l > 2) before = "";
@@ -380,6 +383,8 @@
     by("paint").innerHTML = under + out + cursorRing();
     by("where").textContent = at(view.from) + " to " + at(view.to);
     drawOverview(W);
+    drawPlayhead();
+    hooks.onDraw?.(bars, (view.to - view.from) / (right - left));
     if (inList.checked) list();
   };
 
@@ -576,36 +581,12 @@
     overview.innerHTML = out;
   };
 
-  // -- the cluster at one moment ------------------------------------------------------------
-  const moment = by("moment");
-  const drawMoment = (us) => {
-    if (!D.moments) return;
-    const now = (spans, from) => spans.filter((span) => span[from] <= us && us < span[from + 1]);
-    const order = D.zones.flatMap((zone) => zone.nodes);
-    const place = (number, radius = 1) => {
-      const angle = 2 * Math.PI * (order.indexOf(number) + .5) / order.length;
-      return [110 + 72 * radius * Math.sin(angle), 75 - 52 * radius * Math.cos(angle)];
-    };
-    // Each direction has the half of the line that is nearer to its end.
-    const arrow = ([from, to], start, colour, more) => {
-      const [[x1, y1], [x2, y2]] = [place(from), place(to)], end = 1 - 10 / Math.hypot(x2 - x1, y2 - y1);
-      return line(x1 + (x2 - x1) * start, y1 + (y2 - y1) * start, x1 + (x2 - x1) * end, y1 + (y2 - y1) * end, colour, more);
-    };
-    const cuts = now(D.moments.cuts, 2), suspicions = now(D.moments.suspicions, 2);
-    let out = `<marker id="head" viewBox="0 0 6 6" refX="5" refY="3" markerWidth="5" markerHeight="5" orient="auto"><path d="M0 0 6 3 0 6z" fill="var(--fault)"/></marker>`;
-    for (const cut of cuts) out += arrow(cut, .5, "var(--soft)", 'stroke-width="3" stroke-dasharray="2 3"');
-    for (const suspicion of suspicions) out += arrow(suspicion, 0, "var(--fault)", 'stroke-width="1.3" marker-end="url(#head)"');
-    for (const number of order) {
-      const node = D.nodes[number], [px, py] = place(number), [tx, ty] = place(number, 1.3);
-      const [role] = now(node.roles, 1), [problem] = now(node.problems, 1);
-      const shape = (fill) => role && role[0] === 2 ? `<circle cx="${px}" cy="${py}" r="8" fill="${fill}"/>` : rect(px - 8, py - 8, px + 8, py + 8, fill);
-      out += shape(problem && problem[0] < 2 || !role ? "var(--gone)" : ROLE[role[0]]) + (problem && problem[0] < 2 ? shape(`url(#h-${PROBLEM[problem[0]]})`) : "");
-      out += text(tx, ty + 4, fit(node.short, 36, false, 10, true), "", "middle", 10);
-    }
-    moment.firstElementChild.innerHTML = out;
-    moment.lastElementChild.textContent = `${at(us)}. Square: master. Circle: replica. Arrow: suspects. Dotted: cut link.`;
-    moment.classList.toggle("aside", x(us) > (left + right) / 2);
-    moment.hidden = false;
+  // -- the present time ---------------------------------------------------------------------
+  let now = null;
+  const isAtPlayhead = (px) => now !== null && Math.abs(px - x(now)) < 7;
+  const drawPlayhead = () => {
+    const px = now !== null && seen(now, now) ? x(now) : -10;
+    for (const end of ["x1", "x2"]) by("playhead").setAttribute(end, px);
   };
 
   // -- mouse, touch and keyboard ------------------------------------------------------------
@@ -644,11 +625,17 @@
   let drag = null;
   main.addEventListener("pointerdown", (event) => {
     if (event.button !== 0) return;
-    drag = { at: event.clientX, from: view.from, to: view.to, moved: false };
+    drag = { at: event.clientX, from: view.from, to: view.to, moved: false, scrubs: isAtPlayhead(position(event)[0]) };
     main.setPointerCapture(event.pointerId);
   });
   main.addEventListener("pointermove", (event) => {
     const [px, py] = position(event);
+    main.classList.toggle("scrubbing", drag ? drag.scrubs : isAtPlayhead(px));
+    if (drag?.scrubs) {
+      tip.hidden = true;
+      hooks.onTime(clamp(time(px), view.from, view.to));
+      return;
+    }
     if (drag) {
       const shift = event.clientX - drag.at;
       if (Math.abs(shift) > 3) drag.moved = true;
@@ -661,7 +648,6 @@
       }
     }
     showTip(hitAt(px, py), px, py);
-    drawMoment(clamp(time(px), view.from, view.to));
   });
   main.addEventListener("pointerup", (event) => {
     main.classList.remove("panning");
@@ -670,7 +656,7 @@
       const hit = hitAt(px, py);
       if (hit && hit.events) { cursor = hit.events[0]; scheduleDraw(); }
       showTip(hit, px, py);
-      drawMoment(clamp(time(px), view.from, view.to));
+      hooks.onTime(hit?.events ? Math.ceil(hit.events.at(-1).time / 1000) * 1000 : clamp(time(px), view.from, view.to));
     }
     drag = null;
   });
@@ -729,7 +715,7 @@
     draw();
     const hit = hits.find((hit) => hit.events && hit.events.includes(event));
     if (hit) showTip({ events: [event] }, hit.px, hit.py);
-    drawMoment(event.time);
+    hooks.onTime(Math.ceil(event.time / 1000) * 1000);
     announcer.textContent = (event.node < 0 ? "" : D.nodes[event.node].name + ", ") + at(event.time) + ": " + event.text + (event.note ? " (" + event.note + ")" : "");
   };
   main.addEventListener("keydown", (event) => {
@@ -795,6 +781,32 @@
   });
 
   new ResizeObserver(scheduleDraw).observe(chart);
-  draw();
-  list();
-})();
+  const showAll = () => {
+    const chosen = who.value;
+    who.replaceChildren(who.options[0], ...D.nodes.map((node, number) => new Option(node.name, number)));
+    who.value = chosen < D.nodes.length ? chosen : -1;
+    draw();
+    list();
+  };
+  showAll();
+
+  return {
+    at,
+    events: () => events,
+    showTime(us) {
+      const hasMoved = us !== now;
+      now = us;
+      if (hasMoved && (us < view.from || us > view.to)) show(us - (view.to - view.from) / 4, us + (view.to - view.from) * 3 / 4);
+      drawPlayhead();
+    },
+    // A view that the user has chosen stays. So does any view while a fault is dragged, or the fault would slip.
+    load(data) {
+      const isDefault = view.from === D.window[0] && view.to === D.window[1];
+      D = data;
+      events = readEvents();
+      cursor = null;
+      if (isDefault && !chart.classList.contains("held") || view.from >= D.run[1]) [view.from, view.to] = D.window;
+      showAll();
+    },
+  };
+};

@@ -9,7 +9,7 @@ use redrill_sim::scenario::{AnyMeasure, Unit};
 use super::data::Data;
 use super::histogram::histogram;
 use super::sections::{Column, card, explanations, table};
-use super::{RunReport, events_section, outcome_words, page, timeline_section};
+use super::{RUN_STYLES, RunReport, events_section, opening, outcome_words, page};
 use crate::drawing::model::Model;
 use crate::results::summary::{DrillOutcome, Failure, Summary, by_result, measure_key};
 use crate::text::{counted, grouped};
@@ -55,14 +55,14 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
         (super::sections::head(&summary.drill, summary.question.as_deref()))
         main {
             (super::lead::headline_of_runs(&assessment, &basis(report)))
-            @if let Some((model, _)) = &worst { (timeline_section(model)) }
+            @if let Some((model, _)) = &worst { (opening(model)) }
             (super::lead::of_runs(&assessment, &facts(summary)))
             (super::sections::command(report.command))
             (verdicts(summary))
             (super::advice::repair(summary.repair()))
             (failed_seeds(summary))
             (distributions(summary))
-            @if let Some((model, data)) = &worst { (events_section(model, data.left_out)) }
+            @if let Some((_, data)) = &worst { (events_section(data.left_out)) }
             (all_measures(summary))
         }
         footer {
@@ -71,7 +71,7 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
         }
         @if let Some((_, data)) = &worst { (data.scripts()) }
     };
-    page(&title, "", &body)
+    page(&title, RUN_STYLES[1], &body)
 }
 
 fn facts(summary: &Summary) -> String {

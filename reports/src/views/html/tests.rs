@@ -112,7 +112,7 @@ fn names_in_a_drill_cannot_inject_markup() {
     let scripts = texts(&document, "script");
     assert_eq!(scripts.len(), 2, "only our own scripts");
     assert!(scripts[0].starts_with("{\"origin\""));
-    assert_eq!(scripts[1], SCRIPT);
+    assert_eq!(scripts[1], script::of_report());
     assert_eq!(document.select(&Selector::parse("img").unwrap()).count(), 0);
     assert!(serde_json::from_str::<serde_json::Value>(&scripts[0]).is_ok());
     assert!(!page.contains("<img"));

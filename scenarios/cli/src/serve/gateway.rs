@@ -101,7 +101,7 @@ pub(super) async fn run_port(
 }
 
 /// The usual cause is the limit of open files. The connection waits in the kernel until another one has ended.
-pub(super) async fn cannot_accept(error: &std::io::Error) {
+pub(crate) async fn cannot_accept(error: &std::io::Error) {
     static WARNING: std::sync::Once = std::sync::Once::new();
     WARNING.call_once(|| {
         output::message(&format!(

@@ -6,7 +6,7 @@
 //! With `--client` there is no second thread and no clock: see [`simulated`].
 
 mod arguments;
-mod browsers;
+pub(crate) mod browsers;
 mod conductor;
 mod control;
 mod gateway;
@@ -31,6 +31,7 @@ use tokio::sync::{oneshot, watch};
 pub(crate) use self::arguments::ServeArguments;
 use self::conductor::Steering;
 use self::control::Outside;
+pub(crate) use self::gateway::cannot_accept;
 use self::real_time::{RealTime, Rehearsal};
 use self::repeat::History;
 use self::requests::Control;
@@ -198,7 +199,7 @@ fn run_and_report(
 }
 
 /// A random password of 128 bits.
-fn secret() -> Result<String, String> {
+pub(crate) fn secret() -> Result<String, String> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes)
         .map_err(|error| format!("the system gives no random numbers: {error}"))?;

@@ -1,0 +1,161 @@
+//! The parts of a page that show one run: the cluster at a moment, the timeline and the events. The script fills them.
+//!
+//! `report.html` has them once. `redrill lab` has the same frames, and gets a [`LiveRun`] after each edit.
+
+use maud::{Markup, PreEscaped, html};
+
+use super::data::Data;
+use super::{RunReport, lead, sections};
+use crate::drawing::model::Model;
+use crate::results::summary::{Assessment, RunSummary};
+
+/// The hatch patterns: vertical for a paused process, crossed for a crashed one, diagonal for
+/// isolated nodes.
+const PATTERNS: &str = r#"
+<pattern id="h-stalled" width="5" height="5" patternUnits="userSpaceOnUse"><path d="M2.5 0V5" stroke="var(--hatch)" stroke-width="1.4"/></pattern>
+<pattern id="h-crashed" width="8" height="8" patternUnits="userSpaceOnUse"><path d="M0 0 8 8M8 0 0 8" stroke="var(--hatch)" stroke-width="1.3"/></pattern>
+<pattern id="h-isolated" width="7" height="7" patternUnits="userSpaceOnUse"><path d="M-1.75 1.75 1.75-1.75M0 7 7 0M5.25 8.75 8.75 5.25" stroke="var(--hatch)" stroke-width="1.2"/></pattern>
+<pattern id="h-partly" width="18" height="18" patternUnits="userSpaceOnUse"><path d="M0 18 18 0" stroke="var(--hatch)" stroke-width="1.2"/></pattern>
+"#;
+
+/// The heads of the lines between nodes. `picture.css` gives them their colours.
+const ARROWS: &str = r#"<marker id="arrow-replicates" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="9" markerHeight="9" markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>
+<marker id="arrow-vote" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="10" markerHeight="10" markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>
+<marker id="arrow-cut" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="9" markerHeight="9" markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>"#;
+
+/// What a page needs to show another run. The texts are HTML.
+#[derive(Clone, Debug)]
+pub struct LiveRun {
+    /// The verdict and the three answers.
+    pub answers: String,
+    pub explanations: String,
+    pub legend: String,
+    /// JSON for the script. Its times count from the start of the drill.
+    pub data: String,
+}
+
+impl LiveRun {
+    /// `hosts` has the name of the host of each node.
+    #[must_use]
+    pub fn of(run: &RunReport<'_>, summary: &RunSummary, hosts: &[Option<String>]) -> Self {
+        let model = Model::new(run.trace, run.findings, run.measures);
+        let limits = run.all_expectations();
+        let assessment = Assessment::new([summary], &limits);
+        let basis =
+            html! { "Seed " (model.header.seed) " on " (model.header.nodes_in_words()) "." };
+        let answers = html! {
+            (lead::headline_of_runs(&assessment, &basis))
+            (lead::answers(&assessment))
+        };
+        let explanations = html! {
+            (sections::explanations(run.explanations))
+            p.note { "What to do: " (assessment.to_do()) }
+        };
+        Self {
+            answers: answers.into_string(),
+            explanations: explanations.into_string(),
+            legend: sections::legend(&model).into_string(),
+            data: Data::of(&model, run.trace).for_lab(run.trace, hosts).json(),
+        }
+    }
+
+    /// The empty frames of the picture, and those of the timeline and the events.
+    #[must_use]
+    pub fn frames() -> [String; 2] {
+        let (legend, nothing) = (html! { div #legend {} }, html! {});
+        let rest = html! { (timeline("the drill", &legend)) (events("Time", &nothing)) };
+        [picture().into_string(), rest.into_string()]
+    }
+}
+
+pub(super) fn picture() -> Markup {
+    html! {
+        div.player {
+            button #play type="button" { "Play" }
+            button #previous type="button" { "Previous event" }
+            button #next type="button" { "Next event" }
+            input #time type="range" min="0" max="0" step="1" value="0" aria-label="The present time";
+            output #now for="time" aria-live="off" {}
+            select #speed aria-label="Speed" {
+                option value="0.1" { "0.1×" }
+                option value="1" { "1×" }
+                option value="3" selected { "3×" }
+                option value="10" { "10×" }
+            }
+        }
+        div.picture #picture role="group" aria-label="The cluster at the present time" aria-describedby="caption" {
+            div.zones #zones {}
+            svg.links #links aria-hidden="true" { defs { (PreEscaped(ARROWS)) } g.lines {} }
+        }
+        div.below {
+            p #caption {}
+            p.keys aria-hidden="true" {
+                span.replicates { "replication" } span.lags { "link down" } span.cut { "cut" } span.vote { "vote" }
+                span.pfail { "PFAIL" } span.fail { "FAIL" }
+            }
+        }
+        ol.last-lines #lines aria-label="The last lines of the log" {}
+    }
+}
+
+/// `below` follows the plot.
+pub(super) fn timeline(drill: &str, below: &Markup) -> Markup {
+    html! {
+        section aria-labelledby="timeline" {
+            h2.unseen #timeline { "Timeline" }
+            div.tools {
+                button #in type="button" { "Zoom in" }
+                button #out type="button" { "Zoom out" }
+                button #earlier type="button" { "Earlier" }
+                button #later type="button" { "Later" }
+                button #incident type="button" { "Incident" }
+                button #whole type="button" { "Whole run" }
+                label.check { input #details type="checkbox"; "Show all events" }
+                span.where #where aria-live="off" {}
+            }
+            div.chart #chart {
+                svg.overview #overview role="img" aria-label="The whole run; drag to select a part" {}
+                svg.main #main tabindex="0" role="application"
+                    aria-label=(format!("Timeline of {drill}"))
+                    aria-describedby="how" {
+                    defs { (PreEscaped(PATTERNS)) }
+                    g #paint {}
+                    line.playhead #playhead y1="0" y2="100%" {}
+                }
+                div.tip #tip hidden {}
+                (below)
+            }
+            p.note #how {
+                "Click to set the time, and drag to move. Use " kbd { "Ctrl" } " and the mouse wheel to zoom. Point at or tap anything for details. "
+                "Keyboard: left and right select the next event, up and down stay on the same node, "
+                kbd { "+" } " and " kbd { "-" } " zoom, " kbd { "0" } " shows the incident, "
+                kbd { "f" } " shows the full run."
+            }
+            div.unseen #announcer role="status" aria-live="polite" {}
+        }
+    }
+}
+
+/// `time` is the title of the first column.
+pub(super) fn events(time: &str, below: &Markup) -> Markup {
+    html! {
+        section aria-labelledby="events" {
+            h2 #events { "Events" }
+            div.tools {
+                input #find type="search" placeholder="Search the log lines" aria-label="Search the log lines" size="28";
+                select #who aria-label="Node" { option value="-1" { "All nodes" } }
+                label.check { input #everything type="checkbox"; "Include details" }
+                label.check { input #in-view type="checkbox"; "Only events in the visible timeline" }
+                span.where #count role="status" {}
+            }
+            div.events tabindex="0" role="region" aria-labelledby="events" {
+                table {
+                    (sections::table_head(&[time, "Node", "Event (in Redis's words)"].map(sections::Column::Words)))
+                    tbody #rows {}
+                }
+                button #more type="button" hidden { "Show more" }
+            }
+            (below)
+        }
+    }
+}

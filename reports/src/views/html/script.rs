@@ -1,0 +1,34 @@
+//! The script of a page, as one text.
+//!
+//! Its modules import each other, so that `tsc` can check their types. A page that works from a file cannot load modules, and
+//! redrill must build without Node.js. So we join them here, and leave out their `import` and `export`. The price: their names
+//! share one scope, and a module must follow those whose classes and constants it needs while it starts.
+
+/// What shows a run.
+const RUN: [&str; 9] = [
+    include_str!("report.js"),
+    include_str!("script/dom.js"),
+    include_str!("script/moment.js"),
+    include_str!("script/card.js"),
+    include_str!("script/links.js"),
+    include_str!("script/layout.js"),
+    include_str!("script/picture.js"),
+    include_str!("script/player.js"),
+    include_str!("script/run.js"),
+];
+
+/// The modules that show a run, followed by those of one page.
+#[must_use]
+pub fn script_with(own: &[&str]) -> String {
+    let mut script = "\"use strict\";\n(() => {\n".to_owned();
+    let lines = RUN.iter().chain(own).flat_map(|module| module.lines());
+    for line in lines.filter(|line| !line.starts_with("import ")) {
+        script.push_str(line.strip_prefix("export ").unwrap_or(line));
+        script.push('\n');
+    }
+    script + "})();\n"
+}
+
+pub(super) fn of_report() -> String {
+    script_with(&[include_str!("script/main.js")])
+}

@@ -1,0 +1,150 @@
+//! A command for one node at one time.
+//!
+//! We add it as a step to a copy of the drill, and run that until the reply has come. If the command may have changed something,
+//! the copy becomes the drill. Otherwise it is dropped.
+
+use redrill::Drill;
+use redrill::sim::live::{Progress, Setup, run_steered};
+use redrill::sim::operator::may_have_worked;
+use redrill::sim::recorder::Answer;
+use redrill::sim::scenario::Trigger;
+use redrill::sim::scenario::commands::{needs_other_commands, only_asks};
+use redrill::sim::scenario::passwords::shown_command;
+use serde::{Deserialize, Serialize};
+
+use super::edit::Edit;
+use super::state::{Lab, State};
+
+/// The console keeps so many commands, and so many bytes of each reply.
+const MOST_EXCHANGES: usize = 100;
+const MOST_REPLY_BYTES: usize = 50_000;
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Question {
+    node: String,
+    command: String,
+    at_ms: u32,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Exchange {
+    node: String,
+    command: String,
+    at_ms: u32,
+    reply: String,
+    is_error: bool,
+    is_step: bool,
+}
+
+impl Question {
+    fn as_step(&self, state: &State, is_optional: bool) -> Result<Drill, String> {
+        let edit = Edit::Command {
+            node: self.node.clone(),
+            command: self.command.trim().to_owned(),
+            at_ms: self.at_ms,
+            is_optional,
+        };
+        state.edited(&edit, None)
+    }
+}
+
+pub(super) fn ask(lab: &Lab, question: &Question) -> Result<(), String> {
+    if needs_other_commands(&question.command) {
+        return Err(
+            "each command gets a new connection, so this one would have no effect".to_owned(),
+        );
+    }
+    let (copy, asked) = {
+        let state = lab.state();
+        let scenario = state.current.drill.scenario();
+        if !scenario
+            .cluster
+            .nodes
+            .iter()
+            .any(|node| node.name == question.node)
+        {
+            return Err(format!("there is no node {:?}", question.node));
+        }
+        if u64::from(question.at_ms) * 1000 >= scenario.duration_us {
+            return Err(over());
+        }
+        (question.as_step(&state, true)?, state.wanted())
+    };
+    let answer = answer_to_last_step(&copy, asked.seed)?;
+    let is_step = !only_asks(&question.command) && may_have_worked(answer.failed, &answer.text);
+    lab.change(|state| {
+        if state.wanted() != asked {
+            return Err("the drill changed while the command ran. Send it again".to_owned());
+        }
+        if is_step {
+            // Without a reply, as after SHUTDOWN, a step that is not optional would make each run inconclusive.
+            let drill = question.as_step(state, answer.failed)?;
+            state.history.change(drill.text().to_owned(), None);
+            state.take(drill);
+        }
+        if state.console.len() >= MOST_EXCHANGES {
+            state.console.pop_front();
+        }
+        state.console.push_back(Exchange {
+            node: question.node.clone(),
+            command: shown_command(&question.command),
+            at_ms: question.at_ms,
+            reply: shortened(answer.text),
+            is_error: answer.failed,
+            is_step,
+        });
+        Ok(())
+    })
+}
+
+fn over() -> String {
+    "the drill is over at this time, and has undone its faults. Go back, or set a longer `duration`"
+        .to_owned()
+}
+
+/// Runs a drill without its last step until it is time for that, and then adds it, because only a step that is added keeps its answer.
+fn answer_to_last_step(drill: &Drill, seed: u64) -> Result<Answer, String> {
+    let mut scenario = drill.scenario().clone();
+    // Steps for the states of nodes follow the written ones.
+    let last = scenario
+        .steps
+        .iter()
+        .rposition(|step| step.trigger != Trigger::Before);
+    let last = last.ok_or("the drill has no step")?;
+    let step = scenario.steps.remove(last);
+    let mut answer = None;
+    let run = run_steered(
+        &scenario,
+        seed,
+        &Setup::fastest(&scenario),
+        &mut |mut controls| {
+            controls.hold(last as u16);
+            if let Trigger::At { at_us, .. } = step.trigger
+                && controls.form()
+            {
+                controls.advance_to(controls.now_us() + at_us);
+                let number = controls.add_step(step.clone());
+                while controls.is_in_drill() && controls.progress(number) != Progress::Over {
+                    controls.tick();
+                }
+                answer = controls.take_answer(number);
+            }
+            controls.abort()
+        },
+    );
+    run.map_err(|error| error.to_string())?;
+    answer.ok_or_else(|| {
+        "the command could not be sent. Check its quotes and placeholders".to_owned()
+    })
+}
+
+fn shortened(mut reply: String) -> String {
+    if let Some(end) = (MOST_REPLY_BYTES..reply.len()).find(|end| reply.is_char_boundary(*end)) {
+        let more = reply.len() - end;
+        reply.truncate(end);
+        reply.push_str(&format!("\n(and {more} more bytes)"));
+    }
+    reply
+}

@@ -1,0 +1,145 @@
+//! Where the drill of the lab comes from, and where it can be saved.
+//!
+//! Only the command line chooses files. A text from the page may name the recordings that the first text named, and no others.
+
+use std::path::{Path, PathBuf};
+
+use redrill::internal::named_files;
+use redrill::{Drill, InvalidDrill, RealServers};
+
+use crate::{Exit, files};
+
+const STARTER: &str = include_str!("starter.toml");
+
+#[derive(Debug)]
+pub(super) struct Document {
+    /// Its name in commands and downloads. The recordings that it names are relative to it.
+    pub(super) path: PathBuf,
+    pub(super) servers: RealServers,
+    /// The bytes that the file had when we last read or wrote it. `None` if the drill has no file of its own.
+    on_disk: Option<Vec<u8>>,
+    /// The text that was opened, saved or downloaded last.
+    saved: String,
+    named_files: Vec<String>,
+}
+
+/// Why a text is no drill for the lab.
+#[derive(Debug)]
+pub(super) enum Rejection {
+    Invalid(InvalidDrill),
+    /// It names this file.
+    NamesFile(String),
+}
+
+impl Document {
+    pub(super) fn open(
+        drill: Option<&Path>,
+        cluster: Option<&Path>,
+        servers: RealServers,
+    ) -> Result<(Self, Drill), Exit> {
+        let changes = crate::changes(cluster, None, &[]);
+        let read = match drill {
+            Some(path) => Drill::from_file_on(path, &changes, servers.clone()),
+            None if cluster.is_some() => {
+                Drill::from_text(Path::new("lab.toml"), "", &changes, servers.clone())
+            }
+            None => Drill::from_text(Path::new("lab.toml"), STARTER, &[], servers.clone()),
+        };
+        let read = files::checked(read)?;
+        let file = drill.filter(|path| path.is_file());
+        // Another file would decide the settings and scale the times, so no edit would do what it says.
+        let (text, file) = match read.merged_with_its_cluster() {
+            Some(merged) => (merged, None),
+            None => (read.text().replace("\r\n", "\n"), file),
+        };
+        let without_file = || PathBuf::from(format!("{}.toml", read.file_name()));
+        let document = Self {
+            path: file.map_or_else(without_file, Path::to_owned),
+            servers,
+            on_disk: file.and_then(|path| std::fs::read(path).ok()),
+            named_files: named_files(&text),
+            saved: text,
+        };
+        let drill = Drill::from_text(
+            &document.path,
+            &document.saved,
+            &[],
+            document.servers.clone(),
+        )?;
+        Ok((document, drill))
+    }
+
+    pub(super) fn parse(&self, text: &str) -> Result<Drill, Rejection> {
+        let mut named = named_files(text).into_iter();
+        if let Some(other) = named.find(|path| !self.named_files.contains(path)) {
+            return Err(Rejection::NamesFile(other));
+        }
+        Drill::from_text(&self.path, text, &[], self.servers.clone()).map_err(Rejection::Invalid)
+    }
+
+    pub(super) const fn has_file(&self) -> bool {
+        self.on_disk.is_some()
+    }
+
+    pub(super) fn is_saved(&self, text: &str) -> bool {
+        self.saved == text
+    }
+
+    pub(super) fn downloaded(&mut self, text: &str) {
+        if !self.has_file() {
+            text.clone_into(&mut self.saved);
+        }
+    }
+
+    /// The file keeps its line ends and its permissions.
+    pub(super) fn save(&mut self, text: &str) -> Result<(), String> {
+        let shown = self.path.display();
+        let known = self.on_disk.as_ref();
+        let known = known.ok_or("This drill has no file of its own. Download it.")?;
+        if std::fs::read(&self.path).ok().as_ref() != Some(known) {
+            return Err(format!(
+                "{shown} has changed since the lab read it, so it was not overwritten. Download the drill."
+            ));
+        }
+        let permissions = self
+            .path
+            .metadata()
+            .map_err(|error| files::cannot_write(&self.path, &error))?
+            .permissions();
+        if permissions.readonly() {
+            return Err(format!("{shown} is read-only. Download the drill."));
+        }
+        let has_crlf = known.windows(2).any(|pair| pair == b"\r\n");
+        let written = if has_crlf {
+            text.replace('\n', "\r\n")
+        } else {
+            text.to_owned()
+        };
+        files::write_text(&self.path, &written)?;
+        // Some file systems have no permissions.
+        let _ = std::fs::set_permissions(&self.path, permissions);
+        self.on_disk = Some(written.into_bytes());
+        text.clone_into(&mut self.saved);
+        Ok(())
+    }
+}
+
+impl Rejection {
+    pub(super) fn in_words(&self) -> String {
+        match self {
+            Self::Invalid(invalid) => {
+                let messages = invalid
+                    .errors
+                    .iter()
+                    .take(3)
+                    .map(redrill::Diagnostic::message);
+                messages.collect::<Vec<_>>().join("; ")
+            }
+            Self::NamesFile(path) => {
+                format!(
+                    "the page cannot open a file such as {path:?}. Put that into a drill file, and start the lab with it"
+                )
+            }
+        }
+    }
+}

@@ -1,0 +1,141 @@
+// Handles on the faults of the timeline: drag a fault or its end, or use the arrow keys.
+
+import { element, find } from "run/dom.js";
+import { newGesture } from "./server.js";
+
+/** A drag changes times in steps of this, and an arrow key by ten times as much. */
+const GRID_MS = 100;
+
+/** A command has no length, but its handle needs one, pixels. */
+const LEAST_WIDTH = 14;
+
+export class Handles {
+  /**
+   * By step. They stay while the timeline is drawn again, and so do the focus and a drag.
+   * @type {Map<number, {bar: FaultBar, whole: HTMLElement, end: HTMLElement}>}
+   */
+  #steps = new Map();
+  /** @type {LabState["handles"]} */
+  allowed = [];
+  #usPerPixel = 1;
+  #server;
+
+  /** @param {import("./server.js").Server} server */
+  constructor(server) {
+    this.#server = server;
+  }
+
+  /**
+   * @param {FaultBar[]} bars
+   * @param {number} usPerPixel
+   */
+  draw(bars, usPerPixel) {
+    this.#usPerPixel = usPerPixel;
+    const chart = find("chart", HTMLElement);
+    const top = find("main", SVGElement).getBoundingClientRect().top - chart.getBoundingClientRect().top - chart.clientTop;
+    const shown = new Set();
+    for (const bar of bars.filter(({ step }) => this.allowed[step])) {
+      // A step for pods can cause several faults. The first one has its handles.
+      if (shown.has(bar.step)) continue;
+      shown.add(bar.step);
+      const handle = this.#steps.get(bar.step) ?? this.#create(bar);
+      handle.bar = bar;
+      const width = Math.max(bar.r - bar.l, LEAST_WIDTH);
+      place(handle.whole, bar.l, top + bar.t, width, bar.b - bar.t);
+      place(handle.end, bar.l + width - LEAST_WIDTH / 2, top + bar.t, LEAST_WIDTH, bar.b - bar.t);
+      handle.whole.title = `Step ${bar.step + 1}: ${bar.words}. Drag it, or use the arrow keys. Delete removes it.`;
+      handle.end.title = `The end of step ${bar.step + 1}. Drag it, or use the arrow keys.`;
+      handle.end.hidden = !this.allowed[bar.step].canResize;
+    }
+    for (const [step, { whole, end }] of this.#steps) {
+      if (shown.has(step) || chart.classList.contains("held")) continue;
+      if (document.activeElement === whole || document.activeElement === end) find("main", SVGElement).focus({ preventScroll: true });
+      whole.remove();
+      end.remove();
+      this.#steps.delete(step);
+    }
+  }
+
+  /** @param {FaultBar} bar */
+  #create(bar) {
+    const { step } = bar;
+    const handle = { bar, whole: element("button", "handle"), end: element("button", "handle end") };
+    /** @type {() => (byMs: number) => Edit} */
+    const move = () => (byMs) => ({ kind: "move", step, byMs });
+    /** @type {() => (byMs: number) => Edit} */
+    const resize = () => {
+      const oldMs = onGrid((handle.bar.to - handle.bar.from) / 1000);
+      return (byMs) => ({ kind: "resize", step, lastsMs: Math.max(oldMs + byMs, GRID_MS) });
+    };
+    this.#listen(handle.whole, step, move);
+    this.#listen(handle.end, step, resize);
+    find("main", SVGElement).before(handle.whole, handle.end);
+    this.#steps.set(step, handle);
+    return handle;
+  }
+
+  /**
+   * @param {HTMLElement} button
+   * @param {number} step
+   * @param {() => (byMs: number) => Edit} begin Gives the edits of one gesture.
+   */
+  #listen(button, step, begin) {
+    button.addEventListener("pointerdown", (start) => {
+      if (start.button === 0) this.#drag(button, start, begin());
+    });
+    /** @type {{gesture: number, edit: (byMs: number) => Edit, byMs: number} | null} */
+    let pressed = null;
+    button.addEventListener("keydown", (event) => {
+      const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+      if (direction) {
+        // Keys can come faster than pictures, so they add up, as the moves of a drag do.
+        pressed ??= { gesture: newGesture(), edit: begin(), byMs: 0 };
+        pressed.byMs += direction * GRID_MS * (event.shiftKey ? 1 : 10);
+        this.#server.send({ request: "edit", edit: pressed.edit(pressed.byMs), gesture: pressed.gesture });
+      } else if (event.key === "Delete" || event.key === "Backspace") {
+        this.#server.send({ request: "edit", edit: { kind: "remove", step } });
+      }
+      if (direction || event.key === "Backspace") event.preventDefault();
+      if (!direction && event.key !== "Shift") pressed = null;
+    });
+    for (const name of ["blur", "pointerdown"]) button.addEventListener(name, () => (pressed = null));
+  }
+
+  /**
+   * @param {HTMLElement} button
+   * @param {PointerEvent} start
+   * @param {(byMs: number) => Edit} edit
+   */
+  #drag(button, start, edit) {
+    const [chart, gesture, usPerPixel] = [find("chart", HTMLElement), newGesture(), this.#usPerPixel];
+    const listening = new AbortController();
+    let sentMs = 0;
+    const move = (/** @type {PointerEvent} */ now) => {
+      const byMs = onGrid(((now.clientX - start.clientX) * usPerPixel) / 1000);
+      if (byMs === sentMs) return;
+      sentMs = byMs;
+      this.#server.send({ request: "edit", edit: edit(byMs), gesture });
+    };
+    const end = () => {
+      listening.abort();
+      chart.classList.remove("held");
+    };
+    chart.classList.add("held");
+    button.setPointerCapture(start.pointerId);
+    button.addEventListener("pointermove", move, { signal: listening.signal });
+    button.addEventListener("lostpointercapture", end, { signal: listening.signal });
+  }
+}
+
+/** @param {number} ms */
+function onGrid(ms) {
+  return Math.round(ms / GRID_MS) * GRID_MS;
+}
+
+/**
+ * @param {HTMLElement} box
+ * @param {number[]} pixels Left, top, width and height.
+ */
+function place(box, ...pixels) {
+  [box.style.left, box.style.top, box.style.width, box.style.height] = pixels.map((length) => `${length}px`);
+}

@@ -1,0 +1,56 @@
+// The bar at the top: the library, three settings, undo and redo.
+
+import { find } from "run/dom.js";
+
+/**
+ * @param {import("./server.js").Server} server
+ * @param {Setup} setup
+ */
+export function mountSettings(server, setup) {
+  const library = find("library", HTMLSelectElement);
+  library.hidden = !setup.library.length;
+  library.append(...setup.library.map(({ name, question }) => new Option(`${name}: ${question}`, name)));
+  library.addEventListener("change", () => {
+    if (library.value) server.send({ request: "library", name: library.value });
+  });
+  library.addEventListener("blur", () => (library.value = ""));
+
+  const timeout = find("node-timeout", HTMLInputElement);
+  timeout.addEventListener("change", () => {
+    if (timeout.value && timeout.reportValidity()) server.send({ request: "edit", edit: { kind: "node-timeout", ms: timeout.valueAsNumber } });
+  });
+  const persistence = find("persistence", HTMLSelectElement);
+  persistence.addEventListener("change", () => {
+    server.send({ request: "edit", edit: { kind: "persistence", persistence: persistence.value } });
+  });
+  const engine = find("engine", HTMLSelectElement);
+  engine.append(...setup.engines.map((name) => new Option(name)));
+  engine.disabled = setup.hasServers;
+  if (setup.hasServers) engine.title = "The server of --server decides this";
+  engine.addEventListener("change", () => server.send({ request: "edit", edit: { kind: "engine", engine: engine.value } }));
+
+  for (const request of /** @type {const} */ (["undo", "redo"])) {
+    find(request, HTMLButtonElement).addEventListener("click", () => server.send({ request }));
+  }
+  addEventListener("keydown", (event) => {
+    // A field has its own undo. That of the drill's text is ours, because the page changes that text too.
+    const isInField = event.target instanceof HTMLInputElement && event.target.type !== "range";
+    const key = event.key.toLowerCase();
+    if (isInField || !(event.ctrlKey || event.metaKey) || (key !== "z" && key !== "y")) return;
+    event.preventDefault();
+    server.send({ request: key === "y" || event.shiftKey ? "redo" : "undo" });
+  });
+}
+
+/** @param {LabState} state */
+export function showSettings(state) {
+  const timeout = find("node-timeout", HTMLInputElement);
+  // While the user types a number, other changes of the state must not replace it.
+  if (document.activeElement !== timeout) timeout.valueAsNumber = state.current.nodeTimeout;
+  find("persistence", HTMLSelectElement).value = state.current.persistence;
+  const engine = find("engine", HTMLSelectElement);
+  if (![...engine.options].some((option) => option.value === state.current.engine)) engine.append(new Option(state.current.engine));
+  engine.value = state.current.engine;
+  find("undo", HTMLButtonElement).ariaDisabled = String(!state.canUndo);
+  find("redo", HTMLButtonElement).ariaDisabled = String(!state.canRedo);
+}

@@ -1,0 +1,149 @@
+//! The thread that runs the drill: first the seed of the picture, then further ones. An edit cancels what it makes useless.
+
+use std::cell::Cell;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use redrill::reports::html::LiveRun;
+use redrill::reports::summary::{RunSummary, explanations};
+use redrill::sim::panics;
+use redrill::{Drill, FinishedRun};
+use serde_json::json;
+
+use super::state::{Lab, RunId, Shown, State, Variant};
+
+/// Each variant runs with the seeds below this.
+pub(super) const SEEDS: u64 = 20;
+
+const PROGRESS_EVERY: Duration = Duration::from_millis(200);
+
+struct Task {
+    run: RunId,
+    drill: Arc<Drill>,
+    has_picture: bool,
+}
+
+struct Done {
+    summary: RunSummary,
+    /// JSON.
+    picture: Option<String>,
+}
+
+pub(super) fn work(lab: &Lab) {
+    loop {
+        let task = lab.wait_for(next_task);
+        // A defect in one run must not leave the page waiting for ever.
+        match panics::catch(|| task.run(lab)).and_then(|result| result) {
+            Ok(None) => {}
+            Ok(Some(done)) => lab.change(|state| task.keep(done, state)),
+            Err(why) => lab.change(|state| {
+                for variant in task.variants(state) {
+                    variant.failure = Some(why.clone());
+                }
+            }),
+        }
+    }
+}
+
+fn next_task(state: &State) -> Option<Task> {
+    let task = |variant: &Variant, seed, has_picture| Task {
+        run: RunId {
+            variant: variant.id,
+            seed,
+        },
+        drill: Arc::clone(&variant.drill),
+        has_picture,
+    };
+    if !state.is_shown() && state.current.failure.is_none() {
+        return Some(task(&state.current, state.seed, true));
+    }
+    let variants = [Some(&state.current), state.pinned.as_ref()]
+        .into_iter()
+        .flatten();
+    variants
+        .filter(|variant| variant.failure.is_none())
+        .find_map(|variant| {
+            let seed = (0..SEEDS).find(|seed| !variant.runs.contains_key(seed))?;
+            Some(task(variant, seed, false))
+        })
+}
+
+impl Task {
+    /// `None` if it was cancelled.
+    fn run(&self, lab: &Lab) -> Result<Option<Done>, String> {
+        let last_report = Cell::new(Instant::now());
+        let goes_on = |share: f64| {
+            if self.has_picture && last_report.get().elapsed() >= PROGRESS_EVERY {
+                last_report.set(Instant::now());
+                lab.change(|state| state.progress = share);
+            }
+            next_task(&lab.state())
+                .is_some_and(|next| next.run == self.run && next.has_picture == self.has_picture)
+        };
+        let picture = OnceLock::new();
+        let draw = |run: &FinishedRun<'_>| {
+            if let Some(json) = self
+                .has_picture
+                .then(|| picture_of(run, &self.drill))
+                .flatten()
+            {
+                picture.get_or_init(|| json);
+            }
+        };
+        let summary = self
+            .drill
+            .simulate_watched(self.run.seed, self.has_picture, &goes_on, &draw);
+        let Some(summary) = summary.map_err(|error| error.to_string())? else {
+            return Ok(None);
+        };
+        let picture = picture.into_inner();
+        if self.has_picture && picture.is_none() {
+            return Err(summary
+                .error
+                .unwrap_or_else(|| "the run has no result".to_owned()));
+        }
+        Ok(Some(Done { summary, picture }))
+    }
+
+    /// A variant that was pinned can still be the current one.
+    fn variants<'s>(
+        &self,
+        state: &'s mut State,
+    ) -> impl Iterator<Item = &'s mut Variant> + use<'s> {
+        let id = self.run.variant;
+        let both = [Some(&mut state.current), state.pinned.as_mut()];
+        both.into_iter()
+            .flatten()
+            .filter(move |variant| variant.id == id)
+    }
+
+    fn keep(&self, done: Done, state: &mut State) {
+        for variant in self.variants(state) {
+            variant.runs.insert(self.run.seed, done.summary.clone());
+        }
+        if let Some(json) = done.picture {
+            state.shown = Some(Shown {
+                run: self.run,
+                json: json.into(),
+            });
+        }
+    }
+}
+
+/// `Picture` in `page/types.d.ts`.
+fn picture_of(run: &FinishedRun<'_>, drill: &Drill) -> Option<String> {
+    let explanations = explanations(std::slice::from_ref(run.summary));
+    let scenario = drill.scenario();
+    let hosts = (0..scenario.cluster.nodes.len())
+        .map(|node| Some(scenario.deployment.host(node)?.name.clone()));
+    let hosts: Vec<Option<String>> = hosts.collect();
+    let live = LiveRun::of(&run.report_data(&explanations)?, run.summary, &hosts);
+    let texts = json!({
+        "answers": live.answers,
+        "explanations": live.explanations,
+        "legend": live.legend,
+        "traceHash": run.summary.trace_hash,
+        "namedHosts": hosts.iter().flatten().collect::<Vec<_>>(),
+    });
+    Some(format!("{{\"texts\":{texts},\"data\":{}}}", live.data))
+}

@@ -1,0 +1,54 @@
+//! Edits of drills as people write them. `tests/browser` has the tests of the page.
+
+use serde_json::{Value, json};
+
+use super::edit::Edit;
+
+fn edited(text: &str, edit: Value) -> String {
+    let edit: Edit = serde_json::from_value(edit).unwrap();
+    let edited = edit.apply(text).unwrap();
+    redrill::Drill::parse(&edited).unwrap();
+    edited
+}
+
+fn stall_at(at_ms: u32) -> Value {
+    json!({"kind": "fault", "fault": "stall", "targets": ["m1"], "atMs": at_ms, "lastsMs": 2000})
+}
+
+#[test]
+fn a_setting_is_changed_however_its_key_is_written() {
+    for text in [
+        "config.cluster-node-timeout = 2000 # ms\n",
+        "config = { cluster-node-timeout = 2000 }\n",
+        "[config]\n# why\n\"cluster-node-timeout\" = 2000\n",
+    ] {
+        let edit = json!({"kind": "node-timeout", "ms": 3000});
+        assert_eq!(edited(text, edit), text.replace("2000", "3000"));
+    }
+}
+
+#[test]
+fn a_step_joins_a_list_of_steps() {
+    let text = edited("step = [{ at = '1s', crash = 'r2' }]\n", stall_at(2500));
+    let added = r#"{ at = "2.5s", stall = "m1", for = "2s" }]"#;
+    assert!(text.trim_end().ends_with(added), "{text}");
+}
+
+#[test]
+fn the_drill_gets_longer_only_if_a_step_does_not_fit() {
+    assert!(edited("duration = '10s'\n", stall_at(7000)).starts_with("duration = '10s'"));
+    assert!(edited("duration = '10s'\n", stall_at(9000)).starts_with("duration = \"26s\""));
+}
+
+#[test]
+fn the_comment_before_a_removed_step_stays() {
+    let text = "duration = '9s'\n# one\n[[step]]\nat = '1s'\ncrash = 'r1'\n# two\n[[step]]\nat = '2s'\ncrash = 'r2'\n";
+    for step in [0, 1] {
+        let text = edited(text, json!({"kind": "remove", "step": step}));
+        assert_eq!(text.matches("[[step]]").count(), 1);
+        assert!(
+            text.contains("# one\n") && text.contains("# two\n"),
+            "{text}"
+        );
+    }
+}
