@@ -723,3 +723,15 @@ fn a_master_that_cannot_read_its_state_file_has_failed_and_is_named_once() {
     let damaged = failures.filter(|it| it.words.contains("is damaged"));
     assert_eq!(damaged.count(), 1);
 }
+
+#[test]
+fn a_takeover_that_rescues_a_cluster_passes_whenever_it_comes() {
+    for at in 10..20 {
+        let takeover = format!(r#"at = "{at}s"; run = "CLUSTER FAILOVER TAKEOVER"; on = "r1""#);
+        let steps = [
+            r#"at = "5s"; crash = ["m1", "m2"]; returns = "never""#,
+            &takeover,
+        ];
+        assert_says(&drill(&steps), true, &["r1 took over by command"]);
+    }
+}

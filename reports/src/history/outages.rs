@@ -10,6 +10,9 @@ use super::{
     Absence, Cause, Failover, Fault, History, Interval, Length, NOTABLE_US, Span, State, Window,
 };
 
+/// `CLUSTER_MAX_REJOIN_DELAY`, and time for the next two turns of the cron.
+const LONGEST_REJOIN_US: u64 = 5_200_000;
+
 /// A time in which slots of a shard were not served.
 #[derive(Debug)]
 pub(crate) struct Outage {
@@ -234,8 +237,19 @@ impl History<'_> {
         let in_time = failovers.rfind(|failover| failover.promotion.at_us <= outage.span.to_us);
         let failover = in_time.or(self.last_failover(outage));
         let since_us = failover.map_or(0, |failover| failover.promotion.at_us);
+        // After a takeover in a minority, the new master waits for a node-timeout by design. That is part of its failover.
+        let is_takeover =
+            in_time.is_some_and(|failover| failover.promotion.how == FailoverKind::Takeover);
+        let is_delay = |stretch: &Stretch| {
+            is_takeover
+                && stretch.state == State::Down(Cause::Rejoining)
+                && stretch.total_us <= LONGEST_REJOIN_US
+        };
         let own = outage.stretches.iter().filter(|stretch| {
-            outage.is_failure() && !stretch.state.is_knock_on() && stretch.span.from_us >= since_us
+            outage.is_failure()
+                && !stretch.state.is_knock_on()
+                && stretch.span.from_us >= since_us
+                && !is_delay(stretch)
         });
         let total_us: u64 = own.clone().map(|stretch| stretch.total_us).sum();
         let longest = own.max_by_key(|stretch| stretch.total_us)?;

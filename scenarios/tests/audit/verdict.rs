@@ -283,7 +283,12 @@ fn check_unexpected_outages(run: &Run) {
             _ if outage.failed_over => continue,
             _ => log.longest(span, |state| state.has_no_running_master(shard)),
         };
-        if !may_be_expected && own_ms > *case.timeouts_ms().end() {
+        // The winner of a takeover may wait for up to 5 s, and two turns of its cron, before it serves.
+        let has_takeover = log
+            .wins_of(shard)
+            .any(|win| span.contains(win.at) && win.how == "takeover");
+        let delay_ms = if has_takeover { 5200.0 } else { 0.0 };
+        if !may_be_expected && own_ms - delay_ms > *case.timeouts_ms().end() {
             let fits = result
                 .unexpected_outages
                 .iter()
