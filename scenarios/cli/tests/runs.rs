@@ -331,10 +331,7 @@ fn a_failing_test_prints_the_command_to_reproduce_it() {
     });
     let message = *panic.unwrap_err().downcast::<String>().unwrap();
     assert!(message.contains("expected < 1 s"), "{message}");
-    assert!(
-        message.contains("redrill run drill.toml --seed"),
-        "{message}"
-    );
+    assert!(message.contains("REDRILL_SEED=1 cargo test "), "{message}");
 }
 
 #[test]

@@ -55,7 +55,6 @@ pub(crate) fn judge(
 /// command that does it again.
 ///
 /// Logs of redrill 0.1 and 0.2 do not contain what the drill expects. Their result is at best inconclusive.
-#[must_use]
 pub fn replay(trace: &Trace, command: &str, each: &(dyn Fn(&FinishedRun<'_>) + Sync)) -> Outcome {
     let header = &trace.header;
     let has_formed = trace

@@ -67,17 +67,6 @@ impl Outcome {
     }
 }
 
-impl Outcome {
-    /// The explanation of the first outage, if the run has failed because no failover ended one.
-    fn why_down(&self, seed: Option<u64>) -> Option<&str> {
-        let mut runs = self.summary.runs.iter();
-        let run = runs.find(|run| Some(run.seed) == seed && !run.unexpected_outages.is_empty())?;
-        let mut outages = run.measures.as_ref()?.outages.iter();
-        let outage = outages.find(|outage| !outage.failed_over && !outage.reason.is_knock_on())?;
-        Some(&outage.explanation)
-    }
-}
-
 /// Seeds whose failures are printed.
 const MAX_SHOWN: usize = 3;
 
@@ -99,6 +88,9 @@ impl fmt::Display for Outcome {
         for (question, answer) in assessment.answers() {
             writeln!(formatter, "  {question} {answer}")?;
         }
+        for explanation in &self.summary.explanations {
+            writeln!(formatter, "{explanation}")?;
+        }
         let mut report = self.report.as_deref();
         let reported_seed = self.summary.worst_seed();
         for (seed, failures) in failed.iter().take(MAX_SHOWN) {
@@ -108,9 +100,6 @@ impl fmt::Display for Outcome {
                     Some(seed) => writeln!(formatter, "seed {seed}: {}", failure.words)?,
                     None => writeln!(formatter, "{}", failure.words)?,
                 }
-            }
-            if let Some(why) = self.why_down(*seed).filter(|_| *seed == reported_seed) {
-                writeln!(formatter, "  why: {why}")?;
             }
             for failure in failures.iter().take(1) {
                 writeln!(formatter, "  repeat: {}", failure.repeat)?;

@@ -70,6 +70,8 @@ impl PartialEq<String> for Reply {
 
 impl PartialEq<i64> for Reply {
     fn eq(&self, other: &i64) -> bool {
+        // `GET` gives a counter as a text.
         *self == Self::Integer(*other)
+            || matches!(self, Self::Text(text) if text.parse() == Ok(*other))
     }
 }

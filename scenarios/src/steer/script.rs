@@ -90,10 +90,18 @@ impl WholeDrill {
     /// The words about an outage advise a key for the step, which `crash` and its like do not take.
     pub(crate) fn advise(&self, summary: &mut RunSummary) {
         let mut outages = summary.measures.iter().flat_map(|run| &run.outages);
-        let is_of_script = outages.any(|outage| outage.step >= Some(self.first_added_step));
-        if is_of_script && !summary.is_down() {
+        let Some(outage) = outages.rfind(|outage| outage.step >= Some(self.first_added_step))
+        else {
+            return;
+        };
+        let advice = if outage.is_open {
+            ". The script returned during this outage: let it wait for the end, or call allow_outage() on the step"
+        } else {
+            ". In a script, call allow_outage() on the step"
+        };
+        if !summary.is_down() {
             for words in &mut summary.unexpected_outages {
-                words.push_str(". In a script, call allow_outage() on the step");
+                words.push_str(advice);
             }
         }
     }

@@ -170,7 +170,7 @@ impl NodeView {
         self.myself().slots()
     }
 
-    /// Whether it is a replica with `master_link_status:up`.
+    /// Whether it is a replica with `master_link_status:up`. In a partition, that stays so until `repl-timeout`.
     ///
     /// ```
     /// # redrill::Drill::parse("config.cluster-node-timeout = 1000")?.script(|cluster| {

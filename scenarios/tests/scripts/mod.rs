@@ -168,7 +168,7 @@ fn a_steered_run_is_judged_like_any_other() {
     };
     let outage = both_die(false);
     assert!(
-        !outage.passed() && outage.to_string().contains("allow_outage()"),
+        !outage.passed() && outage.to_string().contains("returned during this outage"),
         "{outage}"
     );
     both_die(true).assert_valid();
@@ -373,8 +373,19 @@ fn a_wait_that_fails_names_all_dead_nodes_and_why_no_replica_took_over() {
     .to_string();
     assert!(message.contains("Now m1, m2 do not run"), "{message}");
     assert!(message.contains("2 of the 3 masters"), "{message}");
-    let message = run("", |_| Err("no luck".into())).to_string();
-    assert!(!message.contains("why:"), "{message}");
+}
+
+#[test]
+fn an_outage_after_a_failover_is_not_blamed_on_a_missing_one() {
+    let message = run("config.min-replicas-to-write = 1", |cluster| {
+        cluster.crash("m1")?;
+        cluster.wait_for_failover()?;
+        cluster.advance(5 * SECOND);
+        Ok(())
+    })
+    .to_string();
+    assert!(message.contains("also after its failover"), "{message}");
+    assert!(message.contains("min-replicas-to-write"), "{message}");
 }
 
 #[test]

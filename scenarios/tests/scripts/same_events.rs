@@ -227,7 +227,7 @@ fn steer(case: &Case, world: WorldKind, looks: Option<Duration>) -> (Run, String
 
 fn compare(steered: &Run, other: &Run, what: &str) -> Result<(), TestCaseError> {
     // A crash report of a real server differs between runs, and the hash leaves it out.
-    let result = |run: &Run| (run.summary.trace_hash.clone(), run.summary.outcome());
+    let result = |run: &Run| (run.summary.trace_hash, run.summary.outcome());
     if result(steered) == result(other) {
         return Ok(());
     }

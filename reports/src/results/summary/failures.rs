@@ -125,11 +125,15 @@ pub(super) fn unexpected_outages(
         }
         let shard = history.model.name(outage.shard);
         let lasted = Value::from(outage.length).rough_time();
-        let mut words = format!("shard {shard} was down for {lasted}, and no failover ended it");
+        let failover = history.last_failover(outage);
+        let how = if failover.is_some_and(|failover| failover.promotion.at_us < cause.span.to_us) {
+            "also after its failover"
+        } else {
+            "and no failover ended it"
+        };
+        let mut words = format!("shard {shard} was down for {lasted}, {how}");
         if let Some(step) = step.filter(|_| !stays_down) {
-            let has_failover = history
-                .last_failover(outage)
-                .is_some_and(|failover| failover.fault == fault);
+            let has_failover = failover.is_some_and(|failover| failover.fault == fault);
             let expect = if has_failover {
                 "failover"
             } else {

@@ -222,10 +222,7 @@ fn a_script_steers_real_servers_and_its_drill_gives_the_same_events() {
         assert_eq!(cluster.node("m1").master(), Some("r1"));
         Ok(std::fs::write(&path, cluster.drill())?)
     });
-    let hash = |drill: redrill::Drill| {
-        drill.run().unwrap().assert_valid().summary.runs[0]
-            .trace_hash
-            .clone()
-    };
+    let hash =
+        |drill: redrill::Drill| drill.run().unwrap().assert_valid().summary.runs[0].trace_hash;
     assert_eq!(hash(steered), hash(on_servers(&saved)));
 }
