@@ -106,8 +106,8 @@ impl Drill {
     }
 
     /// Runs one seed on this thread, for a page. `goes_on` gets the share of the drill that is done, and can cancel the run,
-    /// which then has no result. `in_detail` adds what `redrill run` adds to a single run, except for a repair, which takes
-    /// many more runs.
+    /// which then has no result. `in_detail` adds what `redrill run` adds to a single run. The search for a repair takes many
+    /// more runs, and cannot be cancelled.
     ///
     /// # Errors
     /// If the drill cannot run.
@@ -116,6 +116,7 @@ impl Drill {
         &self,
         seed: u64,
         in_detail: bool,
+        tries_repairs: bool,
         goes_on: &dyn Fn(f64) -> bool,
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
     ) -> Result<Option<RunSummary>, RunError> {
@@ -142,7 +143,7 @@ impl Drill {
         }
         let each: Each<'_> = &|seen| each(seen.run);
         let end = ScriptEnd::default();
-        Batch::new(self, in_detail, false, each)
+        Batch::new(self, in_detail, tries_repairs, each)
             .judge(seed, ScriptedRun { run, end })
             .map(Some)
     }

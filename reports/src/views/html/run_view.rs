@@ -5,7 +5,7 @@
 use maud::{Markup, PreEscaped, html};
 
 use super::data::Data;
-use super::{RunReport, lead, sections};
+use super::{RunReport, advice, lead, sections};
 use crate::drawing::model::Model;
 use crate::results::summary::{Assessment, RunSummary};
 
@@ -29,6 +29,8 @@ pub struct LiveRun {
     /// The verdict and the three answers.
     pub answers: String,
     pub explanations: String,
+    /// `None` if the cluster needs none.
+    pub repair: Option<String>,
     pub legend: String,
     /// JSON for the script. Its times count from the start of the drill.
     pub data: String,
@@ -47,13 +49,18 @@ impl LiveRun {
             (lead::headline_of_runs(&assessment, &basis))
             (lead::answers(&assessment))
         };
-        let explanations = html! {
-            (sections::explanations(run.explanations))
-            p.note { "What to do: " (assessment.to_do()) }
-        };
+        let repair = run
+            .measures
+            .aftermath
+            .as_ref()
+            .filter(|left| !left.problems.is_empty() || left.is_down);
+        let repair = repair.map(
+            |left| html! { p { (assessment.to_do()) } (advice::repair(left.repair.as_ref())) },
+        );
         Self {
             answers: answers.into_string(),
-            explanations: explanations.into_string(),
+            explanations: sections::explanations(run.explanations).into_string(),
+            repair: repair.map(Markup::into_string),
             legend: sections::legend(&model).into_string(),
             data: Data::of(&model, run.trace).for_lab(run.trace, hosts).json(),
         }

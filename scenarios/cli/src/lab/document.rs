@@ -98,7 +98,7 @@ impl Document {
         let known = known.ok_or("This drill has no file of its own. Download it.")?;
         if std::fs::read(&self.path).ok().as_ref() != Some(known) {
             return Err(format!(
-                "{shown} has changed since the lab read it, so it was not overwritten. Download the drill."
+                "The file {shown} has changed since the lab read it, so it was not overwritten. Download the drill."
             ));
         }
         let permissions = self
@@ -107,7 +107,9 @@ impl Document {
             .map_err(|error| files::cannot_write(&self.path, &error))?
             .permissions();
         if permissions.readonly() {
-            return Err(format!("{shown} is read-only. Download the drill."));
+            return Err(format!(
+                "The file {shown} is read-only. Download the drill."
+            ));
         }
         let has_crlf = known.windows(2).any(|pair| pair == b"\r\n");
         let written = if has_crlf {

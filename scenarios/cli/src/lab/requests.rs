@@ -32,6 +32,7 @@ pub(super) enum Request {
         seed: u64,
         pinned: bool,
     },
+    Repair,
     Pin,
     Unpin,
     Ask(Question),
@@ -66,6 +67,10 @@ impl Request {
                 Ok(())
             }),
             Self::Show { seed, pinned } => lab.change(|state| state.show(seed, pinned)),
+            Self::Repair => lab.change(|state| {
+                state.repaired = Some(state.current.id);
+                Ok(())
+            }),
             Self::Pin | Self::Unpin => lab.change(|state| {
                 state.pinned = matches!(self, Self::Pin).then(|| state.current.clone());
                 Ok(())

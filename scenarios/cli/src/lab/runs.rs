@@ -46,10 +46,11 @@ pub(super) fn work(lab: &Lab) {
 }
 
 fn next_task(state: &State) -> Option<Task> {
-    let task = |variant: &Variant, seed, has_picture| Task {
+    let task = |variant: &Variant, seed, has_picture: bool| Task {
         run: RunId {
             variant: variant.id,
             seed,
+            with_repair: has_picture && state.wanted().with_repair,
         },
         drill: Arc::clone(&variant.drill),
         has_picture,
@@ -82,17 +83,17 @@ impl Task {
         };
         let picture = OnceLock::new();
         let draw = |run: &FinishedRun<'_>| {
-            if let Some(json) = self
-                .has_picture
-                .then(|| picture_of(run, &self.drill))
-                .flatten()
-            {
+            if let Some(json) = self.has_picture.then(|| picture_of(run, self)).flatten() {
                 picture.get_or_init(|| json);
             }
         };
-        let summary = self
-            .drill
-            .simulate_watched(self.run.seed, self.has_picture, &goes_on, &draw);
+        let summary = self.drill.simulate_watched(
+            self.run.seed,
+            self.has_picture,
+            self.run.with_repair,
+            &goes_on,
+            &draw,
+        );
         let Some(summary) = summary.map_err(|error| error.to_string())? else {
             return Ok(None);
         };
@@ -131,9 +132,9 @@ impl Task {
 }
 
 /// `Picture` in `page/types.d.ts`.
-fn picture_of(run: &FinishedRun<'_>, drill: &Drill) -> Option<String> {
+fn picture_of(run: &FinishedRun<'_>, task: &Task) -> Option<String> {
     let explanations = explanations(std::slice::from_ref(run.summary));
-    let scenario = drill.scenario();
+    let scenario = task.drill.scenario();
     let hosts = (0..scenario.cluster.nodes.len())
         .map(|node| Some(scenario.deployment.host(node)?.name.clone()));
     let hosts: Vec<Option<String>> = hosts.collect();
@@ -141,6 +142,8 @@ fn picture_of(run: &FinishedRun<'_>, drill: &Drill) -> Option<String> {
     let texts = json!({
         "answers": live.answers,
         "explanations": live.explanations,
+        "canRepair": live.repair.is_some() && !task.run.with_repair,
+        "repair": live.repair.filter(|_| task.run.with_repair).unwrap_or_default(),
         "legend": live.legend,
         "traceHash": run.summary.trace_hash,
         "namedHosts": hosts.iter().flatten().collect::<Vec<_>>(),

@@ -30,6 +30,8 @@ pub(super) struct State {
     pub(super) current: Variant,
     pub(super) pinned: Option<Variant>,
     pub(super) seed: u64,
+    /// The last variant for which the user has asked for a repair.
+    pub(super) repaired: Option<u64>,
     pub(super) shown: Option<Shown>,
     /// The share of the run for the picture that is done.
     pub(super) progress: f64,
@@ -54,6 +56,7 @@ pub(super) struct Variant {
 pub(super) struct RunId {
     pub(super) variant: u64,
     pub(super) seed: u64,
+    pub(super) with_repair: bool,
 }
 
 /// The last run that has a picture.
@@ -76,10 +79,11 @@ impl Variant {
 
 impl State {
     /// The run that the picture should show.
-    pub(super) const fn wanted(&self) -> RunId {
+    pub(super) fn wanted(&self) -> RunId {
         RunId {
             variant: self.current.id,
             seed: self.seed,
+            with_repair: self.repaired == Some(self.current.id),
         }
     }
 
@@ -115,6 +119,7 @@ impl Lab {
             current: Variant::new(0, drill),
             pinned: None,
             seed: 0,
+            repaired: None,
             shown: None,
             progress: 0.0,
             console: VecDeque::new(),

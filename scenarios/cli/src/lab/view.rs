@@ -1,6 +1,6 @@
 //! The state of the lab as the page gets it: `LabState` in `page/types.d.ts`.
 
-use redrill::reports::summary::{Assessment, RunSummary, command_line};
+use redrill::reports::summary::{Assessment, DrillOutcome, RunSummary, Summary, command_line};
 use redrill::sim::scenario::Measure;
 use redrill::{Diagnostic, LibraryDrill};
 use redrill_node::Engine;
@@ -50,7 +50,7 @@ pub(super) fn of(state: &State, version: u64) -> Value {
         "command": command(state),
         "seed": state.seed,
         "handles": state.current.handles,
-        "shown": state.shown.as_ref().map(|shown| format!("{}/{}", shown.run.variant, shown.run.seed)),
+        "shown": state.shown.as_ref().map(|shown| format!("{:?}", shown.run)),
         "progress": is_running.then_some(state.progress),
         "failure": state.current.failure,
         "current": variant(&state.current),
@@ -88,13 +88,21 @@ fn mistakes(state: &State) -> Vec<Value> {
 fn variant(variant: &Variant) -> Value {
     let scenario = variant.drill.scenario();
     let runs = variant.runs.values();
-    let answers = (!variant.runs.is_empty()).then(|| Assessment::new(runs.clone(), &[]).answers());
+    let summary = Summary::new(
+        scenario,
+        "",
+        &Default::default(),
+        runs.clone().cloned().collect(),
+    );
+    let assessment = (!variant.runs.is_empty()).then(|| summary.assessment());
     json!({
         "id": variant.id,
         "nodeTimeout": scenario.config.cluster_node_timeout_ms,
         "persistence": Persistence::of(&scenario.config),
         "engine": scenario.engine.name(),
-        "answers": answers,
+        "passes": summary.outcome == DrillOutcome::Pass,
+        "headline": assessment.as_ref().map(Assessment::headline),
+        "answers": assessment.as_ref().map(Assessment::answers),
         "points": runs.map(point).collect::<Vec<_>>(),
     })
 }

@@ -6,8 +6,9 @@ import { newGesture } from "./server.js";
 /** A drag changes times in steps of this, and an arrow key by ten times as much. */
 const GRID_MS = 100;
 
-/** A command has no length, but its handle needs one, pixels. */
+/** Pixels. A command has no length, so its handle covers the start of its label. */
 const LEAST_WIDTH = 14;
+const COMMAND_WIDTH = 120;
 
 export class Handles {
   /**
@@ -40,7 +41,7 @@ export class Handles {
       shown.add(bar.step);
       const handle = this.#steps.get(bar.step) ?? this.#create(bar);
       handle.bar = bar;
-      const width = Math.max(bar.r - bar.l, LEAST_WIDTH);
+      const width = Math.max(bar.r - bar.l, this.allowed[bar.step].canResize ? LEAST_WIDTH : COMMAND_WIDTH);
       place(handle.whole, bar.l, top + bar.t, width, bar.b - bar.t);
       place(handle.end, bar.l + width - LEAST_WIDTH / 2, top + bar.t, LEAST_WIDTH, bar.b - bar.t);
       handle.whole.title = `Step ${bar.step + 1}: ${bar.words}. Drag it, or use the arrow keys. Delete removes it.`;

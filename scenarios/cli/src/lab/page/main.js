@@ -37,6 +37,7 @@ class LabPage {
     mountSettings(this.server, setup);
     mountEditor(this.server, setup);
     mountSeeds(this.server);
+    find("suggest", HTMLButtonElement).addEventListener("click", () => this.server.send({ request: "repair" }));
   }
 
   /** @param {LabState} state */
@@ -76,7 +77,8 @@ class LabPage {
     const atMs = this.#mounted?.bench.atMs() ?? Number(sessionStorage.getItem(location.pathname) ?? FIRST_MS);
     const hasMoved = picture.data.origin !== this.#picture?.data.origin;
     this.#picture = picture;
-    for (const id of /** @type {const} */ (["answers", "explanations", "legend"])) find(id, HTMLElement).innerHTML = picture.texts[id];
+    for (const id of /** @type {const} */ (["answers", "explanations", "repair", "legend"])) find(id, HTMLElement).innerHTML = picture.texts[id];
+    find("suggest", HTMLButtonElement).hidden = !picture.texts.canRepair;
     document.body.dataset.traceHash = picture.texts.traceHash;
     if (this.#mounted) this.#mounted.bench.view.load(picture.data);
     else this.#mounted = this.#mount(picture.data, picture.data.origin + atMs * 1000);

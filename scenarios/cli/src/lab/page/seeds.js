@@ -71,9 +71,10 @@ function plot({ current, pinned, seed }, measure, index) {
  * @param {string} name
  * @param {Variant} variant
  */
-function describe(name, { nodeTimeout, persistence, engine, answers }) {
+function describe(name, { nodeTimeout, persistence, engine, passes, headline, answers }) {
   const stored = [...find("persistence", HTMLSelectElement).options].find((option) => option.value === persistence);
   const settings = `: node-timeout ${nodeTimeout} ms, persistence ${stored?.text}, ${engine}`;
   const rows = (answers ?? []).map(([question, answer]) => element("li", "", element("span", "note", question), " ", answer));
-  return element("div", "variant", name && element("p", "", element("b", "", name), settings), element("ul", "", ...rows));
+  const verdict = headline ? element("p", passes ? "valid" : "invalid", `These runs ${passes ? "pass" : "do not pass"}: ${headline}`) : "";
+  return element("div", "variant", name && element("p", "", element("b", "", name), settings), verdict, element("ul", "", ...rows));
 }

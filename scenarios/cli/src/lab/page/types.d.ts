@@ -44,6 +44,9 @@ interface Variant {
   nodeTimeout: number;
   persistence: string;
   engine: string;
+  /** These three are about all runs so far. */
+  passes: boolean;
+  headline: string | null;
   answers: [question: string, answer: string][] | null;
   /** Each has a value for each of `Setup.plotted`, unless that is unknown. */
   points: { seed: number; values: ({ value: number; words: string } | null)[] }[];
@@ -59,8 +62,8 @@ interface Exchange {
 }
 
 interface RunPicture {
-  /** The first three are HTML, in which the server has escaped all names. */
-  texts: { answers: string; explanations: string; legend: string; traceHash: string; namedHosts: string[] };
+  /** The first four are HTML, in which the server has escaped all names. */
+  texts: { answers: string; explanations: string; repair: string; legend: string; canRepair: boolean; traceHash: string; namedHosts: string[] };
   data: RunData;
 }
 
@@ -81,4 +84,4 @@ type LabRequest =
   | { request: "library"; name: string }
   | { request: "show"; seed: number; pinned: boolean }
   | { request: "ask"; node: string; command: string; atMs: number }
-  | { request: "undo" | "redo" | "pin" | "unpin" | "save" | "downloaded" };
+  | { request: "undo" | "redo" | "repair" | "pin" | "unpin" | "save" | "downloaded" };
