@@ -1,0 +1,70 @@
+// Measures the time from an edit to its picture beside `redrill run` for the same text, and the memory after 1,000 edits.
+
+const fs = require("node:fs");
+const { Lab, startBrowser } = require("./lab.js");
+
+const PAIRS = 11;
+
+const drill = (masters) => `duration = "60s"
+cluster.masters = ${masters}
+config.cluster-node-timeout = 5000
+step = [{ at = "5s", crash = "m1", restart-after = "20s" }]
+`;
+
+const median = (values) => values.toSorted((one, other) => one - other)[values.length >> 1];
+
+/** Runs in the page. Returns the milliseconds until the frame with the new picture. */
+function editInPage(ms) {
+  const field = document.getElementById("node-timeout");
+  const began = performance.now();
+  return new Promise((done) => {
+    const observer = new MutationObserver(() => {
+      observer.disconnect();
+      requestAnimationFrame(() => done(performance.now() - began));
+    });
+    observer.observe(document.body, { attributeFilter: ["data-trace-hash"] });
+    field.value = String(ms);
+    field.dispatchEvent(new Event("change"));
+  });
+}
+
+async function compareTimes(browser, masters) {
+  const lab = await Lab.start(browser, { drill: drill(masters) });
+  const [edits, runs] = [[], []];
+  for (let pair = 1; pair <= PAIRS; pair++) {
+    edits.push(await lab.page.evaluate(editInPage, 5000 + pair));
+    await lab.press("Save");
+    // The further seeds would slow the command down.
+    await lab.page.getByText("20 of 20 runs", { exact: true }).waitFor();
+    const began = performance.now();
+    lab.folder.redrill("run", "drill.toml");
+    runs.push(performance.now() - began);
+  }
+  const [edit, run] = [median(edits), median(runs)];
+  console.log(`${2 * masters} nodes: edit ${edit.toFixed(0)} ms, run ${run.toFixed(0)} ms, ratio ${(edit / run).toFixed(2)}`);
+  await lab.close();
+}
+
+async function measureMemory(browser) {
+  const lab = await Lab.start(browser, { drill: drill(3) });
+  const tools = await lab.page.context().newCDPSession(lab.page);
+  for (let edit = 1; edit <= 1000; edit++) {
+    await lab.page.evaluate(editInPage, 5000 + edit);
+    if (![10, 100, 1000].includes(edit)) continue;
+    await tools.send("HeapProfiler.collectGarbage");
+    const heap = (await tools.send("Runtime.getHeapUsage")).usedSize / 1e6;
+    const [, resident] = fs.readFileSync(`/proc/${lab.process.pid}/status`, "utf8").match(/VmRSS:\s+(\d+)/);
+    console.log(`after ${edit} edits: the command ${(resident / 1000).toFixed(0)} MB, the heap of the page ${heap.toFixed(1)} MB`);
+  }
+  await lab.close();
+}
+
+async function measure() {
+  const browser = await startBrowser();
+  await compareTimes(browser, 3);
+  await compareTimes(browser, 30);
+  await measureMemory(browser);
+  await browser.close();
+}
+
+measure();
