@@ -3,6 +3,7 @@
 //! Threads take turns in the order of their ids. A thread that waits stays stopped, and we try its call again when something
 //! has changed. So the order depends only on the simulation.
 
+use std::collections::VecDeque;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::call::{Call, Event, Outcome, Wait};
@@ -24,8 +25,8 @@ pub(super) struct Schedule {
     /// The task that has the turn, or had it last.
     current: Pid,
     turn_ends_ns: i64,
-    /// The task that should take a signal. Linux gives it to the first one that runs.
-    pub(super) urgent: Option<Pid>,
+    /// The tasks that should take a signal. Linux gives it to the first one of its process that runs.
+    pub(super) urgent: VecDeque<Pid>,
     /// When the network has to catch up.
     limit_ns: i64,
     pub(super) next_ns: i64,
@@ -88,7 +89,7 @@ impl Tracer {
 
     fn next_task(&mut self) -> Option<Pid> {
         let (now_ns, current) = (self.clock.now_ns(), self.schedule.current);
-        let urgent = self.schedule.urgent.take();
+        let urgent = self.next_urgent(now_ns);
         let continues = Some(current).filter(|_| now_ns < self.schedule.turn_ends_ns);
         let first = urgent.into_iter().chain(continues);
         let (tid, _) = (first.filter_map(|it| self.tasks.get_key_value(&it)))
@@ -102,6 +103,16 @@ impl Tracer {
         Some(*tid)
     }
 
+    fn next_urgent(&mut self, now_ns: i64) -> Option<Pid> {
+        loop {
+            let tid = self.schedule.urgent.pop_front()?;
+            let task = self.tasks.get(&tid);
+            if task.is_some_and(|task| self.due_ns(task) <= now_ns) {
+                return Some(tid);
+            }
+        }
+    }
+
     fn take_turn(&mut self, tid: Pid, network: &mut dyn Network) -> Result<(), Stuck> {
         let Some((pid, real)) = self.tasks.get(&tid).map(|it| (it.pid, it.real)) else {
             return Ok(());
@@ -112,7 +123,11 @@ impl Tracer {
         };
         let began_ns = self.clock.now_ns();
         self.watchdog.watch(Some((leader, real)));
-        while self.continue_call(tid, network) && self.schedule.urgent.is_none_or(|it| it == tid) {
+        // Only a signal that is sent during this turn ends it.
+        let earlier = self.schedule.urgent.len();
+        let is_interrupted =
+            |urgent: &VecDeque<Pid>| urgent.range(earlier..).any(|other| *other != tid);
+        while self.continue_call(tid, network) && !is_interrupted(&self.schedule.urgent) {
             self.watchdog.note_progress();
             if !self.run_to_call((tid, pid), real) {
                 break;

@@ -140,8 +140,8 @@ impl Tracer {
         for (_, task) in self.tasks.iter_mut().filter(may_get_it) {
             (task.may_have_signals, task.is_woken) = (true, true);
         }
-        if tid.is_none() {
-            self.schedule.urgent = Some(pid);
+        if tid.is_none() && !self.schedule.urgent.contains(&pid) {
+            self.schedule.urgent.push_back(pid);
         }
         self.schedule.local_changes += 1;
     }
