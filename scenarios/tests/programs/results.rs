@@ -336,3 +336,27 @@ fn the_program_that_failed_first_is_the_headline() {
         .client("web", fails(100)));
     assert!(page.contains("invalid\">The client web failed"));
 }
+
+#[test]
+fn a_publisher_does_not_hide_that_its_subscriber_is_stuck() {
+    let errors = |keeps_subscription: bool| {
+        let text = "duration = '4s'\nconverge-within = '6s'\nworkload.clients = []\nconfig.cluster-node-timeout = 500\n\
+                    config.repl-diskless-sync-delay = 0\nstep = [{ at = '1s', crash = 'm1', returns = 'never' }]";
+        let drill = Drill::parse(text)
+            .unwrap()
+            .client("shop", move |cluster| async move {
+                let (mut subscriber, mut publisher) =
+                    (Link::to(0, &cluster), Link::to(1, &cluster));
+                let _ = subscriber.send("SUBSCRIBE news").await;
+                let _kept = keeps_subscription.then_some(subscriber);
+                while !cluster.is_over() {
+                    let _ = cluster.connect(cluster.addresses()[0]).await;
+                    let _ = publisher.send("PUBLISH news x").await;
+                    pause(250).await;
+                }
+            });
+        run(&drill).0.client_errors.concat()
+    };
+    assert!(errors(true).contains("SUBSCRIBE never worked again"));
+    assert_eq!(errors(false), "");
+}

@@ -87,6 +87,12 @@ pub enum End {
 pub const VERBS: [&str; 3] = ["writes", "reads", "sends"];
 
 impl Attempt {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_subscription(&self) -> bool {
+        ["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"].contains(&&*self.command)
+    }
+
     pub(crate) fn new(
         client: ClientNumber,
         node: Option<NodeNumber>,

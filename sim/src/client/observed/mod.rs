@@ -66,6 +66,8 @@ pub(crate) struct ObservedConnection {
     writes: AnsweredWrites,
     /// Replies no longer belong to requests, for example after `SUBSCRIBE`.
     is_opaque: bool,
+    /// Index of the command that has caused that.
+    last_read: Option<usize>,
     has_sent: bool,
 }
 
@@ -174,6 +176,7 @@ impl ObservedConnection {
             queued: Vec::new(),
             writes: AnsweredWrites::default(),
             is_opaque: false,
+            last_read: None,
             has_sent: false,
         }
     }
@@ -201,8 +204,10 @@ impl ObservedConnection {
                     let request = Request::new(log.now_us, &sent.command, log.recorder.len());
                     log.begin(request.attempt(&sent.command, log.client.client, self.node));
                     let kind = request.kind;
+                    let record = request.record;
                     self.unanswered.push_back(request);
                     if kind == RequestKind::ChangesProtocol {
+                        self.last_read = Some(record);
                         return self.stop_reading(None, log);
                     }
                 }
@@ -278,6 +283,13 @@ impl ObservedConnection {
             ClosedBy::Peer => (Outcome::Lost, End::Disconnected, End::Refused),
         };
         log.end(self.connect, of_connect, None);
+        // A subscription that its client gives up must not look like one that a fault has ended.
+        let given_up = self.last_read.take().filter(|_| by == ClosedBy::Client);
+        if let Some(attempt) = given_up.and_then(|record| log.recorder.attempt_mut(record))
+            && attempt.is_subscription()
+        {
+            attempt.ended_us = Some(log.now_us);
+        }
         let queued = std::mem::take(&mut self.queued);
         for request in queued
             .into_iter()

@@ -183,9 +183,27 @@ impl<'a> AllSeries<'a> {
         stops
     }
 
+    /// Whether the program had kept this subscription until the faults, and cannot have renewed it without our seeing that.
+    fn relies_on_subscription(&self, series: &Series<'a>, times: Times) -> bool {
+        let Sent { attempt, at_us, .. } = series.last;
+        let was_given_up = attempt.ended_us.is_some_and(|ended_us| {
+            ended_us > at_us
+                && times
+                    .first_fault_us
+                    .is_none_or(|fault_us| ended_us < fault_us)
+        });
+        let unread = self.by_kind.values().filter(|other| other.is_unread());
+        let mut connections = unread.flat_map(|other| &other.served);
+        attempt.is_subscription()
+            && !was_given_up
+            && connections.all(|other| other.attempt.node == attempt.node)
+    }
+
     fn stop(&self, kind: Kind<'a>, series: &Series<'a>, times: Times) -> Option<Stop<'a>> {
         // We cannot see the work on a connection that we do not read, so there any sign of life counts.
-        let last_success = if series.is_unread() {
+        let last_success = if self.relies_on_subscription(series, times) {
+            None
+        } else if series.is_unread() {
             self.reached
         } else {
             self.worked.get(&kind.shard).copied()
