@@ -57,7 +57,7 @@ pub use known::Known;
 #[doc(hidden)]
 pub use museum::Exhibit;
 #[doc(hidden)]
-pub use programs::{ProgramFailure, ProgramHunt, TriedFaults};
+pub use programs::{ProgramFailure, ProgramHunt, TriedFaults, TriedPairs};
 pub use programs::{ProgramHuntError, ProgramHunted};
 #[doc(hidden)]
 pub use real::{Baseline, BaselineReport, Counts, Origin, Real};
@@ -210,6 +210,8 @@ pub struct HuntReport {
     /// What was tried on programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults: Option<TriedFaults>,
+    #[serde(default, skip_serializing_if = "TriedPairs::is_empty")]
+    pub pairs: TriedPairs,
     /// How much the programs did, and what was not checked, as sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
@@ -218,8 +220,8 @@ pub struct HuntReport {
 /// Version of the format of `hunt.json`.
 const SCHEMA_VERSION: u32 = 1;
 
-/// The same for a hunt with programs. In version 2, its drills had other numbers.
-const SCHEMA_VERSION_OF_PROGRAMS: u32 = 3;
+/// The same for a hunt with programs. In version 2, its drills had other numbers. Version 3 has no `pairs`.
+const SCHEMA_VERSION_OF_PROGRAMS: u32 = 4;
 
 impl HuntReport {
     /// Without the time and the servers.
@@ -231,6 +233,7 @@ impl HuntReport {
             hunted: found.hunted.clone(),
             tolerated: found.tolerated.clone(),
             faults: Some(found.faults.clone()),
+            pairs: found.pairs.clone(),
             caveats: found.caveats(),
             still_broken: regression.map(|it| it.shrunk.alarm.words.clone()).collect(),
             ..Self::default()
@@ -248,7 +251,7 @@ impl HuntReport {
     pub const fn seed_of_drill(&self, number: u64) -> u64 {
         const DRILLS_PER_SEED_IN_0_5: u64 = 48;
         match self.schema_version {
-            SCHEMA_VERSION_OF_PROGRAMS => programs::seed_of_drill(number),
+            3.. => programs::seed_of_drill(number),
             2 => number - number % DRILLS_PER_SEED_IN_0_5,
             _ => number,
         }
@@ -295,6 +298,7 @@ impl HuntReport {
         self.caveats.dedup();
         let faults = self.faults.take().into_iter().chain(other.faults);
         self.faults = faults.reduce(TriedFaults::merged);
+        self.pairs.merge(other.pairs);
         let baselines = self.baseline.take().into_iter().chain(other.baseline);
         self.baseline = baselines.reduce(BaselineReport::merged);
     }
@@ -345,6 +349,7 @@ impl Default for HuntReport {
             kept: None,
             tolerated: Vec::new(),
             faults: None,
+            pairs: TriedPairs::default(),
             caveats: Vec::new(),
             unknown_servers: Vec::new(),
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use redrill::hunt::ProgramHunted;
+use redrill::hunt::{ProgramHunt, ProgramHunted};
 
 use super::*;
 
@@ -289,6 +289,45 @@ fn a_program_that_needs_its_old_master_fails_and_the_result_lists_the_faults_tha
             && text
                 .replace('\n', " ")
                 .contains("Tried: late-reply, lost-write, gone-master."),
+        "{text}"
+    );
+}
+
+/// The broken `book`, beside some kinds of harmless command that a hunt takes for more promising.
+fn with_heartbeats(kinds: usize) -> Drill {
+    drill("").client("shop", move |cluster| async move {
+        for key in ["alive", "cache", "session"].iter().take(kinds) {
+            let _ = Link::to(0, &cluster)
+                .send(&format!("SET {key} 1 EX 5"))
+                .await;
+        }
+        book(cluster, false).await
+    })
+}
+
+#[test]
+fn harmless_commands_never_make_a_broken_program_pass_a_hunt_without_a_limit() {
+    for kinds in 0..=3 {
+        let hunt = ProgramHunt::new(with_heartbeats(kinds));
+        let wants_more = |found: &ProgramHunted| found.hunted.runs == 0 || found.lacks_pairs();
+        let found = hunt
+            .search(&mut (0..), &[], &|| false, &wants_more)
+            .unwrap();
+        assert!(
+            found.to_string().contains("booked twice"),
+            "{kinds}: {found}"
+        );
+    }
+}
+
+#[test]
+fn a_hunt_names_the_pairs_that_its_limit_has_left_out() {
+    let (found, text) = hunt(&with_heartbeats(1), 5);
+    assert!(found.passed() && text.contains("of 15 pairs"), "{text}");
+    assert!(text.contains("APPEND orders: all faults"), "{text}");
+    let (_, text) = hunt(&drill("").client("shop", |cluster| count(cluster, 100)), 5);
+    assert!(
+        text.ends_with("Tried 5 of 5 pairs of a fault and a kind of command."),
         "{text}"
     );
 }

@@ -39,9 +39,10 @@ pub(crate) struct HuntArguments {
     /// The seeds: 500 for the seeds 0 to 499, or a range such as 500..1000.
     #[arg(long, value_name = "N|A..B", conflicts_with = "time")]
     seeds: Option<Seeds>,
-    /// Search for this long, for example 60s or 2h, from the first seed on.
-    #[arg(long = "for", value_name = "TIME", default_value = "60s")]
-    time: Time,
+    /// Search for this long, for example 60s or 2h, from the first seed on. The default is 60s; with --client, the search
+    /// then goes on until each fault has met each kind of command.
+    #[arg(long = "for", value_name = "TIME")]
+    time: Option<Time>,
     /// After the search, take at most this long to compare alarms with the baseline and to shrink their drills.
     #[arg(long, value_name = "TIME", default_value = "10m")]
     follow_up: Time,
@@ -106,6 +107,12 @@ impl FromStr for Time {
 
     fn from_str(text: &str) -> Result<Self, BadTime> {
         redrill::duration(text).map(Self).ok_or(BadTime)
+    }
+}
+
+impl HuntArguments {
+    fn time(&self) -> Duration {
+        self.time.map_or(Duration::from_secs(60), |time| time.0)
     }
 }
 

@@ -124,7 +124,7 @@ pub(super) fn unseen(report: &HuntReport) -> String {
         return report
             .faults
             .as_ref()
-            .map_or_else(String::new, |faults| format!("\n{faults}"));
+            .map_or_else(String::new, |faults| format!("\n{faults}{}", report.pairs));
     }
     let coverage = &report.hunted.coverage;
     let (title, missing) = match report.servers {

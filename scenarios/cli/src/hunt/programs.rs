@@ -1,5 +1,6 @@
 //! `redrill hunt --client`: searches for the faults with which a program fails.
 
+use std::cell::LazyCell;
 use std::fmt::Write as _;
 use std::path::Path;
 use std::sync::Mutex;
@@ -80,16 +81,20 @@ fn search_and_shrink(
     let arguments = search.arguments;
     let progress = progress();
     // The regressions do not use up the time of the search.
-    let mut began = None;
-    let has_time = |_: &u64| {
+    let began = LazyCell::new(Instant::now);
+    // The drills of one shard cannot have all pairs.
+    let covers_all = arguments.time.is_none() && search.shard.is_whole();
+    let wants_more = |found: &ProgramHunted| {
         arguments.seeds.is_some()
-            || began.get_or_insert_with(Instant::now).elapsed() < arguments.time.0
+            || began.elapsed() < arguments.time()
+            || covers_all && found.lacks_pairs()
     };
-    let numbers = search.shard.seeds(search.seeds(1)).take_while(has_time);
+    let numbers = search.shard.seeds(search.seeds(1));
     let found = hunt.search(
         &mut numbers.inspect(|_| progress.inc(1)),
         regressions,
         &|| search.is_stopped(),
+        &wants_more,
     );
     progress.finish_and_clear();
     let mut found = found.or_exit(Exit::NothingRan)?;

@@ -134,7 +134,7 @@ impl Search<'_> {
     fn run(&self, hunt: &mut Hunt, share: u32) -> Result<Hunted, Exit> {
         let jobs = crate::threads(self.arguments.jobs);
         let has_time = self.arguments.seeds.is_none();
-        let end = has_time.then(|| Instant::now() + self.arguments.time.0 / share);
+        let end = has_time.then(|| Instant::now() + self.arguments.time() / share);
         let progress = progress();
         let mut hunted = Hunted::default();
         let per_look = hunt.real().map_or(RUNS_PER_LOOK, |_| REAL_RUNS_PER_LOOK);

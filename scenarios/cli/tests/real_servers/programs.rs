@@ -460,11 +460,37 @@ fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
 }
 
 #[test]
+fn a_hunt_lets_a_suite_get_to_its_end() {
+    needs!(RedisPy);
+    let program = format!("import time\n{COUNTS_TWICE}\ntime.sleep(40)\nexit('a test has failed')");
+    let printed = Drill::new("").with_program(100, "hunt --seeds 1", &program);
+    assert!(printed.contains("a test has failed"), "{printed}");
+}
+
+#[test]
+fn the_main_thread_of_each_program_gets_its_sigterm() {
+    needs!(RedisPy);
+    let program = "import os, signal, socket, threading, time
+stop = threading.Event()
+signal.signal(signal.SIGTERM, lambda *_: stop.set())
+def work():
+    host, port = os.environ['REDRILL_NODES'].split(',')[0].split(':')
+    link = socket.create_connection((host, int(port)))
+    while True:
+        link.sendall(b'INCR b\\r\\n'); link.recv(99); time.sleep(0.2)
+threading.Thread(target=work, daemon=True).start()
+stop.wait()";
+    let drill = Drill::new("");
+    let command = drill.python(program);
+    drill.ends_with(0, &["--client", &command, "--client", &command]);
+}
+
+#[test]
 fn a_merged_hunt_still_says_that_a_program_gave_no_verdict() {
     needs!(RedisPy);
     let drill = Drill::new("");
     let counts = COUNTS_TWICE.replace("== 1", ">= 1");
-    let program = format!("import time\n{counts}\ntime.sleep(99)");
+    let program = format!("import time\n{counts}\ntime.sleep(9999)");
     drill.with_program(0, "hunt --seeds 1 --out part", &program);
     let merged = redrill(drill.0.path(), &["merge", "part", "--out", "all"]);
     assert!(

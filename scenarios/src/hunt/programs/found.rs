@@ -11,7 +11,7 @@ use redrill_sim::scenario::Scenario;
 use redrill_sim::words::list;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::{Aimed, ProgramFailure, TriedFaults};
+use super::{Aimed, ProgramFailure, TriedFaults, TriedPairs};
 use crate::hunt::alarm::pattern;
 use crate::hunt::{Case, Group, Hunted, Reason, Tolerated};
 
@@ -31,6 +31,7 @@ pub struct ProgramHunted {
     pub report: Option<PathBuf>,
     pub(in crate::hunt) tolerated: Vec<Tolerated>,
     pub(in crate::hunt) faults: TriedFaults,
+    pub(in crate::hunt) pairs: TriedPairs,
     /// Why the programs cannot be judged even without further faults.
     pub(super) unjudged: Option<Problem>,
     /// What the runs cannot show about the programs.
@@ -57,6 +58,7 @@ impl ProgramHunted {
         let hash = hash.map(|hash| hash.to_string()).unwrap_or_default();
         if let Some(tactic) = aimed.tactics.first().filter(|_| doubt.is_none()) {
             self.faults.add(*tactic, 1);
+            self.pairs.add(&aimed.kind, *tactic);
         }
         let problem = run.and_then(super::problem_of);
         let reason = doubt.map(|words| Reason {
@@ -100,6 +102,16 @@ impl ProgramHunted {
             .rposition(|other| other.shrunk.alarm.is_same(alarm));
         self.failures
             .insert(same.map_or(self.failures.len(), |index| index + 1), failure);
+    }
+
+    /// Whether a hunt without a limit should go on. A pair whose drill could not be judged gets a second chance.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lacks_pairs(&self) -> bool {
+        /// Keys without a common prefix can make each command a kind of its own.
+        const MOST_DRILLS: u64 = 1000;
+        let enough = MOST_DRILLS.min(2 * self.pairs.count() as u64);
+        self.failures.is_empty() && self.pairs.left_out() > 0 && self.hunted.runs < enough
     }
 
     /// Whether no client has failed, and at least one drill could be judged. Accepted failures do not count.
@@ -160,7 +172,7 @@ impl ProgramHunted {
         );
         page.extend(self.skipped().map(|sentence| line(&sentence)));
         if self.hunted.runs > 0 || self.passed() {
-            page += &self.faults.to_string();
+            page += &format!("{}{}", self.faults, self.pairs);
         }
         page
     }

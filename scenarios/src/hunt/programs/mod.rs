@@ -25,7 +25,7 @@ pub use failure::ProgramFailure;
 pub use found::ProgramHunted;
 pub use search::ProgramHuntError;
 pub(super) use tactics::Tactic;
-pub use tried::TriedFaults;
+pub use tried::{TriedFaults, TriedPairs};
 
 use super::case::Case;
 use crate::builder::Drill;
@@ -59,6 +59,8 @@ struct Aimed {
     case: Case,
     /// The faults that were added, the main one first.
     tactics: Vec<Tactic>,
+    /// The kind of command at which the main one is aimed.
+    kind: String,
 }
 
 /// The seed with which the drill of this number runs.
@@ -145,6 +147,7 @@ impl ProgramHunt {
             steps,
             duration_ms,
             tactics,
+            kind,
         } = tactics::steps(number, moments, self.drill.scenario());
         let mut drill = self.base.clone();
         let own = drill.get("step").and_then(Value::as_array).cloned();
@@ -159,6 +162,7 @@ impl ProgramHunt {
             number,
             case: Case { drill, seed },
             tactics,
+            kind,
         }
     }
 }

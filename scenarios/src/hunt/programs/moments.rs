@@ -25,14 +25,16 @@ pub(super) struct Moments {
     pub(super) subscriptions: Vec<Vec<Moment>>,
     /// Of the drill.
     pub(super) duration_ms: u64,
-    /// When the last program ended, if all did so by themselves.
-    pub(super) ended_ms: Option<u64>,
+    /// The programs that ended by themselves, and when.
+    pub(super) ends_ms: BTreeMap<String, u64>,
     /// The text of each command, for [`Moments::nth`].
     lines: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Moment {
+    /// The name of its kind of command. It is empty for a mere time.
+    pub(super) kind: String,
     pub(super) program: String,
     /// The `after` of a step, and the index of this command among all. `None` for a mere time.
     pub(super) after: Option<(String, usize)>,
@@ -66,7 +68,7 @@ impl Moments {
             duration_ms: to_us.saturating_sub(from_us) / 1000,
             ..Self::default()
         };
-        let (mut kinds, mut ends) = (BTreeMap::<_, Vec<Moment>>::new(), Vec::new());
+        let mut kinds = BTreeMap::<_, Vec<Moment>>::new();
         let mut subscriptions = BTreeMap::<_, Vec<Moment>>::new();
         for record in trace.records.iter().take_while(|it| it.at_us < to_us) {
             let at_ms = record.at_us.saturating_sub(from_us) / 1000;
@@ -86,20 +88,26 @@ impl Moments {
                 moments
                     .lines
                     .extend(attempt.line(program).map(|it| it.to_lowercase()));
-            } else if matches!(record.event, Event::ProgramEnded { .. }) {
-                ends.push(at_ms);
+            } else if let Event::ProgramEnded { client, .. } = record.event {
+                let program = &trace.header.clients[usize::from(client)];
+                moments.ends_ms.insert(program.name.clone(), at_ms);
             }
         }
-        let programs = trace.header.clients.iter().filter(|it| it.is_program);
-        moments.ended_ms = ends
-            .last()
-            .copied()
-            .filter(|_| ends.len() >= programs.count());
         let mut kinds = Vec::from_iter(kinds);
         kinds.sort_by_key(|((risk, ..), all)| (*risk, Reverse(all.len())));
         moments.subscriptions = subscriptions.into_values().collect();
         moments.kinds = kinds.into_iter().map(|it| it.1).collect();
         moments
+    }
+
+    /// When the last of the programs ended that do so by themselves.
+    pub(super) fn last_end_ms(&self) -> Option<u64> {
+        self.ends_ms.values().copied().max()
+    }
+
+    pub(super) fn names_of_kinds(&self) -> impl Iterator<Item = &str> {
+        let all = self.kinds.iter().chain(&self.subscriptions);
+        all.filter_map(|moments| Some(moments.first()?.kind.as_str()))
     }
 
     /// The `nth` of a step that waits for the command with this index.
@@ -128,6 +136,7 @@ impl Moment {
         let is_whole =
             key == constant_part(key) && key_slot(key.as_bytes()) == slot && !key.is_empty();
         Some(Self {
+            kind: name_of_kind(attempt),
             program: program.to_owned(),
             after: Some((after.trim_end().to_owned(), index)),
             at_ms,
@@ -143,7 +152,7 @@ impl Moment {
     }
 
     fn of_subscription(attempt: &Attempt, header: &Header, at_ms: u64) -> Option<Self> {
-        if !["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"].contains(&&*attempt.command) {
+        if !attempt.is_subscription() {
             return None;
         }
         let info = |node| header.nodes.get(usize::from(node));
@@ -155,6 +164,7 @@ impl Moment {
         // A node of another shard only redirects the subscriber.
         master.slots.iter().find(|range| range.contains(slot))?;
         Some(Self {
+            kind: attempt.command.to_string(),
             program: header
                 .clients
                 .get(usize::from(attempt.client))?
@@ -185,9 +195,22 @@ fn kind(attempt: &Attempt) -> (Risk, &str, &str) {
         None => Risk::Read,
     };
     let key = constant_part(attempt.key.as_deref().unwrap_or_default());
-    let mut words = key.split(|it: char| !it.is_alphanumeric());
+    let mut words = key.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
     let first = words.find(|it| !it.is_empty()).unwrap_or_default();
     (risk, &attempt.command, first)
+}
+
+/// Each kind has another name, and the same one with each seed.
+fn name_of_kind(attempt: &Attempt) -> String {
+    let (risk, command, word) = kind(attempt);
+    let detail = match risk {
+        Risk::Expires => "(with expiry)",
+        Risk::Read if attempt.write.is_some() => "(answered with nil)",
+        Risk::NotIdempotent | Risk::Write | Risk::Read => "",
+    };
+    let parts = [command, word, detail].into_iter();
+    let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
+    parts.join(" ")
 }
 
 /// A key up to its first word with a digit, which is usually an id. So a drill still applies if the program draws other ids.

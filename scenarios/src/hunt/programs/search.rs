@@ -5,9 +5,10 @@ use std::path::Path;
 
 use redrill_reports::summary::RunSummary;
 use redrill_sim::in_parallel;
+use toml::Table;
 
 use super::moments::Moments;
-use super::tactics::Tactic;
+use super::tactics::{Tactic, time};
 use super::{
     ProgramFailure, ProgramHunt, ProgramHunted, doubt_of, problem_of, programs_of, seed_of_drill,
 };
@@ -18,6 +19,12 @@ use crate::hunt::{Coverage, Tolerated};
 
 /// A program that was changed takes another path with the same seed, so a regression runs with this many.
 const REGRESSION_SEEDS: u64 = 3;
+
+/// How long a program gets to show that it ends by itself.
+const LONGEST_SUITE_MS: u64 = 300_000;
+
+/// The drills of such a program last this much longer than it took.
+const AFTER_SUITE_MS: u64 = 5_000;
 
 /// Why a hunt could not search.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -52,7 +59,8 @@ impl Drill {
         regressions: impl AsRef<Path>,
     ) -> Result<ProgramHunted, ProgramHuntError> {
         let (hunt, file) = (ProgramHunt::new(self.clone()), regressions.as_ref());
-        let mut found = hunt.search(&mut (0..drills), &regressions::read(file)?, &|| false)?;
+        let regressions = regressions::read(file)?;
+        let mut found = hunt.search(&mut (0..drills), &regressions, &|| false, &|_| true)?;
         for failure in &mut found.failures {
             hunt.shrink(failure, &|| false);
             hunt.keep(failure, file)?;
@@ -67,8 +75,8 @@ impl Drill {
 }
 
 impl ProgramHunt {
-    /// Runs the drills with these ascending numbers. The result does not depend on the number of threads. Its failures
-    /// are not shrunk yet.
+    /// Runs the drills with these ascending numbers, as long as `wants_more` is true for the result so far. That does not
+    /// depend on the number of threads. Its failures are not shrunk yet.
     ///
     /// # Errors
     /// [`ProgramHuntError`] if the drill of the hunt cannot run.
@@ -77,6 +85,7 @@ impl ProgramHunt {
         numbers: &mut dyn Iterator<Item = u64>,
         regressions: &[Regression],
         is_stopped: &dyn Fn() -> bool,
+        wants_more: &dyn Fn(&ProgramHunted) -> bool,
     ) -> Result<ProgramHunted, ProgramHuntError> {
         let programs = self.programs();
         if programs.is_empty() {
@@ -87,6 +96,7 @@ impl ProgramHunt {
             .filter(|regression| regression.programs == programs);
         let mut search = Search {
             hunt: self,
+            plain: None,
             regressions: own.cloned().collect(),
             found: ProgramHunted::new(self.drill.scenario()),
         };
@@ -107,11 +117,17 @@ impl ProgramHunt {
             .threads()
             .map_err(|error| ProgramHuntError::Run(error.to_string()))?;
         let mut numbers = numbers.peekable();
-        while let Some(&first) = numbers.peek().filter(|_| !is_stopped())
+        let goes_on = |search: &Search<'_>| !is_stopped() && wants_more(&search.found);
+        while goes_on(&search)
+            && let Some(&first) = numbers.peek()
             && let Some(moments) = search.watch(first)?
         {
             let has_same_seed = |number: &u64| seed_of_drill(*number) == seed_of_drill(first);
-            while numbers.peek().is_some_and(has_same_seed) && !is_stopped() {
+            // The run without faults may have used up the time, and is worth at least one drill.
+            let is_first = |search: &Search<'_>| search.found.hunted.runs == 0 && !is_stopped();
+            while numbers.peek().is_some_and(has_same_seed)
+                && (goes_on(&search) || is_first(&search))
+            {
                 let next = std::iter::from_fn(|| numbers.next_if(has_same_seed));
                 search.run_drills(&next.take(jobs.max(1)).collect::<Vec<_>>(), &moments)?;
             }
@@ -138,6 +154,8 @@ impl ProgramHunt {
 
 struct Search<'a> {
     hunt: &'a ProgramHunt,
+    /// The drill without further faults, once we know how long it must be.
+    plain: Option<Table>,
     /// Those for the programs of the hunt.
     regressions: Vec<Regression>,
     found: ProgramHunted,
@@ -147,14 +165,10 @@ impl Search<'_> {
     /// Runs the drill without further faults, with the seed of the drill with this number. `None` if that already ends
     /// the hunt.
     fn watch(&mut self, number: u64) -> Result<Option<Moments>, ProgramHuntError> {
-        let case = Case {
-            drill: self.hunt.base.clone(),
-            seed: seed_of_drill(number),
-        };
-        let (run, moments) = self
-            .hunt
-            .run_and_watch(&case, Moments::of)
-            .map_err(ProgramHuntError::Run)?;
+        let (case, run, moments) = self.run_plain(seed_of_drill(number))?;
+        for kind in moments.names_of_kinds() {
+            self.found.pairs.learn(kind, self.hunt.drill.scenario());
+        }
         self.found.not_checked = programs_of(&run)
             .flat_map(|program| program.not_checked.clone())
             .collect();
@@ -169,6 +183,42 @@ impl Search<'_> {
             self.add_first_new(failures, Some(number), &[])
         };
         Ok(goes_on.then_some(moments))
+    }
+
+    /// A test suite that dies of `SIGTERM` looks like a service without a handler. So the first such run is repeated with more
+    /// time, and if a program then ends by itself, all drills get that time.
+    fn run_plain(&mut self, seed: u64) -> Result<(Case, RunSummary, Moments), ProgramHuntError> {
+        let hunt = self.hunt;
+        let run = |drill: &Table| {
+            let case = Case {
+                drill: drill.clone(),
+                seed,
+            };
+            let watched = hunt.run_and_watch(&case, Moments::of);
+            let (run, moments) = watched.map_err(ProgramHuntError::Run)?;
+            Ok((case, run, moments))
+        };
+        if let Some(plain) = &self.plain {
+            return run(plain);
+        }
+        let plain = self.plain.insert(hunt.base.clone());
+        let (case, first, moments) = run(plain)?;
+        if programs_of(&first).any(|program| program.cut_short)
+            && moments.duration_ms < LONGEST_SUITE_MS
+        {
+            let mut long = plain.clone();
+            long.insert("duration".into(), time(LONGEST_SUITE_MS));
+            if let Ok((.., longer)) = run(&long)
+                && let Some(end_ms) = longer
+                    .last_end_ms()
+                    .filter(|end_ms| *end_ms >= moments.duration_ms)
+            {
+                let duration_ms = (end_ms + AFTER_SUITE_MS).next_multiple_of(1000);
+                plain.insert("duration".into(), time(duration_ms));
+                return run(plain);
+            }
+        }
+        Ok((case, first, moments))
     }
 
     fn run_drills(&mut self, numbers: &[u64], moments: &Moments) -> Result<(), ProgramHuntError> {
@@ -277,8 +327,8 @@ impl Search<'_> {
 
 /// Programs that end by themselves without faults, such as a test suite, give their verdict only then.
 fn lost_verdict(run: &RunSummary, moments: &Moments) -> Option<String> {
-    let program =
-        programs_of(run).find(|program| program.cut_short && moments.ended_ms.is_some())?;
+    let program = programs_of(run)
+        .find(|program| program.cut_short && moments.ends_ms.contains_key(&program.name))?;
     Some(format!(
         "SIGTERM ended {} before its verdict, although it finishes without faults. Raise the duration (--set duration=5m)",
         program.name

@@ -84,6 +84,8 @@ pub(super) struct Faults {
     pub(super) steps: Vec<Table>,
     pub(super) duration_ms: u64,
     pub(super) tactics: Vec<Tactic>,
+    /// The kind of command at which the first one is aimed.
+    pub(super) kind: String,
 }
 
 /// The faults of the drill with this number.
@@ -104,7 +106,8 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> Faul
         until_ms: 0,
         longest_ms: 0,
     };
-    drill.add(tactic, rounds);
+    let moment = drill.moment(tactic, rounds);
+    drill.add(tactic, &moment);
     if drill.varies && drill.dice.below(3) == 0 {
         let (first, second) = (drill.steps.len(), *drill.dice.one_of(&SECOND));
         let turn = drill.dice.below(u64::MAX);
@@ -112,7 +115,8 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> Faul
             std::mem::take(&mut drill.until_ms),
             std::mem::take(&mut drill.longest_ms),
         );
-        drill.add(second, turn);
+        let moment = drill.moment(second, turn);
+        drill.add(second, &moment);
         tactics.push(second);
         // The earlier fault delays the command for which the later one waits.
         drill.until_ms = (until_ms + drill.longest_ms).max(drill.until_ms + longest_ms);
@@ -126,6 +130,7 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> Faul
         steps: drill.steps,
         duration_ms: duration_ms.max(moments.duration_ms),
         tactics,
+        kind: moment.kind,
     }
 }
 
@@ -190,8 +195,7 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    fn add(&mut self, tactic: Tactic, turn: u64) {
-        let moment = self.moment(tactic, turn);
+    fn add(&mut self, tactic: Tactic, moment: &Moment) {
         let (program, place) = (Value::from(moment.program.as_str()), &moment.place);
         let [master, replicas] =
             ["master", "replica"].map(|it| Value::from(format!("{it}-of:{place}")));
@@ -206,7 +210,7 @@ impl Writer<'_> {
         let expired_ms = expiry_ms.map_or(wait_ms, |it| it + 2_000);
         let failover_ms = self.failover_ms();
         let later_ms = self.later_ms(expiry_ms);
-        let mut step = |delay_ms, action, lasts| self.step(&moment, delay_ms, action, lasts);
+        let mut step = |delay_ms, action, lasts| self.step(moment, delay_ms, action, lasts);
         match tactic {
             LateReply => step(0, table([block(&program)]), Some(("for", wait_ms))),
             LostWrite | LostReply => {
@@ -226,7 +230,7 @@ impl Writer<'_> {
             }
             DeadMaster | GoneMaster | GoneHost | NewAddress => {
                 let node = moment.node.clone().map_or(master, Value::from);
-                self.crash(tactic, &moment, node, later_ms);
+                self.crash(tactic, moment, node, later_ms);
             }
             PausedMaster => {
                 let stall = table([("stall", master), ("how", "sigstop".into())]);
@@ -264,7 +268,7 @@ impl Writer<'_> {
                     self.other_master(moment.slot),
                 );
                 let moved = table([("slots", slots), ("from", master), ("to", to)]);
-                self.step(&moment, 0, table([("move-slots", moved.into())]), None);
+                self.step(moment, 0, table([("move-slots", moved.into())]), None);
             }
         }
     }
@@ -313,8 +317,7 @@ impl Writer<'_> {
 
     /// Makes the drill long enough for a fault.
     fn last_for(&mut self, moment: &Moment, delay_ms: u64, lasts_ms: u64) {
-        let from_ms = (moment.at_ms + delay_ms).max(self.moments.ended_ms.unwrap_or(0));
-
+        let from_ms = (moment.at_ms + delay_ms).max(self.moments.last_end_ms().unwrap_or(0));
         self.until_ms = self.until_ms.max(from_ms + lasts_ms);
         self.longest_ms = self.longest_ms.max(lasts_ms);
     }
@@ -349,14 +352,15 @@ impl Writer<'_> {
         let clients = self.scenario.workload.clients.iter();
         let programs = Vec::from_iter(clients.filter(|it| it.is_program));
         let slot = key_slot(&self.dice.below(u64::MAX).to_le_bytes());
+        let have_ended = self.moments.ends_ms.len() >= programs.len();
+        let end_ms = self.moments.last_end_ms().filter(|_| have_ended);
         Moment {
+            kind: String::new(),
             program: self.dice.one_of(&programs).name.clone(),
             after: None,
-            at_ms: self.dice.below(
-                self.moments
-                    .ended_ms
-                    .unwrap_or(self.moments.duration_ms / 2),
-            ),
+            at_ms: self
+                .dice
+                .below(end_ms.unwrap_or(self.moments.duration_ms / 2)),
             took_ms: 0,
             slot,
             place: format!("slot:{slot}"),

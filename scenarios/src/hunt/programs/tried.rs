@@ -1,8 +1,9 @@
-//! Which kinds of fault a hunt has tried on its programs.
+//! Which kinds of fault a hunt has tried on its programs, and on which kinds of command.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill_sim::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +25,10 @@ impl TriedFaults {
     pub(super) fn add(&mut self, tactic: Tactic, drills: u64) {
         let count = self.0.entry(tactic).or_default();
         *count = count.saturating_add(drills);
+    }
+
+    fn left_out(&self) -> impl Iterator<Item = &Tactic> {
+        ROUND.iter().filter(|tactic| self.0.get(tactic) == Some(&0))
     }
 
     pub(in crate::hunt) fn merged(mut self, other: Self) -> Self {
@@ -50,9 +55,79 @@ impl fmt::Display for TriedFaults {
             drills.is_none()
         });
         list("Tried", |drills| drills > Some(&0));
-        if tried < self.0.len() {
-            text += &format!(" A whole round takes --seeds {}.", ROUND.len());
-        }
         formatter.write_str(&line(&text))
+    }
+}
+
+/// The same for each kind of command, by its name.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct TriedPairs(BTreeMap<String, TriedFaults>);
+
+impl TriedPairs {
+    /// More kinds with gaps are only counted.
+    const MOST_NAMED: usize = 20;
+
+    pub(super) fn learn(&mut self, kind: &str, scenario: &Scenario) {
+        let faults = self.0.entry(kind.to_owned());
+        faults.or_insert_with(|| TriedFaults::none(scenario));
+    }
+
+    pub(super) fn add(&mut self, kind: &str, tactic: Tactic) {
+        if let Some(faults) = self.0.get_mut(kind) {
+            faults.add(tactic, 1);
+        }
+    }
+
+    pub(in crate::hunt) fn merge(&mut self, other: Self) {
+        for (kind, faults) in other.0 {
+            let own = self.0.remove(&kind).unwrap_or_default();
+            self.0.insert(kind, own.merged(faults));
+        }
+    }
+
+    pub(in crate::hunt) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.0.values().map(|faults| faults.0.len()).sum()
+    }
+
+    pub(super) fn left_out(&self) -> usize {
+        self.0.values().flat_map(TriedFaults::left_out).count()
+    }
+}
+
+impl fmt::Display for TriedPairs {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_empty() {
+            return Ok(());
+        }
+        let (all, left_out) = (self.count(), self.left_out());
+        let mut text = format!(
+            "Tried {} of {all} pairs of a fault and a kind of command.",
+            all - left_out
+        );
+        if left_out > 0 {
+            text += &format!(" Aiming at each takes --seeds {all}. Not tried, or not judged:");
+        }
+        formatter.write_str(&line(&text))?;
+        let mut gaps = self.0.iter().filter_map(|(kind, faults)| {
+            let names: Vec<String> = faults.left_out().map(name_of).collect();
+            match names.len() {
+                0 => None,
+                count if count == faults.0.len() => Some(format!("{kind}: all faults")),
+                _ => Some(format!("{kind}: {}", names.join(", "))),
+            }
+        });
+        for gap in gaps.by_ref().take(Self::MOST_NAMED) {
+            let gap = wrapped(&gap, TERMINAL_WIDTH - 4);
+            writeln!(formatter, "  {}", gap.replace('\n', "\n    "))?;
+        }
+        match gaps.count() {
+            0 => Ok(()),
+            more => writeln!(formatter, "  and {more} more"),
+        }
     }
 }
