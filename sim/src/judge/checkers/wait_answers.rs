@@ -60,6 +60,8 @@ impl Checker for WaitAnswers {
 
 #[cfg(test)]
 mod tests {
+    use redrill_node::RoleChange;
+
     use super::super::test_log::Log;
     use super::*;
 
@@ -82,6 +84,29 @@ mod tests {
                 .loses_stream("r1", "m1"),
         };
         log.later(900).fact("m1", wait(300)).said(Check::WaitCount)
+    }
+
+    #[test]
+    fn a_replica_that_only_calls_itself_a_master_still_counts() {
+        let said = |why| {
+            let wait = |offset| Fact::WaitAnswered {
+                offset,
+                replicas: 1,
+            };
+            let mut log = Log::with_packets(&[]);
+            log.executes("m1", 11, 200).fact("m1", wait(200));
+            log.fact(
+                "r1",
+                Fact::Role {
+                    replica_of: None,
+                    why,
+                },
+            );
+            log.later(300).executes("m1", 12, 300);
+            log.later(900).fact("m1", wait(300)).said(Check::WaitCount)
+        };
+        assert_eq!(said(RoleChange::Reported), "");
+        assert_ne!(said(RoleChange::Promoted), "");
     }
 
     #[test]

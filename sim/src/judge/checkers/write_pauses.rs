@@ -1,18 +1,42 @@
 //! L: a master that has paused writes for a manual failover resumes them when that has ended or timed out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Fact, Quirk};
 
 use super::{Check, Checker, ClusterModel, Findings};
-use crate::log::trace::{Event, NodeNumber, Record};
+use crate::log::trace::{Event, FaultEvent, FaultKind, NodeNumber, ProcessChange, Record};
+use crate::scenario::CrashKind;
 
 /// Some runs of the cron, and the time until we see the end in a real server, µs.
 const SLACK_US: u64 = 1_500_000;
 
-/// By master: the index and time of the request, and when the pause must be over.
 #[derive(Default)]
-pub(super) struct WritePauses(BTreeMap<NodeNumber, (usize, u64, u64)>);
+pub(super) struct WritePauses {
+    /// By master: the index and time of the request, and when the pause must be over.
+    requests: BTreeMap<NodeNumber, (usize, u64, u64)>,
+    /// The nodes that were told to shut down, and have not started since. They pause writes while they wait for their replicas.
+    stopping: BTreeSet<NodeNumber>,
+}
+
+impl WritePauses {
+    fn note_shutdown(&mut self, event: &Event) {
+        if let Some(FaultEvent::Began {
+            fault: FaultKind::Crash(CrashKind::Shutdown),
+            targets,
+            ..
+        }) = event.fault()
+        {
+            self.stopping.extend(&targets.nodes);
+        } else if let Event::Process {
+            node,
+            change: ProcessChange::Started,
+        } = event
+        {
+            self.stopping.remove(node);
+        }
+    }
+}
 
 impl Checker for WritePauses {
     fn observe(
@@ -23,14 +47,14 @@ impl Checker for WritePauses {
         findings: &mut Findings,
     ) {
         while let Some((&node, &(index, since_us, until_us))) =
-            self.0.iter().find(|it| it.1.2 < record.at_us)
+            self.requests.iter().find(|it| it.1.2 < record.at_us)
         {
-            self.0.remove(&node);
-            // A shutdown pauses writes too.
+            self.requests.remove(&node);
             let mut faults = cluster.connectivity.active().iter();
             if cluster.node(node).is_some_and(|now| now.refusals.paused)
                 && cluster.keeps_time_since(node, since_us)
                 && !cluster.may_be_paused(node, since_us)
+                && !self.stopping.contains(&node)
                 && faults.all(|it| it.fault.affects_links() || !it.nodes.contains(&node))
             {
                 let words = format!(
@@ -41,6 +65,7 @@ impl Checker for WritePauses {
                 findings.violation(Check::PauseEnds, until_us, &[node], &[index], words);
             }
         }
+        self.note_shutdown(&record.event);
         let Event::Node { node, fact } = &record.event else {
             return;
         };
@@ -52,11 +77,11 @@ impl Checker for WritePauses {
             let timeout_ms = config.cluster_manual_failover_timeout_ms.unsigned_abs();
             let lasts_us = timeout_ms.saturating_mul(if resumes { 1000 } else { 2000 });
             let until_us = (record.at_us + SLACK_US).saturating_add(lasts_us);
-            self.0.insert(*node, (index, record.at_us, until_us));
+            self.requests.insert(*node, (index, record.at_us, until_us));
         } else if matches!(fact, Fact::Service { refusals } if !refusals.paused)
             && cluster.node(*node).is_some_and(|now| now.refusals.paused)
         {
-            self.0.remove(node);
+            self.requests.remove(node);
         }
     }
 }

@@ -605,7 +605,10 @@ impl<'t> ClusterModel<'t> {
         let is_old = |id| self.nodes.iter().all(|it| it.id != id);
         let follows_old_id = why != RoleChange::Start && replica_of.is_some_and(is_old);
         let replica_of = replica_of.map(|id| self.intern(id));
-        self.followers.follow(node, replica_of, at_us);
+        // A message of a peer changes only the flags of a node, and its replication goes on.
+        if why != RoleChange::Reported {
+            self.followers.follow(node, replica_of, at_us);
+        }
         let model = &mut self.nodes[usize::from(node)];
         model.follows_old_id = follows_old_id;
         if why != RoleChange::Start {
