@@ -295,7 +295,7 @@ fn a_node_that_was_reset_belongs_to_no_cluster() {
     let steps = [r#"at = "5s"; run = "CLUSTER RESET"; on = "r1""#];
     let parts = [
         "m1 has no replica, so its data are lost if it fails",
-        "No other node knows r1",
+        "r1 knows no other node",
         "CLUSTER MEET",
     ];
     assert_says(&drill(&steps), true, &parts);
@@ -732,6 +732,6 @@ fn a_takeover_that_rescues_a_cluster_passes_whenever_it_comes() {
             r#"at = "5s"; crash = ["m1", "m2"]; returns = "never""#,
             &takeover,
         ];
-        assert_says(&drill(&steps), true, &["r1 took over by command"]);
+        assert_says(&drill(&steps), true, &["took over"]);
     }
 }

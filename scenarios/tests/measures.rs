@@ -94,7 +94,7 @@ fn a_master_that_returned_leaves_the_failover_time_open_however_long_the_drill_i
 fn a_crash_by_the_weather_loses_the_files_that_the_next_start_lacks() {
     let crash =
         "duration = '20s'; [[weather.crash]]; on = 'r1'; every = '20s'; restart-after = '1s'";
-    let is_stranger = |text: &str| run(text).markdown().contains("No other node knows r1");
+    let is_stranger = |text: &str| run(text).markdown().contains("r1 knows no other node");
     assert!(is_stranger(&format!("next-start.files = 'lost'; {crash}")));
     assert!(!is_stranger(crash));
 }

@@ -259,8 +259,9 @@ impl Shards<'_> {
         let alone: Vec<String> = (self.state.running().filter(is_alone))
             .map(|(number, _)| self.name(number))
             .collect();
+        let verb = if alone.len() == 1 { "knows" } else { "know" };
         (!alone.is_empty())
-            .then(|| Problem::new(format!("No other node knows {}", alone.join(", "))))
+            .then(|| Problem::new(format!("{} {verb} no other node", alone.join(", "))))
     }
 
     /// Replica migration moves a replica to a master without one, and never back.
