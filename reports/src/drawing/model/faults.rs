@@ -7,7 +7,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::trace::{
-    ClientNumber, FaultEvent, FaultKind, FaultSource, NodeNumber, Phase, Trace,
+    ClientNumber, Event, FaultEvent, FaultKind, FaultSource, NodeNumber, Phase, ProcessChange,
+    Trace,
 };
 use redrill_sim::weather::WeatherKind;
 
@@ -187,10 +188,35 @@ fn all(trace: &Trace, run: Span) -> Vec<FaultBand> {
             None => {}
         }
     }
+    let starts = starts(trace);
     for band in &mut bands {
         if !band.lasts {
             band.span.to_us = band.span.from_us;
+        } else if let Some(back_us) = all_back_us(band, &starts) {
+            band.span.to_us = band.span.to_us.min(back_us);
         }
     }
     bands
+}
+
+fn starts(trace: &Trace) -> BTreeSet<(NodeNumber, u64)> {
+    let starts = trace.records.iter().filter_map(|record| {
+        let Event::Process { node, change } = record.event else {
+            return None;
+        };
+        (change == ProcessChange::Started).then_some((node, record.at_us))
+    });
+    starts.collect()
+}
+
+/// When the nodes of a crash all ran again. A supervisor or another step can start them before its step ends.
+fn all_back_us(band: &FaultBand, starts: &BTreeSet<(NodeNumber, u64)>) -> Option<u64> {
+    if !matches!(band.kind, FaultKind::Crash(_)) || !band.clients.is_empty() {
+        return None;
+    }
+    let back_us = |node: &NodeNumber| {
+        let mut later = starts.range((*node, band.span.from_us + 1)..=(*node, u64::MAX));
+        later.next().map_or(u64::MAX, |(_, at_us)| *at_us)
+    };
+    band.nodes.iter().map(back_us).max()
 }

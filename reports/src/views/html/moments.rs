@@ -56,7 +56,7 @@ struct Collector {
     beliefs: Vec<Vec<Belief>>,
     states: Vec<Option<State>>,
     /// The log does not say which epochs a node finds in its first state file. The cluster has formed, so they are those
-    /// that the peers have themselves.
+    /// that the peers announce.
     first_epochs: Vec<u64>,
 }
 
@@ -125,7 +125,10 @@ impl Collector {
             slots: IndexSet::default(),
             beliefs: Vec::new(),
             states: vec![None; header.nodes.len()],
-            first_epochs: model.nodes().map(|(_, node)| node.config_epoch).collect(),
+            first_epochs: model
+                .nodes()
+                .map(|(_, node)| announced_epoch(model, node))
+                .collect(),
         };
         let own = model
             .nodes()
@@ -220,6 +223,14 @@ impl Collector {
         });
         beliefs.collect()
     }
+}
+
+/// A replica announces the config epoch of its master.
+fn announced_epoch(model: &ClusterModel<'_>, node: &NodeModel) -> u64 {
+    let master = node.replica_of.and_then(|master| model.node(master));
+    master
+        .map_or(0, |master| master.config_epoch)
+        .max(node.config_epoch)
 }
 
 /// An address shows a host only if some nodes share it, and others do not.

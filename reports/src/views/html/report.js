@@ -301,11 +301,17 @@ export const mountTimeline = (data, hooks) => {
     y += 28;
     for (const row of D.slots) {
       out += name(12, y + 12, row.label, left - 18, "soft", "start", isWide ? 11 : 9.5);
-      let before = "";
+      let before = "", paintedUntil = 0;
       for (const span of row.spans) {
         const [from, to, served, isolated, unserved, contested, label] = span;
         if (!seen(from, to)) continue;
         const [l, r] = part(from, to);
+        // A reshard has a span for each slot. Those in one pixel share a rectangle, unless something is wrong.
+        const isThin = r - l < 2 && row.spans.length > 40;
+        if (isThin && served === row.count) {
+          if (r > paintedUntil) out += rect(l, y, paintedUntil = l + 2, y + 16, "var(--served)");
+          continue;
+        }
         if (r - l < 0.3 && row.spans.length > 400) continue;
         let top = y;
         for (const [count, fill, hatch] of [[served, "var(--served)"], [isolated, "var(--isolated)", "isolated"], [contested, "var(--contested)", "stalled"], [unserved, "var(--unserved)"]]) {

@@ -101,6 +101,14 @@ inLab("a drag moves a fault or its end, and is undone as one edit", { drill: KIL
   assert.equal(await lab.text(), KILL);
 });
 
+inLab("the bar of a crash ends when another step starts its node", { drill: KILL }, async (lab) => {
+  const width = async () => (await lab.page.locator(".handle").first().boundingBox()).width;
+  const whole = await width();
+  await lab.goTo(8);
+  await lab.breakNodes("Restart", ["m1"], "for 5 s");
+  assert.ok((await width()) < 0.7 * whole);
+});
+
 inLab("the keyboard alone adds, moves and removes a fault, and undoes that", { drill: DRILL }, async (lab) => {
   const press = async (...keys) => {
     for (const key of keys) await lab.page.keyboard.press(key);

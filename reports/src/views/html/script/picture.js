@@ -110,6 +110,7 @@ export class Picture {
     const masters = cards.map((card) => card.master);
     drawLinks(find("links", SVGElement), linksOf(moment, masters, chosen), layout.cards);
     caption.textContent = captionOf(moments, moment, chosen);
+    if (moments.nodes.some(({ host }) => host !== null)) caption.append(" Nodes are drawn on the hosts on which they began.");
   }
 }
 
