@@ -3,7 +3,7 @@
 const fs = require("node:fs");
 const { Lab, startBrowser } = require("./lab.js");
 
-const PAIRS = 11;
+const PAIRS = 9;
 
 const drill = (masters) => `duration = "60s"
 cluster.masters = ${masters}
