@@ -18,7 +18,7 @@ const LOOK_EVERY_US: u64 = 10_000;
 
 /// The cluster of a run, as the code of [`Drill::script`](crate::Drill::script) sees it.
 ///
-/// Simulated time stands still between the calls. The methods that only look take no time, and change nothing.
+/// Simulated time passes only during a call. Methods that read the state of the cluster take no time, and change nothing.
 ///
 /// | to | call |
 /// | --- | --- |

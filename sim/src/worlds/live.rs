@@ -34,7 +34,7 @@ pub type Respond<'a> = &'a mut dyn FnMut(u64, &[u8]) -> Option<Vec<u8>>;
 /// Leads a run. It gets the controls at time 0.
 pub type Steer<'a> = &'a mut dyn FnMut(Controls<'_>) -> Finished;
 
-/// Where a run takes place, and with whom.
+/// The world of a run, and the programs of the user that run in it.
 #[derive(Clone, Copy)]
 pub struct Setup<'a> {
     pub world: WorldKind,

@@ -75,8 +75,8 @@ impl Drill {
 }
 
 impl ProgramHunt {
-    /// Runs the drills with these ascending numbers, as long as `wants_more` is true for the result so far. That does not
-    /// depend on the number of threads. Its failures are not shrunk yet.
+    /// Runs the drills with these ascending numbers, as long as `wants_more` is true for the result so far. The same drills
+    /// give the same result on any number of threads. Its failures are not shrunk yet.
     ///
     /// # Errors
     /// [`ProgramHuntError`] if the drill of the hunt cannot run.
