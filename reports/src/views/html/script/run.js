@@ -8,12 +8,11 @@ import { Player } from "./player.js";
 /** The picture shows so many of the last lines of a log. */
 const LINES_SHOWN = 3;
 
-/** @typedef {PictureHooks & Partial<TimelineHooks>} RunHooks */
+/** @typedef {PictureHooks & Pick<TimelineHooks, "onDraw">} RunHooks */
 
 export class RunView {
   /** @type {Timeline} */
   #timeline;
-  #hooks;
   /** @type {LogEvent | undefined} */
   #lastLine;
 
@@ -23,7 +22,6 @@ export class RunView {
    * @param {RunHooks} hooks
    */
   constructor(data, us, hooks) {
-    this.#hooks = hooks;
     this.player = new Player(us, (now) => this.#showTime(now));
     this.picture = new Picture(hooks, () => this.#showLines(true));
     this.#timeline = mountTimeline(data, { onTime: (/** @type {number} */ chosen) => this.player.go(chosen), onDraw: hooks.onDraw });
@@ -52,7 +50,6 @@ export class RunView {
     this.#timeline.showTime(us);
     this.picture.showTime(us);
     this.#showLines(false);
-    this.#hooks.onTime?.(us);
   }
 
   /**
