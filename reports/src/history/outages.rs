@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 
 use redrill_node::{FailoverKind, SlotRange};
 use redrill_sim::checkers::slot_map::add_range;
+use redrill_sim::succession::LONGEST_REJOIN_US;
 use redrill_sim::trace::NodeNumber;
 
 use super::{
     Absence, Cause, Failover, Fault, History, Interval, Length, NOTABLE_US, Span, State, Window,
 };
 
-/// `CLUSTER_MAX_REJOIN_DELAY`, and time for the next two turns of the cron.
-const LONGEST_REJOIN_US: u64 = 5_200_000;
+/// A master notices the end of a delay within two turns of its cron.
+const CRON_US: u64 = 200_000;
 
 /// A time in which slots of a shard were not served.
 #[derive(Debug)]
@@ -243,7 +244,7 @@ impl History<'_> {
         let is_delay = |stretch: &Stretch| {
             is_takeover
                 && stretch.state == State::Down(Cause::Rejoining)
-                && stretch.total_us <= LONGEST_REJOIN_US
+                && stretch.total_us <= LONGEST_REJOIN_US + CRON_US
         };
         let own = outage.stretches.iter().filter(|stretch| {
             outage.is_failure()

@@ -5,6 +5,10 @@
 
 use redrill_node::Config;
 
+/// After a minority, a master refuses writes for a node-timeout, but at most this long (`CLUSTER_MAX_REJOIN_DELAY`).
+#[doc(hidden)]
+pub const LONGEST_REJOIN_US: u64 = 5_000_000;
+
 /// The votes that a replica needs, if this many masters have slots (`needed_quorum` in `cluster.c`).
 #[must_use]
 pub const fn quorum(voters: usize) -> usize {

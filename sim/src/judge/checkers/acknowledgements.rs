@@ -11,7 +11,7 @@
 //!   cron (100 ms each), and 300 ms for a long event loop turn and for packets in flight. Time in
 //!   which the process was paused does not count: it may answer clients that waited before its cron
 //!   runs. A master that has given away its last slot no longer votes, which can put a node into a minority at once. So
-//!   the node also has 0.5 s after each change of the slots in its table.
+//!   the node also has 0.5 s after each change of the voters in its table.
 //! - restart: a master stays in state fail for 2000 ms (`CLUSTER_WRITABLE_DELAY`).
 //! - rejoin: after a minority, a master stays in state fail for NT, but at least 500 ms and at most
 //!   5000 ms. It counts from the last run of its cron in the minority, which is shortly before its table shows a
@@ -24,7 +24,7 @@ use redrill_node::{Fact, StateReason};
 use super::duties::{SAVE_US, TURN_US};
 use super::operation_groups::OperationGroups;
 use super::{Check, Checker, ClusterModel, Findings};
-use crate::judge::succession::quorum;
+use crate::judge::succession::{LONGEST_REJOIN_US, quorum};
 use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, FaultKind, NodeNumber, Operation, Outcome, ProcessChange, Record};
 
@@ -50,6 +50,9 @@ struct NodeDeadlines {
     minority: Option<(u64, Option<u64>)>,
     /// When a slot last got another owner in its table.
     slots_changed_us: u64,
+    /// The masters with slots in its table when we last looked, and the latest time at which they can have changed.
+    voters: Vec<NodeNumber>,
+    voters_changed_us: u64,
 }
 
 struct SuspectWrite {
@@ -83,7 +86,7 @@ impl Breach {
 }
 
 const WRITABLE_DELAY_US: u64 = 2_000_000;
-const REJOIN_DELAY_US: (u64, u64) = (500_000, 5_000_000);
+const REJOIN_DELAY_US: (u64, u64) = (500_000, LONGEST_REJOIN_US);
 /// Two runs of the cron, a long event loop turn, and packets in flight.
 const MINORITY_SLACK_US: u64 = 500_000;
 /// Redis compares whole milliseconds.
@@ -240,11 +243,15 @@ impl Acknowledgements {
                     .then(|| cluster.connectivity.minority_since_us(node, &voters))
                     .flatten();
                 limits.minority = Some((version, since_us));
+                if limits.voters != voters {
+                    limits.voters = voters;
+                    limits.voters_changed_us = limits.slots_changed_us;
+                }
                 since_us
             }
         }?;
         let bound_us = minority_bound_us(cluster.own_timeout_us(node));
-        let deadline_us = (since_us + bound_us).max(limits.slots_changed_us + MINORITY_SLACK_US);
+        let deadline_us = (since_us + bound_us).max(limits.voters_changed_us + MINORITY_SLACK_US);
         let late = at_us > deadline_us && !may_notice_late(cluster, node);
         late.then_some(Breach::Minority { since_us })
     }
@@ -347,7 +354,7 @@ fn seconds(at_us: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use redrill_node::SlotChange;
+    use redrill_node::{SlotChange, SlotRange};
 
     use super::super::Invariant;
     use super::super::test_log::{Log, THIRDS, assert_breaks, assert_valid, id, whole};
@@ -543,6 +550,22 @@ mod tests {
             ends(&mut log, 11).broken().contains(&Invariant::W)
         };
         assert!(!is_broken(20) && is_broken(600));
+    }
+
+    #[test]
+    fn a_reshard_that_changes_no_voter_gives_a_minority_no_more_time() {
+        let mut log = cut_off(100);
+        for slot in 0..12 {
+            let slots = SlotRange {
+                first: slot,
+                last: slot,
+            };
+            log.later(200)
+                .owned("m1", Some(id("m2")), 2, slots, SlotChange::SetSlot);
+            log.write(1, 11, "m1", 200);
+        }
+        let findings = ends(&mut log, 11);
+        assert_breaks(&findings, Invariant::W, "lost contact with the majority");
     }
 
     #[test]
