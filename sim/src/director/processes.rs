@@ -157,6 +157,7 @@ impl Director<'_> {
         // The process may wait for its replicas and save its data first. The world records its end.
         if how != CrashKind::Shutdown {
             self.paused_by.remove(&node);
+            world.prepare_kill(node);
             self.record_last_data(now_us, node, world);
             let change = ProcessChange::Crashed(how);
             self.recorder.borrow_mut().process(now_us, node, change);

@@ -75,6 +75,9 @@ pub trait World {
     /// Starts a node's process. Restores the power of its host if necessary.
     fn start(&mut self, node: NodeNumber);
 
+    /// Records what belongs into the log before the record that a node's process was killed.
+    fn prepare_kill(&mut self, _: NodeNumber) {}
+
     /// Ends a node's process, even a stopped one. [`CrashKind::Shutdown`] may take a moment.
     fn crash(&mut self, node: NodeNumber, how: CrashKind);
 

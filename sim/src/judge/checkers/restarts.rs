@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{EpochChange, Fact, SlotRange};
+use redrill_node::{EpochChange, Fact, SlotClaim, SlotRange};
 
 use super::duties::{Duties, Duty, TURN_US};
 use super::{Check, Checker, ClusterModel, Findings};
@@ -60,6 +60,12 @@ impl Checker for Restarts {
         } else if let Fact::Role { .. } | Fact::SlotsOwned { .. } | Fact::ConfigEpoch { .. } = fact
         {
             self.changed_us.insert(*node, record.at_us);
+        } else if let Fact::PacketRead { packet } = fact
+            && let Some(claim) = &packet.claim
+            && takes_slots(cluster, claim, *node)
+        {
+            // A real server can end in the turn in which it reads this, before we see its table again.
+            self.changed_us.insert(*node, record.at_us);
         }
         if let Fact::ConfigEpoch { epoch, why } = fact
             && !matches!(why, EpochChange::Restored | EpochChange::Operator)
@@ -80,9 +86,7 @@ impl Restarts {
     ) -> Option<Saved> {
         let (model, changed_us) = (cluster.node(node)?, *self.changed_us.get(&node)?);
         let mut faults = cluster.connectivity.active().iter();
-        let mut own = model.view.slots.ranges_of(node);
         if changed_us + TURN_US > now_us
-            || own.any(|slots| has_successor(cluster, slots, model.config_epoch))
             || !cluster.keeps_time_since(node, now_us - TURN_US)
             || faults.any(|it| it.fault == FaultKind::FullDisk)
         {
@@ -103,16 +107,13 @@ impl Restarts {
     }
 }
 
-/// Whether a node claims one of these slots with a higher config epoch. A real server can end in the turn in which it
-/// learns that, before we see its table again.
-fn has_successor(cluster: &ClusterModel<'_>, slots: SlotRange, config_epoch: u64) -> bool {
-    let mut numbers = 0..cluster.header().nodes.len() as NodeNumber;
-    numbers.any(|number| {
-        cluster.node(number).is_some_and(|other| {
-            let mut pieces = other.view.slots.pieces(slots);
-            other.config_epoch > config_epoch && pieces.any(|(_, owner)| owner == Some(number))
-        })
-    })
+/// Whether a claim has a slot of this node, and a higher config epoch.
+fn takes_slots(cluster: &ClusterModel<'_>, claim: &SlotClaim, node: NodeNumber) -> bool {
+    let Some(model) = cluster.node(node) else {
+        return false;
+    };
+    let mut pieces = (claim.slots.iter()).flat_map(|slots| model.view.slots.pieces(*slots));
+    claim.epoch > model.config_epoch && pieces.any(|(_, owner)| owner == Some(node))
 }
 
 fn check(cluster: &ClusterModel<'_>, duty: &Duty<Saved>, findings: &mut Findings) {
@@ -145,9 +146,10 @@ fn check(cluster: &ClusterModel<'_>, duty: &Duty<Saved>, findings: &mut Findings
 
 #[cfg(test)]
 mod tests {
-    use redrill_node::SlotChange;
+    use redrill_node::{MessageKind, SlotChange};
 
     use super::super::test_log::{Log, THIRDS, id, whole};
+    use super::super::test_packets::claim;
     use super::*;
 
     /// `r1` ends this long after its promotion, and starts as a replica.
@@ -169,12 +171,12 @@ mod tests {
     }
 
     #[test]
-    fn a_master_may_start_without_its_slots_only_if_it_had_a_successor() {
-        let restart = |is_replaced: bool| {
+    fn a_master_may_start_without_its_slots_only_if_it_had_heard_of_its_successor() {
+        let restart = |has_heard: bool| {
             let mut log = Log::with_packets(&[]);
-            log.later(300);
-            if is_replaced {
-                log.takes_over("r1", "m1", 4, &[]);
+            log.later(300).takes_over("r1", "m1", 4, &[]);
+            if has_heard {
+                log.reads("m1", claim(MessageKind::Pong, "r1", "r1", 4));
             }
             log.crash("m1", CrashKind::Shutdown)
                 .later(100)

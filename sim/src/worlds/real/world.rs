@@ -124,6 +124,13 @@ impl World for RealWorld<'_> {
         self.on_host(node, Host::start);
     }
 
+    fn prepare_kill(&mut self, node: NodeNumber) {
+        self.on_host(node, |host, run| {
+            host.record_last_packets(run);
+            Ok(())
+        });
+    }
+
     fn crash(&mut self, node: NodeNumber, how: CrashKind) {
         self.read_counters(node);
         match how {

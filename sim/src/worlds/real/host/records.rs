@@ -36,6 +36,14 @@ impl Host {
         }
     }
 
+    /// Must come right before the record of its end, which releases it from reacting to them.
+    pub(in crate::worlds::real) fn record_last_packets(&mut self, run: &Shared<'_>) {
+        if let Some(server) = &mut self.server {
+            server.observer.record_last_packets();
+        }
+        self.record(run);
+    }
+
     pub(super) fn record_log(&mut self, run: &Shared<'_>) {
         let Some(server) = self.server.as_mut().filter(|it| it.kernel.has_logged) else {
             return;
@@ -159,8 +167,10 @@ impl Host {
                 run,
             ));
         }
+        let fatal = server.log.fatal(ended);
+        self.record_last_packets(run);
         let mut recorder = run.recorder.borrow_mut();
-        if let Some(fatal) = server.log.fatal(ended) {
+        if let Some(fatal) = fatal {
             recorder.fact(run.now_us, self.node, fatal);
         }
         recorder.process(

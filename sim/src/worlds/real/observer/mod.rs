@@ -296,6 +296,11 @@ impl Observer {
         }
     }
 
+    /// The process ends, so no answer will show what it has made of its last packets.
+    pub(super) fn record_last_packets(&mut self) {
+        self.packets.answered(&mut self.facts);
+    }
+
     fn record_sent_as_master(&mut self, table: &Table) {
         for (message, to) in std::mem::take(&mut self.sent_as_master) {
             self.sent(message, to, table);
