@@ -10,6 +10,7 @@ use redrill_node::Fact;
 
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::judge::dead_ends::{MANY_COPIES, refused_replicas};
+use crate::log::server_lines::warning;
 use crate::log::trace::{Event, NodeNumber, Phase, Record};
 
 /// The default of `repl-timeout`, s.
@@ -37,6 +38,14 @@ pub(super) struct FailedCopies {
     /// When each node last started, ended, was paused, changed its role or logged a timeout.
     disturbed_us: BTreeMap<NodeNumber, u64>,
     healed_us: Option<u64>,
+    /// What real servers have logged at the level `warning` since the faults ended.
+    warnings: Vec<Warning>,
+}
+
+struct Warning {
+    node: NodeNumber,
+    index: usize,
+    message: String,
 }
 
 #[derive(Clone, Copy)]
@@ -68,6 +77,13 @@ impl Checker for FailedCopies {
                 self.disturbed_us.insert(*node, at_us);
             }
         } else if let Event::Logged { node, line } = event {
+            if let Some(message) = warning(line).filter(|_| self.healed_us.is_some()) {
+                self.warnings.push(Warning {
+                    node: *node,
+                    index,
+                    message: message.to_owned(),
+                });
+            }
             if CAUSES.iter().any(|it| line.contains(it)) {
                 self.causes_us.insert(*node, at_us);
             } else if TIMEOUTS.iter().any(|it| line.contains(it)) {
@@ -108,6 +124,23 @@ impl FailedCopies {
             && in_calm.count() > MANY_COPIES.into()
     }
 
+    /// The end of a sentence that quotes the first warning of an attempt. Later ones mostly follow from it.
+    fn first_warning(
+        &self,
+        cluster: &ClusterModel<'_>,
+        nodes: [NodeNumber; 2],
+        attempt: Attempt,
+    ) -> Option<String> {
+        let mut warnings = self.warnings.iter();
+        let first = warnings
+            .find(|warning| warning.index > attempt.index && nodes.contains(&warning.node))?;
+        Some(format!(
+            ". {} logged `{}`",
+            cluster.name(first.node),
+            first.message
+        ))
+    }
+
     fn check(
         &self,
         cluster: &ClusterModel<'_>,
@@ -131,8 +164,10 @@ impl FailedCopies {
             let [name, of] = [replica, master].map(|it| cluster.name(it));
             let words = format!(
                 "{name} began {} times to copy the data of {of} and never finished, although all faults had ended and no \
-                 output buffer overflowed",
+                 output buffer overflowed{}",
                 attempts.len(),
+                self.first_warning(cluster, [replica, master], *failed)
+                    .unwrap_or_default(),
             );
             let evidence = [failed.index, last.index];
             findings.violation(
@@ -206,6 +241,27 @@ mod tests {
         assert_eq!(real_recovery(3, ""), RuleResult::Unknown);
         assert_eq!(real_recovery(4, TIMEOUTS[0]), RuleResult::Unknown);
         assert_eq!(real_recovery(4, CAUSES[0]), RuleResult::PartlyChecked);
+    }
+
+    #[test]
+    fn the_first_warning_of_the_last_failed_copy_is_quoted() {
+        let (mut log, servers, modules) = (Log::formed(), Vec::new(), Vec::new());
+        log.trace.header.servers = Some(Builds { servers, modules });
+        log.phase(Phase::Converge);
+        for copy in 1..=4 {
+            log.later(1000).fact("r1", Fact::SyncStarted { from: None });
+            for (node, text) in [
+                (1, "# of m2"),
+                (0, "* a notice"),
+                (0, "# cause"),
+                (3, "# effect"),
+            ] {
+                let line = format!("7:M 14 Nov 2023 22:13:20.000 {text} {copy}").into();
+                log.event(Event::Logged { node, line });
+            }
+        }
+        let words = &log.phase(Phase::Audit).check().violations[0].words;
+        assert!(words.ends_with(". m1 logged `cause 3`"), "{words}");
     }
 
     #[test]

@@ -6,6 +6,7 @@ use redrill_node::Fact;
 use redrill_process::Ended;
 
 use crate::log::output::{LAST_LINES, last_lines};
+use crate::log::server_lines::message;
 use crate::scenario::passwords::HIDDEN;
 
 /// The errors of the system, and what a server says if a write stores only a part.
@@ -146,13 +147,4 @@ fn sanitizer_report_in(line: &str) -> Option<Fact> {
         (function, _) => format!(" in {function}"),
     };
     Some(Fact::exited_in(&format!("{tool}Sanitizer ({kind}{place})")))
-}
-
-/// A line without the process id, the time and the level: `7:M 14 Nov 2023 22:13:20.000 * message`.
-pub(super) fn message(line: &str) -> &str {
-    let mut words = line.splitn(7, ' ');
-    match (words.nth(5), words.next()) {
-        (Some("." | "-" | "*" | "#"), Some(message)) => message,
-        _ => line,
-    }
 }

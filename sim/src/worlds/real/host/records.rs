@@ -7,12 +7,12 @@ use redrill_process::{Ended, Turn};
 
 use super::Host;
 use crate::log::recorder::MIN_PAUSE_US;
+use crate::log::server_lines::message;
 use crate::log::trace::{Event, PauseKind, ProcessChange};
 use crate::scenario::CrashKind;
 use crate::worlds::failure::EndlessLoop;
 use crate::worlds::real::kernel::Activity;
 use crate::worlds::real::questions::NoStatus;
-use crate::worlds::real::server_log::message;
 use crate::worlds::real::{Shared, folder_error, views};
 
 const SIGSYS: i32 = 31;
