@@ -117,7 +117,7 @@ impl Clients {
         } else if let Event::Attempt(attempt) = &record.event {
             self.programs.retain(|program| *program != attempt.client);
             // The slots for which the program could not connect.
-            for slot in self.routes.observe(attempt) {
+            for slot in self.routes.observe(attempt, record.at_us) {
                 let failed = Finished {
                     issued_us: record.at_us,
                     at_us: record.at_us,

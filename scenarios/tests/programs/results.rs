@@ -360,3 +360,50 @@ fn a_publisher_does_not_hide_that_its_subscriber_is_stuck() {
     assert!(errors(true).contains("SUBSCRIBE never worked again"));
     assert_eq!(errors(false), "");
 }
+
+/// m1 is gone from 3 s on. The program sends `INCR b` only to m1, at these tenths of a second, and `INCR a` to m3 all the time.
+/// A health check also connects to m1.
+fn with_gone_node(has_health_check: bool, is_due: fn(u64) -> bool) -> RunSummary {
+    let text = "duration = '12s'\nconverge-within = '4s'\nworkload.clients = []\ncluster.masters = 3\n\
+                config = { cluster-node-timeout = 500, repl-diskless-sync-delay = 0 }\n\
+                step = [{ at = '3s', crash = 'm1', returns = 'never' }]";
+    let shop = move |cluster: Cluster| async move {
+        let mut busy = Link::to(2, &cluster);
+        for tick in (0..).take_while(|_| !cluster.is_over()) {
+            let _ = busy.send("INCR a").await;
+            if is_due(tick) {
+                let _ = Link::to(0, &cluster).send("INCR b").await;
+            }
+            if has_health_check {
+                let _ = Link::to(0, &cluster).send("PING").await;
+            }
+            pause(100).await;
+        }
+    };
+    run(&Drill::parse(text).unwrap().client("shop", shop)).0
+}
+
+#[test]
+fn a_refused_health_check_holds_up_no_command_that_was_not_due() {
+    let result = with_gone_node(true, |tick| tick < 3);
+    assert_eq!(result.outcome(), Pass);
+    let unavailable_ms = result.measures.unwrap().write_unavailable_ms;
+    assert!(unavailable_ms < 2_000.0, "{unavailable_ms}");
+}
+
+#[test]
+fn a_refused_connect_holds_up_a_rare_command_only_at_the_time_at_which_it_comes_without_faults() {
+    let is_due = |tick| tick % 48 == 0;
+    let errors = with_gone_node(false, is_due).client_errors.concat();
+    assert!(
+        errors.contains("INCR with the slots of m1 never worked again"),
+        "{errors}"
+    );
+    let hidden = with_gone_node(true, is_due);
+    assert_eq!(hidden.outcome(), Pass);
+    let notes = hidden.measures.unwrap().programs[0].notes.concat();
+    assert!(
+        notes.contains("Not checked: whether shop sends INCR"),
+        "{notes}"
+    );
+}

@@ -296,7 +296,7 @@ impl<'a> Tally<'a> {
                     .stranded
                     .add(&model, &tally.replicas.unreachable, operation, at_us);
             } else if let Event::Attempt(attempt) = &record.event {
-                let wanted = routes.observe(attempt);
+                let wanted = routes.observe(attempt, at_us);
                 tally
                     .availability
                     .cannot_connect(attempt.client, &wanted, at_us);

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use super::rhythm::JITTER_US;
 use super::series::{Kind, Series, Stop, Symptom};
 use super::{Life, Standing};
 use crate::log::attempt::WithoutFaults;
@@ -61,6 +62,12 @@ fn suspects<'a>(program: &'a Standing<'a>) -> impl Iterator<Item = &'a Stop<'a>>
     stops.filter(move |stop| can_differ && stop.symptom != Symptom::StillFails)
 }
 
+/// Whether the next command comes in the run without faults when the connects begin to fail in the other one.
+fn is_due(calm: &Series<'_>, stop: &Stop<'_>) -> bool {
+    let next = calm.served_since(stop.last.at_us + JITTER_US).first();
+    next.is_some_and(|next| next.at_us.abs_diff(stop.since_us) <= JITTER_US)
+}
+
 /// One program in both runs.
 struct Program<'a> {
     disturbed: Standing<'a>,
@@ -75,9 +82,15 @@ impl<'a> Program<'a> {
         let since_us = stop.since_us.max(self.disturbed.times.healed_us);
         let missing = calm.served_since(since_us).len();
         let has_more_to_do = missing > 0 || calm.served.len() > own.served.len();
+        let is_held_up = match stop.symptom {
+            Symptom::StillFails | Symptom::Stranded => true,
+            Symptom::Unreachable => is_due(calm, stop),
+            Symptom::Silent => false,
+        };
+        let is_still_unread = calm.is_unread() && !calm.has_unsubscribed(self.calm.times.now_us);
         let goes_on = missing >= SIGNIFICANT
             || calm.waits
-            || stop.symptom == Symptom::Stranded && (has_more_to_do || calm.is_unread());
+            || is_held_up && (has_more_to_do || is_still_unread);
         let is_replaced = self.has_changed_keys(stop, own, calm)
             || all
                 .iter()

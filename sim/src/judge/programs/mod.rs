@@ -2,6 +2,7 @@
 
 mod comparison;
 mod fates;
+mod rhythm;
 mod routes;
 mod series;
 mod standing;

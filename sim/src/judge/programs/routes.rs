@@ -1,9 +1,10 @@
-//! Which slots a program wanted when its connect failed: those of the shards for which it last used that node.
+//! Which slots a program wanted when its connect failed: those of the shards for which it was using that node.
 
 use std::collections::BTreeMap;
 
 use redrill_node::SlotRange;
 
+use super::rhythm::Rhythm;
 use crate::log::attempt::{Attempt, End};
 use crate::log::trace::{ClientNumber, NodeNumber};
 
@@ -12,8 +13,18 @@ use crate::log::trace::{ClientNumber, NodeNumber};
 pub struct Routes {
     /// Ordered by slot.
     shards: Vec<(SlotRange, NodeNumber)>,
-    /// The node and the slot of the last command, by client and shard.
-    last: BTreeMap<(ClientNumber, NodeNumber), (NodeNumber, u16)>,
+    /// By client and shard.
+    routes: BTreeMap<(ClientNumber, NodeNumber), Route>,
+}
+
+/// Where the last command for a shard went.
+#[derive(Clone, Debug)]
+struct Route {
+    node: NodeNumber,
+    slot: u16,
+    rhythm: Rhythm,
+    /// Whether the program is waiting to use the shard, however long ago that command was.
+    is_wanted: bool,
 }
 
 impl Routes {
@@ -24,8 +35,8 @@ impl Routes {
         };
         let mut shards = Vec::from_iter(nodes.zip(0..).flat_map(of_node));
         shards.sort_by_key(|it| it.0.first);
-        let last = BTreeMap::new();
-        Self { shards, last }
+        let routes = BTreeMap::new();
+        Self { shards, routes }
     }
 
     #[must_use]
@@ -37,17 +48,37 @@ impl Routes {
     }
 
     /// Takes the attempts in their order. For a connect that failed, returns a slot of each shard that the program wanted.
-    pub fn observe(&mut self, attempt: &Attempt) -> Vec<u16> {
+    pub fn observe(&mut self, attempt: &Attempt, at_us: u64) -> Vec<u16> {
         let (client, Some(node)) = (attempt.client, attempt.node) else {
             return Vec::new();
         };
         if let Some(slot) = attempt.slot.filter(|_| attempt.end != End::Redirected)
             && let Some(shard) = self.shard(slot)
         {
-            self.last.insert((client, shard), (node, slot));
+            let mut rhythm = Rhythm::starting(at_us);
+            if let Some(earlier) = self.routes.get(&(client, shard)) {
+                rhythm = earlier.rhythm;
+                rhythm.add(at_us);
+            }
+            let route = Route {
+                node,
+                slot,
+                rhythm,
+                is_wanted: attempt.has_failed() || attempt.may_block,
+            };
+            self.routes.insert((client, shard), route);
         }
-        let own = self.last.range((client, 0)..=(client, NodeNumber::MAX));
-        let own = own.take_while(|_| attempt.is_failed_connect());
-        own.filter(|it| it.1.0 == node).map(|it| it.1.1).collect()
+        if !attempt.is_failed_connect() {
+            return Vec::new();
+        }
+        let own = self
+            .routes
+            .range_mut((client, 0)..=(client, NodeNumber::MAX));
+        let mut wanted = Vec::new();
+        for (_, route) in own.filter(|(_, route)| route.node == node) {
+            route.is_wanted |= route.rhythm.goes_on_at(at_us);
+            wanted.extend(route.is_wanted.then_some(route.slot));
+        }
+        wanted
     }
 }

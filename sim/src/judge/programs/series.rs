@@ -5,12 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::rhythm::{JITTER_US, Rhythm};
 use crate::log::attempt::{Attempt, End, WithoutFaults};
 use crate::log::trace::NodeNumber;
-
-/// A kind is overdue after this many of its mean pauses, and one second. That only chooses what is worth a second run.
-const OVERDUE_PAUSES: u64 = 5;
-const OVERDUE_US: u64 = 1_000_000;
 
 /// The shard belongs to it, because a library with an old slot map still works with the other shards.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -39,6 +36,8 @@ pub struct Failing<'a> {
 #[derive(Clone, Debug)]
 pub(super) struct Series<'a> {
     pub(super) served: Vec<Sent<'a>>,
+    /// Of the commands that were served.
+    rhythm: Option<Rhythm>,
     last: Sent<'a>,
     failing: Option<Failing<'a>>,
     /// We never see the command for which a connect has failed. It can be of any kind that last went to that node.
@@ -67,6 +66,8 @@ pub enum Symptom {
     StillFails,
     /// Its command hangs, connects to its node still fail, or the program has done no work at all since the failure.
     Stranded,
+    /// Connects to its node still fail, but it was not due when they began to. They may be for something else.
+    Unreachable,
     /// The program no longer sends it.
     Silent,
 }
@@ -96,7 +97,7 @@ impl Stop<'_> {
     pub fn is_for_good(&self) -> bool {
         match self.last.attempt.without_faults {
             Some(compared) => compared == WithoutFaults::GoesOn,
-            None => self.symptom != Symptom::Silent,
+            None => matches!(self.symptom, Symptom::StillFails | Symptom::Stranded),
         }
     }
 }
@@ -119,6 +120,7 @@ impl<'a> AllSeries<'a> {
     ) {
         let series = self.by_kind.entry(kind).or_insert(Series {
             served: Vec::new(),
+            rhythm: None,
             last: sent,
             failing: None,
             unreachable: None,
@@ -129,6 +131,10 @@ impl<'a> AllSeries<'a> {
         series.waits = is_served && is_open && sent.attempt.may_block;
         if is_served {
             series.served.push(sent);
+            match &mut series.rhythm {
+                Some(rhythm) => rhythm.add(sent.at_us),
+                None => series.rhythm = Some(Rhythm::starting(sent.at_us)),
+            }
             series.failing = None;
             series.unreachable = None;
             series.has_lost_node = false;
@@ -185,13 +191,8 @@ impl<'a> AllSeries<'a> {
 
     /// Whether the program had kept this subscription until the faults, and cannot have renewed it without our seeing that.
     fn relies_on_subscription(&self, series: &Series<'a>, times: Times) -> bool {
-        let Sent { attempt, at_us, .. } = series.last;
-        let was_given_up = attempt.ended_us.is_some_and(|ended_us| {
-            ended_us > at_us
-                && times
-                    .first_fault_us
-                    .is_none_or(|fault_us| ended_us < fault_us)
-        });
+        let attempt = series.last.attempt;
+        let was_given_up = series.has_unsubscribed(times.first_fault_us.unwrap_or(u64::MAX));
         let unread = self.by_kind.values().filter(|other| other.is_unread());
         let mut connections = unread.flat_map(|other| &other.served);
         attempt.is_subscription()
@@ -232,10 +233,12 @@ impl<'a> AllSeries<'a> {
             .is_some_and(|failing| failing.last.at_us >= calm_us)
         {
             Symptom::StillFails
-        } else if failure.is_some_and(|sent| is_late(sent) || is_last(sent)) {
+        } else if !failure.is_some_and(|sent| is_late(sent) || is_last(sent)) {
+            Symptom::Silent
+        } else if series.is_held_up() {
             Symptom::Stranded
         } else {
-            Symptom::Silent
+            Symptom::Unreachable
         };
         let since_us = failures.map(|failing| failing.since_us).min();
         Some(Stop {
@@ -253,6 +256,25 @@ impl<'a> Series<'a> {
         self.last.attempt.end == End::Unread
     }
 
+    /// Whether its last command is a subscription whose connection has ended before this time.
+    pub(super) fn has_unsubscribed(&self, before_us: u64) -> bool {
+        let Sent { attempt, at_us, .. } = self.last;
+        let has_ended = |ended_us| ended_us > at_us && ended_us < before_us;
+        attempt.is_subscription() && attempt.ended_us.is_some_and(has_ended)
+    }
+
+    /// Whether its own command has failed, or the program wanted to send one when the connects to its node began to fail.
+    fn is_held_up(&self) -> bool {
+        let was_due = |unreachable: Failing<'_>| {
+            self.rhythm
+                .is_some_and(|rhythm| rhythm.goes_on_at(unreachable.since_us))
+        };
+        self.failing.is_some()
+            || self.is_unread()
+            || self.last.attempt.may_block
+            || self.unreachable.is_some_and(was_due)
+    }
+
     pub(super) fn served_since(&self, since_us: u64) -> &[Sent<'a>] {
         &self.served[self.served.partition_point(|sent| sent.at_us < since_us)..]
     }
@@ -264,19 +286,18 @@ impl<'a> Series<'a> {
             .collect()
     }
 
-    /// Whether it came regularly until the faults, and has ceased during them.
+    /// Whether it came regularly until the faults, and has ceased during them. That only chooses what is worth a second run.
     fn is_overdue(&self, times: Times) -> bool {
-        let ([first, .., last], Some(first_fault_us)) = (&self.served[..], times.first_fault_us)
-        else {
+        let (Some(last), Some(due_us), Some(first_fault_us)) = (
+            self.served.last(),
+            self.rhythm.and_then(Rhythm::overdue_us),
+            times.first_fault_us,
+        ) else {
             return false;
         };
-        let pause_us = last.at_us.saturating_sub(first.at_us) / (self.served.len() as u64 - 1);
-        let due_us = last
-            .at_us
-            .saturating_add(pause_us.saturating_mul(OVERDUE_PAUSES));
         !self.waits
             && !self.is_unread()
             && last.at_us < times.healed_us
-            && (first_fault_us..times.now_us.saturating_sub(OVERDUE_US)).contains(&due_us)
+            && (first_fault_us..times.now_us.saturating_sub(JITTER_US)).contains(&due_us)
     }
 }
