@@ -8,10 +8,11 @@ mod seeds;
 use std::error::Error;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use redrill_reports::summary::{Invocation, RunSummary};
+use redrill_sim::judge::programs::OwnEnds;
 use redrill_sim::limits::RUNS;
 use redrill_sim::program::Program;
 use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
@@ -56,6 +57,8 @@ pub struct Drill {
     has_file: bool,
     /// What repeats a run in place of `redrill run`.
     rerun: Option<Rerun>,
+    /// When its programs end by themselves, once a run has had to find that out.
+    own_ends: Arc<OnceLock<Result<OwnEnds, RunError>>>,
 }
 
 /// A client with the user's own code.
@@ -195,6 +198,7 @@ impl Drill {
             script: None,
             has_file: true,
             rerun: None,
+            own_ends: Arc::default(),
         })
     }
 
@@ -255,16 +259,19 @@ impl Drill {
     pub(crate) fn with_text(&self, file: &Path, text: String) -> Result<Self, InvalidDrill> {
         let file = DrillFile::new(&file.to_string_lossy(), &self.file.default_name, text);
         let overrides = Vec::new();
-        Self {
+        let mut drill = Self {
             file,
             overrides,
             ..self.clone()
         }
-        .parse_again()
+        .parse_again()?;
+        drill.own_ends = Arc::clone(&self.own_ends);
+        Ok(drill)
     }
 
     fn parse_again(mut self) -> Result<Self, InvalidDrill> {
         self.loaded = self.parse_with_clients(&self.file, &self.overrides)?;
+        self.own_ends = Arc::default();
         Ok(self)
     }
 

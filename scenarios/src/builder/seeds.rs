@@ -7,6 +7,7 @@ use std::sync::Arc;
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::program::Program;
+use redrill_sim::run::add_own_ends;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::{RunError, WorldKind, in_parallel};
 use toml::{Table, Value};
@@ -252,19 +253,22 @@ impl<'a> Batch<'a> {
     fn simulate(&self, seed: u64) -> ScriptedRun {
         let (drill, programs) = (self.drill, &self.programs);
         let world = drill.used_world();
-        match &self.scripted {
-            Some(scripted) => {
-                let setup = Setup {
-                    programs,
-                    ..Setup::in_world(world)
-                };
-                scripted.run(seed, &setup, &|text| drill.parse_whole(text))
-            }
+        let setup = Setup {
+            programs,
+            ..Setup::in_world(world)
+        };
+        let ScriptedRun { run, end } = match &self.scripted {
+            Some(scripted) => scripted.run(seed, &setup, &|text| drill.parse_whole(text)),
             None => ScriptedRun {
                 run: redrill_sim::run_programs(drill.scenario(), seed, world, programs),
                 end: ScriptEnd::default(),
             },
-        }
+        };
+        let run = run.and_then(|mut run| {
+            add_own_ends(&mut run, drill.scenario(), &setup, &drill.own_ends)?;
+            Ok(run)
+        });
+        ScriptedRun { run, end }
     }
 }
 

@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::reads::Read;
 use super::supervised::Supervised;
-use super::trace::{VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS};
+use super::trace::{
+    ClientNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
+};
 use crate::scenario::{AnyMeasure, Expectation};
 
 /// An event that the Rust API does not show. In a saved log, its line looks like any other.
@@ -17,6 +19,8 @@ pub enum HiddenEvent {
     Limit(Expectation<AnyMeasure>),
     /// What all reads returned. It has no line of its own, see [`super::reads`].
     Reads { reads: Vec<Read> },
+    /// The end of the drill has killed a program that ends by itself at this time of a longer drill without faults.
+    EndsByItself { client: ClientNumber, after_us: u64 },
 }
 
 impl HiddenEvent {
@@ -24,7 +28,7 @@ impl HiddenEvent {
     pub(crate) const fn schema_version(&self) -> u32 {
         match self {
             Self::Supervised(_) => VERSION_WITH_SUPERVISORS,
-            Self::Limit(_) => VERSION_WITH_LATER_LIMITS,
+            Self::Limit(_) | Self::EndsByItself { .. } => VERSION_WITH_LATER_LIMITS,
             Self::Reads { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
@@ -33,8 +37,8 @@ impl HiddenEvent {
     pub(super) const fn is_hashed(&self) -> bool {
         match self {
             Self::Supervised(_) => true,
-            // The hash says what happened, not what was expected.
-            Self::Limit(_) => false,
+            // The hash says what happened in this run, not what was expected.
+            Self::Limit(_) | Self::EndsByItself { .. } => false,
             // Releases that ignore the values must get the same hash from a saved log.
             Self::Reads { .. } => false,
         }

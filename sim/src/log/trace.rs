@@ -30,10 +30,10 @@ use crate::scenario::weather::WeatherKind;
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
 pub const SCHEMA_VERSION: u32 = 6;
 
-/// The first version with limits for measures that are newer than release 0.5.
+/// The first version with limits for measures that are newer than release 0.5, and with the ends of test suites.
 pub(crate) const VERSION_WITH_LATER_LIMITS: u32 = 6;
 
-/// Version 6 only adds such limits, and steps that accept both outcomes. A log with programs or defects, but without these, has this version.
+/// Version 6 only adds these, and steps that accept both outcomes. A log with programs or defects, but without these, has this version.
 pub(crate) const VERSION_WITH_PROGRAMS: u32 = 5;
 
 /// Version 5 only adds facts about programs and defects. A log with a supervisor, but without these, has this version.

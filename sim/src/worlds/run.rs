@@ -1,13 +1,14 @@
 //! Runs a scenario, once or with many seeds.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use rayon::prelude::*;
 
 use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
-use crate::judge::programs::{compare, needs_comparison};
+use crate::judge::programs::{OwnEnds, compare, cut_short, has_error, needs_comparison};
 use crate::log::trace::{
     ClientInfo, Event, Evidence, Header, Phase, Record, SCHEMA_VERSION, SIMULATION, Trace,
     VERSION_WITH_PROGRAMS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
@@ -20,6 +21,9 @@ use crate::worlds;
 use crate::worlds::failure::{Failure, Halt};
 use crate::worlds::live::{Setup, Steer};
 use crate::worlds::program::{Program, passwords};
+
+/// How long a program gets to show that it ends by itself, if its drill is shorter.
+const LONGEST_SUITE_US: u64 = 300_000_000;
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Debug)]
@@ -140,6 +144,43 @@ fn run_and_compare(
         run.trace_hash = TraceHash::of(&run.trace);
     }
     Ok(run)
+}
+
+/// If the end of the drill has killed a test suite, adds to the event log when that suite would have ended. Finding that out
+/// takes a long run, so all runs of the same programs share `known`.
+///
+/// # Errors
+/// As [`run_programs`].
+pub fn add_own_ends(
+    run: &mut Run,
+    scenario: &Scenario,
+    setup: &Setup<'_>,
+    known: &OnceLock<Result<OwnEnds, RunError>>,
+) -> Result<(), RunError> {
+    let trace = &mut run.trace;
+    if cut_short(trace).next().is_none() || has_error(trace) {
+        return Ok(());
+    }
+    let ends = known.get_or_init(|| {
+        let mut long = without_faults(scenario, trace);
+        long.duration_us = scenario.duration_us.max(LONGEST_SUITE_US);
+        // With the seed of this run, the result would depend on which thread comes first.
+        let long = run_once(&long, 0, setup, &mut |controls| controls.finish());
+        Ok(OwnEnds::of(&long.map_err(|failure| failure.error)?.trace))
+    });
+    let events = ends.as_ref().map_err(Clone::clone)?.events_for(trace);
+    let mut records = trace.records.iter();
+    let Some(audit) = records.rposition(|record| record.event.begins(Phase::Audit)) else {
+        return Ok(());
+    };
+    for event in events {
+        let version = &mut trace.header.schema_version;
+        *version = event.schema_version().max(*version);
+        let (at_us, event) = (trace.records[audit].at_us, event.into());
+        trace.records.insert(audit + 1, Record { at_us, event });
+    }
+    run.trace_hash = TraceHash::of(trace);
+    Ok(())
 }
 
 /// The same cluster with the same preparations, and with a load that lasts as long as that in `trace`.

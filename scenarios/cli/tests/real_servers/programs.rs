@@ -444,10 +444,11 @@ print(URL, len(ids), redis.RedisCluster.from_url(URL).incr('a'))",
 fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
     needs!(RedisPy);
     let works = format!("import signal, time\n{COUNTS_TWICE}\n");
-    let printed =
-        |rest: &str| Drill::new("").with_program(0, "run", &format!("{works}{rest}time.sleep(99)"));
+    let printed = |rest: &str| {
+        Drill::new("").with_program(0, "run", &format!("{works}{rest}time.sleep(999)"))
+    };
     let drill = Drill::new("");
-    let cut_short = drill.with_program(0, "run --junit j.xml", &format!("{works}time.sleep(99)"));
+    let cut_short = drill.with_program(0, "run --junit j.xml", &format!("{works}time.sleep(999)"));
     assert!(cut_short.contains("its own checks gave no verdict. To let it finish"));
     assert!(
         drill
@@ -456,6 +457,29 @@ fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
     );
     assert!(
         !printed("signal.signal(signal.SIGTERM, lambda *_: os._exit(0))\n").contains("no verdict")
+    );
+}
+
+#[test]
+fn a_run_that_cuts_a_suite_short_is_inconclusive_and_names_a_duration_that_is_enough() {
+    needs!(RedisPy);
+    let program = format!("import time\n{COUNTS_TWICE}\ntime.sleep(40)\nexit('a test has failed')");
+    let drill = Drill::new("");
+    let printed = drill.with_program(103, "run --out o", &program);
+    let (_, advice) = printed
+        .split_once("To let it finish, add ")
+        .expect(&printed);
+    let (option, _) = advice.split_once('.').unwrap();
+    assert_eq!(
+        crate::support::redrill(drill.0.path(), &["replay", "o/events.ndjson"]).code,
+        103
+    );
+    let seconds = option
+        .trim_start_matches("--set duration=")
+        .trim_end_matches('s');
+    assert!(
+        (41..50).contains(&seconds.parse::<u64>().unwrap()),
+        "{printed}"
     );
 }
 

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use redrill_node::key_slot;
+use redrill_sim::judge::programs::{cut_short, own_end_us};
 use redrill_sim::log::attempt::{Attempt, End, VERBS};
 use redrill_sim::scenario::passwords::HIDDEN;
 use redrill_sim::trace::{Event, Header, Phase, Trace};
@@ -27,6 +28,8 @@ pub(super) struct Moments {
     pub(super) duration_ms: u64,
     /// The programs that ended by themselves, and when.
     pub(super) ends_ms: BTreeMap<String, u64>,
+    /// When the last test suite would have ended that the end of the drill has killed.
+    pub(super) unreached_end_ms: Option<u64>,
     /// The text of each command, for [`Moments::nth`].
     lines: Vec<String>,
 }
@@ -64,8 +67,10 @@ impl Moments {
         let begins = |phase| trace.records.iter().find(|it| it.event.begins(phase));
         let [from_us, to_us] =
             [Phase::Disturb, Phase::Heal].map(|it| begins(it).map_or(0, |it| it.at_us));
+        let own_ends_us = cut_short(trace).filter_map(|program| own_end_us(trace, program));
         let mut moments = Self {
             duration_ms: to_us.saturating_sub(from_us) / 1000,
+            unreached_end_ms: own_ends_us.max().map(|end_us| end_us / 1000),
             ..Self::default()
         };
         let mut kinds = BTreeMap::<_, Vec<Moment>>::new();

@@ -20,10 +20,7 @@ use crate::hunt::{Coverage, Tolerated};
 /// A program that was changed takes another path with the same seed, so a regression runs with this many.
 const REGRESSION_SEEDS: u64 = 3;
 
-/// How long a program gets to show that it ends by itself.
-const LONGEST_SUITE_MS: u64 = 300_000;
-
-/// The drills of such a program last this much longer than it took.
+/// The drills of a test suite last this much longer than it took.
 const AFTER_SUITE_MS: u64 = 5_000;
 
 /// Why a hunt could not search.
@@ -185,8 +182,7 @@ impl Search<'_> {
         Ok(goes_on.then_some(moments))
     }
 
-    /// A test suite that dies of `SIGTERM` looks like a service without a handler. So the first such run is repeated with more
-    /// time, and if a program then ends by itself, all drills get that time.
+    /// If the first run is too short for a test suite, all drills get the time that it needs.
     fn run_plain(&mut self, seed: u64) -> Result<(Case, RunSummary, Moments), ProgramHuntError> {
         let hunt = self.hunt;
         let run = |drill: &Table| {
@@ -203,22 +199,12 @@ impl Search<'_> {
         }
         let plain = self.plain.insert(hunt.base.clone());
         let (case, first, moments) = run(plain)?;
-        if programs_of(&first).any(|program| program.cut_short)
-            && moments.duration_ms < LONGEST_SUITE_MS
-        {
-            let mut long = plain.clone();
-            long.insert("duration".into(), time(LONGEST_SUITE_MS));
-            if let Ok((.., longer)) = run(&long)
-                && let Some(end_ms) = longer
-                    .last_end_ms()
-                    .filter(|end_ms| *end_ms >= moments.duration_ms)
-            {
-                let duration_ms = (end_ms + AFTER_SUITE_MS).next_multiple_of(1000);
-                plain.insert("duration".into(), time(duration_ms));
-                return run(plain);
-            }
-        }
-        Ok((case, first, moments))
+        let Some(end_ms) = moments.unreached_end_ms else {
+            return Ok((case, first, moments));
+        };
+        let duration_ms = (end_ms + AFTER_SUITE_MS).next_multiple_of(1000);
+        plain.insert("duration".into(), time(duration_ms));
+        run(plain)
     }
 
     fn run_drills(&mut self, numbers: &[u64], moments: &Moments) -> Result<(), ProgramHuntError> {
@@ -240,7 +226,7 @@ impl Search<'_> {
                 .as_ref()
                 .map_or_else(|_| Vec::new(), |run| hunt.failures(&aimed.case, run));
             let doubt = match &run {
-                Ok(run) => doubt_of(run).or_else(|| lost_verdict(run, moments)),
+                Ok(run) => doubt_of(run),
                 Err(why) => Some(why.clone()),
             };
             self.found.count(
@@ -323,14 +309,4 @@ impl Search<'_> {
         }
         false
     }
-}
-
-/// Programs that end by themselves without faults, such as a test suite, give their verdict only then.
-fn lost_verdict(run: &RunSummary, moments: &Moments) -> Option<String> {
-    let program = programs_of(run)
-        .find(|program| program.cut_short && moments.ends_ms.contains_key(&program.name))?;
-    Some(format!(
-        "SIGTERM ended {} before its verdict, although it finishes without faults. Raise the duration (--set duration=5m)",
-        program.name
-    ))
 }

@@ -51,7 +51,7 @@ fn standings(trace: &Trace) -> Vec<Standing<'_>> {
         .collect()
 }
 
-fn has_error(trace: &Trace) -> bool {
+pub(crate) fn has_error(trace: &Trace) -> bool {
     let mut events = trace.records.iter().map(|record| &record.event);
     events.any(|event| matches!(event, Event::ProgramEnded { error: Some(_), .. }))
 }

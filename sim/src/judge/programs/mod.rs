@@ -2,13 +2,15 @@
 
 mod comparison;
 mod fates;
+mod own_ends;
 mod rhythm;
 mod routes;
 mod series;
 mod standing;
 
-pub(crate) use comparison::{compare, needs_comparison};
+pub(crate) use comparison::{compare, has_error, needs_comparison};
 pub use fates::{Executed, Fate, fates};
+pub use own_ends::{OwnEnds, cut_short, own_end_us};
 pub use routes::Routes;
 pub use series::{Failing, Kind, Sent, Stop, Symptom};
 pub use standing::{Life, Standing};

@@ -350,7 +350,9 @@ impl<'a> Reader<'a> {
                 HiddenEvent::Supervised(action) => {
                     line(Kind::Remark, &action.words).on(action.node)
                 }
-                HiddenEvent::Limit(_) | HiddenEvent::Reads { .. } => return None,
+                HiddenEvent::Limit(_)
+                | HiddenEvent::Reads { .. }
+                | HiddenEvent::EndsByItself { .. } => return None,
             },
         })
     }

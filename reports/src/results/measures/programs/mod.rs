@@ -4,7 +4,7 @@ mod problem;
 mod verdict;
 
 use redrill_sim::checkers::Findings;
-use redrill_sim::judge::programs::{Fate, Life, Standing, fates};
+use redrill_sim::judge::programs::{Fate, Life, Standing, cut_short, fates};
 use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Trace};
 use serde::{Deserialize, Serialize};
@@ -176,7 +176,8 @@ impl Program<'_> {
     fn result(&self, around: Surroundings) -> Option<ProgramResult> {
         let mut problems = self.errors();
         if problems.is_empty() && self.info.must_work {
-            problems.extend(self.problem_in_commands(around));
+            let problem = self.problem_in_commands(around);
+            problems.extend(problem.or_else(|| self.unfinished()));
         } else if problems.is_empty() && self.fates.is_empty() {
             return None;
         }
@@ -188,7 +189,8 @@ impl Program<'_> {
         };
         let failures = messages(true).collect();
         let unknown = messages(false).next();
-        let cut_short = self.info.must_work && self.is_cut_short();
+        let cut_short =
+            self.info.must_work && cut_short(self.trace).any(|client| client == self.client);
         let not_checked = self.not_checked(cut_short && problems.is_empty() && !around.has_error);
         Some(ProgramResult {
             failures,

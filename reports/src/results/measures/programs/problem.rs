@@ -31,7 +31,7 @@ pub enum ProblemKind {
     Stopped,
     /// It ended without an error right after a failure.
     GaveUp,
-    /// It sent no command.
+    /// It sent no command, or it is a test suite that did not get to its end.
     Idle,
 }
 

@@ -1,12 +1,12 @@
 //! The problems of one program. Its own exit code comes first, and then what its commands show.
 
-use redrill_sim::judge::programs::{Life, Routes, Stop, Symptom};
+use redrill_sim::judge::programs::{Life, Routes, Stop, Symptom, own_end_us};
 use redrill_sim::log::attempt::{Attempt, End, Purpose, WithoutFaults};
 use redrill_sim::log::output::{Excerpt, PANICKED, SEARCHED_LINES};
 use redrill_sim::scenario::CrashKind;
-use redrill_sim::trace::{Event, Phase, ProcessChange, Record};
+use redrill_sim::trace::{Event, ProcessChange, Record};
 
-use super::{Problem, ProblemKind, Program};
+use super::{Problem, ProblemKind, Program, ms};
 use crate::text::rough_time;
 
 /// Logs up to version 0.5 have the output of a process in its error, after one of these.
@@ -88,11 +88,18 @@ impl Program<'_> {
             }
     }
 
-    /// Whether it has died of the `SIGTERM` at the end of the drill.
-    pub(super) fn is_cut_short(&self) -> bool {
-        let records = self.trace.records.iter();
-        let mut after_load = records.skip_while(|record| !record.event.begins(Phase::Audit));
-        after_load.any(|record| self.is_ended_by(CrashKind::Shutdown, record))
+    /// For a test suite that the end of the drill has killed.
+    pub(super) fn unfinished(&self) -> Option<Problem> {
+        let takes_us = own_end_us(self.trace, self.client)?;
+        // The faults have cost it less time than the whole drill.
+        let end_us = self.times.load_end_us();
+        let enough_s = (takes_us + end_us - self.times.formed_us).div_ceil(1_000_000);
+        let words = format!(
+            "gave no verdict, because SIGTERM ended it when the drill was over. Without faults, it ends by itself after {}. \
+             To let it finish, add --set duration={enough_s}s",
+            rough_time(ms(takes_us)),
+        );
+        Some(self.problem(ProblemKind::Idle, end_us, &words))
     }
 
     /// For a program without an error of its own.
