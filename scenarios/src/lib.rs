@@ -93,6 +93,7 @@ pub mod internal {
     pub use crate::advice::rehearsal;
     pub use crate::advice::symptoms::join;
     pub use crate::builder::live::Leader;
+    pub use crate::builder::seeds::Depth;
     pub use crate::drill::library::findings::{FINDINGS, Finding};
     pub use crate::drill::stand_ins::replace_passwords;
     pub use crate::drill::text_file::{

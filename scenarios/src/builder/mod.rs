@@ -3,7 +3,7 @@
 mod failures;
 pub(crate) mod live;
 mod rerun;
-mod seeds;
+pub(crate) mod seeds;
 
 use std::error::Error;
 use std::ops::Range;

@@ -35,6 +35,17 @@ pub(super) struct Seen<'a> {
 pub(super) type Each<'a> = &'a (dyn Fn(&Seen<'_>) + Sync);
 type IsStopped<'a> = &'a (dyn Fn() -> bool + Sync);
 
+/// How much a run explains. Each level takes more runs than the one before.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Depth {
+    Verdict,
+    /// Also the known bug that is the cause.
+    Cause,
+    /// Also a repair. The search for it cannot be cancelled.
+    Repair,
+}
+
 /// What all runs of one call share.
 struct Batch<'a> {
     drill: &'a Drill,
@@ -107,8 +118,7 @@ impl Drill {
     }
 
     /// Runs one seed on this thread, for a page. `goes_on` gets the share of the drill that is done, and can cancel the run,
-    /// which then has no result. `in_detail` adds what `redrill run` adds to a single run. The search for a repair takes many
-    /// more runs, and cannot be cancelled.
+    /// which then has no result.
     ///
     /// # Errors
     /// If the drill cannot run.
@@ -116,8 +126,7 @@ impl Drill {
     pub fn simulate_watched(
         &self,
         seed: u64,
-        in_detail: bool,
-        tries_repairs: bool,
+        depth: Depth,
         goes_on: &dyn Fn(f64) -> bool,
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
     ) -> Result<Option<RunSummary>, RunError> {
@@ -144,7 +153,7 @@ impl Drill {
         }
         let each: Each<'_> = &|seen| each(seen.run);
         let end = ScriptEnd::default();
-        Batch::new(self, in_detail, tries_repairs, each)
+        Batch::new(self, depth >= Depth::Cause, depth == Depth::Repair, each)
             .judge(seed, ScriptedRun { run, end })
             .map(Some)
     }

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use redrill::internal::Depth;
 use redrill::reports::html::LiveRun;
 use redrill::reports::summary::{RunSummary, explanations};
 use redrill::sim::panics;
@@ -87,13 +88,16 @@ impl Task {
                 picture.get_or_init(|| json);
             }
         };
-        let summary = self.drill.simulate_watched(
-            self.run.seed,
-            self.has_picture,
-            self.run.with_repair,
-            &goes_on,
-            &draw,
-        );
+        let depth = if self.run.with_repair {
+            Depth::Repair
+        } else if self.has_picture {
+            Depth::Cause
+        } else {
+            Depth::Verdict
+        };
+        let summary = self
+            .drill
+            .simulate_watched(self.run.seed, depth, &goes_on, &draw);
         let Some(summary) = summary.map_err(|error| error.to_string())? else {
             return Ok(None);
         };
