@@ -215,6 +215,10 @@ impl Cluster {
     pub(crate) fn follow_if_master(&mut self, data: &mut impl DataPlane, moved: PeerIndex) {
         let myself = self.nodes.myself();
         if myself.is_replica() && myself.replica_of == Some(moved) {
+            // The old connection may have been dead for long, but the age of the data counts from now.
+            if data.is_in_sync() {
+                data.note(Fact::MasterLinkLost);
+            }
             self.replicate_from(data, moved);
         }
     }

@@ -118,7 +118,8 @@ impl Causes<'_, '_> {
         let branch = self.line_of_service(written);
         let is_on_branch = |data: &Data| branch.iter().any(|it| it.keyspace == data.keyspace);
         if !lineage.iter().any(is_on_branch)
-            && let Some(moved) = self.of_move(slot, executions, last, &lineage)
+            && let Some(moved) = (self.of_move(slot, executions, last, &lineage))
+                .or_else(|| self.of_open_slot(slot?, executions, last, found))
         {
             return moved;
         }

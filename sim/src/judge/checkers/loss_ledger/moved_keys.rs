@@ -128,6 +128,36 @@ impl Causes<'_, '_> {
         Explanation::new(cause, why, &[index])
     }
 
+    /// The final read went to the importer of a slot that is still open, but its owner had lost the write before.
+    pub(super) fn of_open_slot(
+        &self,
+        slot: u16,
+        executions: &[Execution],
+        last: &Execution,
+        found: Data,
+    ) -> Option<Explanation> {
+        let holder = self.keyspaces.get(found.keyspace)?.node;
+        if self.turning_points.owned(holder, slot, usize::MAX) {
+            return None;
+        }
+        let owner = self.turning_points.owner_before(slot, usize::MAX)?;
+        self.if_lost_by(owner, usize::MAX, slot, executions, last)
+    }
+
+    /// Why a node lacked a write before the record with this index, if it did.
+    fn if_lost_by(
+        &self,
+        node: NodeNumber,
+        index: usize,
+        slot: u16,
+        executions: &[Execution],
+        last: &Execution,
+    ) -> Option<Explanation> {
+        let data = self.keyspaces.before(node, index)?;
+        let has_it = last.is_in(&self.keyspaces.lineage(data));
+        (!has_it).then(|| self.of(Some(slot), executions, Some(data)))
+    }
+
     /// The slot belongs to another shard now.
     pub(super) fn of_move(
         &self,
@@ -156,9 +186,8 @@ impl Causes<'_, '_> {
         }
         // The old owner may have lost the write before.
         let old = self.turning_points.owner_before(slot?, moved.index)?;
-        let left = self.keyspaces.before(old, moved.index)?;
-        if !last.is_in(&self.keyspaces.lineage(left)) {
-            return Some(self.of(slot, executions, Some(left)));
+        if let Some(lost) = self.if_lost_by(old, moved.index, slot?, executions, last) {
+            return Some(lost);
         }
         let migration = self.turning_points.migrations.of(slot?).last();
         let began_elsewhere = migration.is_some_and(|migration| {
@@ -170,6 +199,14 @@ impl Causes<'_, '_> {
                 "a reshard went on after {old} had replaced its source, and left the keys of {old} behind"
             );
             return Some(Explanation::new(LossCause::Open, why, &[moved.index]));
+        }
+        // A replaced master can keep the slot in its own table, and take it back from its successor.
+        let source = migration.and_then(|migration| migration.source);
+        let of_source = source
+            .filter(|_| began_elsewhere)
+            .and_then(|source| self.if_lost_by(source, moved.index, slot?, executions, last));
+        if let Some(forced) = of_source.filter(|lost| lost.cause == LossCause::Forced) {
+            return Some(forced);
         }
         let place = Place {
             slot,
