@@ -226,6 +226,38 @@ fn a_race_is_blamed_on_its_bug_and_not_on_one_whose_fix_shifts_the_timing() {
     assert_eq!(Vec::from_iter(blamed.take(3)), [Some("redis-15472"); 3]);
 }
 
+/// The known bug behind the first alarm of a drill, in one of its first 30 seeds.
+fn first_blamed(text: &str) -> Option<&'static str> {
+    let (drill, seed) = (text.parse().unwrap(), 0);
+    let first = Case { drill, seed };
+    let mut cases = first.with_next_seeds(0..30);
+    let found = cases.find_map(|case| Some((case.run(WorldKind::Event).alarms.pop()?, case)));
+    let (alarm, case) = found.expect("no seed raises an alarm");
+    Known::behind(&case, &alarm).map(|known| known.name)
+}
+
+#[test]
+fn a_former_master_that_stands_unasked_is_blamed_on_the_pause_of_its_successor() {
+    let two_manual_failovers = "engine = 'redis-7.0'\nduration = '4s'\ncluster.replicas-per-master = 2\n\
+        config.cluster-node-timeout = 2000\nworkload.clients = []\nstep = [\n\
+        { at = '0s', degrade = { from = 'r3a', to = 'm3', delay = '+100ms' } },\n\
+        { at = '0s', degrade = { from = 'r3b', to = 'm3', delay = '+100ms' } },\n\
+        { at = '1s', on = 'r3a', run = 'CLUSTER FAILOVER' },\n\
+        { at = '1090ms', on = 'r3b', run = 'CLUSTER FAILOVER', jitter = '20ms' }]";
+    assert_eq!(
+        first_blamed(two_manual_failovers),
+        Some("pause-after-promotion")
+    );
+}
+
+#[test]
+fn an_exam_that_fails_because_of_an_open_slot_is_blamed_on_that_bug() {
+    let open_slot = "engine = 'redis-6.2'\nexam = true\nduration = '2s'\nworkload.clients = []\n\
+        config = { cluster-node-timeout = 1000, repl-diskless-sync-delay = 0 }\n\
+        step = [{ at = '1s', on = 'm3', run = 'CLUSTER SETSLOT 6658 IMPORTING {id:m2}' }]";
+    assert_eq!(first_blamed(open_slot), Some("redis-6339"));
+}
+
 #[test]
 fn random_drills_have_what_deployed_clusters_have() {
     let hunt = Hunt::new(&[Engine::Valkey91]);

@@ -171,6 +171,10 @@ fn is_symptom(check: AnyCheck, bug: Bug) -> bool {
         AnyCheck::Invitation => invites,
         AnyCheck::NoCrash => crashes,
         AnyCheck::Successor => bug == Bug::PromotesItself,
+        // A former master that a sibling asks for a manual failover takes the pause of its successor for its own turn.
+        AnyCheck::Candidate => bug == Bug::PausedAfterPromotion,
+        // A master that still imports a slot ignores the successor of its source, and never serves again.
+        AnyCheck::Exam => is_listed || bug == Bug::ForgetsOpenSlots,
         // What makes a failover slow, or the owner of a slot wrong, can also last for good.
         AnyCheck::Recovery => {
             (is_listed || breaks(bug, Invariant::L) || breaks(bug, Invariant::S))
@@ -192,7 +196,6 @@ fn is_symptom(check: AnyCheck, bug: Bug) -> bool {
         | AnyCheck::EpochsGrow
         | AnyCheck::FailQuorum
         | AnyCheck::SlotMove
-        | AnyCheck::Exam
         | AnyCheck::LossCause => is_listed,
         _ => false,
     }
