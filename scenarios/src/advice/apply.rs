@@ -194,13 +194,7 @@ fn worked(trial: &Trial) -> Result<&Seen, String> {
 
 /// In Redis, a replica can stay with its old master after a failover.
 fn chained_replica(seen: &Seen) -> Option<String> {
-    let replicas = || {
-        seen.at_end
-            .running()
-            .filter(|(_, node)| node.replica_of.is_some())
-    };
-    let (chained, _) = replicas()
-        .find(|(_, node)| replicas().any(|(_, other)| node.replica_of == Some(other.id)))?;
+    let chained = seen.at_end.chained_replicas().next()?;
     let name = &seen.nodes[usize::from(chained)].name;
     Some(format!("it left {name} as the replica of a replica"))
 }

@@ -8,7 +8,7 @@ use redrill_reports::measures::programs::{Problem, ProblemKind};
 use redrill_sim::checkers::{AnyCheck, Violation};
 use redrill_sim::exam::Task;
 use redrill_sim::log::defect::DefectKind;
-use redrill_sim::state::{ClusterState, NodeState};
+use redrill_sim::state::ClusterState;
 use redrill_sim::trace::{Event, NodeNumber, ProcessChange, Record, Trace};
 use serde::Serialize;
 
@@ -256,15 +256,10 @@ impl Damage {
 
     fn is_in(self, state: &ClusterState) -> bool {
         let count = state.members().count();
-        let follows_replica = |node: &NodeState| {
-            state.members().any(|(_, master)| {
-                Some(master.id) == node.replica_of && master.replica_of.is_some()
-            })
-        };
-        state.members().any(|(_, node)| match self {
+        state.members().any(|(number, node)| match self {
             Self::UnknownNode => usize::from(node.knows) < count,
             Self::DisputedSlots => !node.misplaced.is_empty(),
-            Self::ChainedReplica => follows_replica(node),
+            Self::ChainedReplica => state.chained_replicas().any(|chained| chained == number),
             Self::SilentMaster => !node.silent.is_empty(),
             Self::StateFail => !node.state_ok,
             Self::OutOfSync => node.replica_of.is_some() && !node.in_sync,

@@ -116,6 +116,16 @@ impl ClusterState {
             .filter(|(_, node)| node.knows > 1 || !node.slots.is_empty())
     }
 
+    /// The running replicas whose master runs as a replica itself.
+    #[doc(hidden)]
+    pub fn chained_replicas(&self) -> impl Iterator<Item = u16> {
+        let replicas = self.running().filter(|(_, node)| node.replica_of.is_some());
+        let chained = replicas.clone().filter(move |(_, node)| {
+            (replicas.clone()).any(|(_, master)| node.replica_of == Some(master.id))
+        });
+        chained.map(|(number, _)| number)
+    }
+
     /// The masters of whose ids no process runs, with the slots that others still know as theirs.
     #[doc(hidden)]
     #[must_use]
