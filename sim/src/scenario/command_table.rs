@@ -81,7 +81,9 @@ fn entry(command: &Reply) -> Option<(String, Flags)> {
 }
 
 /// Empty for a reply that is no list.
-pub(crate) fn items(reply: &Reply) -> &[Reply] {
+#[doc(hidden)]
+#[must_use]
+pub fn items(reply: &Reply) -> &[Reply] {
     if let Reply::Array(items) | Reply::Set(items) = reply {
         items
     } else {

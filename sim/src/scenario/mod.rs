@@ -7,7 +7,8 @@ mod action;
 #[doc(hidden)]
 pub mod addressing;
 mod any_outcome;
-pub(crate) mod command_table;
+#[doc(hidden)]
+pub mod command_table;
 #[doc(hidden)]
 pub mod commands;
 #[doc(hidden)]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use redrill_node::Reply;
 use redrill_sim::Ask;
 use redrill_sim::operator::show;
+use redrill_sim::scenario::command_table::items;
 
 use super::grammar::{self, Argument, Cast};
 use crate::hunt::dice::Dice;
@@ -169,14 +170,6 @@ impl Entry<'_> {
             grows: self.has("denyoom"),
             writes: self.has("write"),
         }
-    }
-}
-
-pub(super) fn items(reply: &Reply) -> &[Reply] {
-    if let Reply::Array(items) = reply {
-        items
-    } else {
-        &[]
     }
 }
 

@@ -4,9 +4,10 @@
 //! so that commands meet what others have written. A wrong guess only gets an error.
 
 use redrill_node::Reply;
+use redrill_sim::scenario::command_table::items;
 use redrill_sim::scenario::commands::SPARE_KEYS;
 
-use super::commands::{field, has, items, text};
+use super::commands::{field, has, text};
 use crate::hunt::dice::Dice;
 use crate::hunt::generate::BUSY_SLOTS;
 

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use redrill_node::Reply;
 use redrill_sim::Ask;
+use redrill_sim::scenario::command_table::items;
 use toml::Table;
 
-use super::commands::{items, text};
+use super::commands::text;
 use crate::hunt::dice::Dice;
 
 /// What is never drawn. A name that ends with `*` is a prefix.
