@@ -177,24 +177,28 @@ impl Assessment<'_> {
         why.map_or_else(|| "unknown".to_owned(), |why| format!("unknown: {why}"))
     }
 
-    /// Why a drill passes although it loses writes, and where to find remedies.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn allowed_loss(&self) -> Option<String> {
-        let lost = |cause: &&LossCause| -> u64 {
+    /// Of these causes, the one that has lost the most writes.
+    fn main_loss(&self, is_wanted: fn(&LossCause) -> bool) -> Option<LossCause> {
+        let lost = |cause: &LossCause| -> u64 {
             let of_runs = self
                 .measures()
                 .filter_map(|run| run.lost_by_cause.get(cause.code()));
             of_runs.sum()
         };
-        let has_remedy = |cause: &&LossCause| {
+        let causes = LossCause::ALL.iter().copied().filter(is_wanted);
+        causes.max_by_key(lost).filter(|cause| lost(cause) > 0)
+    }
+
+    /// Why a drill passes although it loses writes, and where to find remedies.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn allowed_loss(&self) -> Option<String> {
+        let main = self.main_loss(|cause| {
             !matches!(
                 cause,
                 LossCause::Deleted | LossCause::Open | LossCause::Unexplained
             )
-        };
-        let causes = LossCause::ALL.iter().filter(has_remedy);
-        let main = causes.max_by_key(lost).filter(|cause| lost(cause) > 0)?;
+        })?;
         self.worst().is_none().then(|| {
             format!(
                 "No limit of the drill forbids the lost writes. To learn what helps, run `redrill explain {}`.",
@@ -209,11 +213,7 @@ impl Assessment<'_> {
             .flat_map(|run| &run.aftermath)
             .flat_map(|left| &left.problems);
         let remedy = problems.clone().find(|problem| !problem.remedy.is_empty());
-        let has_lost = |cause: &&LossCause| {
-            self.measures()
-                .any(|run| run.lost_by_cause.contains_key(cause.code()))
-        };
-        match (self.worst(), remedy, LossCause::ALL.iter().find(has_lost)) {
+        match (self.worst(), remedy, self.main_loss(|_| true)) {
             (Some(Issue::Broken(_)), ..) => {
                 "Repeat the run with the command below, and look at the invariant in its report."
             }
