@@ -1,10 +1,12 @@
 //! A drill in which a program fails, and its smallest form.
 
+use std::cell::LazyCell;
 use std::path::Path;
 
 use redrill_reports::measures::programs::{ProblemKind, ProgramResult};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::counted;
+use redrill_sim::scenario::Scenario;
 
 use super::found::{line, quoted};
 use super::{ProgramHunt, Tactic, programs_of};
@@ -43,13 +45,17 @@ impl ProgramHunt {
     pub(super) fn failures(&self, case: &Case, run: &RunSummary) -> Vec<ProgramFailure> {
         let mut programs: Vec<&ProgramResult> = programs_of(run).collect();
         programs.sort_by_key(|program| program.rank());
-        let failure = |program| self.failure(case, run, program);
-        programs.into_iter().filter_map(failure).collect()
+        let drill = LazyCell::new(|| self.drill_of(case, Path::new("drill.toml")).ok());
+        let failed = programs
+            .into_iter()
+            .filter(|program| !program.failures.is_empty());
+        let failure = |program| Self::failure(case, drill.as_ref()?.scenario(), run, program);
+        failed.filter_map(failure).collect()
     }
 
     fn failure(
-        &self,
         case: &Case,
+        scenario: &Scenario,
         run: &RunSummary,
         program: &ProgramResult,
     ) -> Option<ProgramFailure> {
@@ -57,8 +63,6 @@ impl ProgramHunt {
             .problems
             .first()
             .filter(|problem| problem.kind.is_failure())?;
-        let drill = self.drill_of(case, Path::new("drill.toml")).ok()?;
-        let scenario = drill.scenario();
         let (nodes, clients) = (
             scenario.cluster.nodes.iter(),
             scenario.workload.clients.iter(),
