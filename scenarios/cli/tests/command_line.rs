@@ -346,6 +346,20 @@ fn explain_knows_the_rules_of_an_engine_and_every_measure() {
 }
 
 #[test]
+fn the_command_below_a_known_bug_repeats_its_alarm() {
+    let folder = folder();
+    let done = redrill(folder.path(), &["hunt", "--seeds", "101000004..101000005"]);
+    let (_, known) = done.out.split_once("known: valkey-965").expect(&done.out);
+    let mut lines = known.lines();
+    let command = lines.find_map(|line| line.strip_prefix("  redrill "));
+    let again = redrill(
+        folder.path(),
+        &Vec::from_iter(command.expect(known).split(' ')),
+    );
+    assert_eq!(again.code, 102, "{}{}", again.out, again.err);
+}
+
+#[test]
 fn a_hunt_in_which_no_drill_ran_does_not_pass() {
     let done = redrill(folder().path(), &["hunt", "--for", "0s"]);
     assert!(done.out.starts_with("INCONCLUSIVE"), "{}", done.out);

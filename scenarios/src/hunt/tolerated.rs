@@ -5,7 +5,7 @@ use std::fmt;
 use redrill_reports::text::counted;
 use serde::{Deserialize, Serialize};
 
-use super::{Alarm, Hunted, Regression};
+use super::{Alarm, Group, Hunted, Regression};
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Tolerated {
@@ -41,6 +41,13 @@ impl Tolerated {
     }
 }
 
+impl Group {
+    pub fn tolerate(self, why: Excuse, all: &mut Vec<Tolerated>) {
+        let Self { alarm, seeds, .. } = self;
+        Tolerated { alarm, why, seeds }.add_to(all);
+    }
+}
+
 impl Hunted {
     /// Moves the alarms that one of these regressions accepts to `tolerated`.
     pub fn take_accepted(&mut self, regressions: &[Regression], tolerated: &mut Vec<Tolerated>) {
@@ -49,12 +56,7 @@ impl Hunted {
                 .iter()
                 .find_map(|regression| regression.excuse_for(&group.alarm))
             {
-                Some(why) => Tolerated {
-                    alarm: group.alarm,
-                    why,
-                    seeds: group.seeds,
-                }
-                .add_to(tolerated),
+                Some(why) => group.tolerate(why, tolerated),
                 None => self.groups.push(group),
             }
         }

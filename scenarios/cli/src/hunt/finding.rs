@@ -71,23 +71,12 @@ impl Finding {
         }
     }
 
-    pub(super) fn on(real: &Real, shrunk: Shrunk, seeds: &[u64], note: String) -> Self {
+    /// `real` is `None` for the built-in nodes.
+    pub(super) fn on(real: Option<&Real>, shrunk: Shrunk, seeds: &[u64], note: String) -> Self {
         Self {
             seeds: seeds.to_vec(),
             shrunk,
             notes: vec![note],
-            real: Some(real.clone()),
-            twins: 0,
-        }
-    }
-
-    pub(super) fn of_regression(real: Option<&Real>, shrunk: Shrunk) -> Self {
-        Self {
-            seeds: vec![shrunk.case.seed],
-            shrunk,
-            notes: vec![
-                "this alarm is new, and the drill of a regression has raised it".to_owned(),
-            ],
             real: real.cloned(),
             twins: 0,
         }

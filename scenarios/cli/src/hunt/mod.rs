@@ -6,9 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use redrill::Shard;
-use redrill::hunt::{
-    self, AlarmKind, Excuse, Hunt, HuntReport, Hunted, Known, Regression, Servers,
-};
+use redrill::hunt::{self, AlarmKind, Hunt, HuntReport, Hunted, Known, Regression, Servers};
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::text::counted;
 use redrill_node::Engine;
@@ -87,6 +85,7 @@ pub(crate) struct HuntArguments {
 
 mod baseline;
 mod budget;
+mod examples;
 mod finding;
 mod page;
 mod programs;
@@ -181,10 +180,11 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         outcome
     });
     page += &summary(&report);
-    for file in regressions::still_broken(&report, &arguments.out) {
-        page.extend(["  ", &file.command, "\n"]);
+    for example in examples::still_broken(&report, &arguments.out) {
+        page.extend(["  ", &example.command, "\n"]);
     }
-    page += &(compared + &known_findings(&report));
+    page += &compared;
+    page += &known_findings(&report, &|name| Some(arguments.out.join(name)));
     page.extend(news.iter().map(|finding| finding.text(&arguments.out)));
     if !news.is_empty() || !report.still_broken.is_empty() {
         page += &how_to_accept(arguments);
@@ -268,28 +268,8 @@ fn save(
 ) -> Vec<String> {
     let _lock = files::lock_folder(&arguments.out);
     let mut errors = Vec::from_iter(save_report(report, &arguments.out).err());
-    let inconclusive = main_reasons(&report.hunted).map(|it| ("inconclusive", it.first_seed));
-    let undecided = report.baseline.iter().flat_map(|it| &it.undecided);
-    let undecided = undecided.map(|seed| ("undecided", *seed));
-    let shared = report
-        .tolerated
-        .iter()
-        .filter(|tolerated| tolerated.why == Excuse::Baseline);
-    let shared = shared
-        .flat_map(|tolerated| &tolerated.seeds)
-        .filter(|_| hunt.real().is_some());
-    for (name, seed) in inconclusive
-        .chain(undecided)
-        .chain(shared.map(|seed| ("shared", *seed)))
-    {
-        let file = arguments.out.join(format!("{name}-{seed}.toml"));
-        let command = repeat(&file, seed, &report.server_arguments);
-        let text = format!("# {command}\n\n{}", hunt.case(seed).text());
-        errors.extend(files::write_text(&file, &text).err());
-    }
-    for file in regressions::still_broken(report, &arguments.out) {
-        errors.extend(files::write_text(&file.path, &file.text).err());
-    }
+    let examples = examples::all(hunt, report, &arguments.out);
+    errors.extend(examples.iter().filter_map(|example| example.save().err()));
     errors.extend(news.iter().filter_map(|it| it.save(arguments).err()));
     errors
 }

@@ -1,7 +1,6 @@
 //! The result of a hunt as text for the terminal.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
@@ -9,6 +8,7 @@ use redrill::hunt::{Group, HuntReport, Hunted, Known, Reason};
 use redrill::reports::summary::DrillOutcome;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
 
+use super::examples::{Sightings, known_bugs, known_file};
 use super::{HuntArguments, file_name, real, repeat};
 
 /// The first line.
@@ -95,26 +95,23 @@ pub(super) fn main_reasons(hunted: &Hunted) -> impl Iterator<Item = &Reason> {
     reasons.into_iter().take(3)
 }
 
-/// Alarms that are caused by bugs that the servers are known to have.
-pub(super) fn known_findings(report: &HuntReport) -> String {
-    let mut known: BTreeMap<Known, Vec<u64>> = BTreeMap::new();
-    for group in report.hunted.groups.iter().chain(&report.released.groups) {
-        if let Some(cause) = group.cause.as_deref().and_then(Known::named) {
-            known.entry(cause).or_default().extend(&group.seeds);
-        }
-    }
+/// Alarms that are caused by bugs that the servers are known to have. `find` gives the path of a saved drill.
+pub(super) fn known_findings(
+    report: &HuntReport,
+    find: &dyn Fn(&str) -> Option<PathBuf>,
+) -> String {
     let mut text = String::new();
-    for (cause, mut seeds) in known {
-        seeds.sort_unstable();
-        seeds.dedup();
-        let drills = counted(seeds.len() as u64, "drill");
-        let Some(first) = seeds.first() else { continue };
+    for (cause, Sightings { seeds, .. }) in known_bugs(report) {
+        let (drills, first) = (counted(seeds.len() as u64, "drill"), seeds[0]);
         let words = format!(
             "known: {} in {drills}, the first with seed {first}. {}",
             cause.name,
             cause.words.trim()
         );
         let _ = writeln!(text, "\n{}", wrapped(&words, TERMINAL_WIDTH));
+        if let Some(file) = find(&known_file(&cause, first)) {
+            let _ = writeln!(text, "  {}", repeat(&file, first, &report.server_arguments));
+        }
     }
     text
 }
@@ -143,7 +140,11 @@ pub(super) fn unseen(report: &HuntReport) -> String {
 pub(crate) fn merged_page(report: &HuntReport, outcome: DrillOutcome, parts: &[PathBuf]) -> String {
     let hunted = &report.hunted;
     let mut page = verdict(outcome) + &summary(report);
-    page.push_str(&known_findings(report));
+    let find = |name: &str| {
+        let mut files = parts.iter().map(|part| part.join(name));
+        files.find(|file| file.exists())
+    };
+    page.push_str(&known_findings(report, &find));
     // Another version of redrill may have known a cause that this one does not know.
     let known = |group: &&Group| group.cause.as_deref().and_then(Known::named).is_some();
     let groups = hunted.groups.iter().chain(&report.released.groups);
@@ -156,12 +157,7 @@ pub(crate) fn merged_page(report: &HuntReport, outcome: DrillOutcome, parts: &[P
             wrapped(&group.alarm.to_string(), TERMINAL_WIDTH)
         );
         let _ = writeln!(page, "  {drills}, the first with seed {first}");
-        let name = file_name(group.alarm.kind, first);
-        let file = parts
-            .iter()
-            .map(|part| part.join(&name))
-            .find(|file| file.exists());
-        if let Some(file) = file {
+        if let Some(file) = find(&file_name(group.alarm.kind, first)) {
             let seed = report.seed_of_drill(first);
             let _ = writeln!(page, "  {}", repeat(&file, seed, &report.server_arguments));
         }

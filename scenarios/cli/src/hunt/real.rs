@@ -2,7 +2,7 @@
 
 use redrill::hunt::{
     Baseline, BaselineReport, Case, Counts, Excuse, Group, Hunt, HuntReport, Known, Origin, Real,
-    Regression, Shrunk, Tolerated,
+    Regression, Shrunk,
 };
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 use redrill::sim::RunError;
@@ -115,7 +115,7 @@ impl RealSearch<'_> {
         for mut group in groups {
             if self.search.is_stopped() {
                 compared.undecided.extend(&group.seeds);
-                tolerate(group, Excuse::Undecided, &mut report.tolerated);
+                group.tolerate(Excuse::Undecided, &mut report.tolerated);
                 continue;
             }
             let mut cases: Vec<Case> = group.seeds.iter().map(|seed| hunt.case(*seed)).collect();
@@ -136,7 +136,7 @@ impl RealSearch<'_> {
                 }
                 Origin::Both => {
                     compared.shared += group.seeds.len() as u64;
-                    tolerate(group, Excuse::Baseline, &mut report.tolerated);
+                    group.tolerate(Excuse::Baseline, &mut report.tolerated);
                 }
                 Origin::Unknown => {
                     let is_late = budget.is_spent();
@@ -147,7 +147,7 @@ impl RealSearch<'_> {
                     } else {
                         compared.out_of_time |= is_late;
                         compared.undecided.extend(&group.seeds);
-                        tolerate(group, Excuse::Undecided, &mut report.tolerated);
+                        group.tolerate(Excuse::Undecided, &mut report.tolerated);
                     }
                 }
             }
@@ -174,7 +174,7 @@ impl RealSearch<'_> {
             );
             let Some(cause) = Known::behind_real(&shrunk.case, &shrunk.alarm) else {
                 let note = self.old.map_or(UNEXPLAINED, |_| UNPROVED).to_owned();
-                return Some(Finding::on(self.new, shrunk, &group.seeds, note));
+                return Some(Finding::on(Some(self.new), shrunk, &group.seeds, note));
             };
             known.push(Group {
                 alarm: group.alarm.clone(),
@@ -218,7 +218,7 @@ impl RealSearch<'_> {
         let Counts { runs, new, old } = counts;
         let note =
             format!("with further seeds: in {new} of {runs} runs, and in {old} of the baseline");
-        Ok(Finding::on(self.new, shrunk, &group.seeds, note))
+        Ok(Finding::on(Some(self.new), shrunk, &group.seeds, note))
     }
 
     fn shrink(
@@ -246,10 +246,6 @@ impl RealSearch<'_> {
             output::message(&wrapped(&words, TERMINAL_WIDTH));
         }
     }
-}
-
-fn tolerate(Group { alarm, seeds, .. }: Group, why: Excuse, all: &mut Vec<Tolerated>) {
-    Tolerated { alarm, why, seeds }.add_to(all);
 }
 
 /// The lines about the servers of a hunt.

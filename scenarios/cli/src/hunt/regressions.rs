@@ -1,11 +1,8 @@
 //! What a hunt reports about the regressions that have failed.
 
-use std::path::{Path, PathBuf};
-
 use redrill::hunt::{FailedRegression, Group, Hunt, HuntReport, Shrunk};
 
 use super::finding::Finding;
-use super::repeat;
 
 /// Adds the alarms that no entry is about to `news`, so that they get their own entries.
 pub(super) fn add_new_alarms(hunt: &Hunt, report: &mut HuntReport, news: &mut Vec<Finding>) {
@@ -23,36 +20,13 @@ pub(super) fn add_new_alarms(hunt: &Hunt, report: &mut HuntReport, news: &mut Ve
             seeds: vec![case.seed],
             cause: None,
         });
+        let seeds = [case.seed];
         let shrunk = Shrunk {
             case,
             alarm,
             tried: 0,
         };
-        news.push(Finding::of_regression(hunt.real(), shrunk));
+        let note = "this alarm is new, and the drill of a regression has raised it".to_owned();
+        news.push(Finding::on(hunt.real(), shrunk, &seeds, note));
     }
-}
-
-/// The drill of a regression that is still broken, as a file.
-pub(super) struct DrillFile {
-    pub(super) path: PathBuf,
-    pub(super) command: String,
-    pub(super) text: String,
-}
-
-pub(super) fn still_broken(report: &HuntReport, folder: &Path) -> Vec<DrillFile> {
-    let failures = report
-        .failed_regressions
-        .iter()
-        .filter(|failure| !failure.is_new);
-    let files = failures.zip(1..).map(|(failure, number)| {
-        let path = folder.join(format!("regression-{number}.toml"));
-        let command = repeat(&path, failure.case.seed, &report.server_arguments);
-        let text = format!("# {command}\n\n{}", failure.case.text());
-        DrillFile {
-            path,
-            command,
-            text,
-        }
-    });
-    files.collect()
 }
