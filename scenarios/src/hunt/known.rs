@@ -10,7 +10,7 @@ use toml::Value;
 use super::alarm::{Alarm, AlarmKind};
 use super::case::Case;
 use super::identity::Identity;
-use super::real::findings;
+use super::real::signs;
 use crate::run::culprit::Suspects;
 
 /// A known cause.
@@ -44,7 +44,7 @@ impl Known {
     /// The cause with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        let mut others = findings::all().chain([TWO_MAJORITIES, SEVERAL]);
+        let mut others = signs::all().chain([TWO_MAJORITIES, SEVERAL]);
         let other = others.find(|known| known.name == name);
         other.or_else(|| Some(Self::of(Bug::from_name(name)?)))
     }

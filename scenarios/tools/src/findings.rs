@@ -70,9 +70,12 @@ pub fn share(
 }
 
 fn is_shown_by(finding: Finding, run: &FinishedRun<'_>) -> bool {
-    let mut violations = run.summary.violations.iter();
-    match finding.signs {
-        [] => (run.all_expectations().iter()).any(|it| it.outcome == ExpectationOutcome::Missed),
-        signs => violations.any(|it| signs.iter().any(|sign| it.words.contains(sign))),
+    if finding.breaks.is_empty() {
+        return (run.all_expectations().iter()).any(|it| it.outcome == ExpectationOutcome::Missed);
     }
+    run.findings.is_some_and(|findings| {
+        let violations = findings.violations.iter();
+        let mut broken = violations.filter_map(|violation| findings.check_of(violation));
+        broken.any(|check| finding.breaks.contains(&check))
+    })
 }

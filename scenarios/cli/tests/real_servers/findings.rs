@@ -1,8 +1,11 @@
 //! Each finding shows on a real server, as `docs/findings/versions.md` says.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
+use redrill::RealServers;
+use redrill::hunt::{AlarmKind, Case, Hunt, Known};
 use redrill::sim::find_server;
 use redrill::sim::scenario::servers::Server;
 use redrill_tools::findings::{FINDINGS, Finding};
@@ -36,10 +39,7 @@ fn listed(finding: Finding, server: &Server) -> f64 {
     })
 }
 
-/// Without `LONG_TESTS`, each fifth one.
-#[test]
-fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
-    needs!(RedisServer);
+fn installed_servers() -> Vec<Server> {
     let paths = [
         Some("redis-server".to_owned()),
         other_server("v=8.8"),
@@ -49,7 +49,85 @@ fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
         .iter()
         .flatten()
         .map(|it| find_server(Path::new(it)).unwrap());
-    let servers: Vec<Server> = servers.collect();
+    servers.collect()
+}
+
+/// What hunts call the findings that are also bugs of the built-in nodes, if that is not their own name. Some have two.
+const NAMES_OF_BUGS: &[(&str, &[&str])] = &[
+    ("failover-and-back", &["pause-after-promotion"]),
+    ("half-open-link", &["valkey-1307"]),
+    ("late-votes", &["valkey-4655"]),
+    ("master-without-address", &["valkey-1191"]),
+    ("moved-master", &["valkey-965"]),
+    (
+        "reset-replica",
+        &["history-after-reset", "reset-reaches-replicas"],
+    ),
+    ("returning-masters", &["stale-fail"]),
+    ("reused-address", &["valkey-4286"]),
+    ("takeover-blocks-sibling", &["takeover-keeps-epoch"]),
+];
+
+/// What a hunt says about the first run of a finding's drill that shows it.
+#[derive(Debug)]
+struct Named {
+    /// Of the alarm that is the finding. Some findings break no invariant.
+    cause: Option<&'static str>,
+    /// All known bugs whose evidence the run has.
+    signs: BTreeSet<&'static str>,
+}
+
+fn named(finding: Finding, server: &Server) -> Option<Named> {
+    let hunt = Hunt::new(&[]).on(RealServers::default().server(&server.path).unwrap());
+    let hunt = hunt.unwrap();
+    let real = hunt.real().unwrap();
+    let mut drill: toml::Table = finding.drill.text.parse().unwrap();
+    drill.insert("engine".into(), server.build.engine.name().into());
+    (0..SEEDS).find_map(|seed| {
+        let drill = drill.clone();
+        let case = Case { drill, seed };
+        let mut cause = None;
+        if let Some(check) = finding.breaks.last() {
+            let alarm = real.alarm(&case, AlarmKind::Broken(check.invariant()))?;
+            cause = Known::behind_real(&case, &alarm).map(|known| known.name);
+        }
+        let signs = real.signs(&case);
+        Some(Named { cause, signs })
+    })
+}
+
+/// On the newest server that has it. Without `LONG_TESTS`, each third one.
+#[test]
+fn the_drill_of_each_finding_gets_its_own_name_and_no_other() {
+    needs!(RedisServer);
+    let servers = installed_servers();
+    let mut wrong = Vec::new();
+    for &finding in FINDINGS.iter().step_by(crate::support::short_or_long(3, 1)) {
+        let name = finding.drill.name;
+        let Some(server) = servers.iter().rfind(|server| listed(finding, server) > 0.3) else {
+            lacks(&format!("no server that is installed has {name}"));
+            continue;
+        };
+        let other_names = NAMES_OF_BUGS.iter().find(|(finding, _)| *finding == name);
+        let own = other_names.map_or(vec![name], |(_, names)| names.to_vec());
+        let named = named(finding, server);
+        let is_right = named.as_ref().is_some_and(|Named { cause, signs }| {
+            cause.is_none() == finding.breaks.is_empty()
+                && cause.iter().chain(signs).all(|name| own.contains(name))
+        });
+        if !is_right {
+            let path = server.path.display();
+            wrong.push(format!("redrill run {name} --server {path}: {named:?}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+/// Without `LONG_TESTS`, each fifth one.
+#[test]
+fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
+    needs!(RedisServer);
+    let servers = installed_servers();
     let nth = crate::support::short_or_long(5, 1);
     for &finding in FINDINGS.iter().step_by(nth) {
         let name = finding.drill.name;

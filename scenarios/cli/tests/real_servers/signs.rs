@@ -5,16 +5,21 @@ use redrill::sim::checkers::Invariant;
 use redrill::{LibraryDrill, RealServers};
 
 /// The cause of the alarm that a drill raises with one of its first seeds. The built-in nodes get no drill, so they cannot find it.
+/// The run must not have the evidence of another known bug.
 fn cause(drill: &str, server: &str, code: Invariant) -> Option<&'static str> {
     let hunt = Hunt::new(&[]).on(RealServers::default().server(server).unwrap());
     let (hunt, drill) = (hunt.unwrap(), drill.parse::<toml::Table>().unwrap());
+    let real = hunt.real().unwrap();
     let mut cases = (0..8).map(|seed| Case {
         drill: drill.clone(),
         seed,
     });
-    let alarm = cases.find_map(|it| hunt.real().unwrap().alarm(&it, AlarmKind::Broken(code)));
+    let found = cases.find_map(|case| Some((real.alarm(&case, AlarmKind::Broken(code))?, case)));
+    let (alarm, case) = found.unwrap();
     let (drill, seed) = ("engine = 'none'".parse().unwrap(), 0);
-    Known::behind_real(&Case { drill, seed }, &alarm.unwrap()).map(|it| it.name)
+    let name = Known::behind_real(&Case { drill, seed }, &alarm).map(|known| known.name);
+    assert_eq!(Vec::from_iter(real.signs(&case)), Vec::from_iter(name));
+    name
 }
 
 /// A short drill with these settings and steps.
@@ -64,6 +69,29 @@ fn a_former_master_that_has_lost_its_last_slot_to_another_shard_is_recognized() 
             cause(&drill, &server, Invariant::S),
             Some("empty-master-keeps-shard")
         );
+    }
+}
+
+#[test]
+fn a_replica_that_is_elected_for_a_master_without_slots_is_recognized() {
+    let steps = [
+        "at = '0s', crash = 'm1'",
+        "at = '4s', on = 'r2', run = 'CLUSTER REPLICATE {id:m1}'",
+    ];
+    if let Some(server) = super::other_server("v=9.1") {
+        let cause = cause(&drill("", &steps), &server, Invariant::S);
+        assert_eq!(cause, Some("election-without-slots"));
+    }
+}
+
+#[test]
+fn a_replaced_master_that_keeps_a_slot_of_its_own_is_no_known_bug() {
+    let steps = [
+        "at = '0s', crash = 'm1', restart-after = '6s'",
+        "at = '4s', on = ['r1', 'm2', 'm3', 'r2', 'r3'], run = 'CLUSTER DELSLOTS 5'",
+    ];
+    if let Some(server) = super::other_server("v=9.1") {
+        assert_eq!(cause(&drill("", &steps), &server, Invariant::S), None);
     }
 }
 

@@ -1,23 +1,25 @@
 //! The drills of the findings about servers.
 
+use redrill_sim::checkers::AnyCheck;
+
 use super::LibraryDrill;
 
 /// A bug of released servers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Finding {
     pub drill: LibraryDrill,
-    /// A run shows the bug if a violation has one of these phrases. Without any, it does if it misses its `[expect]`.
-    pub signs: &'static [&'static str],
+    /// A run shows the bug if it breaks one of these checks. Without any, it does if it misses its `[expect]`.
+    pub breaks: &'static [AnyCheck],
 }
 
 macro_rules! findings {
-    ($($name:literal $($sign:literal)*;)*) => {
+    ($($name:literal $($check:ident)*;)*) => {
         &[$(Finding {
             drill: LibraryDrill {
                 name: $name,
                 text: include_str!(concat!("../../../findings/", $name, ".toml")),
             },
-            signs: &[$($sign),*],
+            breaks: &[$(AnyCheck::$check),*],
         }),*]
     };
 }
@@ -25,34 +27,35 @@ macro_rules! findings {
 /// Sorted by name.
 pub const FINDINGS: &[Finding] = findings! {
     "clock-jump";
-    "dual-channel-exit" "r1 crashed";
+    "dual-channel-exit" NoCrash;
+    "dual-channel-field-expiry" Recovery;
     "early-migration";
-    "failover-and-back" "in a manual failover";
-    "failover-before-sync" "acknowledged by m1 and lost";
+    "failover-and-back" LossCause;
+    "failover-before-sync" LossCause;
     "forgotten-node-returns";
     "half-open-link";
     "killed-master";
-    "late-data" "although its data was";
+    "late-data" LossCause;
     "late-demotion";
-    "late-promotion" "is not its replica";
-    "late-votes" "votes it needed";
+    "late-promotion" Successor;
+    "late-votes" Election;
     "master-without-address";
-    "missed-setslot" "did not get the slot";
+    "missed-setslot" LossCause;
     "moved-master";
-    "quorum-of-one" "masters that it needs";
-    "replica-with-slots" "r1 crashed";
-    "replica-without-data" "with the data of another shard";
+    "quorum-of-one" FailQuorum;
+    "replica-with-slots" NoCrash;
+    "replica-without-data" LossCause;
     "reset-redirects-slot";
-    "reset-replica" "has other data" "r1a crashed";
-    "returning-importer" "the master before it kept the slots";
+    "reset-replica" SameKeys NoCrash;
+    "returning-importer" LossCause;
     "returning-masters";
-    "reused-address" "joined the cluster";
+    "reused-address" Invitation;
     "slots-after-power-loss";
     "slots-of-old-keys";
-    "slow-script" "has other data";
-    "stranded-slot" "did not get the slot";
+    "slow-script" SameKeys;
+    "stranded-slot" LossCause;
     "takeover-blocks-sibling";
     "two-majorities";
     "upgraded-master";
-    "vote-before-save" "so it can vote again";
+    "vote-before-save" VoteIsSaved;
 };

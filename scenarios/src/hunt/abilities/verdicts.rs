@@ -201,9 +201,11 @@ fn sent_us(records: &[Record]) -> Option<u64> {
     waiting.first().map(|it| it.1)
 }
 
+/// An operator who moves slots by hand can leave keys behind, and can give slots to two masters of a shard.
 fn needs_no_model(violation: &Violation, trace: &Trace) -> bool {
     matches!(violation.check, Some(Check::NoCrash | Check::SameKeys))
-        || defect_of(violation, trace).is_some_and(|it| it != DefectKind::ForeignKeys)
+        || defect_of(violation, trace)
+            .is_some_and(|kind| !matches!(kind, DefectKind::ForeignKeys | DefectKind::SecondMaster))
 }
 
 #[cfg(test)]

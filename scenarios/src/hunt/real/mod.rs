@@ -4,12 +4,13 @@
 //! does not give the same run in both, and each question about an alarm takes many seeds of its drill.
 
 mod baseline;
-pub(super) mod findings;
 pub(super) mod signs;
-mod tables;
+
+use std::collections::BTreeSet;
 
 use redrill_node::Engine;
 use redrill_sim::WorldKind;
+use redrill_sim::checkers::check;
 use redrill_sim::scenario::servers::Builds;
 use toml::{Table, Value};
 
@@ -134,6 +135,17 @@ impl Real {
                 };
             group.cause = known.map(|known| known.name.to_owned());
         }
+    }
+
+    /// Runs a drill, and returns the names of all known bugs whose evidence a violation has.
+    #[must_use]
+    pub fn signs(&self, case: &Case) -> BTreeSet<&'static str> {
+        let Some(trace) = self.run(case).trace else {
+            return BTreeSet::new();
+        };
+        let violations = check(&trace).violations;
+        let shown = (violations.iter()).flat_map(|violation| signs::shown_by(violation, &trace));
+        shown.map(|known| known.name).collect()
     }
 
     /// Runs a drill, and returns its alarm of this kind.

@@ -40,39 +40,47 @@ pub(super) fn promoted_by_report(records: &[Record]) -> BTreeSet<NodeNumber> {
     promoted
 }
 
-/// Whether a node replicates one that it knows to be a replica.
-pub(super) fn has_chained_replica(records: &[Record]) -> bool {
+/// Whether a node has seen that its master became a replica, and still replicates it.
+pub(super) fn stays_with_demoted_master(records: &[Record]) -> bool {
     let mut masters = BTreeMap::new();
-    let mut is_replica = BTreeMap::new();
+    let mut known_replicas = BTreeSet::new();
+    let mut staying = BTreeSet::new();
     for (node, fact) in facts(records) {
-        if let Fact::Role { replica_of, .. } = fact {
-            masters.insert(node, *replica_of);
+        if let Fact::Role { replica_of, .. } = *fact {
+            if masters.insert(node, replica_of) != Some(replica_of) {
+                staying.remove(&node);
+            }
         } else if let Fact::PeerRole {
             node: peer,
             replica_of,
-        } = fact
+        } = *fact
         {
-            is_replica.insert((node, *peer), replica_of.is_some());
+            let is_master = masters.get(&node) == Some(&Some(peer));
+            if replica_of.is_none() {
+                known_replicas.remove(&(node, peer));
+                staying.retain(|other| *other != node || !is_master);
+            } else if known_replicas.insert((node, peer)) && is_master {
+                staying.insert(node);
+            }
         }
     }
-    masters.into_iter().any(|(node, master)| {
-        master.is_some_and(|master| is_replica.get(&(node, master)) == Some(&true))
-    })
+    !staying.is_empty()
 }
 
-/// Whether a node has a new id, and another one has neither forgotten the old id nor marked it as FAIL.
-pub(super) fn has_unmarked_old_id(header: &Header, records: &[Record]) -> bool {
-    let mut renamed = facts(records).filter_map(|(node, fact)| {
+/// The first ids of nodes that have a new one, if another node has neither forgotten them nor marked them as FAIL.
+pub(super) fn unmarked_old_ids(header: &Header, records: &[Record]) -> BTreeSet<NodeId> {
+    let renamed = facts(records).filter_map(|(node, fact)| {
         let first = header.nodes[usize::from(node)].id;
         let is_new =
             matches!(fact, Fact::Started { id, .. } if *id != first) || is_hard_reset(fact);
         is_new.then_some((node, first))
     });
-    renamed.any(|(node, old)| {
-        trusting(old, header, records)
+    let unmarked = renamed.filter(|(node, old)| {
+        trusting(*old, header, records)
             .iter()
-            .any(|other| *other != node)
-    })
+            .any(|other| other != node)
+    });
+    unmarked.map(|(_, old)| old).collect()
 }
 
 /// The nodes that have this id in their table, without a FAIL mark.
@@ -151,7 +159,7 @@ mod tests {
             let mut drill: toml::Table = LibraryDrill::named(name).unwrap().text.parse().unwrap();
             drill.insert("engine".into(), engine.into());
             let trace = Case { drill, seed: 0 }.run(WorldKind::Event).trace.unwrap();
-            has_unmarked_old_id(&trace.header, &trace.records)
+            !unmarked_old_ids(&trace.header, &trace.records).is_empty()
         };
         assert!(keeps("master-without-address", "redis-8.8"));
         assert!(!keeps("master-without-address", "valkey-9.1"));
