@@ -160,7 +160,7 @@ fn steps_pause_and_kill_a_process_and_it_starts_again_with_other_random_numbers(
 print(client.incr('a'), client.sadd('ids', random.random()))
 time.sleep(1)
 print(int(time.monotonic() - began))
-time.sleep(100)",
+time.sleep(999)",
     );
     drill.with_client(0, &command);
     assert_eq!(drill.read("o/logs/web.log"), "1 1\n2\n2 1\n1\n");
@@ -418,7 +418,7 @@ link.sendall(b'SET a 1\\r\\nBLPOP jobs 0\\r\\n')
 link.shutdown(socket.SHUT_WR)
 while link.recv(99): pass
 link.close()
-time.sleep(99)";
+time.sleep(999)";
     assert!(!drill.with_program(0, "run", program).contains("failed"));
 }
 
