@@ -40,6 +40,8 @@ pub(super) enum Identity {
         name: String,
         kind: ProblemKind,
         subject: String,
+        /// What releases up to 0.6 have written into files of regressions.
+        old_subject: String,
     },
 }
 
@@ -141,6 +143,15 @@ impl Identity {
 
     /// `names` are those of the nodes and clients.
     pub(super) fn of_program(name: &str, problem: &Problem, names: &[&str]) -> Self {
+        // Which of several commands stops first is a matter of chance.
+        let subject = |blur: fn(&str) -> String| match problem.kind {
+            ProblemKind::Error => error_words(problem, names, blur),
+            ProblemKind::Hung
+            | ProblemKind::NeverWorked
+            | ProblemKind::Stopped
+            | ProblemKind::GaveUp
+            | ProblemKind::Idle => String::new(),
+        };
         Self::Program {
             name: name.to_owned(),
             // Whether a fault hits the very first command is a matter of chance.
@@ -149,21 +160,29 @@ impl Identity {
             } else {
                 problem.kind
             },
-            // Which of several commands stops first is a matter of chance too.
-            subject: match problem.kind {
-                ProblemKind::Error => error_words(problem, names),
-                ProblemKind::Hung
-                | ProblemKind::NeverWorked
-                | ProblemKind::Stopped
-                | ProblemKind::GaveUp
-                | ProblemKind::Idle => String::new(),
-            },
+            subject: subject(without_ids),
+            old_subject: subject(str::to_owned),
         }
+    }
+
+    /// The id that an entry of an older release has for the error of a program.
+    pub(super) fn old_id(&self) -> Option<String> {
+        let mut old = self.clone();
+        let Self::Program {
+            subject,
+            old_subject,
+            ..
+        } = &mut old
+        else {
+            return None;
+        };
+        std::mem::swap(subject, old_subject);
+        Some(old.to_string())
     }
 }
 
 /// What tells an error of a program from its other ones.
-fn error_words(problem: &Problem, names: &[&str]) -> String {
+fn error_words(problem: &Problem, names: &[&str], blur: fn(&str) -> String) -> String {
     let tests = failed_tests(&problem.output);
     if !tests.is_empty() {
         return tests.join(" ");
@@ -181,11 +200,26 @@ fn error_words(problem: &Problem, names: &[&str]) -> String {
     let message = error
         .split_once(" ERROR ")
         .map_or(error, |(_, message)| message);
-    let message = without_names(message, names);
+    let message = blur(&without_names(message, names));
     let words = message
         .split_whitespace()
         .filter(|word| word.contains(char::is_alphabetic));
     Vec::from_iter(words.take(ERROR_WORDS)).join(" ")
+}
+
+/// Replaces each word with a digit, such as `order17` or a random id, by `#`.
+fn without_ids(message: &str) -> String {
+    let is_separator = |character: char| !character.is_alphanumeric();
+    let blur = |part: &str| {
+        let word = part.trim_end_matches(is_separator);
+        let is_id = word.contains(|character: char| character.is_ascii_digit());
+        if is_id {
+            format!("#{}", &part[word.len()..])
+        } else {
+            part.to_owned()
+        }
+    };
+    message.split_inclusive(is_separator).map(blur).collect()
 }
 
 /// pytest ends each failure with the same line of counts. The lines above it name the tests: `FAILED a.py::test_b - why`.
@@ -225,6 +259,7 @@ impl fmt::Display for Identity {
                 name,
                 kind,
                 subject,
+                ..
             } => format!("{name} {} {subject}", name_of(kind)),
         };
         formatter.write_str(text.trim_end())
@@ -327,8 +362,12 @@ mod tests {
     use super::*;
 
     fn id(output: &[&str]) -> String {
+        identity(output).to_string()
+    }
+
+    fn identity(output: &[&str]) -> Identity {
         let problem = serde_json::json!({ "kind": "error", "at_ms": 0, "words": "", "output": output, "subject": output.last() });
-        Identity::of_program("shop", &serde_json::from_value(problem).unwrap(), &[]).to_string()
+        Identity::of_program("shop", &serde_json::from_value(problem).unwrap(), &[])
     }
 
     #[test]
@@ -340,6 +379,31 @@ mod tests {
         assert_eq!(
             id(&["    assert paid", "AssertionError: late"]),
             "shop error AssertionError: late"
+        );
+    }
+
+    #[test]
+    fn errors_that_differ_only_in_generated_names_have_one_id() {
+        for (one, other) in [
+            (
+                "paid twice: customer160 has 20",
+                "paid twice: customer44 has 5",
+            ),
+            (
+                "limit:{1}:b57f0f:4 has no TTL",
+                "limit:{3}:61582e:10 has no TTL",
+            ),
+        ] {
+            assert_eq!(id(&[one]), id(&[other]));
+        }
+        assert_ne!(id(&["order1 was lost"]), id(&["order1 was doubled"]));
+    }
+
+    #[test]
+    fn an_error_also_has_the_id_that_older_releases_gave_it() {
+        assert_eq!(
+            identity(&["got HTTP500 from 10"]).old_id().as_deref(),
+            Some("shop error got HTTP500 from")
         );
     }
 

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use toml::Value;
 
 use super::case::Case;
-use super::identity::name_of;
+use super::identity::{Identity, name_of};
 use super::programs::Tactic;
 use super::shrink::Shrunk;
 use super::{Alarm, Excuse, Hunt, Known, Real, Tolerated};
@@ -155,12 +155,15 @@ impl Regression {
     }
 
     pub(super) fn names(&self, alarm: &Alarm) -> bool {
-        self.alarm
-            .as_ref()
-            .is_some_and(|id| match id.strip_suffix('*') {
-                Some(start) => alarm.id.starts_with(start),
-                None => *id == alarm.id,
-            })
+        let Some(wanted) = &self.alarm else {
+            return false;
+        };
+        let fits = |id: &String| match wanted.strip_suffix('*') {
+            Some(start) => id.starts_with(start),
+            None => id == wanted,
+        };
+        let old_id = alarm.identity.as_ref().and_then(Identity::old_id);
+        fits(&alarm.id) || old_id.as_ref().is_some_and(fits)
     }
 
     /// `None` unless the user has accepted this alarm here.
