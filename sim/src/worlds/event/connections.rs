@@ -292,6 +292,9 @@ impl Simulation {
     /// The rest of an output buffer fits into the send buffer. A process that is blocked writes it later, if it still
     /// can.
     fn on_writable(&mut self, handle: ConnectionHandle, side: Side, host: HostNumber) {
+        if let Owner::Exchange(node) = self.connections.owner(handle, side) {
+            return self.on_exchange_writable(node, handle);
+        }
         match self.hosts.get_mut(usize::from(host)) {
             Some(host) if host.frozen || host.loop_state != LoopState::Polling => {
                 host.unwritten.push((handle, side));

@@ -47,7 +47,7 @@ pub(super) struct PendingExchange {
 }
 
 impl PendingExchange {
-    /// Timeout of one step: the connect, or the next reply.
+    /// Timeout of one step: the connect, a write, or the next reply.
     fn timeout_us(&self) -> u64 {
         timeout_us(&self.exchange)
     }
@@ -132,6 +132,18 @@ impl Simulation {
         }
     }
 
+    /// Large values do not fit into the send buffer at once. The process is blocked, but only to write them.
+    pub(super) fn on_exchange_writable(&mut self, node: NodeNumber, handle: ConnectionHandle) {
+        if self.hosts[usize::from(node)].frozen {
+            return;
+        }
+        if let Some(pending) = self.pending_exchange(node, handle) {
+            let wait_us = pending.timeout_us();
+            self.wait_for_exchange(node, wait_us);
+            self.flush(handle, Side::Opener);
+        }
+    }
+
     /// Replies have arrived, or the connection has ended.
     pub(super) fn on_exchange_readable(&mut self, node: NodeNumber, handle: ConnectionHandle) {
         if self.pending_exchange(node, handle).is_none() {
@@ -195,6 +207,7 @@ impl Simulation {
             .as_ref()
             .and_then(|pending| pending.handle);
         if let Some(handle) = handle {
+            self.flush(handle, Side::Opener);
             self.on_exchange_readable(node, handle);
         }
         let host = &self.hosts[usize::from(node)];
