@@ -249,7 +249,8 @@ bugs! {
     KeepsDeadLink = "valkey-1307", breaks "L", without MeetsStrangers;
     /// A node believes an old message in which a new master still says that it is a replica, and takes its slots away. If
     /// the node is promoted then, it gets no slots.
-    BelievesLateDemotion = "late-demotion", breaks "C", without DemotedKeepsSlots, shown by Redis88;
+    BelievesLateDemotion = "late-demotion", breaks "C", without DemotedKeepsSlots, fix needs IgnoresLateDemotion,
+        shown by Redis88;
     /// A node tries to reconnect to a peer only now and then, and sends no ping meanwhile. So it notices a killed process
     /// up to half a node-timeout later than one that hangs.
     SuspectsKilledLate = "valkey-2154", breaks "L", is ReconnectsRarely;
