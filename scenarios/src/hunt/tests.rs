@@ -259,6 +259,20 @@ fn an_exam_that_fails_because_of_an_open_slot_is_blamed_on_that_bug() {
 }
 
 #[test]
+fn a_replica_need_not_stand_if_only_the_new_id_of_its_master_is_fail() {
+    let text = "engine = 'redis-7.2'\nconfig.cluster-node-timeout = 5000\nstep = [\n\
+        { at = '1s', crash = 'm2', restart-after = '3900ms', disk = 'empty' },\n\
+        { at = '2s', on = 'r2', run = 'CLUSTER MEET {address:m2}' },\n\
+        { at = '9s', crash = 'm2' }]";
+    let (drill, seed) = (text.parse().unwrap(), 102_002_771);
+    let alarms = Case { drill, seed }.run(WorldKind::Event).alarms;
+    assert!(
+        alarms.iter().all(|alarm| alarm.id != "asks-again"),
+        "{alarms:?}"
+    );
+}
+
+#[test]
 fn random_drills_have_what_deployed_clusters_have() {
     let hunt = Hunt::new(&[Engine::Valkey91]);
     let drills = Vec::from_iter((0..200).map(|seed| hunt.case(seed).text()));

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::Fact;
+use redrill_node::{Fact, NodeId};
 
 use super::election_delays::longest_delay_us;
 use super::fail_messages::has_connections;
@@ -19,6 +19,8 @@ const SLACK_US: u64 = 1_000_000;
 #[derive(Default)]
 pub(super) struct IdleReplicas {
     waiting: BTreeMap<NodeNumber, Waiting>,
+    /// The id that each replica follows. A master that has lost its files runs with another one.
+    masters: BTreeMap<NodeNumber, NodeId>,
     /// A node that loads data reads packets, but does not run its cron.
     loading: BTreeSet<NodeNumber>,
     /// Until the first fault or command, all replicas have fresh data.
@@ -59,12 +61,18 @@ impl Checker for IdleReplicas {
             self.waiting.remove(node);
         } else if let Fact::LoadingDone { .. } | Fact::Started { .. } = fact {
             self.loading.remove(node);
+        } else if let Fact::Role {
+            replica_of: Some(master),
+            ..
+        } = fact
+        {
+            self.masters.insert(*node, *master);
         }
         let Some((model, master)) = (cluster.node(*node)).and_then(|it| Some((it, it.replica_of?)))
         else {
             return;
         };
-        let is_master = |id: &_| cluster.number(*id) == Some(master);
+        let is_master = |id: &NodeId| self.masters.get(node) == Some(id);
         if matches!(fact, Fact::MarkedFailing { node: id, .. } | Fact::FailReceived { node: id, .. } | Fact::ElectionStarted { master: id, .. } if is_master(id))
             && !self.loading.contains(node)
         {
