@@ -42,6 +42,32 @@ fn evicted_keys_are_not_lost() {
     }
 }
 
+/// m1 has only slot 0, so its client writes only there.
+const BUSY_SLOT: &str = r#"
+duration = "8s"
+cluster.node = [
+    { name = "m1", address = "10.0.0.1:6379", slots = "0" },
+    { name = "m2", address = "10.0.0.2:6379", slots = "1-16383" },
+]
+workload = { value-size = 50000, writes = 1.0, clients = { per-master = 1, rate = "20/s" } }
+"#;
+
+#[test]
+fn keys_that_either_end_of_an_open_slot_evicts_are_not_lost() {
+    let open = "config = { maxmemory = '5mb', maxmemory-policy = 'allkeys-random' }\nstep = [\n\
+        { at = '4s', on = 'm2', run = 'CLUSTER SETSLOT 0 IMPORTING {id:m1}' },\n\
+        { at = '4100ms', on = 'm1', run = 'CLUSTER SETSLOT 0 MIGRATING {id:m2}' }]";
+    let cache = measures(&format!("{BUSY_SLOT}{open}"));
+    assert_eq!(cache.lost_acked_writes, 0);
+    assert!(cache.evicted_keys > Some(0));
+}
+
+#[test]
+fn a_reshard_of_values_that_exceed_the_send_buffer_blocks_no_master() {
+    let moves = "step = [{ at = '2s', move-slots = { slots = '0', from = 'm1', to = 'm2' } }]";
+    assert_eq!(measures(&format!("{BUSY_SLOT}{moves}")).outages, []);
+}
+
 #[test]
 fn evictions_of_keys_that_expire_are_reported() {
     let volatile = CACHE.replace("allkeys-lru", "volatile-ttl") + "ttl = '60s'";

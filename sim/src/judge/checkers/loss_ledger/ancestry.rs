@@ -335,18 +335,22 @@ impl Ancestry<'_, '_> {
         Some((from, arrival))
     }
 
-    /// Whether the target of an unfinished migration still has a write. Only a read shows whether clients find it there.
+    /// Whether the owner or the target of an unfinished migration still has a write. Only a read shows whether clients find
+    /// it there.
     pub(super) fn is_in_open_slot(
         &self,
+        slot: u16,
         carriers: &[Carrier],
         kind: KeyKind,
         migrations: &[Migration],
     ) -> bool {
-        let mut open = migrations
+        let open = migrations
             .iter()
             .filter(|open| open.method == Method::KeyByKey && open.handover.is_none());
-        open.any(|open| {
-            let now = self.keyspaces.before(open.target, usize::MAX);
+        let owner = self.turning_points.owner_before(slot, usize::MAX);
+        let mut ends = open.flat_map(|open| owner.into_iter().chain([open.target]));
+        ends.any(|node| {
+            let now = self.keyspaces.before(node, usize::MAX);
             now.is_some_and(|now| {
                 self.ancestors(now, kind, migrations).fate(carriers) != Fate::Lost
             })

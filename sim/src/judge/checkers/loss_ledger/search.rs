@@ -166,7 +166,9 @@ impl<'b, 't> Search<'b, 't> {
             }
             (None, Evictions::Impossible) => FinalRead::Missing,
             (None, Evictions::Possible) => {
-                let evicted = writes.rfind(|write| self.explain(key, write).has_vanished);
+                let evicted = writes.rfind(|write| {
+                    self.explain(key, write).has_vanished || self.is_in_open_slot(key, write)
+                });
                 findings.ledger.evicted += usize::from(evicted.is_some());
                 evicted.map_or(FinalRead::Missing, |_| FinalRead::Meaningless)
             }
@@ -211,15 +213,18 @@ impl<'b, 't> Search<'b, 't> {
         if carriers.is_empty() {
             return self.without_execution(key, ancestors, write);
         }
-        let is_stranded = || {
-            self.ancestry
-                .is_in_open_slot(&carriers, key.kind, key.migrations)
-        };
         let fate = ancestors.fate(&carriers);
-        if fate == Fate::Lost && key.audit.is_none() && is_stranded() {
+        // In an open slot, a read goes to the other end if one has evicted the key.
+        let has_witness = key.audit.is_some() && key.kind != KeyKind::Volatile;
+        if fate == Fate::Lost && !has_witness && self.is_in_open_slot(key, write) {
             return Fate::Unknown;
         }
         fate
+    }
+
+    fn is_in_open_slot(&self, key: &Key<'_>, write: &Write) -> bool {
+        let carriers = self.carriers(key, write);
+        (self.ancestry).is_in_open_slot(write.slot, &carriers, key.kind, key.migrations)
     }
 
     /// A program's command may have changed nothing.

@@ -321,8 +321,10 @@ impl TurningPoints {
         })
     }
 
-    /// The last time that an operator moved a slot.
+    /// The last time that an operator moved a slot. A repeated command moves nothing.
     pub(super) fn last_move(&self, slot: u16) -> Option<&SlotMove> {
-        self.moves.iter().rfind(|it| it.contains(slot))
+        let mut moves = self.moves.iter().filter(|moved| moved.contains(slot));
+        let is_change = |moved: &&SlotMove| self.owner_before(slot, moved.index) != Some(moved.to);
+        moves.clone().rfind(is_change).or(moves.next_back())
     }
 }
