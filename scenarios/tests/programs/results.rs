@@ -283,6 +283,22 @@ fn a_kind_of_command_that_stops_silently_is_a_failure_also_in_the_saved_log() {
 }
 
 #[test]
+fn a_health_check_with_the_same_command_and_shard_does_not_hide_a_dead_worker() {
+    let errors = |after| {
+        run(&with_change_of_commands(
+            &["INCR health{b}", "INCR order{b}"],
+            after,
+        ))
+        .0
+        .client_errors
+        .concat()
+    };
+    let hidden = errors(&["INCR health{b}"]);
+    assert!(hidden.contains("INCR order never worked again"), "{hidden}");
+    assert_eq!(errors(&["INCR order{b}", "INCR health{b}"]), "");
+}
+
+#[test]
 fn a_program_that_goes_on_with_another_key_has_not_failed() {
     assert_eq!(
         run(&with_change_of_commands(&["INCR b"], &["INCR a"]))

@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::scenario::hosts::{ClientNumber, NodeNumber};
+use crate::scenario::passwords::HIDDEN;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -116,6 +117,15 @@ impl Attempt {
         }
     }
 
+    /// The first word of its key, which usually says what the key is for: `order` in `order:17`. It is empty if the key has
+    /// none before its first id.
+    #[must_use]
+    pub fn key_word(&self) -> Option<&str> {
+        let is_separator = |letter: char| !letter.is_alphanumeric() && !"-_".contains(letter);
+        let mut words = constant_part(self.key.as_deref()?).split(is_separator);
+        Some(words.find(|word| !word.is_empty()).unwrap_or_default())
+    }
+
     /// `INCRBY spent:ann`
     #[must_use]
     pub fn words(&self) -> String {
@@ -154,6 +164,17 @@ impl Attempt {
     #[must_use]
     pub const fn is_unanswered(&self) -> bool {
         matches!(self.end, End::Open | End::TimedOut | End::Disconnected)
+    }
+}
+
+/// A key up to its first word with a digit, which is usually an id.
+#[must_use]
+pub fn constant_part(key: &str) -> &str {
+    let key = key.split(HIDDEN).next().unwrap_or(key);
+    let is_variable = |letter: char| !letter.is_ascii_graphic() || letter.is_ascii_digit();
+    match key.find(is_variable) {
+        Some(at) => key[..at].trim_end_matches(|letter: char| letter.is_ascii_alphabetic()),
+        None => key,
     }
 }
 

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::key_slot;
 use redrill_sim::judge::programs::{cut_short, own_end_us};
-use redrill_sim::log::attempt::{Attempt, End, VERBS};
-use redrill_sim::scenario::passwords::HIDDEN;
+use redrill_sim::log::attempt::{Attempt, End, VERBS, constant_part};
 use redrill_sim::trace::{Event, Header, Phase, Trace};
 
 /// Parts of the names of commands that have another effect if they run twice.
@@ -136,6 +135,7 @@ impl Moment {
         let (key, slot) = key.zip(attempt.slot)?;
         let [writes, reads, _] = VERBS;
         let verb = attempt.write.map_or(reads, |_| writes);
+        // The drill still applies if the program draws other ids.
         let after = format!("{program} {verb} {}", constant_part(key));
         // The log has only the beginning of a long key, and no binary one.
         let is_whole =
@@ -199,10 +199,11 @@ fn kind(attempt: &Attempt) -> (Risk, &str, &str) {
         Some(_) => Risk::Write,
         None => Risk::Read,
     };
-    let key = constant_part(attempt.key.as_deref().unwrap_or_default());
-    let mut words = key.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
-    let first = words.find(|it| !it.is_empty()).unwrap_or_default();
-    (risk, &attempt.command, first)
+    (
+        risk,
+        &attempt.command,
+        attempt.key_word().unwrap_or_default(),
+    )
 }
 
 /// Each kind has another name, and the same one with each seed.
@@ -216,14 +217,4 @@ fn name_of_kind(attempt: &Attempt) -> String {
     let parts = [command, word, detail].into_iter();
     let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
     parts.join(" ")
-}
-
-/// A key up to its first word with a digit, which is usually an id. So a drill still applies if the program draws other ids.
-fn constant_part(key: &str) -> &str {
-    let key = key.split(HIDDEN).next().unwrap_or(key);
-    let is_variable = |it: char| !it.is_ascii_graphic() || it.is_ascii_digit();
-    match key.find(is_variable) {
-        Some(at) => key[..at].trim_end_matches(|it: char| it.is_ascii_alphabetic()),
-        None => key,
-    }
 }

@@ -12,5 +12,5 @@ pub(crate) use comparison::{compare, has_error, needs_comparison};
 pub use fates::{Executed, Fate, fates};
 pub use own_ends::{OwnEnds, cut_short, own_end_us};
 pub use routes::Routes;
-pub use series::{Failing, Kind, Sent, Stop, Symptom};
+pub use series::{Failing, Keys, Kind, Sent, Stop, Symptom};
 pub use standing::{Life, Standing};

@@ -5,16 +5,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Routes;
 use super::rhythm::{JITTER_US, Rhythm};
 use crate::log::attempt::{Attempt, End, WithoutFaults};
 use crate::log::trace::NodeNumber;
 
-/// The shard belongs to it, because a library with an old slot map still works with the other shards.
+/// A command with a key has two kinds. One is by shard, because a library with an old slot map still works with the other
+/// shards. One is by the first word of the key, because a health check can send the same command as a dead worker.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Kind<'a> {
     pub command: &'a str,
+    pub keys: Keys<'a>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Keys<'a> {
     /// `None` for a command without a key.
-    pub shard: Option<NodeNumber>,
+    OfShard(Option<NodeNumber>),
+    /// See [`Attempt::key_word`].
+    WithWord(&'a str),
 }
 
 /// An attempt, and its place in the log.
@@ -91,6 +100,19 @@ pub(super) struct AllSeries<'a> {
     reached: Option<usize>,
 }
 
+impl<'a> Kind<'a> {
+    /// The one or two kinds of a command. We do not see the work on a connection that we do not read.
+    pub fn of(attempt: &'a Attempt, routes: &Routes) -> impl Iterator<Item = Self> + use<'a> {
+        let shard = attempt.slot.and_then(|slot| routes.shard(slot));
+        let word = attempt.key_word().filter(|_| attempt.end != End::Unread);
+        let all = std::iter::once(Keys::OfShard(shard)).chain(word.map(Keys::WithWord));
+        all.map(|keys| Self {
+            command: &attempt.command,
+            keys,
+        })
+    }
+}
+
 impl Stop<'_> {
     /// Without a comparison, silence proves nothing.
     #[must_use]
@@ -138,7 +160,9 @@ impl<'a> AllSeries<'a> {
             series.failing = None;
             series.unreachable = None;
             series.has_lost_node = false;
-            self.worked.insert(kind.shard, sent.index);
+            if let Keys::OfShard(shard) = kind.keys {
+                self.worked.insert(shard, sent.index);
+            }
             self.reached = Some(sent.index);
         } else {
             series.failing = Some(Failing::continued(series.failing, sent));
@@ -183,8 +207,14 @@ impl<'a> AllSeries<'a> {
     pub(super) fn stops(&self, times: Times) -> Vec<Stop<'a>> {
         let all = self.by_kind.iter();
         let mut stops: Vec<_> = all
-            .filter_map(|(kind, series)| self.stop(*kind, series, times))
+            .filter_map(|(kind, series)| match kind.keys {
+                Keys::OfShard(shard) => self.stop(*kind, shard, series, times),
+                Keys::WithWord(_) => series.silent_stop(*kind, times),
+            })
             .collect();
+        // The log has room for one comparison in each command, and its shard says more.
+        let mut commands = BTreeSet::new();
+        stops.retain(|stop| commands.insert(stop.last.index));
         stops.sort_by_key(|stop| (stop.symptom, stop.failure.is_none(), stop.since_us));
         stops
     }
@@ -200,14 +230,20 @@ impl<'a> AllSeries<'a> {
             && connections.all(|other| other.attempt.node == attempt.node)
     }
 
-    fn stop(&self, kind: Kind<'a>, series: &Series<'a>, times: Times) -> Option<Stop<'a>> {
+    fn stop(
+        &self,
+        kind: Kind<'a>,
+        shard: Option<NodeNumber>,
+        series: &Series<'a>,
+        times: Times,
+    ) -> Option<Stop<'a>> {
         // We cannot see the work on a connection that we do not read, so there any sign of life counts.
         let last_success = if self.relies_on_subscription(series, times) {
             None
         } else if series.is_unread() {
             self.reached
         } else {
-            self.worked.get(&kind.shard).copied()
+            self.worked.get(&shard).copied()
         };
         let unreachable = series
             .unreachable
@@ -252,6 +288,18 @@ impl<'a> AllSeries<'a> {
 }
 
 impl<'a> Series<'a> {
+    /// For the kinds by word. Programs use some words only now and then, so only the comparison can say that one has stopped.
+    /// We do not know the node of its next command, so failed connects do not count.
+    fn silent_stop(&self, kind: Kind<'a>, times: Times) -> Option<Stop<'a>> {
+        (self.failing.is_some() || self.is_overdue(times)).then(|| Stop {
+            kind,
+            since_us: (self.failing).map_or(self.last.at_us, |failing| failing.since_us),
+            last: self.last,
+            failure: self.failing.map(|failing| failing.last),
+            symptom: Symptom::Silent,
+        })
+    }
+
     pub(super) fn is_unread(&self) -> bool {
         self.last.attempt.end == End::Unread
     }

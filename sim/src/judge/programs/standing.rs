@@ -198,12 +198,10 @@ impl<'a> Standing<'a> {
         let is_served = is_served && !is_in_vain;
         self.add(attempt, is_served);
         if attempt.purpose == Purpose::Work {
-            let kind = Kind {
-                command: &attempt.command,
-                shard: attempt.slot.and_then(|slot| routes.shard(slot)),
-            };
             let is_open = attempt.ended_us.is_none_or(|ended_us| ended_us >= stop_us);
-            self.series.add_work(kind, sent, is_served, is_open);
+            for kind in Kind::of(attempt, routes) {
+                self.series.add_work(kind, sent, is_served, is_open);
+            }
         } else {
             self.series.add_contact(sent, is_served);
         }

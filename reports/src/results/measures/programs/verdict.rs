@@ -1,6 +1,6 @@
 //! The problems of one program. Its own exit code comes first, and then what its commands show.
 
-use redrill_sim::judge::programs::{Life, Routes, Stop, Symptom, own_end_us};
+use redrill_sim::judge::programs::{Keys, Kind, Life, Routes, Stop, Symptom, own_end_us};
 use redrill_sim::log::attempt::{Attempt, End, Purpose, WithoutFaults};
 use redrill_sim::log::output::{Excerpt, PANICKED, SEARCHED_LINES};
 use redrill_sim::scenario::CrashKind;
@@ -183,10 +183,8 @@ impl Program<'_> {
     fn stop_words(&self, stop: &Stop<'_>) -> String {
         let (kind, since) = (self.kind_words(stop), self.time(stop.since_us));
         let routes = Routes::new(self.trace.header.nodes.iter().map(|node| &node.slots));
-        let is_of_kind = |attempt: &Attempt| {
-            *attempt.command == *stop.kind.command
-                && attempt.slot.and_then(|slot| routes.shard(slot)) == stop.kind.shard
-        };
+        let is_of_kind =
+            |attempt: &Attempt| Kind::of(attempt, &routes).any(|kind| kind == stop.kind);
         if let Some(late) = self.too_late(is_of_kind) {
             format!("{kind} stopped after {since}, and worked again {late}")
         } else if stop.last.attempt.without_faults == Some(WithoutFaults::GoesOn) {
@@ -212,15 +210,13 @@ impl Program<'_> {
         ))
     }
 
-    /// `SET with the slots of m1`
+    /// `SET with the slots of m1`, or `SET order`
     pub(super) fn kind_words(&self, stop: &Stop<'_>) -> String {
-        match stop.kind.shard {
-            Some(_) => format!(
-                "{} with the slots of {}",
-                stop.kind.command,
-                self.node(stop.kind.shard)
-            ),
-            None => stop.kind.command.to_owned(),
+        let command = stop.kind.command;
+        match stop.kind.keys {
+            Keys::OfShard(None) | Keys::WithWord("") => command.to_owned(),
+            Keys::OfShard(shard) => format!("{command} with the slots of {}", self.node(shard)),
+            Keys::WithWord(word) => format!("{command} {word}"),
         }
     }
 
