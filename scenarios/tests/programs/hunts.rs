@@ -331,3 +331,19 @@ fn a_hunt_names_the_pairs_that_its_limit_has_left_out() {
         "{text}"
     );
 }
+
+#[test]
+fn each_kind_gets_its_round_although_the_seeds_send_the_kinds_unequally_often() {
+    let shop = drill("").client("shop", |cluster| async move {
+        let mut link = Link::to(0, &cluster);
+        let most_often = ["a", "c", "b"][(cluster.seed() % 3) as usize];
+        while !cluster.is_over() {
+            for key in ["a", "b", "c", most_often] {
+                let _ = link.send(&format!("INCR {key}")).await;
+            }
+            pause(200).await;
+        }
+    });
+    let (_, text) = hunt(&shop, 15);
+    assert!(text.contains("Tried 15 of 15 pairs"), "{text}");
+}

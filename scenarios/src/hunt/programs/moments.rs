@@ -1,6 +1,5 @@
 //! The commands of the programs in a run, as moments for which a step can wait.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use redrill_node::key_slot;
@@ -19,7 +18,8 @@ const SUBSCRIBED_MS: u64 = 1_000;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Moments {
     /// Commands with the same name and similar keys, in the order in which they were sent. A program has many commands of
-    /// one kind and few of another, and each kind deserves the same number of faults. The most promising kind is first.
+    /// one kind and few of another, and each kind deserves the same number of faults. The riskiest kinds are first.
+    /// Each round of faults has its own seed and takes the next kind, so their order must not depend on how often they came.
     pub(super) kinds: Vec<Vec<Moment>>,
     /// The same for the commands that subscribe.
     pub(super) subscriptions: Vec<Vec<Moment>>,
@@ -97,10 +97,8 @@ impl Moments {
                 moments.ends_ms.insert(program.name.clone(), at_ms);
             }
         }
-        let mut kinds = Vec::from_iter(kinds);
-        kinds.sort_by_key(|((risk, ..), all)| (*risk, Reverse(all.len())));
         moments.subscriptions = subscriptions.into_values().collect();
-        moments.kinds = kinds.into_iter().map(|it| it.1).collect();
+        moments.kinds = kinds.into_values().collect();
         moments
     }
 
