@@ -5,7 +5,7 @@ use std::fmt;
 use redrill_reports::text::counted;
 use serde::{Deserialize, Serialize};
 
-use super::{Alarm, Group, Hunted, Regression};
+use super::{Alarm, AlarmKind, Group, Hunted, Regression};
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Tolerated {
@@ -75,7 +75,15 @@ impl fmt::Display for Tolerated {
             Excuse::Undecided => write!(formatter, "undecided")?,
             Excuse::Known(name) => write!(formatter, "known: {name}")?,
         }
-        let words = &self.alarm.words;
+        // The sentence about a program has only its exit code.
+        let words = match self.alarm.kind {
+            AlarmKind::Program if !self.alarm.id.is_empty() => {
+                format!("{} (alarm = {:?})", self.alarm.words, self.alarm.id)
+            }
+            AlarmKind::Program | AlarmKind::Broken(_) | AlarmKind::Panic | AlarmKind::Endless => {
+                self.alarm.words.clone()
+            }
+        };
         let drills = counted(self.seeds.len() as u64, "drill");
         match self.seeds.first() {
             Some(first) => write!(

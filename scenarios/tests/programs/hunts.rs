@@ -327,7 +327,7 @@ fn a_hunt_names_the_pairs_that_its_limit_has_left_out() {
     assert!(text.contains("APPEND orders: all faults"), "{text}");
     let (_, text) = hunt(&drill("").client("shop", |cluster| count(cluster, 100)), 5);
     assert!(
-        text.ends_with("Tried 5 of 5 pairs of a fault and a kind of command."),
+        text.contains("Tried 5 of 5 pairs") && text.ends_with("INCR orders."),
         "{text}"
     );
 }

@@ -449,7 +449,7 @@ fn only_a_program_that_dies_of_the_last_sigterm_has_given_no_verdict() {
     };
     let drill = Drill::new("");
     let cut_short = drill.with_program(0, "run --junit j.xml", &format!("{works}time.sleep(999)"));
-    assert!(cut_short.contains("its own checks gave no verdict. To let it finish"));
+    assert!(cut_short.contains("its own checks gave no verdict. Let a service handle SIGTERM"));
     assert!(
         drill
             .read("j.xml")

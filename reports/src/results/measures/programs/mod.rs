@@ -225,6 +225,8 @@ impl Program<'_> {
             } else if attempt.purpose == Purpose::Work && attempt.end == End::Succeeded {
                 result.succeeded += 1;
                 since_us = None;
+            } else if attempt.is_subscription() && attempt.end == End::Unread {
+                result.succeeded += 1;
             }
         }
         result
@@ -259,8 +261,8 @@ impl Program<'_> {
         let name = &self.info.name;
         let mut notes = Vec::new();
         if lacks_verdict {
-            notes.push(format!("SIGTERM ended {name} when the drill was over, so its own checks gave no verdict. To let it finish, \
-                 raise the duration (--set duration=5m), or handle SIGTERM and exit with the result."));
+            notes.push(format!("SIGTERM ended {name} when the drill was over, so its own checks gave no verdict. Let a service \
+                 handle SIGTERM and exit with the result, and give a long test suite a higher duration."));
         }
         notes.extend(self.standing.unread.map(|why| match why {
             _ if why.ends_with("SUBSCRIBE") => {
