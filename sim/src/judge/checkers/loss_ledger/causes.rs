@@ -113,7 +113,12 @@ impl Causes<'_, '_> {
             return self.of_removed(slot, executions, kept, last, &lineage);
         }
         if slot.is_some_and(|slot| !self.turning_points.owned(last.node, slot, usize::MAX)) {
-            return self.of_importer(slot, last);
+            return match executions {
+                [originals @ .., _] if !originals.is_empty() && self.is_mere_copy(slot, last) => {
+                    self.of(slot, originals, Some(found))
+                }
+                _ => self.of_importer(slot, last),
+            };
         }
         let branch = self.line_of_service(written);
         let is_on_branch = |data: &Data| branch.iter().any(|it| it.keyspace == data.keyspace);

@@ -2,7 +2,7 @@
 
 use super::LossCause;
 use super::causes::{Causes, Explanation};
-use super::migrations::Method;
+use super::migrations::{Method, Migration};
 use crate::judge::checkers::keyspaces::{Data, Execution};
 use crate::judge::checkers::operator_commands::Place;
 use crate::log::trace::NodeNumber;
@@ -76,6 +76,21 @@ impl Causes<'_, '_> {
         }
     }
 
+    /// The migration in which an importer has executed a write.
+    fn migration_of(&self, slot: Option<u16>, execution: &Execution) -> Option<&Migration> {
+        let mut migrations = self.turning_points.migrations.of(slot?).iter();
+        migrations.rfind(|migration| {
+            migration.target == execution.node && migration.opened <= execution.index
+        })
+    }
+
+    /// The source of an atomic migration keeps its keys until the handover.
+    pub(super) fn is_mere_copy(&self, slot: Option<u16>, execution: &Execution) -> bool {
+        self.migration_of(slot, execution).is_some_and(|migration| {
+            migration.method == Method::Atomic && migration.handover.is_none()
+        })
+    }
+
     /// The key moved to another master, which did not get the slot.
     pub(super) fn of_importer(&self, slot: Option<u16>, last: &Execution) -> Explanation {
         let now = self.keyspaces.before(last.node, usize::MAX);
@@ -97,7 +112,11 @@ impl Causes<'_, '_> {
             .filter(|it| *it != last.node)?;
         let replaced = (points.promotions.iter())
             .find(|it| it.master == Some(source) && it.index > last.index);
-        let crash = points.crash_after(source, last.index);
+        // The key may have been in flight when the source crashed.
+        let opened = self
+            .migration_of(slot, last)
+            .map(|migration| migration.opened);
+        let crash = points.crash_after(source, opened.unwrap_or(last.index));
         let index = crash.map(|it| it.index).or(replaced.map(|it| it.index))?;
         let [source, importer] = [source, last.node].map(|node| self.cluster.name(node));
         let why = format!(

@@ -37,7 +37,15 @@ impl Causes<'_, '_> {
             let why = format!("{winner} replaced {master} with the data of another shard");
             return explain((LossCause::Unexplained, why));
         }
-        let why = self.beyond_limits(promotion, !uncopied.is_empty(), last);
+        // Data that come from the restarted master are recent, however old the writes are that it has lost.
+        let copied = released.previous.and_then(|id| self.keyspaces.get(id));
+        let is_recent = uncopied.is_empty()
+            && crash
+                .zip(copied)
+                .is_some_and(|(crash, copied)| crash.index < copied.index);
+        let why = self
+            .beyond_limits(promotion, !uncopied.is_empty(), last)
+            .filter(|_| !is_recent);
         let why = why.or_else(|| self.false_confirmation(released, last));
         if let Some(why) = why {
             return explain((LossCause::Unexplained, why));
