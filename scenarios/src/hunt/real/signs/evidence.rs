@@ -35,18 +35,14 @@ pub(super) fn cannot_save_for_dual_channel(scene: &Scene<'_>) -> bool {
                 && scene.ever_logged(master, Clue::KeyNeedsNewerFormat)
         })
     };
-    let mut replicas = scene
-        .violation
-        .nodes
-        .iter()
-        .copied()
-        .take(1)
-        .collect::<Vec<_>>();
-    if let (Identity::NotRecovered(_), Some(state)) = (&scene.identity, last_state(scene.before)) {
-        let lagging = state.members().filter(|(_, node)| is_out_of_sync(node));
-        replicas = lagging.map(|(replica, _)| replica).collect();
+    if scene.identity != Identity::NotRecovered(Damage::OutOfSync) {
+        // A violation about failed copies names the replica first.
+        return scene.violation.nodes.first().copied().is_some_and(fails);
     }
-    !replicas.is_empty() && replicas.into_iter().all(fails)
+    last_state(scene.before).is_some_and(|state| {
+        let mut lagging = state.members().filter(|(_, node)| is_out_of_sync(node));
+        lagging.all(|(replica, _)| fails(replica))
+    })
 }
 
 const fn is_out_of_sync(node: &NodeState) -> bool {
