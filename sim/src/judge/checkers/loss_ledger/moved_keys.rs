@@ -208,7 +208,9 @@ impl Causes<'_, '_> {
         if let Some(lost) = self.if_lost_by(old, moved.index, slot?, executions, last) {
             return Some(lost);
         }
-        let migration = self.turning_points.migrations.of(slot?).last();
+        // The replicas of the new owner may have begun to import the slot after it.
+        let mut migrations = self.turning_points.migrations.of(slot?).iter();
+        let migration = migrations.rfind(|migration| migration.target == moved.to);
         let began_elsewhere = migration.is_some_and(|migration| {
             migration.method == Method::KeyByKey && migration.source != Some(old)
         });
