@@ -113,7 +113,7 @@ impl fmt::Display for TriedPairs {
             text += &format!(" Aiming at each takes --seeds {all}. Not tried, or not judged:");
         } else if self.0.len() <= Self::MOST_NAMED {
             let kinds: Vec<&str> = self.0.keys().map(String::as_str).collect();
-            text += &format!(" The program sends: {}.", kinds.join(", "));
+            text += &format!(" The kinds are: {}.", kinds.join(", "));
         }
         formatter.write_str(&line(&text))?;
         let mut gaps = self.0.iter().filter_map(|(kind, faults)| {
