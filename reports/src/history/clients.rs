@@ -1,7 +1,7 @@
 //! What clients saw: times without a successful operation.
 
 use redrill_node::SlotRange;
-use redrill_sim::judge::programs::Routes;
+use redrill_sim::judge::programs::{HeldUp, Routes};
 use redrill_sim::scenario::{Comparison, Measure, Statistic};
 use redrill_sim::trace::{ClientNumber, Event, Header, NodeNumber, Outcome, Record};
 
@@ -34,7 +34,7 @@ struct Finished {
     slot: u16,
     client: ClientNumber,
     is_ok: bool,
-    /// A failed connect of a program, which may have been for a read or for a write.
+    /// A failed connect of a program, for a command that was due.
     is_connect: bool,
 }
 
@@ -116,8 +116,7 @@ impl Clients {
             });
         } else if let Event::Attempt(attempt) = &record.event {
             self.programs.retain(|program| *program != attempt.client);
-            // The slots for which the program could not connect.
-            for slot in self.routes.observe(attempt, record.at_us) {
+            for HeldUp { slot, is_write } in self.routes.observe(attempt, record.at_us) {
                 let failed = Finished {
                     issued_us: record.at_us,
                     at_us: record.at_us,
@@ -126,8 +125,12 @@ impl Clients {
                     is_ok: false,
                     is_connect: true,
                 };
-                self.writes.push(failed);
-                self.reads.push(failed);
+                let list = if is_write {
+                    &mut self.writes
+                } else {
+                    &mut self.reads
+                };
+                list.push(failed);
             }
         }
     }

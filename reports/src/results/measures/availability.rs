@@ -1,6 +1,6 @@
 //! Measures for how long clients could not write or read.
 
-use redrill_sim::judge::programs::Routes;
+use redrill_sim::judge::programs::{HeldUp, Routes};
 use redrill_sim::trace::{ClientNumber, Header, NodeNumber, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
@@ -64,9 +64,9 @@ impl Availability {
         }
     }
 
-    /// A program could not connect to the node that it uses for these slots.
-    pub(super) fn cannot_connect(&mut self, client: ClientNumber, slots: &[u16], at_us: u64) {
-        for (slot, is_write) in slots.iter().flat_map(|it| [(*it, true), (*it, false)]) {
+    /// A program could not connect to the node that it uses for these commands.
+    pub(super) fn cannot_connect(&mut self, client: ClientNumber, commands: &[HeldUp], at_us: u64) {
+        for &HeldUp { slot, is_write } in commands {
             let service = self.served.get_mut(&self.pair(client, slot, is_write));
             if let Some(service) = service.filter(|it| it.failing_since_us.is_none()) {
                 (service.failing_since_us, service.is_of_connect) = (Some(at_us), true);

@@ -11,6 +11,6 @@ mod standing;
 pub(crate) use comparison::{compare, has_error, needs_comparison};
 pub use fates::{Executed, Fate, fates};
 pub use own_ends::{OwnEnds, cut_short, own_end_us};
-pub use routes::Routes;
+pub use routes::{HeldUp, Routes};
 pub use series::{Failing, Keys, Kind, Sent, Stop, Symptom};
 pub use standing::{Life, Standing};

@@ -13,11 +13,25 @@ use crate::log::trace::{ClientNumber, NodeNumber};
 pub struct Routes {
     /// Ordered by slot.
     shards: Vec<(SlotRange, NodeNumber)>,
-    /// By client and shard.
-    routes: BTreeMap<(ClientNumber, NodeNumber), Route>,
+    routes: BTreeMap<Usage, Route>,
 }
 
-/// Where the last command for a shard went.
+/// The reads or the writes of a program in one shard.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Usage {
+    client: ClientNumber,
+    shard: NodeNumber,
+    is_write: bool,
+}
+
+/// A command that a failed connect has held up.
+#[derive(Clone, Copy, Debug)]
+pub struct HeldUp {
+    pub slot: u16,
+    pub is_write: bool,
+}
+
+/// Where the last command of a usage went.
 #[derive(Clone, Debug)]
 struct Route {
     node: NodeNumber,
@@ -47,38 +61,63 @@ impl Routes {
         found.filter(|it| it.0.contains(slot)).map(|it| it.1)
     }
 
-    /// Takes the attempts in their order. For a connect that failed, returns a slot of each shard that the program wanted.
-    pub fn observe(&mut self, attempt: &Attempt, at_us: u64) -> Vec<u16> {
-        let (client, Some(node)) = (attempt.client, attempt.node) else {
-            return Vec::new();
-        };
-        if let Some(slot) = attempt.slot.filter(|_| attempt.end != End::Redirected)
-            && let Some(shard) = self.shard(slot)
-        {
-            let mut rhythm = Rhythm::starting(at_us);
-            if let Some(earlier) = self.routes.get(&(client, shard)) {
-                rhythm = earlier.rhythm;
-                rhythm.add(at_us);
-            }
-            let route = Route {
-                node,
-                slot,
-                rhythm,
-                is_wanted: attempt.has_failed() || attempt.may_block,
-            };
-            self.routes.insert((client, shard), route);
-        }
+    /// Takes the attempts in their order. For a connect that failed, returns the commands that the program wanted to send.
+    pub fn observe(&mut self, attempt: &Attempt, at_us: u64) -> Vec<HeldUp> {
+        self.note_command(attempt, at_us);
         if !attempt.is_failed_connect() {
             return Vec::new();
         }
-        let own = self
-            .routes
-            .range_mut((client, 0)..=(client, NodeNumber::MAX));
-        let mut wanted = Vec::new();
-        for (_, route) in own.filter(|(_, route)| route.node == node) {
-            route.is_wanted |= route.rhythm.goes_on_at(at_us);
-            wanted.extend(route.is_wanted.then_some(route.slot));
+        let mut held_up = Vec::new();
+        for (usage, route) in &mut self.routes {
+            if usage.client == attempt.client && Some(route.node) == attempt.node {
+                route.is_wanted |= route.rhythm.goes_on_at(at_us);
+                held_up.extend(route.is_wanted.then_some(HeldUp {
+                    slot: route.slot,
+                    is_write: usage.is_write,
+                }));
+            }
         }
-        wanted
+        held_up
+    }
+
+    fn note_command(&mut self, attempt: &Attempt, at_us: u64) {
+        let slot = attempt.slot.filter(|_| attempt.end != End::Redirected);
+        let (Some(node), Some(slot), Some(shard)) =
+            (attempt.node, slot, slot.and_then(|slot| self.shard(slot)))
+        else {
+            return;
+        };
+        let usage = Usage {
+            client: attempt.client,
+            shard,
+            is_write: attempt.write.is_some(),
+        };
+        let mut rhythm = Rhythm::starting(at_us);
+        if let Some(earlier) = self.routes.get(&usage) {
+            rhythm = earlier.rhythm;
+            rhythm.add(at_us);
+        }
+        let route = Route {
+            node,
+            slot,
+            rhythm,
+            is_wanted: attempt.has_failed() || attempt.may_block,
+        };
+        self.routes.insert(usage, route);
+        // If the program reads the shard while its writes are overdue, it has stopped writing, and the other way round.
+        let other = Usage {
+            is_write: !usage.is_write,
+            ..usage
+        };
+        let has_ceased = |route: &Route| {
+            !route.is_wanted
+                && route
+                    .rhythm
+                    .overdue_us()
+                    .is_some_and(|due_us| due_us < at_us)
+        };
+        if self.routes.get(&other).is_some_and(has_ceased) {
+            self.routes.remove(&other);
+        }
     }
 }
