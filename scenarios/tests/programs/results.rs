@@ -423,3 +423,73 @@ fn a_refused_connect_holds_up_a_rare_command_only_at_the_time_at_which_it_comes_
         "{notes}"
     );
 }
+
+#[test]
+fn refused_connects_of_a_reader_are_no_failed_writes_after_its_warm_up() {
+    let drill = drill(
+        "step = [{ at = '1500ms', crash = 'm1', restart-after = '1s', expect = 'no-failover' }]",
+    );
+    let shop = |cluster: Cluster| async move {
+        for tick in (0..).take_while(|_| !cluster.is_over()) {
+            let command = if tick < 8 { "SET stock 1" } else { "GET stock" };
+            let _ = Link::to(0, &cluster).send(command).await;
+            pause(100).await;
+        }
+    };
+    let measures = run(&drill.set("duration=6s").unwrap().client("shop", shop))
+        .0
+        .measures
+        .unwrap();
+    assert!(measures.read_unavailable_ms > 2_900.0);
+    assert_eq!(measures.write_unavailable_ms, 0.0);
+}
+
+#[test]
+fn the_worker_of_one_queue_does_not_hide_that_of_another() {
+    let errors = |after| {
+        let both = &["BLPOP queue:sms{b} 0.01", "BLPOP queue:mail{b} 0.01"];
+        run(&with_change_of_commands(both, after))
+            .0
+            .client_errors
+            .concat()
+    };
+    let hidden = errors(&["BLPOP queue:sms{b} 0.01"]);
+    assert!(
+        hidden.contains("BLPOP queue:mail{b} never worked again"),
+        "{hidden}"
+    );
+}
+
+#[test]
+fn a_new_leader_may_write_to_its_own_key_in_another_shard() {
+    let standby = |cluster: Cluster| async move {
+        let (mut watched, mut own) = (Link::to(0, &cluster), Link::to(1, &cluster));
+        let mut leads = false;
+        while !cluster.is_over() {
+            leads |= watched.send("GET b").await.is_err();
+            if leads {
+                let _ = own.send("INCR work:{a}").await;
+            }
+            pause(100).await;
+        }
+    };
+    let leader = |cluster: Cluster| async move {
+        let (mut link, mut command) = (Link::to(0, &cluster), "INCR work:{b}");
+        while !cluster.is_over() {
+            if link.send(command).await.is_err() {
+                command = "GET b";
+            }
+            pause(100).await;
+        }
+    };
+    let drill = drill("step = [{ at = '1s', stall = 'm1', for = '1s', expect = 'any' }]");
+    let drill = drill
+        .set("cluster.masters=2")
+        .unwrap()
+        .client("shop", leader);
+    assert_eq!(run(&drill).0.outcome(), ExpectationMissed);
+    assert_eq!(
+        run(&drill.client("standby", standby)).0.client_errors,
+        [""; 0]
+    );
+}

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::rhythm::JITTER_US;
-use super::series::{Kind, Series, Stop, Symptom};
+use super::series::{Keys, Kind, Series, Stop, Symptom};
 use super::{Life, Standing};
 use crate::log::attempt::WithoutFaults;
 use crate::log::trace::{Event, Trace};
@@ -91,10 +91,14 @@ impl<'a> Program<'a> {
         let goes_on = missing >= SIGNIFICANT
             || calm.waits
             || is_held_up && (has_more_to_do || is_still_unread);
+        // The keys of a new leader may have its name, and so lie in another shard.
+        let word = stop.last.attempt.key_word().map(Keys::WithWord);
+        let mut kinds = word
+            .into_iter()
+            .chain([stop.kind.keys])
+            .map(|keys| Kind { keys, ..stop.kind });
         let is_replaced = self.has_changed_keys(stop, own, calm)
-            || all
-                .iter()
-                .any(|other| other.has_taken_over(stop.kind, since_us));
+            || kinds.any(|kind| all.iter().any(|other| other.has_taken_over(kind, since_us)));
         Some(if is_replaced {
             WithoutFaults::Replaced
         } else if goes_on {

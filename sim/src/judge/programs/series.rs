@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Routes;
 use super::rhythm::{JITTER_US, Rhythm};
-use crate::log::attempt::{Attempt, End, WithoutFaults};
+use crate::log::attempt::{Attempt, End, WithoutFaults, constant_part};
 use crate::log::trace::NodeNumber;
 
 /// A command with a key has two kinds. One is by shard, because a library with an old slot map still works with the other
@@ -22,7 +22,7 @@ pub struct Kind<'a> {
 pub enum Keys<'a> {
     /// `None` for a command without a key.
     OfShard(Option<NodeNumber>),
-    /// See [`Attempt::key_word`].
+    /// See [`Attempt::key_word`]. Each queue has its own worker, so a blocking command has the whole key, up to an id.
     WithWord(&'a str),
 }
 
@@ -104,7 +104,12 @@ impl<'a> Kind<'a> {
     /// The one or two kinds of a command. We do not see the work on a connection that we do not read.
     pub fn of(attempt: &'a Attempt, routes: &Routes) -> impl Iterator<Item = Self> + use<'a> {
         let shard = attempt.slot.and_then(|slot| routes.shard(slot));
-        let word = attempt.key_word().filter(|_| attempt.end != End::Unread);
+        let word = if attempt.may_block {
+            attempt.key.as_deref().map(constant_part)
+        } else {
+            attempt.key_word()
+        };
+        let word = word.filter(|_| attempt.end != End::Unread);
         let all = std::iter::once(Keys::OfShard(shard)).chain(word.map(Keys::WithWord));
         all.map(|keys| Self {
             command: &attempt.command,
