@@ -1,5 +1,7 @@
 //! What clients saw: times without a successful operation.
 
+use std::collections::BTreeMap;
+
 use redrill_node::SlotRange;
 use redrill_sim::judge::programs::{HeldUp, Routes};
 use redrill_sim::scenario::{Comparison, Measure, Statistic};
@@ -132,6 +134,37 @@ impl Clients {
                 };
                 list.push(failed);
             }
+        }
+    }
+
+    /// If a program reads from a shard again but never tries another write, its failed connects were not for writes. The
+    /// same holds the other way round.
+    pub(super) fn drop_unrelated_connects(&mut self) {
+        if !self
+            .writes
+            .iter()
+            .chain(&self.reads)
+            .any(|operation| operation.is_connect)
+        {
+            return;
+        }
+        let usage = |operation: &Finished| (operation.client, self.routes.shard(operation.slot));
+        let last_us = |list: &[Finished]| -> BTreeMap<_, u64> {
+            let sent = list.iter().filter(|operation| !operation.is_connect);
+            sent.map(|operation| (usage(operation), operation.at_us))
+                .collect()
+        };
+        let (written, read) = (last_us(&self.writes), last_us(&self.reads));
+        for (list, own, other) in [
+            (&mut self.writes, &written, &read),
+            (&mut self.reads, &read, &written),
+        ] {
+            list.retain(|operation| {
+                let goes_on = |last_us: &BTreeMap<_, u64>| {
+                    last_us.get(&usage(operation)) > Some(&operation.at_us)
+                };
+                !operation.is_connect || goes_on(own) || !goes_on(other)
+            });
         }
     }
 }

@@ -72,6 +72,7 @@ impl<'t> History<'t> {
             model,
         };
         history.read_log();
+        history.clients.drop_unrelated_connects();
         history.failovers = history.find_failovers();
         history.mark_replaced_claims(&findings.ledger);
         history.failing_writes = history.find_failing_writes();

@@ -493,3 +493,18 @@ fn a_new_leader_may_write_to_its_own_key_in_another_shard() {
         [""; 0]
     );
 }
+
+#[test]
+fn a_warm_up_that_ends_just_before_a_crash_leaves_no_open_write_gap() {
+    let drill =
+        drill("step = [{ at = '1s', crash = 'm1', restart-after = '1s', expect = 'no-failover' }]");
+    let shop = |cluster: Cluster| async move {
+        for tick in (0..).take_while(|_| !cluster.is_over()) {
+            let command = if tick < 8 { "SET stock 1" } else { "GET stock" };
+            let _ = Link::to(0, &cluster).send(command).await;
+            pause(100).await;
+        }
+    };
+    let (_, page) = run(&drill.set("duration=12s").unwrap().client("shop", shop));
+    assert!(!page.contains("could not write for"));
+}
