@@ -28,7 +28,11 @@ impl Cluster {
             data.note(Fact::PacketRead { packet });
         }
         if let Some(sender) = sender {
-            self.nodes[sender].data_received = self.now;
+            let earlier = std::mem::replace(&mut self.nodes[sender].data_received, self.now);
+            // After the clock has jumped back, that brings its next check forward.
+            if self.now < earlier {
+                self.nodes.reschedule(sender);
+            }
             // A ping compares the slots of the sender's master much later; load the master now.
             if let Some(master) = self.nodes[sender].replica_of {
                 self.nodes.prefetch_peer(master);
