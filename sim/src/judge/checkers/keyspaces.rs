@@ -73,6 +73,9 @@ pub(super) struct Keyspaces {
     list: Vec<Keyspace>,
     /// The present one of each node.
     present: Vec<Option<KeyspaceNumber>>,
+    /// For the version of each keyspace, the writes that led to it. There are several if nodes have executed the same
+    /// commands, as a restarted master does that deletes an expired key again.
+    writes: FxHashMap<u64, Vec<Execution>>,
 }
 
 impl Keyspaces {
@@ -80,6 +83,7 @@ impl Keyspaces {
         Self {
             list: Vec::new(),
             present: vec![None; nodes],
+            writes: FxHashMap::default(),
         }
     }
 
@@ -151,22 +155,25 @@ impl Keyspaces {
 
     /// Finds out where the data of each keyspace come from. `executions` has all writes, ordered by time.
     pub(super) fn connect(&mut self, executions: &[Execution]) {
-        let wanted = self.list.iter().map(|keyspace| (keyspace.version, None));
+        let wanted = self
+            .list
+            .iter()
+            .map(|keyspace| (keyspace.version, Vec::new()));
         // An empty keyspace can come from anywhere.
         let wanted = wanted.filter(|(version, _)| *version != 0);
-        let mut known: FxHashMap<u64, Option<Data>> = wanted.collect();
+        self.writes = wanted.collect();
         let mut executions = executions.iter().peekable();
         for number in 0..self.list.len() {
             let keyspace = self.list[number];
             while let Some(one) = executions.next_if(|it| it.index < keyspace.index) {
-                if let Some(latest) = known.get_mut(&one.version) {
-                    *latest = one.keyspace.map(|keyspace| Data {
-                        keyspace,
-                        until: one.index + 1,
-                    });
+                if let Some(writes) = self.writes.get_mut(&one.version) {
+                    writes.push(*one);
                 }
             }
-            let written = known.get(&keyspace.version).copied().flatten();
+            let written = self
+                .writes
+                .get(&keyspace.version)
+                .and_then(|writes| writes.last()?.data());
             self.list[number].origin = self.origin(&keyspace, written);
         }
     }
@@ -210,25 +217,14 @@ impl Keyspaces {
 
     /// Whether a master had the data of a replica before or when the replica got them.
     pub(super) fn includes(&self, master: &Keyspace, replica: &Keyspace) -> bool {
-        let Origin::Data(replicated) = replica.origin else {
-            return replica.origin == Origin::Empty;
+        let writes = self.writes.get(&replica.version);
+        let Some(writes) = writes.filter(|writes| !writes.is_empty()) else {
+            return !self.is_foreign(replica);
         };
-        let Some(of_master) = self.before(master.node, replica.index) else {
-            return false;
-        };
-        // Without a write, the data are the same as before.
-        let is_written = |data: &Data| {
-            let began = self.get(data.keyspace).map_or(0, |it| it.index);
-            data.until > began + 1
-        };
-        let Some(written) = self.lineage(replicated).into_iter().find(is_written) else {
-            return true;
-        };
-        let of_master = self.lineage(of_master);
-        let mut same = of_master
-            .iter()
-            .filter(|it| it.keyspace == written.keyspace);
-        same.any(|it| written.until <= it.until)
+        self.before(master.node, replica.index).is_some_and(|data| {
+            let lineage = self.lineage(data);
+            writes.iter().any(|write| write.is_in(&lineage))
+        })
     }
 
     /// These data, those with which they began, and so on, from the newest to the oldest.
