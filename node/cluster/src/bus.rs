@@ -262,7 +262,18 @@ impl Cluster {
     ) {
         let was_replica = self.nodes[sender].is_replica();
         match header.replica_of {
-            None => self.set_node_as_master(data, sender),
+            None => {
+                self.set_node_as_master(data, sender);
+                let peer = &self.nodes[sender];
+                // A later message, from its time as a replica, has overtaken this one. So its claim has another epoch
+                // than the table.
+                if was_replica && peer.config_epoch > header.config_epoch {
+                    data.note(Fact::PeerConfigEpoch {
+                        node: peer.id,
+                        epoch: peer.config_epoch,
+                    });
+                }
+            }
             Some(master) => {
                 let known = self.nodes[sender].replica_of;
                 let master = known

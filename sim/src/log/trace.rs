@@ -30,7 +30,8 @@ use crate::scenario::weather::WeatherKind;
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
 pub const SCHEMA_VERSION: u32 = 6;
 
-/// The first version with limits for measures that are newer than release 0.5, and with the ends of test suites.
+/// The first version with limits for measures that are newer than release 0.5, the ends of test suites, the qualifiers of
+/// commands, and differences between databases.
 pub(crate) const VERSION_WITH_LATER_LIMITS: u32 = 6;
 
 /// Version 6 only adds these, and steps that accept both outcomes. A log with programs or defects, but without these, has this version.
@@ -46,7 +47,7 @@ pub const VERSION_WITHOUT_PROGRAMS: u32 = 3;
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
 /// different numbers must not be mixed. Raise it in each change that alters event logs or what a measure counts: a test
 /// (`scenarios/tests/simulation.rs`) says when. 1 and 2 are the simulations of versions 0.1 and 0.2.
-pub const SIMULATION: u32 = 14;
+pub const SIMULATION: u32 = 15;
 
 /// [`Header::world`] of a log that was concluded from the logs of real servers. It is only a name: ask
 /// [`Header::has`] what a log can show.
