@@ -23,11 +23,14 @@ struct Replica {
     link: Link,
     /// When it last accepted `CLUSTER FAILOVER`.
     asked_us: Option<u64>,
+    /// When it reached each current epoch.
+    epochs_us: BTreeMap<u64, u64>,
 }
 
 const NEW: Replica = Replica {
     link: Link::Never,
     asked_us: None,
+    epochs_us: BTreeMap::new(),
 };
 
 impl Checker for Candidates {
@@ -55,6 +58,10 @@ impl Checker for Candidates {
             replica.link = Link::LostAt(*at_us);
         } else if let Fact::ManualFailoverAccepted { .. } = fact {
             replica.asked_us = Some(*at_us);
+        } else if let Fact::CurrentEpoch { epoch } = fact {
+            // A reset lowers the epoch.
+            replica.epochs_us.retain(|earlier, _| earlier < epoch);
+            replica.epochs_us.insert(*epoch, *at_us);
         } else if let Fact::PacketSent { packet } = fact
             && packet.kind == MessageKind::FailoverAuthRequest
             && let Some(why) = replica.obstacle(cluster, *node, packet, *at_us)
@@ -72,15 +79,20 @@ impl Replica {
         cluster: &ClusterModel<'_>,
         node: NodeNumber,
         request: &Packet,
-        now_us: u64,
+        sent_us: u64,
     ) -> Option<String> {
+        // We see the request of a real server only when a link has connected. It was made together with its epoch.
+        let now_us = *self
+            .epochs_us
+            .get(&request.current_epoch)
+            .unwrap_or(&sent_us);
         let (model, config) = (cluster.node(node)?, cluster.config_of(node)?);
         let lasts_us = config
             .cluster_manual_failover_timeout_ms
             .unsigned_abs()
             .saturating_mul(1000);
         let is_manual = self.asked_us.is_some_and(|at_us| {
-            now_us - at_us <= lasts_us.saturating_add(TURN_US)
+            now_us.saturating_sub(at_us) <= lasts_us.saturating_add(TURN_US)
                 || !cluster.keeps_time_since(node, at_us)
         });
         if is_manual || !cluster.keeps_time_since(node, now_us.saturating_sub(TURN_US)) {
@@ -154,5 +166,20 @@ mod tests {
     fn a_replica_that_may_not_fail_over_does_not_ask() {
         let mut log = orphan(&[("cluster-replica-no-failover", "yes")]);
         assert!(asks(&mut log).ends_with("it has cluster-replica-no-failover"));
+    }
+
+    #[test]
+    fn a_request_that_leaves_late_is_judged_by_the_time_of_its_epoch() {
+        let epoch = packet(MessageKind::FailoverAuthRequest, "r1").current_epoch;
+        let made_after = |ms| {
+            let mut log = orphan(&[]);
+            asks(
+                log.later(ms)
+                    .fact("r1", Fact::CurrentEpoch { epoch })
+                    .later(3_000),
+            )
+        };
+        assert_eq!(made_after(21_000), "");
+        assert!(made_after(24_000).ends_with("its data were more than 20 s old"));
     }
 }
