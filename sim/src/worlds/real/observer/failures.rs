@@ -3,12 +3,16 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use redrill_node::{Body, Fact, FailCleared, FailureReport, Message, NodeFlags, NodeId, SavedNode};
+use redrill_node::{
+    Body, Engine, Fact, FailCleared, FailureReport, Message, NodeFlags, NodeId, Quirk, SavedNode,
+};
 
 use super::Table;
 
 #[derive(Default)]
 pub(super) struct Failures {
+    /// Whether a master that has become a replica can still withdraw its reports.
+    replicas_withdraw: bool,
     /// PFAIL or FAIL, as we have recorded it.
     marks: BTreeMap<NodeId, NodeFlags>,
     /// By the suspected node and the reporter: when the last report was read, µs.
@@ -24,6 +28,13 @@ pub(super) struct Failures {
 const FAILING: NodeFlags = NodeFlags::PFAIL.union(NodeFlags::FAIL);
 
 impl Failures {
+    pub(super) fn of(engine: Engine) -> Self {
+        Self {
+            replicas_withdraw: engine.has(Quirk::AnybodyEndsReports),
+            ..Self::default()
+        }
+    }
+
     pub(super) fn read(
         &mut self,
         message: &Message,
@@ -37,6 +48,9 @@ impl Failures {
         let (Body::Ping(ping) | Body::Pong(ping) | Body::Meet(ping)) = &message.body else {
             return;
         };
+        if message.header.replica_of.is_some() && !self.replicas_withdraw {
+            return;
+        }
         for gossip in ping.gossip.entries().iter().filter(|it| it.node != myself) {
             let (node, report) = (gossip.node, (gossip.node, by));
             if !gossip.flags.intersects(FAILING) {

@@ -121,6 +121,7 @@ impl Observer {
                 .unsigned_abs()
                 .saturating_mul(1_000),
             signs: Signs::of(config),
+            failures: Failures::of(config.engine),
             ..Self::default()
         };
         if let Some(state) = state {
