@@ -12,7 +12,8 @@ use rustc_hash::FxBuildHasher;
 use super::status::{NodeStatus, Peer};
 use super::unhealthy::{NodeNames, Symptom, Unhealthy};
 use crate::director::world::World;
-use crate::log::trace::NodeNumber;
+use crate::log::hidden_event::HiddenEvent;
+use crate::log::trace::{Event, NodeNumber};
 
 /// What all nodes must know about a peer.
 #[derive(Clone, Debug)]
@@ -94,18 +95,16 @@ pub(super) fn lagging(
     })
 }
 
-/// Finds replicas that are in sync with their master, but have other keys or values: replica, master, and the
-/// number of keys of each.
-pub(super) fn different_replicas(
-    world: &dyn World,
-    nodes: NodeNumber,
-) -> Vec<(NodeNumber, NodeNumber, [u64; 2])> {
+/// Finds replicas that are in sync with their master, but have other keys or values.
+pub(super) fn different_replicas(world: &dyn World, nodes: NodeNumber) -> Vec<Event> {
     struct Held {
         node: NodeNumber,
         id: NodeId,
         master: Option<NodeId>,
         position: (ReplicationId, u64),
-        data: (u64, Option<u64>),
+        keys: u64,
+        keys_in_other_databases: u64,
+        digest: Option<u64>,
     }
     let mut all: Vec<Held> = Vec::new();
     for node in 0..nodes {
@@ -117,19 +116,34 @@ pub(super) fn different_replicas(
                     id: myself.id,
                     master: myself.master,
                     position: (info.replication_id, info.replication_offset),
-                    data: (info.keys, status.keyspace_digest()),
+                    keys: info.keys,
+                    keys_in_other_databases: info.keys_in_other_databases,
+                    digest: status.keyspace_digest(),
                 });
             }
         });
     }
-    let different = all.iter().filter_map(|replica| {
-        let master = all.iter().find(|it| Some(it.id) == replica.master)?;
-        let digests = replica.data.1.zip(master.data.1);
-        let is_same = replica.position != master.position
-            || replica.data.0 == master.data.0 && digests.is_none_or(|it| it.0 == it.1);
-        (!is_same).then_some((replica.node, master.node, [replica.data.0, master.data.0]))
-    });
-    different.collect()
+    let mut events = Vec::new();
+    for copy in &all {
+        let master = all.iter().find(|held| Some(held.id) == copy.master);
+        let Some(master) = master.filter(|master| master.position == copy.position) else {
+            continue;
+        };
+        let digests = copy.digest.zip(master.digest);
+        if copy.keys == master.keys && digests.is_none_or(|(own, other)| own == other) {
+            continue;
+        }
+        let replica = copy.node;
+        if copy.keys_in_other_databases != master.keys_in_other_databases {
+            events.push(HiddenEvent::DatabasesDiffer { replica }.into());
+        }
+        events.push(Event::ReplicaDiffers {
+            replica,
+            master: master.node,
+            keys: [copy.keys, master.keys],
+        });
+    }
+    events
 }
 
 /// Whether a peer is an id without a process that owns nothing.

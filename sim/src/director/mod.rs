@@ -661,12 +661,7 @@ impl Director<'_> {
 
     fn compare_replicas(&self, now_us: u64, world: &dyn World) {
         let mut recorder = self.recorder.borrow_mut();
-        for (replica, master, keys) in health::different_replicas(world, self.hosts.nodes) {
-            let event = Event::ReplicaDiffers {
-                replica,
-                master,
-                keys,
-            };
+        for event in health::different_replicas(world, self.hosts.nodes) {
             recorder.record(now_us, event);
         }
     }

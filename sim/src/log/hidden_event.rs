@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::reads::Read;
 use super::supervised::Supervised;
 use super::trace::{
-    ClientNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
+    ClientNumber, NodeNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUPERVISORS,
+    VERSION_WITHOUT_PROGRAMS,
 };
 use crate::scenario::{AnyMeasure, Expectation};
 
@@ -21,6 +22,8 @@ pub enum HiddenEvent {
     Reads { reads: Vec<Read> },
     /// The end of the drill has killed a program that ends by itself at this time of a longer drill without faults.
     EndsByItself { client: ClientNumber, after_us: u64 },
+    /// A replica that differs from its master has another number of keys outside database 0.
+    DatabasesDiffer { replica: NodeNumber },
 }
 
 impl HiddenEvent {
@@ -28,7 +31,9 @@ impl HiddenEvent {
     pub(crate) const fn schema_version(&self) -> u32 {
         match self {
             Self::Supervised(_) => VERSION_WITH_SUPERVISORS,
-            Self::Limit(_) | Self::EndsByItself { .. } => VERSION_WITH_LATER_LIMITS,
+            Self::Limit(_) | Self::EndsByItself { .. } | Self::DatabasesDiffer { .. } => {
+                VERSION_WITH_LATER_LIMITS
+            }
             Self::Reads { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
@@ -36,7 +41,7 @@ impl HiddenEvent {
     /// Whether it is part of the trace hash.
     pub(super) const fn is_hashed(&self) -> bool {
         match self {
-            Self::Supervised(_) => true,
+            Self::Supervised(_) | Self::DatabasesDiffer { .. } => true,
             // The hash says what happened in this run, not what was expected.
             Self::Limit(_) | Self::EndsByItself { .. } => false,
             // Releases that ignore the values must get the same hash from a saved log.

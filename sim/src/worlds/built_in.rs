@@ -36,6 +36,7 @@ impl NodeStatus for NodeView<'_> {
             in_sync: self.master_link_up(),
             data_age_s: self.data_age_s().filter(|_| !self.is_master()),
             keys: self.key_count() as u64,
+            keys_in_other_databases: 0,
             is_out_of_memory: Some(self.refusals().out_of_memory),
             lacks_replicas: Some(self.refusals().too_few_replicas),
             is_busy: Some(self.is_busy()),

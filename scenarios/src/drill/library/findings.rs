@@ -34,6 +34,7 @@ pub const FINDINGS: &[Finding] = findings! {
     "failover-before-sync" LossCause;
     "forgotten-node-returns";
     "half-open-link";
+    "import-changes-database" SameKeys;
     "killed-master";
     "late-data" LossCause;
     "late-demotion";

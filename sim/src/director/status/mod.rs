@@ -64,6 +64,8 @@ pub struct Info {
     /// Seconds since a replica heard from its master. `None`: it has never been in sync with this master.
     pub data_age_s: Option<u64>,
     pub keys: u64,
+    /// Those of them that are not in database 0.
+    pub keys_in_other_databases: u64,
     /// Whether writes get `OOM`.
     pub is_out_of_memory: Option<bool>,
     /// Whether writes get `NOREPLICAS`.

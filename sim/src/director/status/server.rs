@@ -142,7 +142,10 @@ impl Fields<'_> {
                 true => "master_last_io_seconds_ago",
                 false => "master_link_down_since_seconds",
             }),
-            keys: self.keys().ok_or(StatusError::Field("db0"))?,
+            keys: self.keys(|_| true).ok_or(StatusError::Field("db0"))?,
+            keys_in_other_databases: self
+                .keys(|name| name != "db0")
+                .ok_or(StatusError::Field("db1"))?,
             is_out_of_memory: self.is_out_of_memory(),
             lacks_replicas: self
                 .good_replicas()
@@ -163,8 +166,11 @@ impl Fields<'_> {
     }
 
     /// An empty database has no line. Valkey 9 can have several databases in a cluster.
-    fn keys(&self) -> Option<u64> {
-        let databases = self.0.iter().filter(|field| field.0.starts_with("db"));
+    fn keys(&self, is_counted: fn(&str) -> bool) -> Option<u64> {
+        let databases = self
+            .0
+            .iter()
+            .filter(|field| field.0.starts_with("db") && is_counted(field.0));
         let counts = databases.filter_map(|field| field.1.strip_prefix("keys="));
         counts
             .map(|rest| rest.split(',').next()?.parse::<u64>().ok())

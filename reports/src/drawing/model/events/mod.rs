@@ -352,7 +352,8 @@ impl<'a> Reader<'a> {
                 }
                 HiddenEvent::Limit(_)
                 | HiddenEvent::Reads { .. }
-                | HiddenEvent::EndsByItself { .. } => return None,
+                | HiddenEvent::EndsByItself { .. }
+                | HiddenEvent::DatabasesDiffer { .. } => return None,
             },
         })
     }

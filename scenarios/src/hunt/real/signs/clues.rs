@@ -44,6 +44,7 @@ pub(super) enum Clue {
     LoadEndedEarly,
     ImportRefusedWrite,
     ImportWasGivenUp,
+    ImportBegan,
 
     ShutdownWaits,
 }
@@ -88,6 +89,7 @@ const PHRASES: &[(&str, Clue)] = &[
         Clue::SavesForDualChannel,
     ),
     (") in RDB version ", Clue::KeyNeedsNewerFormat),
+    ("New slot import job created", Clue::ImportBegan),
     ("Aborting dual channel sync", Clue::DualChannelAborted),
     ("Short read or OOM loading DB", Clue::LoadEndedEarly),
     (

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Fact, FailoverKind, NodeId, RoleChange, SlotChange, SlotSet};
+use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::state::NodeState;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
@@ -131,6 +132,14 @@ pub(super) fn was_replaced_during_script(scene: &Scene<'_>) -> bool {
     has_own_writes
 }
 
+pub(super) fn has_other_databases(scene: &Scene<'_>) -> bool {
+    let mut events = scene
+        .before
+        .iter()
+        .filter_map(|record| record.event.hidden());
+    events.any(|event| matches!(event, HiddenEvent::DatabasesDiffer { replica } if scene.violation.nodes.first() == Some(replica)))
+}
+
 /// Whether a node has sent a MEET to the address of each newcomer, only because the old id had no connection to it.
 pub(super) fn was_called_unheard(scene: &Scene<'_>) -> bool {
     let nodes = &scene.trace.header.nodes;
@@ -169,16 +178,10 @@ pub(super) fn has_one_sided_meet(scene: &Scene<'_>) -> bool {
 
 /// Whether a replica has given back only slots that a `CLUSTER SETSLOT` of its master had just brought.
 pub(super) fn has_just_got_slot(scene: &Scene<'_>) -> bool {
-    let Scene {
-        violation, trace, ..
-    } = scene;
+    let violation = scene.violation;
     let (mut got, mut lost, mut is_replica) = (SlotSet::new(), SlotSet::new(), false);
-    let before = trace.records.iter().take(violation.evidence[0] + 1);
-    for Record { at_us, event } in before {
-        let Event::Node { node, fact } = event else {
-            continue;
-        };
-        if Some(node) != violation.nodes.first() {
+    for (at_us, node, fact) in scene.facts() {
+        if Some(&node) != violation.nodes.first() {
             continue;
         } else if let Fact::Role { replica_of, .. } = fact {
             is_replica = replica_of.is_some();
@@ -194,15 +197,10 @@ pub(super) fn has_just_got_slot(scene: &Scene<'_>) -> bool {
 
 /// Whether the new owner has heard of a higher config epoch of its master since it last asked for votes.
 pub(super) fn was_outbid(scene: &Scene<'_>) -> bool {
-    let Scene {
-        violation, before, ..
-    } = scene;
+    let nodes = &scene.violation.nodes;
     let mut raised = BTreeMap::new();
-    for Record { event, .. } in before.iter().rev() {
-        let Event::Node { node, fact } = event else {
-            continue;
-        };
-        if [violation.nodes.first(), violation.nodes.last()] != [Some(node); 2] {
+    for (_, node, fact) in scene.facts().rev() {
+        if [nodes.first(), nodes.last()] != [Some(&node); 2] {
             continue;
         } else if let Fact::PeerConfigEpoch { node, epoch } = fact {
             raised.entry(node).or_insert(epoch);
@@ -211,6 +209,35 @@ pub(super) fn was_outbid(scene: &Scene<'_>) -> bool {
         }
     }
     false
+}
+
+/// Whether a node has read a higher claim of the new owner, and then an old message that names it as a master with the epoch
+/// that we saw. If both come in one turn, we never see the higher epoch in the table.
+pub(super) fn has_lowered_new_owner(scene: &Scene<'_>) -> bool {
+    let mut facts = scene.facts().rev();
+    let Some((
+        moved_us,
+        viewer,
+        Fact::SlotsOwned {
+            owner: Some(owner),
+            epoch,
+            ..
+        },
+    )) = facts.next()
+    else {
+        return false;
+    };
+    let of_turn = facts.take_while(|(at_us, ..)| *at_us == moved_us);
+    let mut latest = of_turn.filter_map(|(_, node, fact)| {
+        let Fact::PacketRead { packet } = fact else {
+            return None;
+        };
+        (node == viewer).then_some(packet)
+    });
+    let has_old_message =
+        latest.any(|packet| packet.replica_of == Some(*owner) && packet.config_epoch == *epoch);
+    let mut earlier_claims = latest.filter_map(|packet| packet.claim.as_ref());
+    has_old_message && earlier_claims.any(|claim| claim.owner == *owner && claim.epoch > *epoch)
 }
 
 /// Whether the last master that told a node of its demotion named a successor whose role has not changed since then.

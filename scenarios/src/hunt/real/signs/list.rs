@@ -319,6 +319,17 @@ pub(super) const SIGNS: &[Sign] = &[
         symptoms: &[Symptom::Broken(AnyCheck::SameKeys)],
         has_evidence: evidence::was_replaced_during_script,
     },
+    Sign {
+        known: Known {
+            name: "import-changes-database",
+            words: "After an import of keys from another database, a replica applies the writes of its master to that database.",
+        },
+        servers: Servers::Valkey,
+        symptoms: &[Symptom::Broken(AnyCheck::SameKeys)],
+        has_evidence: |scene| {
+            evidence::has_other_databases(scene) && scene.logged_by_a_party(Clue::ImportBegan)
+        },
+    },
     // -- no recovery
     Sign {
         known: Known {
@@ -375,6 +386,11 @@ pub(super) const SIGNS: &[Sign] = &[
         Bug::LoserWaits,
         &[Symptom::Broken(AnyCheck::SlotMove)],
         evidence::was_outbid,
+    ),
+    Sign::of(
+        Bug::LowersSuccessorEpoch,
+        &[Symptom::Broken(AnyCheck::SlotMove)],
+        evidence::has_lowered_new_owner,
     ),
     Sign::of(
         Bug::MeetsUnheardNodes,

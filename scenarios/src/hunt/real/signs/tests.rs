@@ -5,6 +5,7 @@ use redrill_sim::WorldKind;
 use redrill_sim::checkers::{Check, Invariant, check};
 use redrill_sim::exam::{Examined, Task};
 use redrill_sim::log::defect::DefectKind;
+use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::state::NodeState;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
@@ -513,4 +514,59 @@ fn forgotten_slots_are_not_known_if_only_a_node_outside_the_cluster_disputes_the
         }
     });
     assert_ne!(known, Some(Known::of(Bug::ForgetsUnsyncedSlots)));
+}
+
+#[test]
+fn other_data_after_an_import_are_known_only_if_the_databases_differ() {
+    let import = logged(
+        3,
+        "New slot import job created: {name: 5d, operation: import}",
+    );
+    let differ = |replica| Event::from(HiddenEvent::DatabasesDiffer { replica });
+    let after =
+        |events: &[Event]| named_after("valkey-9.1", Check::SameKeys, (0..).zip(events.to_vec()));
+    assert_eq!(
+        after(&[import.clone(), differ(3)]),
+        Some("import-changes-database")
+    );
+    assert_eq!(after(&[import, differ(4)]), None);
+    assert_eq!(after(&[differ(3)]), None);
+}
+
+#[test]
+fn a_move_to_the_same_epoch_is_known_only_if_an_old_message_came_after_a_higher_claim() {
+    let [owner, demoted] = ["a", "b"].map(|digit| digit.repeat(40));
+    let read = |sender: &str, epoch: u64, key: &str, value| {
+        let packet = serde_json::json!({
+            "kind": "pong", "sender": sender, "current-epoch": epoch, "config-epoch": epoch, "offset": 0, key: value
+        });
+        Fact::PacketRead {
+            packet: serde_json::from_value(packet).unwrap(),
+        }
+    };
+    let claim = |epoch| {
+        read(
+            &owner,
+            epoch,
+            "claim",
+            serde_json::json!({ "owner": owner, "epoch": epoch, "slots": [] }),
+        )
+    };
+    let old = || read(&demoted, 10, "replica-of", owner.as_str().into());
+    let after = |first, second| {
+        let moved = Fact::SlotsOwned {
+            owner: owner.parse().ok(),
+            epoch: 10,
+            slots: Vec::new().into(),
+            why: SlotChange::Claimed,
+        };
+        named(
+            "redis-8.8",
+            Check::SlotMove,
+            vec![(0, first), (0, second), (0, moved)],
+        )
+    };
+    assert_eq!(after(claim(11), old()), Some("valkey-2811"));
+    assert_eq!(after(claim(10), old()), None);
+    assert_eq!(after(old(), claim(11)), None);
 }
