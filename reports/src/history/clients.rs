@@ -137,6 +137,21 @@ impl Clients {
         }
     }
 
+    /// If the last operations are failures of programs that no longer need the shard, nobody waits for it afterwards.
+    fn longest_gap(&self, is_write: bool, window: Window<'_>, horizon_us: u64) -> Option<Length> {
+        let all = if is_write { &self.writes } else { &self.reads };
+        let latest = all.iter().rev().filter(|operation| window.has(operation));
+        let mut failed = latest.take_while(|operation| !operation.is_ok).peekable();
+        let last_us = failed
+            .peek()
+            .map_or(horizon_us, |last| last.at_us.min(horizon_us));
+        let is_given_up = failed.all(|operation| {
+            let shard = self.routes.shard(operation.slot);
+            self.routes.is_finished(operation.client, shard, is_write)
+        });
+        longest_gap(all, window, if is_given_up { last_us } else { horizon_us })
+    }
+
     /// If a program reads from a shard again but never tries another write, its failed connects were not for writes. The
     /// same holds the other way round.
     pub(super) fn drop_unrelated_connects(&mut self) {
@@ -177,8 +192,9 @@ impl History<'_> {
             return [None; 2];
         }
         let horizon_us = self.times.horizon_us(window.span.from_us);
-        [&self.clients.writes, &self.clients.reads]
-            .map(|list| window.measure(|window| longest_gap(list, window, horizon_us)))
+        [true, false].map(|is_write| {
+            window.measure(|window| self.clients.longest_gap(is_write, window, horizon_us))
+        })
     }
 
     /// The first acknowledged write from this time on, before the drill ended.

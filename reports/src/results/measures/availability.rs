@@ -1,6 +1,7 @@
 //! Measures for how long clients could not write or read.
 
 use redrill_sim::judge::programs::{HeldUp, Routes};
+use redrill_sim::log::attempt::Attempt;
 use redrill_sim::trace::{ClientNumber, Header, NodeNumber, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
@@ -9,8 +10,7 @@ use super::{ms, rounded_to_us};
 /// Follows, for each client and shard, whether operations succeed.
 #[derive(Debug)]
 pub(super) struct Availability {
-    /// The shard of each slot, identified by its owner at the start.
-    shards: Routes,
+    routes: Routes,
     served: FxHashMap<Pair, Service>,
     has_failed_connects: bool,
     healed_us: u64,
@@ -36,6 +36,8 @@ struct Service {
     /// The due time of the first failed operation that no later operation has followed
     /// successfully.
     failing_since_us: Option<u64>,
+    /// When the last operation or connect failed.
+    failed_us: u64,
     /// The due time of the last successful operation.
     served_us: Option<u64>,
     unserved_us: u64,
@@ -48,7 +50,7 @@ struct Service {
 impl Availability {
     pub(super) fn new(header: &Header, healed_us: u64) -> Self {
         Self {
-            shards: Routes::new(header.nodes.iter().map(|node| &node.slots)),
+            routes: Routes::new(header.nodes.iter().map(|node| &node.slots)),
             served: FxHashMap::default(),
             has_failed_connects: false,
             healed_us,
@@ -56,7 +58,7 @@ impl Availability {
     }
 
     fn pair(&self, client: ClientNumber, slot: u16, is_write: bool) -> Pair {
-        let shard = self.shards.shard(slot);
+        let shard = self.routes.shard(slot);
         Pair {
             is_write,
             client,
@@ -64,11 +66,17 @@ impl Availability {
         }
     }
 
-    /// A program could not connect to the node that it uses for these commands.
-    pub(super) fn cannot_connect(&mut self, client: ClientNumber, commands: &[HeldUp], at_us: u64) {
-        for &HeldUp { slot, is_write } in commands {
-            let service = self.served.get_mut(&self.pair(client, slot, is_write));
-            if let Some(service) = service.filter(|it| it.failing_since_us.is_none()) {
+    /// Counts a failed connect of a program against the commands that it has held up.
+    pub(super) fn add_attempt(&mut self, attempt: &Attempt, at_us: u64) {
+        for HeldUp { slot, is_write } in self.routes.observe(attempt, at_us) {
+            let Some(service) = self
+                .served
+                .get_mut(&self.pair(attempt.client, slot, is_write))
+            else {
+                continue;
+            };
+            service.failed_us = at_us;
+            if service.failing_since_us.is_none() {
                 (service.failing_since_us, service.is_of_connect) = (Some(at_us), true);
                 self.has_failed_connects = true;
             }
@@ -104,6 +112,7 @@ impl Availability {
         } else if service.served_us.is_none_or(|served_us| due_us > served_us) {
             let since_us = service.failing_since_us.unwrap_or(due_us);
             service.failing_since_us = Some(since_us.min(due_us));
+            service.failed_us = at_us;
             service.is_of_connect = false;
         }
     }
@@ -124,10 +133,16 @@ impl Availability {
                 .iter()
                 .filter(|(pair, _)| pair.is_write == is_write);
             let (mut sum_us, mut count) = (0, 0_u32);
-            for (_, service) in pairs {
+            for (pair, service) in pairs {
+                let is_finished = self.routes.is_finished(pair.client, pair.shard, is_write);
+                let until_us = if is_finished {
+                    service.failed_us
+                } else {
+                    load_end_us
+                };
                 let open_us = service
                     .failing_since_us
-                    .map_or(0, |since_us| load_end_us.saturating_sub(since_us));
+                    .map_or(0, |since_us| until_us.saturating_sub(since_us));
                 sum_us += service.unserved_us + open_us;
                 count += 1;
             }

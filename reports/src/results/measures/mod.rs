@@ -33,7 +33,6 @@ mod unprotected;
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::checkers::{ClusterModel, Findings, LossGroup};
-use redrill_sim::judge::programs::Routes;
 use redrill_sim::scenario::Measure;
 use redrill_sim::trace::{Event, Operation, Outcome, Trace};
 use serde::{Deserialize, Serialize};
@@ -276,7 +275,6 @@ impl<'a> Tally<'a> {
     fn new(history: &'a History<'_>) -> Self {
         let header = &history.trace.header;
         let mut model = ClusterModel::new(header);
-        let mut routes = Routes::new(header.nodes.iter().map(|node| &node.slots));
         let mut tally = Self {
             operations: OperationCounter::default(),
             availability: Availability::new(header, history.times.healed_us()),
@@ -296,10 +294,7 @@ impl<'a> Tally<'a> {
                     .stranded
                     .add(&model, &tally.replicas.unreachable, operation, at_us);
             } else if let Event::Attempt(attempt) = &record.event {
-                let wanted = routes.observe(attempt, at_us);
-                tally
-                    .availability
-                    .cannot_connect(attempt.client, &wanted, at_us);
+                tally.availability.add_attempt(attempt, at_us);
                 if attempt.is_failed_connect() {
                     tally.operations.fail(Outcome::Unreachable);
                 }

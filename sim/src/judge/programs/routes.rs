@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use redrill_node::SlotRange;
 
 use super::rhythm::Rhythm;
-use crate::log::attempt::{Attempt, End};
+use crate::log::attempt::{Attempt, End, WithoutFaults};
 use crate::log::trace::{ClientNumber, NodeNumber};
 
 /// A shard has the number of the node that owned its slots at the start.
@@ -39,6 +39,8 @@ struct Route {
     rhythm: Rhythm,
     /// Whether the program is waiting to use the shard, however long ago that command was.
     is_wanted: bool,
+    /// Whether the run without faults shows that the program has no more such commands to send.
+    is_finished: bool,
 }
 
 impl Routes {
@@ -80,6 +82,25 @@ impl Routes {
         held_up
     }
 
+    /// Whether a program no longer needs a shard for its reads or writes, for example because it has changed its keys. Then
+    /// its last failure there does not last until the end.
+    #[must_use]
+    pub fn is_finished(
+        &self,
+        client: ClientNumber,
+        shard: Option<NodeNumber>,
+        is_write: bool,
+    ) -> bool {
+        let route = shard.and_then(|shard| {
+            self.routes.get(&Usage {
+                client,
+                shard,
+                is_write,
+            })
+        });
+        route.is_some_and(|route| route.is_finished)
+    }
+
     fn note_command(&mut self, attempt: &Attempt, at_us: u64) {
         let slot = attempt.slot.filter(|_| attempt.end != End::Redirected);
         let (Some(node), Some(slot), Some(shard)) =
@@ -102,6 +123,10 @@ impl Routes {
             slot,
             rhythm,
             is_wanted: attempt.has_failed() || attempt.may_block,
+            is_finished: matches!(
+                attempt.without_faults,
+                Some(WithoutFaults::Ends | WithoutFaults::Replaced)
+            ),
         };
         self.routes.insert(usage, route);
         // If the program reads the shard while its writes are overdue, it has stopped writing, and the other way round.
