@@ -291,10 +291,11 @@ impl Damage {
 
     fn is_in(self, state: &ClusterState) -> bool {
         let count = state.members().count();
+        let chained: Vec<_> = state.chained_replicas().collect();
         state.members().any(|(number, node)| match self {
             Self::UnknownNode => usize::from(node.knows) < count,
             Self::DisputedSlots => !node.misplaced.is_empty(),
-            Self::ChainedReplica => state.chained_replicas().any(|chained| chained == number),
+            Self::ChainedReplica => chained.contains(&number),
             Self::SilentMaster => !node.silent.is_empty(),
             Self::StateFail => !node.state_ok,
             Self::OutOfSync => node.replica_of.is_some() && !node.in_sync,
