@@ -33,6 +33,7 @@ pub use data::cold::DataSpeed;
 pub use data::commands::{key_of_command, keys_of_command};
 pub use data::persistence::{LoadedFrom, ReplayError};
 pub use data::store;
+pub use lua::sha1_hex;
 pub use node::{ConfigError, Node, Wake, WakeReason};
 pub use redrill_cluster::memory;
 pub use redrill_cluster::wire::{bus, nodes_conf};

@@ -40,7 +40,7 @@ pub(crate) use self::context::{Command, Request, STEPS_PER_MS, Targets};
 pub(crate) use self::interpreter::{Code, Interpreter, Kind};
 pub(crate) use self::job::{Job, Progress};
 pub(crate) use self::random::Random;
-pub(crate) use self::redis::sha1_hex;
+pub use self::redis::sha1_hex;
 pub(crate) use self::register::{Registered, ScriptFlags, check_name};
 
 /// The most memory that an interpreter, a reply or an encoded value can have, bytes.

@@ -157,7 +157,8 @@ fn line_reply(given: &Arguments<'_>, field: &str) -> Result<Table> {
     errors::table(given.lua, text.as_bytes())
 }
 
-pub(crate) fn sha1_hex(bytes: &[u8]) -> String {
+#[must_use]
+pub fn sha1_hex(bytes: &[u8]) -> String {
     format!("{:x}", Sha1::digest(bytes))
 }
 

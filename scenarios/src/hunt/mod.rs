@@ -212,6 +212,9 @@ pub struct HuntReport {
     pub faults: Option<TriedFaults>,
     #[serde(default, skip_serializing_if = "TriedPairs::is_empty")]
     pub pairs: TriedPairs,
+    /// The seeds of the drills with which a program has failed, by their numbers. Up to version 3, they follow from these.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub drill_seeds: BTreeMap<u64, u64>,
     /// How much the programs did, and what was not checked, as sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
@@ -234,6 +237,11 @@ impl HuntReport {
             tolerated: found.tolerated.clone(),
             faults: Some(found.faults.clone()),
             pairs: found.pairs.clone(),
+            drill_seeds: found
+                .failures
+                .iter()
+                .filter_map(|failure| Some((failure.number?, failure.shrunk.case.seed)))
+                .collect(),
             caveats: found.caveats(),
             still_broken: regression.map(|it| it.shrunk.alarm.words.clone()).collect(),
             ..Self::default()
@@ -248,8 +256,11 @@ impl HuntReport {
 
     /// The seed with which the drill of this number has run.
     #[must_use]
-    pub const fn seed_of_drill(&self, number: u64) -> u64 {
+    pub fn seed_of_drill(&self, number: u64) -> u64 {
         const DRILLS_PER_SEED_IN_0_5: u64 = 48;
+        if let Some(seed) = self.drill_seeds.get(&number) {
+            return *seed;
+        }
         match self.schema_version {
             3.. => programs::seed_of_drill(number),
             2 => number - number % DRILLS_PER_SEED_IN_0_5,
@@ -299,6 +310,7 @@ impl HuntReport {
         let faults = self.faults.take().into_iter().chain(other.faults);
         self.faults = faults.reduce(TriedFaults::merged);
         self.pairs.merge(other.pairs);
+        self.drill_seeds.extend(other.drill_seeds);
         let baselines = self.baseline.take().into_iter().chain(other.baseline);
         self.baseline = baselines.reduce(BaselineReport::merged);
     }
@@ -350,6 +362,7 @@ impl Default for HuntReport {
             tolerated: Vec::new(),
             faults: None,
             pairs: TriedPairs::default(),
+            drill_seeds: BTreeMap::new(),
             caveats: Vec::new(),
             unknown_servers: Vec::new(),
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use redrill::hunt::{ProgramHunt, ProgramHunted};
+use redrill::hunt::{HuntReport, ProgramHunt, ProgramHunted};
 
 use super::*;
 
@@ -305,14 +305,70 @@ fn with_heartbeats(kinds: usize) -> Drill {
     })
 }
 
+fn hunt_all_pairs(drill: Drill) -> ProgramHunted {
+    let wants_more = |found: &ProgramHunted| found.hunted.runs == 0 || found.lacks_pairs();
+    ProgramHunt::new(drill)
+        .search(&mut (0..), &[], &|| false, &wants_more)
+        .unwrap()
+}
+
+/// Repeats the command until it has a reply.
+async fn insist(link: &mut Link, command: &str) -> String {
+    loop {
+        if let Ok(reply) = link.send(command).await {
+            return reply;
+        }
+        pause(100).await;
+    }
+}
+
+#[test]
+fn harmless_commands_of_the_same_name_hide_no_bug_however_the_keys_are_written() {
+    let prefixes = ["", "shop:", "{shop}.", "v2/", "prod:eu:", "user:17:"];
+    let keys = prefixes
+        .iter()
+        .flat_map(|prefix| ["", ":4f1c", "-7"].map(|id| format!("INCR {prefix}WORD{id}")));
+    let script = r#"EVAL "return redis.call('HINCRBY', KEYS[1], 'WORD', 1)" 1 shop"#;
+    for form in keys.chain([script.to_owned()]) {
+        let [hits, orders] = ["hits", "orders"].map(|word| form.replace("WORD", word));
+        let shop = drill("").client("shop", move |cluster| {
+            let (hits, orders) = (hits.clone(), orders.clone());
+            async move {
+                let mut link = Link::to(0, &cluster);
+                for _ in 0..10 {
+                    insist(&mut link, &hits).await;
+                    pause(100).await;
+                }
+                assert_eq!(insist(&mut link, &orders).await, ":1", "booked twice");
+            }
+        });
+        let found = hunt_all_pairs(shop).to_string();
+        assert!(found.contains("booked twice"), "{form}: {found}");
+    }
+}
+
+#[test]
+fn a_kind_that_only_seed_0_sends_gets_its_faults_with_that_seed_in_any_part_of_a_hunt() {
+    let shop = drill("").client("shop", |cluster| async move {
+        let mut link = Link::to(0, &cluster);
+        for key in ["a", "b", "c"] {
+            insist(&mut link, &format!("INCR {key}")).await;
+        }
+        if cluster.seed() == 0 {
+            assert_eq!(insist(&mut link, "INCR rare").await, ":1", "booked twice");
+        }
+    });
+    let found = ProgramHunt::new(shop)
+        .search(&mut (15..16), &[], &|| false, &|_| true)
+        .unwrap();
+    assert!(found.to_string().contains("booked twice"), "{found}");
+    assert_eq!(HuntReport::of_programs(&found).seed_of_drill(15), 0);
+}
+
 #[test]
 fn harmless_commands_never_make_a_broken_program_pass_a_hunt_without_a_limit() {
     for kinds in 0..=3 {
-        let hunt = ProgramHunt::new(with_heartbeats(kinds));
-        let wants_more = |found: &ProgramHunted| found.hunted.runs == 0 || found.lacks_pairs();
-        let found = hunt
-            .search(&mut (0..), &[], &|| false, &wants_more)
-            .unwrap();
+        let found = hunt_all_pairs(with_heartbeats(kinds));
         assert!(
             found.to_string().contains("booked twice"),
             "{kinds}: {found}"
@@ -323,11 +379,16 @@ fn harmless_commands_never_make_a_broken_program_pass_a_hunt_without_a_limit() {
 #[test]
 fn a_hunt_names_the_pairs_that_its_limit_has_left_out() {
     let (found, text) = hunt(&with_heartbeats(1), 5);
-    assert!(found.passed() && text.contains("of 15 pairs"), "{text}");
+    assert!(
+        found.passed() && text.contains("Tried 5 of 15 pairs"),
+        "{text}"
+    );
     assert!(text.contains("APPEND orders: all faults"), "{text}");
     let (_, text) = hunt(&drill("").client("shop", |cluster| count(cluster, 100)), 5);
     assert!(
-        text.contains("Tried 5 of 5 pairs") && text.ends_with("INCR orders."),
+        text.ends_with(
+            "Tried 5 of 5 pairs of a fault and a kind of command. The kinds are: INCR orders."
+        ),
         "{text}"
     );
 }

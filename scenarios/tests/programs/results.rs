@@ -508,3 +508,77 @@ fn a_warm_up_that_ends_just_before_a_crash_leaves_no_open_write_gap() {
     let (_, page) = run(&drill.set("duration=12s").unwrap().client("shop", shop));
     assert!(!page.contains("could not write for"));
 }
+
+#[test]
+fn a_common_prefix_stream_or_key_does_not_hide_a_dead_worker() {
+    let pairs = &[
+        ["INCR {b}:shop:alive", "INCR {b}:shop:orders"],
+        ["INCR {b}:17:alive", "INCR {b}:17:orders"],
+        ["XACK b billing 1", "XACK b mail 1"],
+        ["EVAL 'return 1' 1 b", "EVAL 'return 2' 1 b"],
+    ];
+    let names = [
+        "INCR b:shop:orders",
+        "INCR b:*:orders",
+        "XACK b (mail)",
+        "EVAL b (7f923f7)",
+    ];
+    for (both, name) in pairs.iter().zip(names) {
+        let errors = |after| {
+            run(&with_change_of_commands(both, after))
+                .0
+                .client_errors
+                .concat()
+        };
+        let hidden = errors(&both[..1]);
+        assert!(
+            hidden.contains(&format!("{name} never worked again")),
+            "{name}: {hidden}"
+        );
+        assert_eq!(errors(both), "");
+    }
+}
+
+#[test]
+fn only_a_log_with_a_qualifier_has_version_6() {
+    for (commands, version) in [(&["INCR b"], 5), (&["XACK b mail 1"], 6)] {
+        let drill = with_change_of_commands(commands, commands);
+        let written = Mutex::new(0);
+        let outcome = drill
+            .simulate(&|run| *written.lock().unwrap() = run.trace.unwrap().header.schema_version);
+        outcome.unwrap().assert_valid();
+        assert_eq!(written.into_inner().unwrap(), version);
+    }
+}
+
+#[test]
+fn a_failed_write_counts_until_the_end_only_if_the_program_still_needs_its_shard() {
+    let waited_ms = |after| {
+        let stall = "step=[{ at = '1s', stall = 'm1', for = '1500ms', expect = 'no-failover' }]";
+        let drill = with_change_of_commands(&["INCR b"], after)
+            .set(stall)
+            .unwrap();
+        let measures = run(&drill).0.measures.unwrap();
+        [
+            measures.outages[0].write_gap_ms.unwrap(),
+            measures.write_unavailable_ms,
+        ]
+    };
+    let (moved, stuck) = (waited_ms(&["INCR a"]), waited_ms(&["GET a"]));
+    assert!(moved.iter().all(|ms| *ms < 400.0), "{moved:?}");
+    assert!(stuck.iter().all(|ms| *ms > 2_500.0), "{stuck:?}");
+}
+
+#[test]
+fn junit_has_a_skipped_case_only_for_commands_that_were_not_checked() {
+    let junit = |command| {
+        let drill = drill("").client("shop", move |cluster| async move {
+            Link::to(0, &cluster).send(command).await.map(drop)
+        });
+        drill.simulate(&|_| ()).unwrap().summary.junit().unwrap()
+    };
+    assert!(
+        junit("SUBSCRIBE news").contains("<skipped message=\"Not checked: whether shop receives")
+    );
+    assert!(!junit("INCR orders").contains("<skipped"));
+}

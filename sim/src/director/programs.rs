@@ -1,9 +1,11 @@
 //! The programs of users as processes that steps pause, end and start. They share the rules of nodes (`processes.rs`), by the
 //! numbers of their hosts.
 
+use std::cell::LazyCell;
+
 use super::{Director, Due};
 use crate::director::world::World;
-use crate::judge::programs::{Life, Routes, Standing};
+use crate::judge::programs::{Life, Patterns, Routes, Standing};
 use crate::log::trace::{ClientNumber, Event, Phase, ProcessChange};
 use crate::machine::network::HostNumber;
 use crate::scenario::CrashKind;
@@ -88,9 +90,11 @@ impl<'a> Director<'a> {
             return true;
         }
         let recorder = self.recorder.borrow();
+        let patterns = LazyCell::new(|| Patterns::learn(recorder.records_from(0)));
         let is_failing = |client: ClientNumber| {
             let routes = Routes::new(self.scenario.cluster.nodes.iter().map(|it| &it.slots));
-            let standing = Standing::of(recorder.records_from(0), &routes, client, now_us);
+            let standing =
+                Standing::of(recorder.records_from(0), &routes, &patterns, client, now_us);
             let start = Due::Start(self.hosts.client(client));
             standing.may_recover() || self.due.iter().any(|it| it.1 == start)
         };

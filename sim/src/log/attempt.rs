@@ -16,11 +16,14 @@ pub struct Attempt {
     /// `None` if no node has the address.
     pub node: Option<NodeNumber>,
     pub purpose: Purpose,
-    /// The name in upper case, such as `INCRBY` or `CLUSTER SLOTS`. Arguments can be secret, so the log has none.
+    /// The name in upper case, such as `INCRBY` or `CLUSTER SLOTS`. Arguments can be secret, so the log has no values.
     pub command: Box<str>,
     /// The beginning of its first key, as text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Box<str>>,
+    /// What else tells commands for one key apart: a consumer group, a function, or the beginning of a script's SHA-1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub qualifier: Option<Box<str>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slot: Option<u16>,
     /// As in an operation.
@@ -106,6 +109,7 @@ impl Attempt {
             purpose,
             command: command.into(),
             key: None,
+            qualifier: None,
             slot: None,
             write: None,
             expires_ms: None,
@@ -121,9 +125,13 @@ impl Attempt {
     /// none before its first id.
     #[must_use]
     pub fn key_word(&self) -> Option<&str> {
-        let is_separator = |letter: char| !letter.is_alphanumeric() && !"-_".contains(letter);
-        let mut words = constant_part(self.key.as_deref()?).split(is_separator);
-        Some(words.find(|word| !word.is_empty()).unwrap_or_default())
+        let mut words = words_in(constant_part(self.key.as_deref()?));
+        Some(words.next().unwrap_or_default())
+    }
+
+    /// All words of its key, also ids.
+    pub(crate) fn key_words(&self) -> impl Iterator<Item = &str> {
+        words_in(self.key.as_deref().unwrap_or_default())
     }
 
     /// `INCRBY spent:ann`
@@ -165,6 +173,11 @@ impl Attempt {
     pub const fn is_unanswered(&self) -> bool {
         matches!(self.end, End::Open | End::TimedOut | End::Disconnected)
     }
+}
+
+fn words_in(key: &str) -> impl Iterator<Item = &str> {
+    let is_separator = |letter: char| !letter.is_alphanumeric() && !"-_".contains(letter);
+    key.split(is_separator).filter(|word| !word.is_empty())
 }
 
 /// A key up to its first word with a digit, which is usually an id.

@@ -11,7 +11,8 @@ use crate::director::world::{Hosts, WorldKind};
 use crate::judge::programs::{OwnEnds, compare, cut_short, has_error, needs_comparison};
 use crate::log::trace::{
     ClientInfo, Event, Evidence, Header, Phase, Record, SCHEMA_VERSION, SIMULATION, Trace,
-    VERSION_WITH_PROGRAMS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
+    VERSION_WITH_LATER_LIMITS, VERSION_WITH_PROGRAMS, VERSION_WITH_SUPERVISORS,
+    VERSION_WITHOUT_PROGRAMS,
 };
 use crate::log::trace_io::TraceHash;
 use crate::scenario::limits::{CLIENTS, THREADS};
@@ -173,6 +174,9 @@ pub fn add_own_ends(
     let Some(audit) = records.rposition(|record| record.event.begins(Phase::Audit)) else {
         return Ok(());
     };
+    if events.is_empty() {
+        return Ok(());
+    }
     for event in events {
         let version = &mut trace.header.schema_version;
         *version = event.schema_version().max(*version);
@@ -370,10 +374,19 @@ fn schema_version(scenario: &Scenario, world: WorldKind, records: &[Record]) -> 
     } else {
         VERSION_WITH_SUPERVISORS
     };
-    let hidden = records.iter().filter_map(|record| record.event.hidden());
-    hidden.fold(of_scenario, |version, event| {
-        version.max(event.schema_version())
-    })
+    let of_record = |record: &Record| {
+        if let Event::Attempt(attempt) = &record.event {
+            return attempt
+                .qualifier
+                .is_some()
+                .then_some(VERSION_WITH_LATER_LIMITS);
+        }
+        Some(record.event.hidden()?.schema_version())
+    };
+    records
+        .iter()
+        .filter_map(of_record)
+        .fold(of_scenario, u32::max)
 }
 
 fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: &Ended) -> Header {

@@ -1,6 +1,6 @@
 //! A summary in the formats of CI systems: JUnit and Markdown.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use redrill_sim::scenario::Statistic::{Max, Median, Percentile};
@@ -26,7 +26,7 @@ const MAX_FAILURES: usize = 10;
 
 impl Summary {
     /// The results as a JUnit file: one test case for each seed, and one for each expectation over all seeds. An
-    /// interrupt is one more, with an error. A program that gave no verdict is a skipped one.
+    /// interrupt is one more, with an error. What was not checked about a program is a skipped one.
     ///
     /// # Errors
     /// [`JunitError`] if the XML cannot be written.
@@ -51,7 +51,9 @@ impl Summary {
             outcome: Outcome::Inconclusive { message },
         });
         let cases: Vec<Case> = seeds.chain(expectations).chain(interruption).collect();
-        junit::report_with_skipped(&self.drill, &cases, &self.missing_verdicts())
+        let mut skipped = self.missing_verdicts();
+        skipped.extend(self.unchecked_commands());
+        junit::report_with_skipped(&self.drill, &cases, &skipped)
     }
 
     fn missing_verdicts(&self) -> Vec<Skipped> {
@@ -69,6 +71,20 @@ impl Summary {
             ),
         });
         skipped.collect()
+    }
+
+    fn unchecked_commands(&self) -> impl Iterator<Item = Skipped> {
+        let measures = self.runs.iter().flat_map(|run| &run.measures);
+        let mut notes = BTreeMap::<&str, BTreeSet<&str>>::new();
+        for program in measures.flat_map(|measures| &measures.programs) {
+            for note in &program.unchecked_commands {
+                notes.entry(&program.name).or_default().insert(note);
+            }
+        }
+        notes.into_iter().map(|(name, notes)| Skipped {
+            name: format!("all commands of {name}"),
+            why: notes.into_iter().collect::<Vec<_>>().join(" "),
+        })
     }
 
     fn outcome_of_expectation(&self, expectation: &EvaluatedExpectation<AnyMeasure>) -> Outcome {

@@ -7,9 +7,11 @@
 
 mod failure;
 mod found;
+mod kinds;
 mod moments;
 mod search;
 mod tactics;
+mod targets;
 mod tried;
 
 use std::path::Path;
@@ -32,7 +34,7 @@ use crate::builder::Drill;
 use crate::drill::stand_ins::replace_passwords;
 use crate::drill::{DrillFile, InvalidDrill};
 use crate::run::servers::RealServers;
-use moments::Moments;
+use targets::Targets;
 
 /// The drill of a hunt that names none. With these settings, the cluster forms and fails over quickly.
 const WITHOUT_DRILL: &str =
@@ -63,7 +65,7 @@ struct Aimed {
     kind: String,
 }
 
-/// The seed with which the drill of this number runs.
+/// The seed with which the drill of this number runs, if the programs send its kind of command with that seed.
 pub(super) const fn seed_of_drill(number: u64) -> u64 {
     number - number % DRILLS_PER_SEED
 }
@@ -125,13 +127,13 @@ impl ProgramHunt {
     fn run_and_watch<T: Default + Send + Sync>(
         &self,
         case: &Case,
-        watch: fn(&Trace) -> T,
+        watch: impl Fn(&Trace) -> T + Sync,
     ) -> Result<(RunSummary, T), String> {
         let drill = self.drill_of(case, Path::new("drill.toml"));
         let drill = drill.map_err(|invalid| format!("the drill is invalid: {invalid}"))?;
         let seen = OnceLock::new();
         let runs = drill.run_again(&[case.seed], |run| {
-            seen.get_or_init(|| run.trace.map(watch).unwrap_or_default());
+            seen.get_or_init(|| run.trace.map(&watch).unwrap_or_default());
         });
         let run = runs.map_err(|error| error.to_string())?.pop();
         let run = run.ok_or("the run did not begin")?;
@@ -141,14 +143,15 @@ impl ProgramHunt {
         }
     }
 
-    /// The drill with this number. `moments` are those of its seed.
-    fn case(&self, number: u64, moments: &Moments) -> Aimed {
+    /// The drill with this number. `targets` are those of its seed.
+    fn case(&self, number: u64, targets: &Targets<'_>) -> Aimed {
         let tactics::Faults {
             steps,
             duration_ms,
             tactics,
             kind,
-        } = tactics::steps(number, moments, self.drill.scenario());
+            seed,
+        } = tactics::steps(number, targets, self.drill.scenario());
         let mut drill = self.base.clone();
         let own = drill.get("step").and_then(Value::as_array).cloned();
         let steps = own
@@ -157,7 +160,6 @@ impl ProgramHunt {
             .chain(steps.into_iter().map(Value::from));
         drill.insert("step".into(), Value::Array(steps.collect()));
         drill.insert("duration".into(), tactics::time(duration_ms));
-        let seed = seed_of_drill(number);
         Aimed {
             number,
             case: Case { drill, seed },

@@ -3,26 +3,22 @@
 use std::collections::BTreeMap;
 
 use redrill_node::key_slot;
-use redrill_sim::judge::programs::{cut_short, own_end_us};
+use redrill_sim::judge::programs::{Patterns, cut_short, own_end_us};
 use redrill_sim::log::attempt::{Attempt, End, VERBS, constant_part};
 use redrill_sim::trace::{Event, Header, Phase, Trace};
 
-/// Parts of the names of commands that have another effect if they run twice.
-const NOT_IDEMPOTENT: [&str; 9] = [
-    "INCR", "DECR", "PUSH", "POP", "MOVE", "APPEND", "XADD", "EVAL", "FCALL",
-];
+use super::kinds::Kind;
 
 /// A fault hits a subscription this long after its command, when the program relies on it, ms.
 const SUBSCRIBED_MS: u64 = 1_000;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Moments {
-    /// Commands with the same name and similar keys, in the order in which they were sent. A program has many commands of
-    /// one kind and few of another, and each kind deserves the same number of faults. The riskiest kinds are first.
-    /// Each round of faults has its own seed and takes the next kind, so their order must not depend on how often they came.
-    pub(super) kinds: Vec<Vec<Moment>>,
-    /// The same for the commands that subscribe.
-    pub(super) subscriptions: Vec<Vec<Moment>>,
+    pub(super) seed: u64,
+    pub(super) patterns: Patterns,
+    /// In the order in which they were sent. A program has many commands of one kind and few of another, and each kind
+    /// deserves the same number of faults.
+    pub(super) kinds: BTreeMap<Kind, Vec<Moment>>,
     /// Of the drill.
     pub(super) duration_ms: u64,
     /// The programs that ended by themselves, and when.
@@ -35,8 +31,6 @@ pub(super) struct Moments {
 
 #[derive(Clone, Debug)]
 pub(super) struct Moment {
-    /// The name of its kind of command. It is empty for a mere time.
-    pub(super) kind: String,
     pub(super) program: String,
     /// The `after` of a step, and the index of this command among all. `None` for a mere time.
     pub(super) after: Option<(String, usize)>,
@@ -51,43 +45,34 @@ pub(super) struct Moment {
     pub(super) node: Option<String>,
 }
 
-/// How likely a fault at a command does harm, the likeliest first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Risk {
-    /// Locks and leases are among these.
-    Expires,
-    NotIdempotent,
-    Write,
-    Read,
-}
-
 impl Moments {
-    pub(super) fn of(trace: &Trace) -> Self {
+    /// `first` is the run with seed 0, unless this is that run. All runs use its patterns, so that they have the same kinds.
+    pub(super) fn of(trace: &Trace, first: Option<&Self>) -> Self {
         let begins = |phase| trace.records.iter().find(|it| it.event.begins(phase));
         let [from_us, to_us] =
             [Phase::Disturb, Phase::Heal].map(|it| begins(it).map_or(0, |it| it.at_us));
         let own_ends_us = cut_short(trace).filter_map(|program| own_end_us(trace, program));
         let mut moments = Self {
+            seed: trace.header.seed,
+            patterns: first.map_or_else(
+                || Patterns::learn(&trace.records),
+                |first| first.patterns.clone(),
+            ),
             duration_ms: to_us.saturating_sub(from_us) / 1000,
             unreached_end_ms: own_ends_us.max().map(|end_us| end_us / 1000),
             ..Self::default()
         };
-        let mut kinds = BTreeMap::<_, Vec<Moment>>::new();
-        let mut subscriptions = BTreeMap::<_, Vec<Moment>>::new();
         for record in trace.records.iter().take_while(|it| it.at_us < to_us) {
             let at_ms = record.at_us.saturating_sub(from_us) / 1000;
             if let Event::Attempt(attempt) = &record.event {
                 let program = &trace.header.clients[usize::from(attempt.client)].name;
                 let took_us = attempt.ended_us.unwrap_or(0).saturating_sub(record.at_us);
                 let times = (at_ms, took_us.div_ceil(1000));
-                if let Some(moment) = Moment::of(attempt, program, times, moments.lines.len()) {
-                    kinds.entry(kind(attempt)).or_default().push(moment);
-                } else if let Some(moment) = Moment::of_subscription(attempt, &trace.header, at_ms)
-                {
-                    subscriptions
-                        .entry(&attempt.command)
-                        .or_default()
-                        .push(moment);
+                let moment = Moment::of(attempt, program, times, moments.lines.len())
+                    .or_else(|| Moment::of_subscription(attempt, &trace.header, at_ms));
+                if let Some(moment) = moment {
+                    let kind = Kind::of(attempt, &moments.patterns);
+                    moments.kinds.entry(kind).or_default().push(moment);
                 }
                 moments
                     .lines
@@ -97,19 +82,12 @@ impl Moments {
                 moments.ends_ms.insert(program.name.clone(), at_ms);
             }
         }
-        moments.subscriptions = subscriptions.into_values().collect();
-        moments.kinds = kinds.into_values().collect();
         moments
     }
 
     /// When the last of the programs ended that do so by themselves.
     pub(super) fn last_end_ms(&self) -> Option<u64> {
         self.ends_ms.values().copied().max()
-    }
-
-    pub(super) fn names_of_kinds(&self) -> impl Iterator<Item = &str> {
-        let all = self.kinds.iter().chain(&self.subscriptions);
-        all.filter_map(|moments| Some(moments.first()?.kind.as_str()))
     }
 
     /// The `nth` of a step that waits for the command with this index.
@@ -139,7 +117,6 @@ impl Moment {
         let is_whole =
             key == constant_part(key) && key_slot(key.as_bytes()) == slot && !key.is_empty();
         Some(Self {
-            kind: name_of_kind(attempt),
             program: program.to_owned(),
             after: Some((after.trim_end().to_owned(), index)),
             at_ms,
@@ -167,7 +144,6 @@ impl Moment {
         // A node of another shard only redirects the subscriber.
         master.slots.iter().find(|range| range.contains(slot))?;
         Some(Self {
-            kind: attempt.command.to_string(),
             program: header
                 .clients
                 .get(usize::from(attempt.client))?
@@ -182,37 +158,4 @@ impl Moment {
             node: Some(node.name.clone()),
         })
     }
-}
-
-/// A write that was answered with nil, as for a lock that another one holds, counts as a read.
-fn kind(attempt: &Attempt) -> (Risk, &str, &str) {
-    let risk = match attempt.write {
-        Some(_) if attempt.reply.as_deref() == Some("nil") && &*attempt.command == "SET" => {
-            Risk::Read
-        }
-        Some(_) if attempt.expires_ms.is_some() => Risk::Expires,
-        Some(_) if NOT_IDEMPOTENT.iter().any(|it| attempt.command.contains(it)) => {
-            Risk::NotIdempotent
-        }
-        Some(_) => Risk::Write,
-        None => Risk::Read,
-    };
-    (
-        risk,
-        &attempt.command,
-        attempt.key_word().unwrap_or_default(),
-    )
-}
-
-/// Each kind has another name, and the same one with each seed.
-fn name_of_kind(attempt: &Attempt) -> String {
-    let (risk, command, word) = kind(attempt);
-    let detail = match risk {
-        Risk::Expires => "(with expiry)",
-        Risk::Read if attempt.write.is_some() => "(answered with nil)",
-        Risk::NotIdempotent | Risk::Write | Risk::Read => "",
-    };
-    let parts = [command, word, detail].into_iter();
-    let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
-    parts.join(" ")
 }

@@ -9,6 +9,7 @@ use toml::Table;
 
 use super::moments::Moments;
 use super::tactics::{Tactic, time};
+use super::targets::Targets;
 use super::{
     ProgramFailure, ProgramHunt, ProgramHunted, doubt_of, problem_of, programs_of, seed_of_drill,
 };
@@ -84,28 +85,10 @@ impl ProgramHunt {
         is_stopped: &dyn Fn() -> bool,
         wants_more: &dyn Fn(&ProgramHunted) -> bool,
     ) -> Result<ProgramHunted, ProgramHuntError> {
-        let programs = self.programs();
-        if programs.is_empty() {
+        if self.programs().is_empty() {
             return Err(ProgramHuntError::NoProgram);
         }
-        let own = regressions
-            .iter()
-            .filter(|regression| regression.programs == programs);
-        let mut search = Search {
-            hunt: self,
-            plain: None,
-            regressions: own.cloned().collect(),
-            found: ProgramHunted::new(self.drill.scenario()),
-        };
-        let others = regressions.iter().map(|regression| &regression.programs);
-        let others =
-            BTreeSet::from_iter(others.filter(|names| !names.is_empty() && **names != programs));
-        search
-            .found
-            .not_repeated
-            .extend(others.into_iter().map(|names| {
-                format!("it has programs = {names:?}, but those of this hunt are {programs:?}.")
-            }));
+        let mut search = Search::new(self, regressions);
         for index in (0..search.regressions.len()).take_while(|_| !is_stopped()) {
             search.repeat(index);
         }
@@ -115,21 +98,56 @@ impl ProgramHunt {
             .map_err(|error| ProgramHuntError::Run(error.to_string()))?;
         let mut numbers = numbers.peekable();
         let goes_on = |search: &Search<'_>| !is_stopped() && wants_more(&search.found);
+        if !goes_on(&search) || numbers.peek().is_none() {
+            return Ok(search.found);
+        }
+        let first = self.run_first()?;
+        // The runs without faults may use up the time, and are worth at least one drill.
+        let goes_on =
+            |search: &Search<'_>| goes_on(search) || search.found.hunted.runs == 0 && !is_stopped();
         while goes_on(&search)
-            && let Some(&first) = numbers.peek()
-            && let Some(moments) = search.watch(first)?
+            && let Some(&number) = numbers.peek()
         {
-            let has_same_seed = |number: &u64| seed_of_drill(*number) == seed_of_drill(first);
-            // The run without faults may have used up the time, and is worth at least one drill.
-            let is_first = |search: &Search<'_>| search.found.hunted.runs == 0 && !is_stopped();
-            while numbers.peek().is_some_and(has_same_seed)
-                && (goes_on(&search) || is_first(&search))
-            {
+            let seed = seed_of_drill(number);
+            let own = match seed {
+                0 => &first,
+                _ => &self.run_plain(first.case.drill.clone(), seed, Some(&first.moments))?,
+            };
+            let targets = Targets::new(&first.moments, &own.moments);
+            if !search.watch(number, own, &targets) {
+                break;
+            }
+            let has_same_seed = |number: &u64| seed_of_drill(*number) == seed;
+            while numbers.peek().is_some_and(has_same_seed) && goes_on(&search) {
                 let next = std::iter::from_fn(|| numbers.next_if(has_same_seed));
-                search.run_drills(&next.take(jobs.max(1)).collect::<Vec<_>>(), &moments)?;
+                search.run_drills(&next.take(jobs.max(1)).collect::<Vec<_>>(), &targets)?;
             }
         }
         Ok(search.found)
+    }
+
+    /// If the first run is too short for a test suite, all drills get the time that it needs.
+    fn run_first(&self) -> Result<PlainRun, ProgramHuntError> {
+        let first = self.run_plain(self.base.clone(), 0, None)?;
+        let Some(end_ms) = first.moments.unreached_end_ms else {
+            return Ok(first);
+        };
+        let duration_ms = (end_ms + AFTER_SUITE_MS).next_multiple_of(1000);
+        let mut drill = first.case.drill;
+        drill.insert("duration".into(), time(duration_ms));
+        self.run_plain(drill, 0, None)
+    }
+
+    fn run_plain(
+        &self,
+        drill: Table,
+        seed: u64,
+        first: Option<&Moments>,
+    ) -> Result<PlainRun, ProgramHuntError> {
+        let case = Case { drill, seed };
+        let watched = self.run_and_watch(&case, |trace| Moments::of(trace, first));
+        let (run, moments) = watched.map_err(ProgramHuntError::Run)?;
+        Ok(PlainRun { case, run, moments })
     }
 
     /// Adds a new failure to a file of regressions. One without a fault needs none: each hunt begins with that run.
@@ -149,69 +167,75 @@ impl ProgramHunt {
     }
 }
 
+/// A run of the drill without further faults.
+struct PlainRun {
+    case: Case,
+    run: RunSummary,
+    moments: Moments,
+}
+
 struct Search<'a> {
     hunt: &'a ProgramHunt,
-    /// The drill without further faults, once we know how long it must be.
-    plain: Option<Table>,
     /// Those for the programs of the hunt.
     regressions: Vec<Regression>,
     found: ProgramHunted,
 }
 
-impl Search<'_> {
-    /// Runs the drill without further faults, with the seed of the drill with this number. `None` if that already ends
-    /// the hunt.
-    fn watch(&mut self, number: u64) -> Result<Option<Moments>, ProgramHuntError> {
-        let (case, run, moments) = self.run_plain(seed_of_drill(number))?;
-        for kind in moments.names_of_kinds() {
-            self.found.pairs.learn(kind, self.hunt.drill.scenario());
+impl<'a> Search<'a> {
+    fn new(hunt: &'a ProgramHunt, regressions: &[Regression]) -> Self {
+        let programs = hunt.programs();
+        let own = regressions
+            .iter()
+            .filter(|regression| regression.programs == programs);
+        let mut search = Self {
+            hunt,
+            regressions: own.cloned().collect(),
+            found: ProgramHunted::new(hunt.drill.scenario()),
+        };
+        let others = regressions.iter().map(|regression| &regression.programs);
+        let others =
+            BTreeSet::from_iter(others.filter(|names| !names.is_empty() && **names != programs));
+        search
+            .found
+            .not_repeated
+            .extend(others.into_iter().map(|names| {
+                format!("it has programs = {names:?}, but those of this hunt are {programs:?}.")
+            }));
+        search
+    }
+
+    /// Takes the run with the seed of the drill with this number, and returns whether the hunt can go on.
+    fn watch(&mut self, number: u64, plain: &PlainRun, targets: &Targets<'_>) -> bool {
+        let PlainRun { case, run, .. } = plain;
+        for target in &targets.all {
+            self.found
+                .pairs
+                .learn(&target.kind.to_string(), self.hunt.drill.scenario());
         }
-        self.found.not_checked = programs_of(&run)
+        self.found.not_checked = programs_of(run)
             .flat_map(|program| program.not_checked.clone())
             .collect();
-        self.found.succeeded = programs_of(&run)
+        self.found.succeeded = programs_of(run)
             .map(|program| (program.name.clone(), program.succeeded))
             .collect();
-        let failures = self.hunt.failures(&case, &run);
-        let goes_on = if failures.is_empty() {
-            self.found.unjudged = problem_of(&run).cloned();
+        let failures = self.hunt.failures(case, run);
+        if failures.is_empty() {
+            self.found.unjudged = problem_of(run).cloned();
             self.found.unjudged.is_none()
         } else {
             self.add_first_new(failures, Some(number), &[])
-        };
-        Ok(goes_on.then_some(moments))
-    }
-
-    /// If the first run is too short for a test suite, all drills get the time that it needs.
-    fn run_plain(&mut self, seed: u64) -> Result<(Case, RunSummary, Moments), ProgramHuntError> {
-        let hunt = self.hunt;
-        let run = |drill: &Table| {
-            let case = Case {
-                drill: drill.clone(),
-                seed,
-            };
-            let watched = hunt.run_and_watch(&case, Moments::of);
-            let (run, moments) = watched.map_err(ProgramHuntError::Run)?;
-            Ok((case, run, moments))
-        };
-        if let Some(plain) = &self.plain {
-            return run(plain);
         }
-        let plain = self.plain.insert(hunt.base.clone());
-        let (case, first, moments) = run(plain)?;
-        let Some(end_ms) = moments.unreached_end_ms else {
-            return Ok((case, first, moments));
-        };
-        let duration_ms = (end_ms + AFTER_SUITE_MS).next_multiple_of(1000);
-        plain.insert("duration".into(), time(duration_ms));
-        run(plain)
     }
 
-    fn run_drills(&mut self, numbers: &[u64], moments: &Moments) -> Result<(), ProgramHuntError> {
+    fn run_drills(
+        &mut self,
+        numbers: &[u64],
+        targets: &Targets<'_>,
+    ) -> Result<(), ProgramHuntError> {
         let hunt = self.hunt;
         let cases: Vec<_> = numbers
             .iter()
-            .map(|number| hunt.case(*number, moments))
+            .map(|number| hunt.case(*number, targets))
             .collect();
         let runs = in_parallel(cases.len(), cases.len(), |index| {
             hunt.run_and_watch(&cases[index].case, Coverage::of)

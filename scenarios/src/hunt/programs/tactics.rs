@@ -14,6 +14,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::moments::{Moment, Moments};
 use super::table;
+use super::targets::{Target, Targets};
 
 /// How long a program must wait, ms. The first one is above the usual timeouts of libraries, and the last above nearly all.
 const WAITS_MS: [u64; 4] = [11_000, 1_500, 4_000, 35_000];
@@ -84,12 +85,14 @@ pub(super) struct Faults {
     pub(super) steps: Vec<Table>,
     pub(super) duration_ms: u64,
     pub(super) tactics: Vec<Tactic>,
-    /// The kind of command at which the first one is aimed.
+    /// The kind of command at which the first one is aimed. It is empty for a mere time.
     pub(super) kind: String,
+    /// That of the run which has this command.
+    pub(super) seed: u64,
 }
 
 /// The faults of the drill with this number.
-pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> Faults {
+pub(super) fn steps(number: u64, targets: &Targets<'_>, scenario: &Scenario) -> Faults {
     let round = Vec::from_iter(ROUND.into_iter().filter(|it| it.fits(scenario)));
     let (rounds, index) = (
         number / round.len() as u64,
@@ -97,16 +100,18 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> Faul
     );
     let tactic = round[index];
     let mut tactics = vec![tactic];
+    let target = targets.of_round(rounds, tactic.changes_routes());
+    let moments = target.map_or(targets.own, |target| target.run);
     let mut drill = Writer {
         moments,
         scenario,
         dice: Dice(number),
-        varies: rounds >= (moments.kinds.len() + moments.subscriptions.len()).max(1) as u64,
+        varies: rounds >= targets.all.len().max(1) as u64,
         steps: Vec::new(),
         until_ms: 0,
         longest_ms: 0,
     };
-    let moment = drill.moment(tactic, rounds);
+    let moment = drill.moment(tactic, target);
     drill.add(tactic, &moment);
     if drill.varies && drill.dice.below(3) == 0 {
         let (first, second) = (drill.steps.len(), *drill.dice.one_of(&SECOND));
@@ -115,7 +120,8 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> Faul
             std::mem::take(&mut drill.until_ms),
             std::mem::take(&mut drill.longest_ms),
         );
-        let moment = drill.moment(second, turn);
+        let of_same_run = Targets::new(moments, moments);
+        let moment = drill.moment(second, of_same_run.of_round(turn, second.changes_routes()));
         drill.add(second, &moment);
         tactics.push(second);
         // The earlier fault delays the command for which the later one waits.
@@ -130,7 +136,10 @@ pub(super) fn steps(number: u64, moments: &Moments, scenario: &Scenario) -> Faul
         steps: drill.steps,
         duration_ms: duration_ms.max(moments.duration_ms),
         tactics,
-        kind: moment.kind,
+        kind: target
+            .map(|target| target.kind.to_string())
+            .unwrap_or_default(),
+        seed: moments.seed,
     }
 }
 
@@ -323,24 +332,11 @@ impl Writer<'_> {
     }
 
     /// At first an early command, which makes a short run.
-    fn moment(&mut self, tactic: Tactic, turn: u64) -> Moment {
-        let Moments {
-            kinds,
-            subscriptions,
-            duration_ms,
-            ..
-        } = self.moments;
-        let kinds: Vec<_> = if tactic.changes_routes() {
-            subscriptions.iter().chain(kinds).collect()
-        } else {
-            kinds.iter().chain(subscriptions).collect()
-        };
-        let Some(all) = turn
-            .checked_rem(kinds.len() as u64)
-            .map(|it| &kinds[it as usize])
-        else {
+    fn moment(&mut self, tactic: Tactic, target: Option<Target<'_>>) -> Moment {
+        let Some(Target { commands: all, .. }) = target else {
             return self.any_time();
         };
+        let duration_ms = self.moments.duration_ms;
         let early = all.partition_point(|it| self.varies || it.at_ms <= duration_ms / 10);
         // A route that changes under a working program shows more than one that never worked.
         let first = usize::from(tactic.changes_routes() && !self.varies && all.len() > 1);
@@ -355,7 +351,6 @@ impl Writer<'_> {
         let have_ended = self.moments.ends_ms.len() >= programs.len();
         let end_ms = self.moments.last_end_ms().filter(|_| have_ended);
         Moment {
-            kind: String::new(),
             program: self.dice.one_of(&programs).name.clone(),
             after: None,
             at_ms: self

@@ -1,7 +1,7 @@
 //! What a command of a client means for the event log.
 
 use redrill_node::{
-    Slot, Word, command_digest, key_digest, key_of_command, key_slot, write_digest,
+    Slot, Word, command_digest, key_digest, key_of_command, key_slot, sha1_hex, write_digest,
 };
 
 use crate::log::attempt::{Attempt, Purpose};
@@ -10,6 +10,9 @@ use crate::scenario::command_table::flags;
 
 /// The longest part of a key that the log has, characters.
 const SHOWN_CHARACTERS: usize = 80;
+
+/// The log has this many digits of the SHA-1 of a script.
+const SHA1_DIGITS: usize = 7;
 
 /// What libraries send by themselves, or around the commands of the application.
 const UPKEEP: [&str; 22] = [
@@ -135,6 +138,7 @@ impl Request {
             attempt.slot = key_of_command(command).map(|(channel, _)| key_slot(channel));
         }
         (attempt.expires_ms, attempt.may_block) = (expires_ms, self.may_block);
+        attempt.qualifier = qualifier(&name, command).as_deref().map(shown);
         attempt
     }
 
@@ -157,6 +161,25 @@ fn may_block(name: &str, command: &[Word]) -> bool {
     flags(name).is_some_and(|flags| flags.may_block)
         && !UPKEEP.contains(&name)
         && (!name.starts_with("XREAD") || has_option())
+}
+
+/// See [`Attempt::qualifier`].
+fn qualifier(name: &str, command: &[Word]) -> Option<String> {
+    let text = |index: usize| Some(String::from_utf8_lossy(command.get(index)?).into_owned());
+    let sha1 = match name {
+        "EVAL" | "EVAL_RO" => sha1_hex(command.get(1)?),
+        "EVALSHA" | "EVALSHA_RO" => text(1)?.to_ascii_lowercase(),
+        "FCALL" | "FCALL_RO" => return text(1),
+        "XACK" | "XAUTOCLAIM" | "XCLAIM" | "XPENDING" => return text(2),
+        "XREADGROUP" => {
+            let option = command
+                .iter()
+                .position(|word| word.eq_ignore_ascii_case(b"GROUP"))?;
+            return text(option + 1);
+        }
+        _ => return None,
+    };
+    Some(sha1.chars().take(SHA1_DIGITS).collect())
 }
 
 fn upper_case(command: &[Word], index: usize) -> String {

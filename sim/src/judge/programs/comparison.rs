@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::rhythm::JITTER_US;
 use super::series::{Keys, Kind, Series, Stop, Symptom};
-use super::{Life, Standing};
+use super::{Life, Patterns, Standing};
 use crate::log::attempt::WithoutFaults;
 use crate::log::trace::{Event, Trace};
 
@@ -16,7 +16,10 @@ const SIGNIFICANT: usize = 10;
 
 /// Whether a run without faults can change the result. The exit code of a program comes first.
 pub(crate) fn needs_comparison(trace: &Trace) -> bool {
-    let programs = standings(trace);
+    if !trace.header.clients.iter().any(|client| client.must_work) {
+        return false;
+    }
+    let programs = standings(trace, &Patterns::learn(&trace.records));
     let has_suspect = |program| suspects(program).next().is_some();
     programs.iter().any(has_suspect) && !has_error(trace)
 }
@@ -26,7 +29,10 @@ pub(crate) fn compare(trace: &mut Trace, calm: &Trace) {
     if has_error(calm) {
         return;
     }
-    let both = standings(trace).into_iter().zip(standings(calm));
+    let patterns = Patterns::learn(&trace.records);
+    let both = standings(trace, &patterns)
+        .into_iter()
+        .zip(standings(calm, &patterns));
     let programs: Vec<_> = both
         .map(|(disturbed, calm)| Program { disturbed, calm })
         .collect();
@@ -43,11 +49,11 @@ pub(crate) fn compare(trace: &mut Trace, calm: &Trace) {
     }
 }
 
-fn standings(trace: &Trace) -> Vec<Standing<'_>> {
+fn standings<'a>(trace: &'a Trace, patterns: &Patterns) -> Vec<Standing<'a>> {
     let clients = (0..).zip(&trace.header.clients);
     let programs = clients.filter(|(_, info)| info.must_work);
     programs
-        .map(|(client, _)| Standing::at_end(trace, client))
+        .map(|(client, _)| Standing::at_end(trace, patterns, client))
         .collect()
 }
 
@@ -91,14 +97,8 @@ impl<'a> Program<'a> {
         let goes_on = missing >= SIGNIFICANT
             || calm.waits
             || is_held_up && (has_more_to_do || is_still_unread);
-        // The keys of a new leader may have its name, and so lie in another shard.
-        let word = stop.last.attempt.key_word().map(Keys::WithWord);
-        let mut kinds = word
-            .into_iter()
-            .chain([stop.kind.keys])
-            .map(|keys| Kind { keys, ..stop.kind });
         let is_replaced = self.has_changed_keys(stop, own, calm)
-            || kinds.any(|kind| all.iter().any(|other| other.has_taken_over(kind, since_us)));
+            || all.iter().any(|other| other.has_taken_over(stop, since_us));
         Some(if is_replaced {
             WithoutFaults::Replaced
         } else if goes_on {
@@ -126,12 +126,25 @@ impl<'a> Program<'a> {
     }
 
     /// Whether only the faults have made it send such commands, as a standby does that becomes the leader.
-    fn has_taken_over(&self, kind: Kind<'a>, since_us: u64) -> bool {
-        let sends = |standing: &Standing<'a>| {
-            let series = standing.series.by_kind.get(&kind);
-            series
-                .is_some_and(|series| series.waits || !series.served_since(since_us + 1).is_empty())
+    /// The keys of a new leader may have its name, and so another shard and pattern.
+    fn has_taken_over(&self, stop: &Stop<'a>, since_us: u64) -> bool {
+        let sends =
+            |series: &Series<'_>| series.waits || !series.served_since(since_us + 1).is_empty();
+        let word = stop.last.attempt.key_word();
+        let is_similar = |kind: &Kind<'a>, series: &Series<'_>| match kind.keys {
+            Keys::OfShard(_) => false,
+            Keys::WithWord(other) => Some(other) == word,
+            // A rare pattern can be missing from the other run by chance.
+            Keys::Like(pattern) => {
+                Some(pattern.first_word()) == word
+                    && series.served_since(since_us).len() >= SIGNIFICANT
+            }
         };
-        sends(&self.disturbed) && !sends(&self.calm)
+        self.disturbed.series.by_kind.iter().any(|(kind, series)| {
+            kind.command == stop.kind.command
+                && (*kind == stop.kind || is_similar(kind, series))
+                && sends(series)
+                && !self.calm.series.by_kind.get(kind).is_some_and(sends)
+        })
     }
 }

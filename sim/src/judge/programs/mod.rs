@@ -3,6 +3,7 @@
 mod comparison;
 mod fates;
 mod own_ends;
+mod patterns;
 mod rhythm;
 mod routes;
 mod series;
@@ -11,6 +12,7 @@ mod standing;
 pub(crate) use comparison::{compare, has_error, needs_comparison};
 pub use fates::{Executed, Fate, fates};
 pub use own_ends::{OwnEnds, cut_short, own_end_us};
+pub use patterns::{Pattern, Patterns};
 pub use routes::{HeldUp, Routes};
 pub use series::{Failing, Keys, Kind, Sent, Stop, Symptom};
 pub use standing::{Life, Standing};

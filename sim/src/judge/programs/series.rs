@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Routes;
 use super::rhythm::{JITTER_US, Rhythm};
+use super::{Pattern, Patterns, Routes};
 use crate::log::attempt::{Attempt, End, WithoutFaults, constant_part};
 use crate::log::trace::NodeNumber;
 
-/// A command with a key has two kinds. One is by shard, because a library with an old slot map still works with the other
+/// A command with a key has several kinds. One is by shard, because a library with an old slot map still works with the other
 /// shards. One is by the first word of the key, because a health check can send the same command as a dead worker.
+/// Its pattern is finer still, but may have too few commands for a verdict.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Kind<'a> {
     pub command: &'a str,
@@ -24,6 +25,8 @@ pub enum Keys<'a> {
     OfShard(Option<NodeNumber>),
     /// See [`Attempt::key_word`]. Each queue has its own worker, so a blocking command has the whole key, up to an id.
     WithWord(&'a str),
+    /// Only if the pattern is more than that word.
+    Like(Pattern<'a>),
 }
 
 /// An attempt, and its place in the log.
@@ -45,8 +48,6 @@ pub struct Failing<'a> {
 #[derive(Clone, Debug)]
 pub(super) struct Series<'a> {
     pub(super) served: Vec<Sent<'a>>,
-    /// Of the commands that were served.
-    rhythm: Option<Rhythm>,
     last: Sent<'a>,
     failing: Option<Failing<'a>>,
     /// We never see the command for which a connect has failed. It can be of any kind that last went to that node.
@@ -101,8 +102,12 @@ pub(super) struct AllSeries<'a> {
 }
 
 impl<'a> Kind<'a> {
-    /// The one or two kinds of a command. We do not see the work on a connection that we do not read.
-    pub fn of(attempt: &'a Attempt, routes: &Routes) -> impl Iterator<Item = Self> + use<'a> {
+    /// The kinds of a command. We do not see the work on a connection that we do not read.
+    pub fn of(
+        attempt: &'a Attempt,
+        routes: &Routes,
+        patterns: &Patterns,
+    ) -> impl Iterator<Item = Self> + use<'a> {
         let shard = attempt.slot.and_then(|slot| routes.shard(slot));
         let word = if attempt.may_block {
             attempt.key.as_deref().map(constant_part)
@@ -110,7 +115,11 @@ impl<'a> Kind<'a> {
             attempt.key_word()
         };
         let word = word.filter(|_| attempt.end != End::Unread);
-        let all = std::iter::once(Keys::OfShard(shard)).chain(word.map(Keys::WithWord));
+        let pattern = Some(patterns.of(attempt))
+            .filter(|pattern| attempt.end != End::Unread && *pattern != pattern.family());
+        let all = std::iter::once(Keys::OfShard(shard))
+            .chain(word.map(Keys::WithWord))
+            .chain(pattern.map(Keys::Like));
         all.map(|keys| Self {
             command: &attempt.command,
             keys,
@@ -147,7 +156,6 @@ impl<'a> AllSeries<'a> {
     ) {
         let series = self.by_kind.entry(kind).or_insert(Series {
             served: Vec::new(),
-            rhythm: None,
             last: sent,
             failing: None,
             unreachable: None,
@@ -158,10 +166,6 @@ impl<'a> AllSeries<'a> {
         series.waits = is_served && is_open && sent.attempt.may_block;
         if is_served {
             series.served.push(sent);
-            match &mut series.rhythm {
-                Some(rhythm) => rhythm.add(sent.at_us),
-                None => series.rhythm = Some(Rhythm::starting(sent.at_us)),
-            }
             series.failing = None;
             series.unreachable = None;
             series.has_lost_node = false;
@@ -214,7 +218,7 @@ impl<'a> AllSeries<'a> {
         let mut stops: Vec<_> = all
             .filter_map(|(kind, series)| match kind.keys {
                 Keys::OfShard(shard) => self.stop(*kind, shard, series, times),
-                Keys::WithWord(_) => series.silent_stop(*kind, times),
+                Keys::WithWord(_) | Keys::Like(_) => series.silent_stop(*kind, times),
             })
             .collect();
         // The log has room for one comparison in each command, and its shard says more.
@@ -293,7 +297,7 @@ impl<'a> AllSeries<'a> {
 }
 
 impl<'a> Series<'a> {
-    /// For the kinds by word. Programs use some words only now and then, so only the comparison can say that one has stopped.
+    /// For the kinds by word or pattern. Programs use some only now and then, so only the comparison can say that one has stopped.
     /// We do not know the node of its next command, so failed connects do not count.
     fn silent_stop(&self, kind: Kind<'a>, times: Times) -> Option<Stop<'a>> {
         (self.failing.is_some() || self.is_overdue(times)).then(|| Stop {
@@ -302,6 +306,15 @@ impl<'a> Series<'a> {
             last: self.last,
             failure: self.failing.map(|failing| failing.last),
             symptom: Symptom::Silent,
+        })
+    }
+
+    /// Of the commands that were served.
+    fn rhythm(&self) -> Option<Rhythm> {
+        Some(Rhythm {
+            first_us: self.served.first()?.at_us,
+            last_us: self.served.last()?.at_us,
+            pauses: self.served.len() as u64 - 1,
         })
     }
 
@@ -319,7 +332,7 @@ impl<'a> Series<'a> {
     /// Whether its own command has failed, or the program wanted to send one when the connects to its node began to fail.
     fn is_held_up(&self) -> bool {
         let was_due = |unreachable: Failing<'_>| {
-            self.rhythm
+            self.rhythm()
                 .is_some_and(|rhythm| rhythm.goes_on_at(unreachable.since_us))
         };
         self.failing.is_some()
@@ -343,7 +356,7 @@ impl<'a> Series<'a> {
     fn is_overdue(&self, times: Times) -> bool {
         let (Some(last), Some(due_us), Some(first_fault_us)) = (
             self.served.last(),
-            self.rhythm.and_then(Rhythm::overdue_us),
+            self.rhythm().and_then(Rhythm::overdue_us),
             times.first_fault_us,
         ) else {
             return false;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::Routes;
 use super::series::{AllSeries, Failing, Kind, Sent, Stop, Times};
+use super::{Patterns, Routes};
 use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::trace::{ClientNumber, Event, NodeNumber, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
@@ -80,19 +80,25 @@ impl Life {
 impl<'a> Standing<'a> {
     /// When the load has ended, and before the program is told so.
     #[must_use]
-    pub fn at_end(trace: &'a Trace, program: ClientNumber) -> Self {
+    pub fn at_end(trace: &'a Trace, patterns: &Patterns, program: ClientNumber) -> Self {
         let mut parts = trace
             .records
             .split_inclusive(|record| record.event.begins(Phase::Audit));
         let under_load = parts.next().unwrap_or_default();
         let routes = Routes::new(trace.header.nodes.iter().map(|node| &node.slots));
         let now_us = under_load.last().map_or(0, |record| record.at_us);
-        Self::of(under_load, &routes, program, now_us)
+        Self::of(under_load, &routes, patterns, program, now_us)
     }
 
     /// `records` are those from the start until `now_us`.
     #[must_use]
-    pub fn of(records: &'a [Record], routes: &Routes, program: ClientNumber, now_us: u64) -> Self {
+    pub fn of(
+        records: &'a [Record],
+        routes: &Routes,
+        patterns: &Patterns,
+        program: ClientNumber,
+        now_us: u64,
+    ) -> Self {
         let mut standing = Self::new(Life::of(records, program), now_us);
         let stop_us = standing.times.now_us;
         let mut down = BTreeSet::new();
@@ -107,7 +113,7 @@ impl<'a> Standing<'a> {
                         at_us,
                         index,
                     },
-                    routes,
+                    Kind::of(attempt, routes, patterns),
                     &down,
                 );
             } else if let Event::ProgramChanged {
@@ -182,7 +188,12 @@ impl<'a> Standing<'a> {
     }
 
     /// `down` are the nodes that do not run.
-    fn observe(&mut self, sent: Sent<'a>, routes: &Routes, down: &BTreeSet<NodeNumber>) {
+    fn observe(
+        &mut self,
+        sent: Sent<'a>,
+        kinds: impl Iterator<Item = Kind<'a>>,
+        down: &BTreeSet<NodeNumber>,
+    ) {
         let attempt = sent.attempt;
         let stop_us = self.times.now_us;
         let patience_us = match self.life {
@@ -199,7 +210,7 @@ impl<'a> Standing<'a> {
         self.add(attempt, is_served);
         if attempt.purpose == Purpose::Work {
             let is_open = attempt.ended_us.is_none_or(|ended_us| ended_us >= stop_us);
-            for kind in Kind::of(attempt, routes) {
+            for kind in kinds {
                 self.series.add_work(kind, sent, is_served, is_open);
             }
         } else {

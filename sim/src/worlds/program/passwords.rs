@@ -36,7 +36,9 @@ pub(crate) fn hide_in_log(records: &mut [Record], passwords: &[String]) {
         {
             *text = hidden(text, passwords);
         } else if let Event::Attempt(attempt) = &mut record.event {
-            attempt.key = (attempt.key.as_deref()).map(|it| hidden(it, passwords).into());
+            for text in attempt.key.iter_mut().chain(&mut attempt.qualifier) {
+                *text = hidden(text, passwords).into();
+            }
         }
     }
 }

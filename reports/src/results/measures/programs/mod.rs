@@ -3,8 +3,10 @@
 mod problem;
 mod verdict;
 
+use std::cell::LazyCell;
+
 use redrill_sim::checkers::Findings;
-use redrill_sim::judge::programs::{Fate, Life, Standing, cut_short, fates};
+use redrill_sim::judge::programs::{Fate, Life, Patterns, Standing, cut_short, fates};
 use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Trace};
 use serde::{Deserialize, Serialize};
@@ -44,6 +46,9 @@ pub struct ProgramResult {
     /// The notes that say what the run cannot show.
     #[serde(skip)]
     pub not_checked: Vec<String>,
+    /// Those of them that are about its commands.
+    #[serde(skip)]
+    pub(crate) unchecked_commands: Vec<String>,
     /// Whether the `SIGTERM` at the end of the drill has killed it, so that its own checks gave no verdict.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub cut_short: bool,
@@ -135,6 +140,7 @@ pub(super) fn all(
     times: &RunTimes,
     is_down: bool,
 ) -> Vec<ProgramResult> {
+    let patterns = LazyCell::new(|| Patterns::learn(&trace.records));
     let fates = fates(trace, &findings.ledger);
     let clients = (0..)
         .zip(&trace.header.clients)
@@ -145,7 +151,8 @@ pub(super) fn all(
             times,
             client,
             info,
-            standing: Standing::at_end(trace, client),
+            patterns: &patterns,
+            standing: Standing::at_end(trace, &patterns, client),
             fates: fates
                 .iter()
                 .filter(|it| it.attempt.client == client)
@@ -167,6 +174,7 @@ struct Program<'a> {
     times: &'a RunTimes,
     client: ClientNumber,
     info: &'a ClientInfo,
+    patterns: &'a Patterns,
     standing: Standing<'a>,
     fates: Vec<&'a Fate<'a>>,
 }
@@ -191,13 +199,18 @@ impl Program<'_> {
         let unknown = messages(false).next();
         let cut_short =
             self.info.must_work && cut_short(self.trace).any(|client| client == self.client);
-        let not_checked = self.not_checked(cut_short && problems.is_empty() && !around.has_error);
+        let unchecked_commands = self.unchecked_commands();
+        let mut not_checked = unchecked_commands.clone();
+        if cut_short && problems.is_empty() && !around.has_error {
+            not_checked.insert(0, self.missing_verdict());
+        }
         Some(ProgramResult {
             failures,
             unknown,
             notes: [self.notes(), not_checked.clone()].concat(),
             problems,
             not_checked,
+            unchecked_commands,
             cut_short,
             ..self.counts()
         })
@@ -257,13 +270,17 @@ impl Program<'_> {
         notes
     }
 
-    fn not_checked(&self, lacks_verdict: bool) -> Vec<String> {
+    fn missing_verdict(&self) -> String {
+        format!(
+            "SIGTERM ended {} when the drill was over, so its own checks gave no verdict. Let a service \
+             handle SIGTERM and exit with the result, and give a long test suite a higher duration.",
+            self.info.name
+        )
+    }
+
+    fn unchecked_commands(&self) -> Vec<String> {
         let name = &self.info.name;
         let mut notes = Vec::new();
-        if lacks_verdict {
-            notes.push(format!("SIGTERM ended {name} when the drill was over, so its own checks gave no verdict. Let a service \
-                 handle SIGTERM and exit with the result, and give a long test suite a higher duration."));
-        }
         notes.extend(self.standing.unread.map(|why| match why {
             _ if why.ends_with("SUBSCRIBE") => {
                 format!("Not checked: whether {name} receives its Pub/Sub messages.")

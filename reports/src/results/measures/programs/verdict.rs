@@ -183,8 +183,9 @@ impl Program<'_> {
     fn stop_words(&self, stop: &Stop<'_>) -> String {
         let (kind, since) = (self.kind_words(stop), self.time(stop.since_us));
         let routes = Routes::new(self.trace.header.nodes.iter().map(|node| &node.slots));
-        let is_of_kind =
-            |attempt: &Attempt| Kind::of(attempt, &routes).any(|kind| kind == stop.kind);
+        let is_of_kind = |attempt: &Attempt| {
+            Kind::of(attempt, &routes, self.patterns).any(|kind| kind == stop.kind)
+        };
         if let Some(late) = self.too_late(is_of_kind) {
             format!("{kind} stopped after {since}, and worked again {late}")
         } else if stop.last.attempt.without_faults == Some(WithoutFaults::GoesOn) {
@@ -217,6 +218,7 @@ impl Program<'_> {
             Keys::OfShard(None) | Keys::WithWord("") => command.to_owned(),
             Keys::OfShard(shard) => format!("{command} with the slots of {}", self.node(shard)),
             Keys::WithWord(word) => format!("{command} {word}"),
+            Keys::Like(pattern) => format!("{command} {pattern}"),
         }
     }
 
