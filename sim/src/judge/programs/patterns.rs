@@ -148,11 +148,14 @@ fn is_word(part: &str) -> bool {
     !part.is_empty() && constant_part(part) == part
 }
 
-/// `job-` for `job-4f1c`, and `job` for `job17`. A mere id stays as it is.
+/// `job-` for `job-4f1c`, and `job` for `job17`. A mere id, such as `cf17`, stays as it is.
 fn stem(part: &str) -> &str {
     let without_number = part.trim_end_matches(|letter: char| letter.is_ascii_digit());
     let mut stems = [constant_part(part), without_number].into_iter();
-    stems.find(|stem| is_word(stem)).unwrap_or(part)
+    let is_hex = |stem: &str| stem.chars().all(|letter| letter.is_ascii_hexdigit());
+    stems
+        .find(|stem| is_word(stem) && !is_hex(stem))
+        .unwrap_or(part)
 }
 
 impl<'a> Pattern<'a> {
@@ -278,6 +281,11 @@ mod tests {
     #[test]
     fn a_random_id_that_happens_to_have_no_digit_is_no_pattern() {
         assert_eq!(patterns("order:IDf order:cafe", 20), "order");
+    }
+
+    #[test]
+    fn the_letters_before_the_digits_of_a_hexadecimal_id_are_no_word() {
+        assert_eq!(patterns("board:cfID:all", 1), "board:*:all");
     }
 
     #[test]
