@@ -8,6 +8,7 @@ use redrill_reports::measures::programs::{Problem, ProblemKind};
 use redrill_sim::checkers::{AnyCheck, Violation};
 use redrill_sim::exam::Task;
 use redrill_sim::log::defect::DefectKind;
+use redrill_sim::log::output::without_level;
 use redrill_sim::state::ClusterState;
 use redrill_sim::trace::{Event, NodeNumber, ProcessChange, Record, Trace};
 use serde::Serialize;
@@ -183,9 +184,8 @@ impl Identity {
 
 /// What tells an error of a program from its other ones.
 fn error_words(problem: &Problem, names: &[&str], blur: fn(&str) -> String) -> String {
-    let tests = failed_tests(&problem.output);
-    if !tests.is_empty() {
-        return tests.join(" ");
+    if !problem.failed_tests.is_empty() {
+        return problem.failed_tests.join(" ");
     }
     let error = problem.subject.as_deref().unwrap_or_default();
     // Python's `assert` needs no message, but its traceback quotes the condition.
@@ -196,11 +196,7 @@ fn error_words(problem: &Problem, names: &[&str], blur: fn(&str) -> String) -> S
     {
         return without_names(condition, names);
     }
-    // The time and the name of a logger come before the level.
-    let message = error
-        .split_once(" ERROR ")
-        .map_or(error, |(_, message)| message);
-    let message = blur(&without_names(message, names));
+    let message = blur(&without_names(without_level(error), names));
     let words = message
         .split_whitespace()
         .filter(|word| word.contains(char::is_alphabetic));
@@ -220,18 +216,6 @@ fn without_ids(message: &str) -> String {
         }
     };
     message.split_inclusive(is_separator).map(blur).collect()
-}
-
-/// pytest ends each failure with the same line of counts. The lines above it name the tests: `FAILED a.py::test_b - why`.
-fn failed_tests(output: &[String]) -> Vec<&str> {
-    let named = output.iter().filter_map(|line| {
-        let rest = line
-            .strip_prefix("FAILED ")
-            .or(line.strip_prefix("ERROR "))?;
-        let test = rest.split(" - ").next()?;
-        test.contains(".py::").then_some(test)
-    });
-    named.collect()
 }
 
 /// The form in files. Numbers become `#`, because those of lines differ between builds.

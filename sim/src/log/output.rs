@@ -17,6 +17,8 @@ pub struct Excerpt {
     pub lines: Vec<String>,
     /// The line with the error, or else the last one that its log level does not call harmless.
     pub error: Option<String>,
+    /// The tests of pytest that have failed, also those above `lines`.
+    pub failed_tests: Vec<String>,
 }
 
 impl Excerpt {
@@ -45,6 +47,12 @@ impl Excerpt {
                 .map(|line| printable(line))
                 .collect(),
             error: error.map(|line| printable(line)),
+            failed_tests: lines
+                .iter()
+                .copied()
+                .filter_map(failed_test)
+                .map(printable)
+                .collect(),
         }
     }
 }
@@ -70,6 +78,24 @@ fn is_stack(lines: &[&str]) -> bool {
     let frames = lines.iter().filter(|line| is_frame(line)).count();
     let is_of_python = lines.iter().any(|line| line.starts_with("Traceback"));
     frames > 0 && 3 * frames >= lines.len() && !is_of_python
+}
+
+/// pytest ends each failure with the same line of counts. The lines above it name the tests: `FAILED a.py::test_b - why`.
+fn failed_test(line: &str) -> Option<&str> {
+    let rest = line
+        .strip_prefix("FAILED ")
+        .or(line.strip_prefix("ERROR "))?;
+    rest.split(" - ")
+        .next()
+        .filter(|test| test.contains(".py::"))
+}
+
+/// The message in a line of a logger, which puts the time and its name before the level.
+#[must_use]
+pub fn without_level(error: &str) -> &str {
+    error
+        .split_once(" ERROR ")
+        .map_or(error, |(_, message)| message)
 }
 
 /// Services often log that they shut down after their error.
@@ -165,5 +191,18 @@ mod tests {
             error("Error: late\n  at a.js", "paid\n", "wrong sum"),
             "wrong sum"
         );
+    }
+
+    #[test]
+    fn failed_tests_above_the_quoted_lines_count_too() {
+        let tests: Vec<_> = (0..9)
+            .map(|number| format!("a.py::test_{number}"))
+            .collect();
+        let mut lines: Vec<_> = tests
+            .iter()
+            .map(|test| format!("FAILED {test} - no"))
+            .collect();
+        lines.extend(["ERROR no reply".to_owned(), "9 failed in 3s".to_owned()]);
+        assert_eq!(Excerpt::of(&lines).failed_tests, tests);
     }
 }

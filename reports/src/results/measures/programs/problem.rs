@@ -17,6 +17,9 @@ pub struct Problem {
     pub output: Vec<String>,
     /// The program's own error message, or the command that has stopped.
     pub subject: Option<String>,
+    /// The tests of pytest that have failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed_tests: Vec<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

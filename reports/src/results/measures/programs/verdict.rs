@@ -61,6 +61,7 @@ impl Program<'_> {
         let mut excerpt = self.excerpt(&records[..index]);
         if excerpt.lines.is_empty() {
             excerpt.lines = lines.map(str::to_owned).collect();
+            excerpt.failed_tests = Excerpt::of(&excerpt.lines).failed_tests;
         }
         let is_hung = records
             .get(index + 1)
@@ -75,6 +76,7 @@ impl Program<'_> {
             words: format!("client {} failed: {first}", self.info.name),
             details: None,
             output: excerpt.lines,
+            failed_tests: excerpt.failed_tests,
             subject: (!is_hung).then(|| excerpt.error.unwrap_or_else(|| error.to_owned())),
         }
     }
@@ -243,6 +245,7 @@ impl Program<'_> {
             details: None,
             output: self.excerpt(&self.trace.records).lines,
             subject: None,
+            failed_tests: Vec::new(),
         }
     }
 
