@@ -408,3 +408,25 @@ fn each_kind_gets_its_round_although_the_seeds_send_the_kinds_unequally_often() 
     let (_, text) = hunt(&shop, 15);
     assert!(text.contains("Tried 15 of 15 pairs"), "{text}");
 }
+
+#[test]
+fn a_program_that_cannot_follow_ask_fails_with_a_whole_reshard() {
+    let drill = drill("").set("cluster.masters=2").unwrap();
+    let shop = drill.client("shop", |cluster| async move {
+        let mut stream = cluster.connect(cluster.addresses()[0]).await?;
+        for story in 0..10 {
+            pause(100).await;
+            stream
+                .write_all(format!("GET story:{story}{{b}}\r\n").as_bytes())
+                .await?;
+            let mut reply = [0; 200];
+            let length = stream.read(&mut reply).await?;
+            assert!(!reply[..length].starts_with(b"-ASK"), "unknown redirect");
+        }
+        io::Result::Ok(())
+    });
+    let (_, text) = hunt(&shop, 2);
+    for part in ["unknown redirect", "has 3 steps", "IMPORTING", "MIGRATING"] {
+        assert!(text.contains(part), "{text}");
+    }
+}

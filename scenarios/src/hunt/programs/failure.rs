@@ -9,7 +9,7 @@ use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
 
 use super::found::{line, quoted};
-use super::{ProgramHunt, Tactic, programs_of};
+use super::{ProgramHunt, Tactic, open_slot, programs_of};
 use crate::drill::describe::step_text;
 use crate::hunt::alarm::{Alarm, AlarmKind};
 use crate::hunt::case::Case;
@@ -105,6 +105,9 @@ impl ProgramHunt {
         }
         let case = best.shrunk.case.clone();
         let tried = fewest_faults(case, SHRINK_TRIES, |smaller| {
+            if fault == Some(Tactic::MovedSlot) && open_slot::is_torn(&smaller.drill) {
+                return false;
+            }
             let run = (!is_stopped()).then(|| self.run(smaller).ok()).flatten();
             let failures = run.map_or_else(Vec::new, |run| self.failures(smaller, &run));
             // A program that never worked has the same alarm as one that stopped, but seems broken from the start.

@@ -9,6 +9,7 @@ mod failure;
 mod found;
 mod kinds;
 mod moments;
+mod open_slot;
 mod search;
 mod tactics;
 mod targets;

@@ -13,8 +13,8 @@ use toml::{Table, Value};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::moments::{Moment, Moments};
-use super::table;
 use super::targets::{Target, Targets};
+use super::{open_slot, table};
 
 /// How long a program must wait, ms. The first one is above the usual timeouts of libraries, and the last above nearly all.
 const WAITS_MS: [u64; 4] = [11_000, 1_500, 4_000, 35_000];
@@ -271,15 +271,23 @@ impl Writer<'_> {
                     None,
                 );
             }
-            MovedSlot => {
-                let (slots, to) = (
-                    moment.slot.to_string().into(),
-                    self.other_master(moment.slot),
-                );
-                let moved = table([("slots", slots), ("from", master), ("to", to)]);
-                self.step(moment, 0, table([("move-slots", moved.into())]), None);
-            }
+            MovedSlot => self.move_slot(moment, master),
         }
+    }
+
+    fn move_slot(&mut self, moment: &Moment, from: Value) {
+        let other_slot = self.slot_of_other_master(moment.slot);
+        self.steps.extend(
+            open_slot::steps(moment, other_slot, self.scenario)
+                .into_iter()
+                .flatten(),
+        );
+        let moved = table([
+            ("slots", moment.slot.to_string().into()),
+            ("from", from),
+            ("to", format!("master-of:slot:{other_slot}").into()),
+        ]);
+        self.step(moment, 0, table([("move-slots", moved.into())]), None);
     }
 
     const fn failover_ms(&self) -> u64 {
@@ -375,12 +383,11 @@ impl Writer<'_> {
         drawn * self.dice.below(2) * u64::from(self.varies)
     }
 
-    fn other_master(&self, slot: u16) -> Value {
+    fn slot_of_other_master(&self, slot: u16) -> u16 {
         let nodes = self.scenario.cluster.nodes.iter();
         let mut others = nodes.filter(|it| !it.slots.iter().any(|it| it.contains(slot)));
-        let other = others
+        others
             .find_map(|it| it.slots.first())
-            .map_or(0, |it| it.first);
-        format!("master-of:slot:{other}").into()
+            .map_or(0, |it| it.first)
     }
 }
