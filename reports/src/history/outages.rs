@@ -4,15 +4,12 @@ use std::collections::BTreeMap;
 
 use redrill_node::{FailoverKind, SlotRange};
 use redrill_sim::checkers::slot_map::add_range;
-use redrill_sim::succession::LONGEST_REJOIN_US;
+use redrill_sim::succession::{CRON_US, LONGEST_REJOIN_US};
 use redrill_sim::trace::NodeNumber;
 
 use super::{
     Absence, Cause, Failover, Fault, History, Interval, Length, NOTABLE_US, Span, State, Window,
 };
-
-/// A master notices the end of a delay within two turns of its cron.
-const CRON_US: u64 = 200_000;
 
 /// A time in which slots of a shard were not served.
 #[derive(Debug)]

@@ -9,6 +9,10 @@ use redrill_node::Config;
 #[doc(hidden)]
 pub const LONGEST_REJOIN_US: u64 = 5_000_000;
 
+/// A master notices the end of a delay within two turns of its cron.
+#[doc(hidden)]
+pub const CRON_US: u64 = 200_000;
+
 /// The votes that a replica needs, if this many masters have slots (`needed_quorum` in `cluster.c`).
 #[must_use]
 pub const fn quorum(voters: usize) -> usize {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use redrill_sim::trace::NodeNumber;
 
-use super::{Group, Value, list, up_to};
+use super::{Group, Value, up_to};
 use crate::history::{Cause, Length, NOTABLE_US, Outage, State};
 
 const CAUSES: [(Cause, &str); 2] = [
@@ -92,10 +92,7 @@ impl Group<'_> {
     }
 
     fn shards(&self, refusals: &Refusals) -> String {
-        let names = refusals
-            .0
-            .keys()
-            .map(|shard| self.history.model.name(*shard));
-        list(&names.collect::<Vec<_>>())
+        let shards: Vec<_> = refusals.0.keys().copied().collect();
+        self.history.model.names(&shards)
     }
 }

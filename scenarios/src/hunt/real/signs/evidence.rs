@@ -6,6 +6,7 @@ use redrill_node::{Fact, FailoverKind, NodeId, RoleChange, SlotChange, SlotSet};
 use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::state::NodeState;
+use redrill_sim::succession::CRON_US;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
 
 use super::clues::Clue;
@@ -15,9 +16,6 @@ use crate::hunt::identity::{Damage, Identity, last_state};
 
 /// `CLUSTER_WRITABLE_DELAY`: after its start, a master does not count the masters for this long.
 const UNCOUNTED_US: u64 = 2_000_000;
-
-/// Then it counts them in one of its next runs of the cron.
-const CRON_US: u64 = 200_000;
 
 /// For this long, a master waits until its replicas have executed `CLUSTER SETSLOT`.
 const SETSLOT_US: u64 = 2_000_000;
