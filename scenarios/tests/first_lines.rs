@@ -732,6 +732,10 @@ fn a_takeover_that_rescues_a_cluster_passes_whenever_it_comes() {
             r#"at = "5s"; crash = ["m1", "m2"]; returns = "never""#,
             &takeover,
         ];
-        assert_says(&drill(&steps), true, &["took over"]);
+        let (text, passed) = first_lines(&drill(&steps));
+        // Two similar outages share a sentence.
+        let names_r1 =
+            text.contains("r1 took over by command") || text.contains("r1 and r2 took over.");
+        assert!(passed && names_r1, "at {at} s: {text}");
     }
 }
