@@ -330,6 +330,10 @@ fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
             let outage = &new["runs"][0]["outages"][0];
             assert!(outage["write_gap_ms"].as_f64() > Some(17_000.0), "{outage}");
             except.push("write_gap_ms");
+        } else if (version, saved) == ("5854d890", "run-client") {
+            // Its gap of 12.3 s went on after the program had given up that shard.
+            assert_eq!(new["runs"][0]["outages"][0]["write_gap_ms"], 4820.976);
+            except.extend(["write_gap_ms", "write_unavailable_ms"]);
         }
         assert_contains(&new["runs"], &old["runs"], &except);
     }
