@@ -3,6 +3,7 @@
 mod hunts;
 mod results;
 mod steps;
+mod workers;
 
 use std::io;
 use std::sync::Mutex;

@@ -60,7 +60,7 @@ fn an_idle_program_has_failed_only_if_its_last_attempt_did() {
     };
     let (result, page) = run(&drill(CUT).client("shop", once));
     assert_eq!(result.outcome(), Pass);
-    let note = "shop sent no command after the first fault.";
+    let note = "shop sent no data command after the first fault.";
     assert!(page.contains(note));
     assert!(
         !run(&drill(CUT).client("shop", |it| count(it, 100)))

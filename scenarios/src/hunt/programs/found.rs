@@ -60,6 +60,9 @@ impl ProgramHunted {
             self.faults.add(*tactic, 1);
             self.pairs.add(&aimed.kind, *tactic);
         }
+        if let Some(run) = run.filter(|run| super::problem_of(run).is_none()) {
+            self.add_not_checked(run);
+        }
         let problem = run.and_then(super::problem_of);
         let reason = doubt.map(|words| Reason {
             pattern: pattern(problem.map_or(&words, |problem| &problem.words), None),
@@ -82,6 +85,14 @@ impl ProgramHunted {
             .any(|reason| reason.first_seed == number)
         {
             self.inconclusive.insert(number, aimed.case.clone());
+        }
+    }
+
+    pub(super) fn add_not_checked(&mut self, run: &RunSummary) {
+        for note in super::programs_of(run).flat_map(|program| &program.not_checked) {
+            if !self.not_checked.contains(note) {
+                self.not_checked.push(note.clone());
+            }
         }
     }
 
@@ -215,7 +226,7 @@ impl ProgramHunted {
         };
         let mut text = format!("{what} in {drills}.\n");
         if self.tolerated.is_empty() {
-            text += &line("None exited with an error, and no kind of command stopped for good.");
+            text += &line("None exited with an error, and no command was seen to stop for good.");
         }
         text.extend(self.work().as_deref().map(line));
         text.extend(self.not_checked.iter().map(|note| line(note)));

@@ -212,9 +212,7 @@ impl<'a> Search<'a> {
                 .pairs
                 .learn(&target.kind.to_string(), self.hunt.drill.scenario());
         }
-        self.found.not_checked = programs_of(run)
-            .flat_map(|program| program.not_checked.clone())
-            .collect();
+        self.found.add_not_checked(run);
         self.found.succeeded = programs_of(run)
             .map(|program| (program.name.clone(), program.succeeded))
             .collect();

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::rhythm::JITTER_US;
-use super::series::{Keys, Kind, Series, Stop, Symptom};
+use super::series::{Keys, Kind, Sent, Series, Stop, Symptom};
 use super::{Life, Patterns, Standing};
 use crate::log::attempt::WithoutFaults;
 use crate::log::trace::{Event, Trace};
@@ -13,6 +13,9 @@ use crate::log::trace::{Event, Trace};
 /// A program may choose its commands at random. Whatever their rate, chance gives this many in one run and none in the
 /// other less than once in 4,000 times.
 const SIGNIFICANT: usize = 10;
+
+/// The same for the turns of a timer, which chance does not leave out.
+const SIGNIFICANT_OF_TIMER: usize = 3;
 
 /// Whether a run without faults can change the result. The exit code of a program comes first.
 pub(crate) fn needs_comparison(trace: &Trace) -> bool {
@@ -63,15 +66,38 @@ pub(crate) fn has_error(trace: &Trace) -> bool {
 }
 
 fn suspects<'a>(program: &'a Standing<'a>) -> impl Iterator<Item = &'a Stop<'a>> {
-    let can_differ = program.life == Life::Runs && program.times.first_fault_us.is_some();
-    let stops = program.stops.iter();
-    stops.filter(move |stop| can_differ && stop.symptom != Symptom::StillFails)
+    let has_fault = program.times.first_fault_us.is_some();
+    let can_differ = |stop: &Stop<'_>| match program.life {
+        Life::Runs => stop.symptom != Symptom::StillFails,
+        Life::Ended(_) => stop.failure.is_some(),
+        Life::Stops(_) | Life::Down => false,
+    };
+    program
+        .stops
+        .iter()
+        .filter(move |stop| has_fault && can_differ(stop))
 }
 
 /// Whether the next command comes in the run without faults when the connects begin to fail in the other one.
 fn is_due(calm: &Series<'_>, stop: &Stop<'_>) -> bool {
     let next = calm.served_since(stop.last.at_us + JITTER_US).first();
     next.is_some_and(|next| next.at_us.abs_diff(stop.since_us) <= JITTER_US)
+}
+
+/// Whether these commands come at nearly equal intervals, and often enough after this time.
+fn timer_goes_on(calm: &Series<'_>, since_us: u64) -> bool {
+    let all_us = long_pauses_us(&calm.served);
+    let is_like_first = |pause_us: &u64| pause_us.abs_diff(all_us[0]) <= all_us[0] / 20;
+    let later_turns = long_pauses_us(calm.served_since(since_us)).len() + 1;
+    later_turns.min(all_us.len()) >= SIGNIFICANT_OF_TIMER && all_us.iter().all(is_like_first)
+}
+
+/// A job may send several commands in one turn.
+fn long_pauses_us(commands: &[Sent<'_>]) -> Vec<u64> {
+    let pauses_us = commands
+        .windows(2)
+        .map(|pair| pair[1].at_us.saturating_sub(pair[0].at_us));
+    pauses_us.filter(|pause_us| *pause_us > JITTER_US).collect()
 }
 
 /// One program in both runs.
@@ -81,8 +107,11 @@ struct Program<'a> {
 }
 
 impl<'a> Program<'a> {
-    /// `None` if the program has no such commands without faults.
+    /// `None` if the program has no such commands without faults, or ends by itself in both runs.
     fn compare(&self, stop: &Stop<'a>, all: &[Self]) -> Option<WithoutFaults> {
+        if self.disturbed.life != Life::Runs && self.calm.life != Life::Runs {
+            return None;
+        }
         let own = self.disturbed.series.by_kind.get(&stop.kind)?;
         let calm = self.calm.series.by_kind.get(&stop.kind)?;
         let since_us = stop.since_us.max(self.disturbed.times.healed_us);
@@ -95,6 +124,7 @@ impl<'a> Program<'a> {
         };
         let is_still_unread = calm.is_unread() && !calm.has_unsubscribed(self.calm.times.now_us);
         let goes_on = missing >= SIGNIFICANT
+            || timer_goes_on(calm, since_us)
             || calm.waits
             || is_held_up && (has_more_to_do || is_still_unread);
         let is_replaced = self.has_changed_keys(stop, own, calm)

@@ -206,10 +206,18 @@ impl<'a> AllSeries<'a> {
         }
     }
 
-    /// Whether a command of the application is among these failures. Then a successful connect does not end them.
+    /// Whether these failures have hit or held up a command of the application. Then a successful connect does not end them.
     pub(super) fn has_failed_work(&self, failing: Option<Failing<'_>>) -> bool {
-        let mut of_work = self.by_kind.values().filter_map(|series| series.failing);
-        failing.is_some_and(|failing| of_work.any(|work| work.last.at_us >= failing.since_us))
+        let Some(Failing { since_us, .. }) = failing else {
+            return false;
+        };
+        self.by_kind.values().any(|series| {
+            let has_failed = series.failing.is_some_and(|own| own.last.at_us >= since_us);
+            let is_unreachable = series
+                .unreachable
+                .is_some_and(|connects| connects.since_us >= since_us);
+            has_failed || is_unreachable && series.is_held_up()
+        })
     }
 
     /// The clearest first.

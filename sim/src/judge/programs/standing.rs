@@ -35,7 +35,7 @@ pub enum Life {
 pub struct Standing<'a> {
     pub life: Life,
     pub has_connected: bool,
-    /// Whether it has sent more than upkeep, or failed.
+    /// Whether it has sent more than upkeep, or has failed and got no reply to a `PING` since.
     pub has_tried: bool,
     pub has_worked: bool,
     /// Whether it had worked before a step started it again, and has tried nothing since.
@@ -201,7 +201,7 @@ impl<'a> Standing<'a> {
             Life::Runs | Life::Stops(_) | Life::Down => HANGS_US,
         };
         let is_recent = sent.at_us.saturating_add(patience_us) > stop_us;
-        let Some(is_served) = is_served(attempt, is_recent, stop_us) else {
+        let Some(is_served) = is_served(attempt, self.life, is_recent, stop_us) else {
             return;
         };
         let is_in_vain =
@@ -227,6 +227,10 @@ impl<'a> Standing<'a> {
         let is_work = attempt.purpose == Purpose::Work;
         self.has_connected |= is_served;
         self.has_tried |= is_work || !is_served;
+        // A health check has no other work that its failed connects could have held up.
+        if &*attempt.command == "PING" && attempt.end == End::Succeeded {
+            self.has_tried = self.has_worked || !self.series.by_kind.is_empty();
+        }
         self.is_silent_since_start &= !is_work && is_served;
         if attempt.end == End::Unread {
             self.unread = self.unread.filter(|_| !is_work).or(Some(&attempt.command));
@@ -239,7 +243,7 @@ impl<'a> Standing<'a> {
 }
 
 /// `None` if the attempt shows nothing, because the program was interrupted at `stop_us`.
-fn is_served(attempt: &Attempt, is_recent: bool, stop_us: u64) -> Option<bool> {
+fn is_served(attempt: &Attempt, life: Life, is_recent: bool, stop_us: u64) -> Option<bool> {
     let is_cut_short = (attempt.ended_us).is_none_or(|it| it.saturating_add(ENDS_US) >= stop_us);
     let lacks_setup = (attempt.reply.as_deref()).is_some_and(|it| LACKS_SETUP.contains(&it));
     match attempt.end {
@@ -253,7 +257,9 @@ fn is_served(attempt: &Attempt, is_recent: bool, stop_us: u64) -> Option<bool> {
             attempt.may_block.then_some(true)
         }
         End::Open | End::TimedOut if is_cut_short => {
-            (!is_recent && attempt.purpose != Purpose::Connect).then_some(false)
+            // A running program may connect in the background, but one that ends has given up.
+            let was_needed = attempt.purpose != Purpose::Connect || matches!(life, Life::Ended(_));
+            (!is_recent && was_needed).then_some(false)
         }
         End::Redirected if is_recent => None,
         End::Open

@@ -4,6 +4,7 @@ mod problem;
 mod verdict;
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Findings;
 use redrill_sim::judge::programs::{Fate, Life, Patterns, Standing, cut_short, fates};
@@ -265,7 +266,9 @@ impl Program<'_> {
                 .and_then(|it| it.attempt.ended_us)
                 .is_some_and(is_before)
         {
-            notes.push(format!("{name} sent no command after the first fault."));
+            notes.push(format!(
+                "{name} sent no data command after the first fault."
+            ));
         }
         notes
     }
@@ -296,7 +299,29 @@ impl Program<'_> {
         let rare =
             stops.find(|stop| stop.last.attempt.without_faults == Some(WithoutFaults::TooRare));
         notes.extend(rare.map(|stop| format!("Not checked: whether {name} sends {} again. It is too rare to tell; raise converge-within.", self.kind_words(stop))));
+        notes.extend(self.always_rejected());
         notes
+    }
+
+    /// Such an error can be intended, so it decides nothing. But no fault can hit what this command was meant to do.
+    fn always_rejected(&self) -> Option<String> {
+        let attempts = self.fates.iter().map(|fate| fate.attempt);
+        let work = attempts.filter(|attempt| attempt.purpose == Purpose::Work);
+        let succeeded = work.clone().filter(|attempt| attempt.end == End::Succeeded);
+        let working: BTreeSet<_> = succeeded.map(|attempt| &attempt.command).collect();
+        let mut rejected = work
+            .filter(|attempt| attempt.end == End::Rejected && !working.contains(&attempt.command));
+        rejected.find_map(|attempt| {
+            // After `NOSCRIPT`, libraries send the script with `EVAL`.
+            let error = attempt
+                .reply
+                .as_deref()
+                .filter(|reply| !["nil", "NOSCRIPT"].contains(reply))?;
+            Some(format!(
+                "No {} of {} succeeded; it got the error {error}.",
+                attempt.command, self.info.name
+            ))
+        })
     }
 
     /// Names the first of these writes.

@@ -117,11 +117,35 @@ impl Program<'_> {
             let words = format!("{what}, so the run says nothing about it{}", self.remarks());
             return Some(self.problem(ProblemKind::Idle, end_us, &words));
         }
-        let failure = self.never_worked().or_else(|| self.stopped(around));
+        let failure = self
+            .ended_early()
+            .or_else(|| self.never_worked())
+            .or_else(|| self.stopped(around));
         failure.filter(|_| !around.is_down).or_else(|| {
             let words = "sent no command after it was started again, so the run does not show that it works";
             let is_idle = standing.is_silent_since_start && standing.life != Life::Down;
             is_idle.then(|| self.problem(ProblemKind::Idle, end_us, words))
+        })
+    }
+
+    /// For a service that exits without an error, as Python does when an exception has ended its last thread.
+    fn ended_early(&self) -> Option<Problem> {
+        let Life::Ended(ended_us) = self.standing.life else {
+            return None;
+        };
+        let mut stops = self.standing.stops.iter();
+        let stop =
+            stops.find(|stop| stop.last.attempt.without_faults == Some(WithoutFaults::GoesOn))?;
+        let words = format!(
+            "failed: it ended without an error at {}, but kept working in a run without faults",
+            self.time(ended_us)
+        );
+        Some(Problem {
+            details: stop
+                .failure
+                .map(|failure| self.attempt_words(failure.attempt)),
+            subject: Some(stop.kind.command.to_owned()),
+            ..self.problem(ProblemKind::Stopped, ended_us, &words)
         })
     }
 

@@ -1,0 +1,139 @@
+//! A worker that a fault has ended is noticed, whatever else its program does.
+
+use redrill::reports::summary::DrillOutcome::{ExpectationMissed, Inconclusive, Pass};
+
+use super::*;
+
+/// Each lasts longer than the longest pause of a worker.
+const FAULTS: [&str; 3] = [
+    "crash = 'm1', restart-after = '3s', expect = 'no-failover'",
+    "stall = 'm1', for = '3s', expect = 'no-failover'",
+    "block = { from = 'm1', to = 'shop' }, for = '3s'",
+];
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum OnError {
+    GoesOn,
+    /// The program ends without an error.
+    Exits,
+    /// Only the heartbeat goes on.
+    Dies,
+}
+
+fn with_fault(fault: &str) -> Drill {
+    let settings = ["cluster.masters=2", "duration=9s", "converge-within=9s"];
+    let drill = drill(&format!("step = [{{ at = '3s', {fault} }}]"));
+    settings
+        .iter()
+        .fold(drill, |drill, setting| drill.set(setting).unwrap())
+}
+
+/// As in libraries, an error makes it ask another node for the slots.
+async fn write(cluster: &Cluster) -> bool {
+    let has_worked = Link::to(0, cluster).send("INCR b").await.is_ok();
+    if !has_worked {
+        let _ = Link::to(1, cluster).send("CLUSTER SLOTS").await;
+    }
+    has_worked
+}
+
+/// Writes in every `period`th tick of 100 ms.
+async fn serve(cluster: Cluster, period: u64, on_error: OnError) {
+    let (mut heartbeat, mut works) = (Link::to(1, &cluster), true);
+    for tick in (0..).take_while(|_| !cluster.is_over()) {
+        let _ = heartbeat.send("SET a alive").await;
+        if works && tick % period == 0 && !write(&cluster).await {
+            match on_error {
+                OnError::GoesOn => {}
+                OnError::Exits => return,
+                OnError::Dies => works = false,
+            }
+        }
+        pause(100).await;
+    }
+}
+
+#[test]
+fn a_service_passes_only_if_its_worker_goes_on_after_any_fault_and_at_any_rate() {
+    for fault in FAULTS {
+        for period in [1, 20] {
+            for on_error in [OnError::GoesOn, OnError::Exits, OnError::Dies] {
+                let drill = with_fault(fault)
+                    .client("shop", move |cluster| serve(cluster, period, on_error));
+                let wanted = if on_error == OnError::GoesOn {
+                    Pass
+                } else {
+                    ExpectationMissed
+                };
+                assert_eq!(
+                    run(&drill).0.outcome(),
+                    wanted,
+                    "{fault}, period {period}, {on_error:?}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_job_that_also_ends_without_faults_is_inconclusive_if_it_gives_up() {
+    let job = |cluster: Cluster| async move {
+        for _ in 0..50 {
+            if !write(&cluster).await {
+                return;
+            }
+            pause(100).await;
+        }
+    };
+    for fault in FAULTS {
+        let (result, _) = run(&with_fault(fault).client("shop", job));
+        assert_eq!(result.outcome(), Inconclusive, "{fault}");
+    }
+}
+
+#[test]
+fn a_health_check_that_works_again_neither_fails_a_run_nor_passes_it_alone() {
+    let health_check = |cluster: Cluster| async move {
+        while !cluster.is_over() {
+            let _ = Link::to(0, &cluster).send("PING").await;
+            pause(500).await;
+        }
+    };
+    for fault in FAULTS {
+        let alone = with_fault(fault).client("shop", health_check);
+        assert_eq!(run(&alone).0.outcome(), Inconclusive, "{fault}");
+        let both = alone.client("web", |cluster| serve(cluster, 1, OnError::GoesOn));
+        assert_eq!(run(&both).0.outcome(), Pass, "{fault}");
+    }
+}
+
+#[test]
+fn a_hunt_says_if_a_worker_of_one_of_its_drills_was_too_rare_to_judge() {
+    let has_note = |on_error| {
+        let folder = tempfile::tempdir().unwrap();
+        let drill = drill("").set("cluster.masters=2").unwrap();
+        let drill = drill.client("shop", move |cluster| serve(cluster, 30, on_error));
+        let found = drill.hunt(1, folder.path().join("r.toml")).unwrap();
+        found
+            .to_string()
+            .contains("Not checked: whether shop sends INCR")
+    };
+    assert!(has_note(OnError::Dies));
+    assert!(!has_note(OnError::GoesOn));
+}
+
+#[test]
+fn a_command_is_named_if_it_only_ever_gets_an_error() {
+    let has_note = |other: &'static str| {
+        let shop = drill("").client("shop", move |cluster| async move {
+            for command in ["SET jobs 1", "LPUSH jobs 1", other] {
+                let _ = Link::to(0, &cluster).send(command).await;
+            }
+        });
+        run(&shop)
+            .1
+            .contains("No LPUSH of shop succeeded; it got the error WRONGTYPE.")
+    };
+    assert!(has_note("SET alive 1"));
+    assert!(!has_note("LPUSH mails 1"));
+}
