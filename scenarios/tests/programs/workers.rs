@@ -92,19 +92,43 @@ fn a_job_that_also_ends_without_faults_is_inconclusive_if_it_gives_up() {
 }
 
 #[test]
-fn a_health_check_that_works_again_neither_fails_a_run_nor_passes_it_alone() {
-    let health_check = |cluster: Cluster| async move {
+fn a_monitor_that_works_again_neither_fails_a_run_nor_passes_it_alone() {
+    for command in ["PING", "INFO cluster", "CONFIG GET hz"] {
+        let monitor = move |cluster: Cluster| async move {
+            while !cluster.is_over() {
+                let _ = Link::to(0, &cluster).send(command).await;
+                pause(500).await;
+            }
+        };
+        for fault in FAULTS {
+            let alone = with_fault(fault).client("shop", monitor);
+            assert_eq!(run(&alone).0.outcome(), Inconclusive, "{fault}, {command}");
+            let both = alone.client("web", |cluster| serve(cluster, 1, OnError::GoesOn));
+            assert_eq!(run(&both).0.outcome(), Pass, "{fault}, {command}");
+        }
+    }
+}
+
+#[test]
+fn a_dead_job_with_many_commands_in_each_turn_is_named_by_its_last_key() {
+    let shop = |cluster: Cluster| async move {
+        let mut works = true;
         while !cluster.is_over() {
-            let _ = Link::to(0, &cluster).send("PING").await;
-            pause(500).await;
+            let _ = Link::to(0, &cluster).send("SET {b}alive 1").await;
+            for _ in 0..30 {
+                works = works && write(&cluster).await;
+            }
+            pause(1_200).await;
         }
     };
-    for fault in FAULTS {
-        let alone = with_fault(fault).client("shop", health_check);
-        assert_eq!(run(&alone).0.outcome(), Inconclusive, "{fault}");
-        let both = alone.client("web", |cluster| serve(cluster, 1, OnError::GoesOn));
-        assert_eq!(run(&both).0.outcome(), Pass, "{fault}");
-    }
+    let errors = run(&with_fault(FAULTS[0]).client("shop", shop))
+        .0
+        .client_errors
+        .concat();
+    assert!(
+        errors.contains("never worked again") && errors.contains("its last key was `b`"),
+        "{errors}"
+    );
 }
 
 #[test]

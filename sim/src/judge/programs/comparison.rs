@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::rhythm::JITTER_US;
-use super::series::{Keys, Kind, Sent, Series, Stop, Symptom};
+use super::series::{Keys, Kind, Sent, Series, Stop, Symptom, pauses_us};
 use super::{Life, Patterns, Standing};
 use crate::log::attempt::WithoutFaults;
 use crate::log::trace::{Event, Trace};
@@ -94,10 +94,9 @@ fn timer_goes_on(calm: &Series<'_>, since_us: u64) -> bool {
 
 /// A job may send several commands in one turn.
 fn long_pauses_us(commands: &[Sent<'_>]) -> Vec<u64> {
-    let pauses_us = commands
-        .windows(2)
-        .map(|pair| pair[1].at_us.saturating_sub(pair[0].at_us));
-    pauses_us.filter(|pause_us| *pause_us > JITTER_US).collect()
+    pauses_us(commands)
+        .filter(|pause_us| *pause_us > JITTER_US)
+        .collect()
 }
 
 /// One program in both runs.

@@ -25,7 +25,6 @@ pub enum Keys<'a> {
     OfShard(Option<NodeNumber>),
     /// See [`Attempt::key_word`]. Each queue has its own worker, so a blocking command has the whole key, up to an id.
     WithWord(&'a str),
-    /// Only if the pattern is more than that word.
     Like(Pattern<'a>),
 }
 
@@ -115,8 +114,7 @@ impl<'a> Kind<'a> {
             attempt.key_word()
         };
         let word = word.filter(|_| attempt.end != End::Unread);
-        let pattern = Some(patterns.of(attempt))
-            .filter(|pattern| attempt.end != End::Unread && *pattern != pattern.family());
+        let pattern = word.map(|_| patterns.of(attempt));
         let all = std::iter::once(Keys::OfShard(shard))
             .chain(word.map(Keys::WithWord))
             .chain(pattern.map(Keys::Like));
@@ -369,9 +367,17 @@ impl<'a> Series<'a> {
         ) else {
             return false;
         };
+        // The mean pause says little about a job that sends many commands at a time.
+        let next_turn_us = last.at_us + pauses_us(&self.served).max().unwrap_or(0);
         !self.waits
             && !self.is_unread()
             && last.at_us < times.healed_us
-            && (first_fault_us..times.now_us.saturating_sub(JITTER_US)).contains(&due_us)
+            && first_fault_us <= due_us.max(next_turn_us + JITTER_US)
+            && due_us < times.now_us.saturating_sub(JITTER_US)
     }
+}
+
+pub(super) fn pauses_us(commands: &[Sent<'_>]) -> impl Iterator<Item = u64> {
+    let pairs = commands.windows(2);
+    pairs.map(|pair| pair[1].at_us.saturating_sub(pair[0].at_us))
 }

@@ -20,6 +20,16 @@ const ENDS_US: u64 = 10_000;
 /// These errors say that a node lacks what the program has set up, as a replica does after a failover.
 const LACKS_SETUP: [&str; 4] = ["NOSCRIPT", "NOGROUP", "NOPERM", "WRONGPASS"];
 
+/// Upkeep that can be all the work of a health check or an exporter of metrics.
+const MONITORING: [&str; 6] = [
+    "CLIENT LIST",
+    "CLUSTER INFO",
+    "CLUSTER NODES",
+    "CONFIG GET",
+    "INFO",
+    "PING",
+];
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Life {
     Runs,
@@ -35,7 +45,7 @@ pub enum Life {
 pub struct Standing<'a> {
     pub life: Life,
     pub has_connected: bool,
-    /// Whether it has sent more than upkeep, or has failed and got no reply to a `PING` since.
+    /// Whether it has sent more than upkeep, or has failed and is no mere monitor.
     pub has_tried: bool,
     pub has_worked: bool,
     /// Whether it had worked before a step started it again, and has tried nothing since.
@@ -48,6 +58,8 @@ pub struct Standing<'a> {
     pub failing: Option<Failing<'a>>,
     /// The kinds of command that seem to have stopped, the clearest first.
     pub stops: Vec<Stop<'a>>,
+    /// Whether one of [`MONITORING`] has succeeded after a failure.
+    has_monitored_again: bool,
     pub(super) series: AllSeries<'a>,
     pub(super) times: Times,
 }
@@ -140,10 +152,19 @@ impl<'a> Standing<'a> {
                 standing.times.first_fault_us.get_or_insert(at_us);
             }
         }
-        if standing.life != Life::Down {
-            standing.stops = standing.series.stops(standing.times);
-        }
+        standing.conclude();
         standing
+    }
+
+    fn conclude(&mut self) {
+        if self.life != Life::Down {
+            self.stops = self.series.stops(self.times);
+        }
+        // A monitor is meant to try dead nodes, and has no other commands that this could hold up.
+        if self.has_monitored_again && !self.has_worked && self.series.by_kind.is_empty() {
+            self.has_tried = false;
+            self.failing = None;
+        }
     }
 
     fn new(life: Life, now_us: u64) -> Self {
@@ -163,6 +184,7 @@ impl<'a> Standing<'a> {
             last_failure: None,
             failing: None,
             stops: Vec::new(),
+            has_monitored_again: false,
             series: AllSeries::default(),
             times: Times {
                 first_fault_us: None,
@@ -227,10 +249,9 @@ impl<'a> Standing<'a> {
         let is_work = attempt.purpose == Purpose::Work;
         self.has_connected |= is_served;
         self.has_tried |= is_work || !is_served;
-        // A health check has no other work that its failed connects could have held up.
-        if &*attempt.command == "PING" && attempt.end == End::Succeeded {
-            self.has_tried = self.has_worked || !self.series.by_kind.is_empty();
-        }
+        self.has_monitored_again |= self.last_failure.is_some()
+            && attempt.end == End::Succeeded
+            && MONITORING.contains(&&*attempt.command);
         self.is_silent_since_start &= !is_work && is_served;
         if attempt.end == End::Unread {
             self.unread = self.unread.filter(|_| !is_work).or(Some(&attempt.command));

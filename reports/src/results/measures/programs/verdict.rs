@@ -192,6 +192,12 @@ impl Program<'_> {
             Some(failure) => self.attempt_words(failure.attempt),
             None => "the program no longer sent it".to_owned(),
         };
+        let names_key = first
+            .failure
+            .is_some_and(|failure| failure.attempt.key.is_some());
+        if let Some(key) = first.last.attempt.key.as_ref().filter(|_| !names_key) {
+            details += &format!("; its last key was `{key}`");
+        }
         let mut others: Vec<&str> = stops.iter().map(|stop| stop.kind.command).collect();
         others.retain(|command| *command != first.kind.command);
         others.sort_unstable();
@@ -244,7 +250,7 @@ impl Program<'_> {
             Keys::OfShard(None) | Keys::WithWord("") => command.to_owned(),
             Keys::OfShard(shard) => format!("{command} with the slots of {}", self.node(shard)),
             Keys::WithWord(word) => format!("{command} {word}"),
-            Keys::Like(pattern) => format!("{command} {pattern}"),
+            Keys::Like(pattern) => format!("{command} {pattern}").trim_end().to_owned(),
         }
     }
 
