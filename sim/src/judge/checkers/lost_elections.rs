@@ -46,8 +46,6 @@ struct Lost {
     to: NodeNumber,
     at_us: u64,
     index: usize,
-    /// Whether the candidate also learned of its slots at that time.
-    with_slots: bool,
 }
 
 impl LostElections {
@@ -107,18 +105,13 @@ impl LostElections {
         | Fact::Role { .. } = fact
         {
             self.running.remove(&node);
-        } else if let Fact::SlotsOwned {
-            slots, owner, why, ..
-        } = fact
-        {
+        } else if let Fact::SlotsOwned { slots, why, .. } = fact {
             if *why == SlotChange::SetSlot {
                 self.assigned.extend(slots.iter().map(|range| range.first));
             }
             // An UPDATE from a third node also announces epochs, but it ends no election.
             if self.running.contains_key(&node) && is_about_own_shard(cluster, node, slots) {
                 self.running.remove(&node);
-            } else if let Some(lost) = self.lost_at(node, at_us) {
-                lost.with_slots = owner.and_then(|owner| cluster.number(owner)) == Some(lost.to);
             }
         } else if let Fact::PeerConfigEpoch { node: by, epoch } = fact {
             // The master itself only raised its epoch, so votes may still come.
@@ -132,12 +125,7 @@ impl LostElections {
                 && election.epoch <= *epoch
                 && are_undisturbed(cluster, [node, to], election.began_us)
             {
-                let lost = Lost {
-                    to,
-                    at_us,
-                    index,
-                    with_slots: false,
-                };
+                let lost = Lost { to, at_us, index };
                 election.lost.get_or_insert(lost);
             }
         } else if let Fact::PeerRole {
@@ -147,8 +135,8 @@ impl LostElections {
         {
             // The old master of a shard named its successor before that one could. That ends no election either.
             let successor = cluster.number(*successor);
-            let names = |lost: &&mut Lost| lost.with_slots && Some(lost.to) == successor;
-            if self.lost_at(node, at_us).filter(names).is_some() {
+            let names = |lost: &Lost| Some(lost.to) == successor;
+            if self.lost_at(node, at_us).is_some_and(names) {
                 self.running.remove(&node);
             }
         } else if let Fact::VoteRefused { to, why, .. } = fact
@@ -194,8 +182,8 @@ impl LostElections {
     }
 
     /// The loss of which a candidate has just heard.
-    fn lost_at(&mut self, candidate: NodeNumber, at_us: u64) -> Option<&mut Lost> {
-        let lost = self.running.get_mut(&candidate)?.lost.as_mut()?;
+    fn lost_at(&self, candidate: NodeNumber, at_us: u64) -> Option<&Lost> {
+        let lost = self.running.get(&candidate)?.lost.as_ref()?;
         (lost.at_us == at_us).then_some(lost)
     }
 
