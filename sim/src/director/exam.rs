@@ -1,6 +1,8 @@
 //! Leads the cluster through its exam. `crate::exam` has the tasks and their limits.
 
-use redrill_node::{Engine, Fact, NodeId, Quirk, ReplicationId, VoteRefusal, WallMillis};
+use redrill_node::{
+    Engine, Fact, NodeId, Quirk, ReplicationId, RoleChange, VoteRefusal, WallMillis,
+};
 
 use super::formation::Command;
 use super::status::Peer;
@@ -129,8 +131,8 @@ impl Director<'_> {
         if exam.task == Task::Recovery {
             self.record_state(now_us, world);
         }
-        if exam.task == Task::Election && problem.is_some() && self.was_unlucky(exam) {
-            // No number of elections is sure to have a winner, so this proves nothing.
+        if problem.is_some() && self.was_unlucky(exam) {
+            // No number of attempts is sure to succeed, so this proves nothing.
             self.restart_killed(now_us, exam, world);
             exam.begin(Task::Recovery, now_us);
             exam.is_last_task = true;
@@ -302,8 +304,29 @@ impl Director<'_> {
         last.map(|(node, _)| node)
     }
 
-    /// Whether replicas have split the votes since the kill, or a request has overtaken the FAIL message.
     fn was_unlucky(&self, exam: &Exam) -> bool {
+        match exam.task {
+            Task::Election => self.had_unlucky_votes(exam),
+            Task::FailoverAtOnce | Task::Failover => self.has_heir_migrated(exam),
+            Task::Recovery
+            | Task::Replication
+            | Task::Detection
+            | Task::Return
+            | Task::Settling => false,
+        }
+    }
+
+    /// A replica can move to an orphaned master while our command is on its way. It must then copy that master's data first.
+    fn has_heir_migrated(&self, exam: &Exam) -> bool {
+        let recorder = self.recorder.borrow();
+        latest_facts(recorder.records_from(0), exam.began_us).any(|(node, fact)| {
+            exam.heirs.contains(&node)
+                && matches!(fact, Fact::Role { why, .. } if *why == RoleChange::ReplicaMigration)
+        })
+    }
+
+    /// Whether replicas have split the votes since the kill, or a request has overtaken the FAIL message.
+    fn had_unlucky_votes(&self, exam: &Exam) -> bool {
         let recorder = self.recorder.borrow();
         let mut candidate = None;
         latest_facts(recorder.records_from(0), exam.killed_us).any(|(node, fact)| {
