@@ -184,9 +184,9 @@ fn can_judge(cluster: &ClusterModel<'_>, node: NodeNumber, now: &NodeModel) -> b
     let mut faults = cluster.connectivity.active().iter();
     let is_blocked =
         faults.any(|active| active.fault.may_block_event_loop() && active.nodes.contains(&node));
-    // A master that lost its files has a new id, but its old id still owns the slots.
-    let mut masters = now.view.voting_masters().into_iter();
-    let has_new_id = masters.any(|master| cluster.membership.has_left(master));
+    // An owner that lost its files has a new id, but our model has one role and one mark for both ids.
+    let mut ranges = now.view.slots.ranges().iter();
+    let has_new_id = ranges.any(|range| cluster.membership.has_left(range.owner));
     cluster.connectivity.is_running(node)
         && !is_blocked
         && !has_new_id
