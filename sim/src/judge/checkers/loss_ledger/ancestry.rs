@@ -253,7 +253,10 @@ impl Ancestry<'_, '_> {
                 KeyKind::OfProgram => Vec::new(),
             };
             if found.is_empty() && kind != KeyKind::Lasting {
-                found.extend(self.handover(migration));
+                let last = migration.handover.and_then(|handover| handover.from);
+                let successor = last.filter(|_| last != migration.source);
+                let sources = successor.into_iter().chain(migration.source);
+                found.extend(sources.filter_map(|source| self.handover(migration, source)));
             }
             hops.extend(found.into_iter().map(|(data, arrival)| Hop {
                 from: self.ancestors(data, kind, migrations),
@@ -296,10 +299,9 @@ impl Ancestry<'_, '_> {
         arrivals
     }
 
-    /// The data of the source when the target got the slot, and their arrival.
-    fn handover(&self, migration: &Migration) -> Option<(Data, Carrier)> {
+    /// The data of a source when the target got the slot, and their arrival.
+    fn handover(&self, migration: &Migration, source: NodeNumber) -> Option<(Data, Carrier)> {
         let handover = migration.handover?;
-        let source = migration.source?;
         let from = self.keyspaces.before(source, handover.index)?;
         let to = self.keyspaces.before(migration.target, handover.index)?;
         let began = |data: Data| {

@@ -33,6 +33,8 @@ pub(super) enum Method {
 pub(super) struct Handover {
     pub(super) index: usize,
     pub(super) at_us: u64,
+    /// The owner until then, in the table of the target. After a failover, it is not the source with which the import began.
+    pub(super) from: Option<NodeNumber>,
 }
 
 #[derive(Default)]
@@ -93,7 +95,12 @@ impl Migrations {
                 Method::Assigned
             };
             for slot in each_slot(slots) {
-                self.open(slot, new(slot, method)).handover = Some(Handover { index, at_us });
+                let now = new(slot, method);
+                self.open(slot, now).handover = Some(Handover {
+                    index,
+                    at_us,
+                    from: now.source,
+                });
             }
         }
     }

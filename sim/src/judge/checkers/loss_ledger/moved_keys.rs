@@ -203,14 +203,18 @@ impl Causes<'_, '_> {
             let why = format!("{master} had not noticed that {owner} owned the slot");
             return Some(Explanation::new(LossCause::Superseded, why, &[moved.index]));
         }
-        // The old owner may have lost the write before.
-        let old = self.turning_points.owner_before(slot?, moved.index)?;
-        if let Some(lost) = self.if_lost_by(old, moved.index, slot?, executions, last) {
-            return Some(lost);
-        }
         // The replicas of the new owner may have begun to import the slot after it.
         let mut migrations = self.turning_points.migrations.of(slot?).iter();
         let migration = migrations.rfind(|migration| migration.target == moved.to);
+        // The old owner may have lost the write before. A former master that has just restarted only looks like that owner.
+        let old = self.turning_points.owner_before(slot?, moved.index)?;
+        let lost_by = |node| self.if_lost_by(node, moved.index, slot?, executions, last);
+        if let Some(lost) = lost_by(old) {
+            let giver = migration.and_then(|migration| migration.handover?.from);
+            let giver =
+                giver.filter(|giver| lost.cause == LossCause::Unexplained && *giver != moved.to);
+            return giver.and_then(lost_by).or(Some(lost));
+        }
         let began_elsewhere = migration.is_some_and(|migration| {
             migration.method == Method::KeyByKey && migration.source != Some(old)
         });
@@ -223,9 +227,7 @@ impl Causes<'_, '_> {
         }
         // A replaced master can keep the slot in its own table, and take it back from its successor.
         let source = migration.and_then(|migration| migration.source);
-        let of_source = source
-            .filter(|_| began_elsewhere)
-            .and_then(|source| self.if_lost_by(source, moved.index, slot?, executions, last));
+        let of_source = source.filter(|_| began_elsewhere).and_then(lost_by);
         if let Some(forced) = of_source.filter(|lost| lost.cause == LossCause::Forced) {
             return Some(forced);
         }
