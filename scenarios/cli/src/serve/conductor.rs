@@ -56,7 +56,9 @@ impl Steering {
         for (request, steps) in self.waiting.drain(..) {
             let _ = request.send(steps);
         }
+        // In the first tick of the drill, the director has had its turn. So a step would begin only after our answer.
         while phase == Phase::Disturb
+            && session.now_us() > 0
             && let Ok(wish) = self.wishes.try_recv()
         {
             self.carry_out(wish, session);
