@@ -137,7 +137,7 @@ impl Clients {
         }
     }
 
-    /// If the last operations are failures of programs that no longer need the shard, nobody waits for it afterwards.
+    /// A gap ends with its last failed operation if all clients that failed in it have stopped using the shard.
     fn longest_gap(&self, is_write: bool, window: Window<'_>, horizon_us: u64) -> Option<Length> {
         let all = if is_write { &self.writes } else { &self.reads };
         let latest = all.iter().rev().filter(|operation| window.has(operation));

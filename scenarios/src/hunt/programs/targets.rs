@@ -1,8 +1,8 @@
 //! The order in which the kinds of command get their faults.
 //!
 //! Each round of faults has its own seed, and takes the next kind. But a program may send a rare command with one seed and
-//! not with another. So the run with seed 0 decides the order, and stands in for a run that lacks one of its kinds. A drill
-//! still depends only on its number, so that machines can share a hunt.
+//! not with another. So the run with seed 0 decides the order. If the run of a round lacks its kind, that round uses seed 0.
+//! A drill still depends only on its number, so that machines can share a hunt.
 
 use std::collections::{BTreeMap, BTreeSet};
 
