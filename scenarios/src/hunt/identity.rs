@@ -1,5 +1,6 @@
 //! The facts by which alarms are told apart. They do not depend on our wording, so a file of regressions can name them.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -275,7 +276,7 @@ impl Damage {
 
     fn is_in(self, state: &ClusterState) -> bool {
         let count = state.members().count();
-        let chained: Vec<_> = state.chained_replicas().collect();
+        let chained = LazyCell::new(|| state.chained_replicas().collect::<Vec<_>>());
         state.members().any(|(number, node)| match self {
             Self::UnknownNode => usize::from(node.knows) < count,
             Self::DisputedSlots => !node.misplaced.is_empty(),

@@ -60,10 +60,10 @@ impl ProgramHunted {
             self.faults.add(*tactic, 1);
             self.pairs.add(&aimed.kind, *tactic);
         }
-        if let Some(run) = run.filter(|run| super::problem_of(run).is_none()) {
+        let problem = run.and_then(super::problem_of);
+        if let Some(run) = run.filter(|_| problem.is_none()) {
             self.add_not_checked(run);
         }
-        let problem = run.and_then(super::problem_of);
         let reason = doubt.map(|words| Reason {
             pattern: pattern(problem.map_or(&words, |problem| &problem.words), None),
             words,

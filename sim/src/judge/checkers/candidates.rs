@@ -60,7 +60,7 @@ impl Checker for Candidates {
             replica.asked_us = Some(*at_us);
         } else if let Fact::CurrentEpoch { epoch } = fact {
             // A reset lowers the epoch.
-            replica.epochs_us.retain(|earlier, _| earlier < epoch);
+            replica.epochs_us.split_off(epoch);
             replica.epochs_us.insert(*epoch, *at_us);
         } else if let Fact::PacketSent { packet } = fact
             && packet.kind == MessageKind::FailoverAuthRequest
