@@ -110,6 +110,32 @@ fn a_monitor_that_works_again_neither_fails_a_run_nor_passes_it_alone() {
 }
 
 #[test]
+fn a_service_that_a_fault_keeps_from_starting_is_not_taken_for_a_monitor() {
+    for (tries_again, wanted) in [(false, ExpectationMissed), (true, Pass)] {
+        let shop = move |cluster: Cluster| async move {
+            pause(4_000).await;
+            let mut link = Link::to(0, &cluster);
+            if link.send("PING").await.is_err() {
+                for _ in 0..18 {
+                    pause(500).await;
+                    let _ = link.send("PING").await;
+                }
+                while !tries_again && !cluster.is_over() {
+                    pause(500).await;
+                }
+            }
+            serve(cluster, 1, OnError::GoesOn).await;
+        };
+        for fault in FAULTS {
+            let drill = with_fault(fault)
+                .client("shop", shop)
+                .client("web", |cluster| serve(cluster, 1, OnError::GoesOn));
+            assert_eq!(run(&drill).0.outcome(), wanted, "{fault}");
+        }
+    }
+}
+
+#[test]
 fn a_dead_job_with_many_commands_in_each_turn_is_named_by_its_last_key() {
     let shop = |cluster: Cluster| async move {
         let mut works = true;

@@ -41,7 +41,8 @@ pub struct Attempt {
     /// The code of an error, or `nil`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply: Option<Box<str>>,
-    /// Only for the last command of its kind, and only if the run was compared with one without faults.
+    /// Only for the last command of its kind, or the last failure of a program that never began its work, and only if the run
+    /// was compared with one without faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub without_faults: Option<WithoutFaults>,
 }

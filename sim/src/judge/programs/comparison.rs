@@ -23,7 +23,9 @@ pub(crate) fn needs_comparison(trace: &Trace) -> bool {
         return false;
     }
     let programs = standings(trace, &Patterns::learn(&trace.records));
-    let has_suspect = |program| suspects(program).next().is_some();
+    let has_suspect = |program: &Standing<'_>| {
+        suspects(program).next().is_some() || program.failure_of_monitor().is_some()
+    };
     programs.iter().any(has_suspect) && !has_error(trace)
 }
 
@@ -43,6 +45,11 @@ pub(crate) fn compare(trace: &mut Trace, calm: &Trace) {
     for program in &programs {
         for stop in suspects(&program.disturbed) {
             answers.push((stop.last.index, program.compare(stop, &programs)));
+        }
+        if let Some(failure) = program.disturbed.failure_of_monitor()
+            && program.calm.has_worked
+        {
+            answers.push((failure.index, Some(WithoutFaults::GoesOn)));
         }
     }
     for (index, answer) in answers {

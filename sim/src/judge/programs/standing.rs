@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::series::{AllSeries, Failing, Kind, Sent, Stop, Times};
 use super::{Patterns, Routes};
-use crate::log::attempt::{Attempt, End, Purpose};
+use crate::log::attempt::{Attempt, End, Purpose, WithoutFaults};
 use crate::log::trace::{ClientNumber, Event, NodeNumber, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
 
@@ -53,7 +53,7 @@ pub struct Standing<'a> {
     /// The command after which we could not read a connection.
     pub unread: Option<&'a str>,
     /// Its last attempt that did not succeed.
-    pub last_failure: Option<&'a Attempt>,
+    pub last_failure: Option<Sent<'a>>,
     /// Set if its very last attempts have failed.
     pub failing: Option<Failing<'a>>,
     /// The kinds of command that seem to have stopped, the clearest first.
@@ -161,10 +161,20 @@ impl<'a> Standing<'a> {
             self.stops = self.series.stops(self.times);
         }
         // A monitor is meant to try dead nodes, and has no other commands that this could hold up.
-        if self.has_monitored_again && !self.has_worked && self.series.by_kind.is_empty() {
+        let is_harmless =
+            |failure: Sent<'_>| failure.attempt.without_faults != Some(WithoutFaults::GoesOn);
+        if self.failure_of_monitor().is_some_and(is_harmless) {
             self.has_tried = false;
             self.failing = None;
         }
+    }
+
+    /// Its last failure, if it has sent only what a monitor sends. So does the library of a service that a fault has kept
+    /// from starting, and only a run without faults can tell them apart.
+    pub(super) fn failure_of_monitor(&self) -> Option<Sent<'a>> {
+        let only_monitors =
+            self.has_monitored_again && !self.has_worked && self.series.by_kind.is_empty();
+        self.last_failure.filter(|_| only_monitors)
     }
 
     fn new(life: Life, now_us: u64) -> Self {
@@ -197,7 +207,7 @@ impl<'a> Standing<'a> {
     /// Whether more time may change its result.
     #[must_use]
     pub fn may_recover(&self) -> bool {
-        let has_not_begun = self.failed_start().is_some();
+        let has_not_begun = self.failed_start().is_some() || self.failure_of_monitor().is_some();
         self.life == Life::Runs
             && (has_not_begun || self.is_silent_since_start || !self.stops.is_empty())
     }
@@ -229,7 +239,7 @@ impl<'a> Standing<'a> {
         let is_in_vain =
             attempt.is_unanswered() && attempt.node.is_some_and(|node| down.contains(&node));
         let is_served = is_served && !is_in_vain;
-        self.add(attempt, is_served);
+        self.add(sent, is_served);
         if attempt.purpose == Purpose::Work {
             let is_open = attempt.ended_us.is_none_or(|ended_us| ended_us >= stop_us);
             for kind in kinds {
@@ -245,7 +255,8 @@ impl<'a> Standing<'a> {
         }
     }
 
-    fn add(&mut self, attempt: &'a Attempt, is_served: bool) {
+    fn add(&mut self, sent: Sent<'a>, is_served: bool) {
+        let attempt = sent.attempt;
         let is_work = attempt.purpose == Purpose::Work;
         self.has_connected |= is_served;
         self.has_tried |= is_work || !is_served;
@@ -256,7 +267,7 @@ impl<'a> Standing<'a> {
         if attempt.end == End::Unread {
             self.unread = self.unread.filter(|_| !is_work).or(Some(&attempt.command));
         } else if !is_served || is_work && attempt.end == End::Rejected {
-            self.last_failure = Some(attempt);
+            self.last_failure = Some(sent);
         } else {
             self.has_worked |= is_work;
         }

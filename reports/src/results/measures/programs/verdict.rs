@@ -159,7 +159,7 @@ impl Program<'_> {
             |late| format!("its commands worked {late}"),
         );
         Some(Problem {
-            details: Some(self.attempt_words(standing.last_failure?)),
+            details: Some(self.attempt_words(standing.last_failure?.attempt)),
             ..self.failure(ProblemKind::NeverWorked, self.times.formed_us, &words)
         })
     }
