@@ -131,11 +131,12 @@ impl Plan {
         };
         let nodes = (0..specs.len()).map(|index| {
             let address = addresses[index];
+            let config = config(scenario, index, address);
             NodePlan {
                 id: ids[index],
                 address,
-                config: config(scenario, index, address),
-                state: Arc::new(state(scenario, index, &known)),
+                state: Arc::new(state(scenario, index, &config, &known)),
+                config,
                 starts_us: match scenario.cluster.starts_apart_us {
                     Some(apart_us) => apart_us.saturating_mul(index as u64),
                     None => streams
@@ -319,18 +320,11 @@ struct ClusterTables<'a> {
     ids: &'a [NodeId],
     announced: &'a [[SocketAddr; 2]],
     slots: &'a [Arc<SlotSet>],
-    /// The shard id of each master at the start; empty if no engine has shard ids.
+    /// The shard id of each master at the start.
     shard_ids: &'a [NodeId],
 }
 
 fn shard_ids(scenario: &Scenario, streams: &Streams) -> Vec<NodeId> {
-    if !scenario
-        .engines()
-        .iter()
-        .any(|engine| engine.has(Quirk::ShardIds))
-    {
-        return Vec::new();
-    }
     (0..scenario.cluster.nodes.len() as u64)
         .map(|index| NodeId(streams.stream(Purpose::ShardId, index).bytes()))
         .collect()
@@ -338,17 +332,19 @@ fn shard_ids(scenario: &Scenario, streams: &Streams) -> Vec<NodeId> {
 
 /// The state file of a node. In a formed cluster it lists all nodes; before `CLUSTER MEET` it lists
 /// only the node itself.
-fn state(scenario: &Scenario, index: usize, known: &ClusterTables<'_>) -> SavedState {
+fn state(
+    scenario: &Scenario,
+    index: usize,
+    config: &Config,
+    known: &ClusterTables<'_>,
+) -> SavedState {
     let ClusterTables {
         ids,
         announced,
         slots,
         shard_ids,
     } = *known;
-    let shard_ids = match scenario.engine_of(index).has(Quirk::ShardIds) {
-        true => shard_ids,
-        false => &[],
-    };
+    let has_shard_ids = config.has_quirk(Quirk::ShardIds);
     let specs = &scenario.cluster.nodes;
     let formed = scenario.cluster.formation == Formation::Formed && !specs[index].is_spare;
     let nodes = 0..specs.len();
@@ -374,7 +370,7 @@ fn state(scenario: &Scenario, index: usize, known: &ClusterTables<'_>) -> SavedS
                 bus_port: announced[other][1].port(),
             },
             hostname: scenario.config_of(other).announce_hostname.clone(),
-            shard_id: shard_ids.get(master.unwrap_or(other)).copied(),
+            shard_id: has_shard_ids.then(|| shard_ids[master.unwrap_or(other)]),
             flags: role | myself,
             replica_of: master.map(|master| ids[master]),
             ping_sent_ms: 0,
