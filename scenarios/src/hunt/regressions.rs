@@ -39,9 +39,8 @@ pub struct Regression {
 /// What the drill of a regression does today.
 #[derive(Clone, Debug, Default)]
 pub struct Repeated {
-    /// What it still breaks. A drill that cannot run does not show that the problem is gone.
-    pub problem: Option<String>,
-    /// The run behind `problem`, if the drill could run.
+    /// A sentence, if the drill could not run.
+    obstacle: Option<String>,
     pub failure: Option<FailedRegression>,
     pub tolerated: Vec<Tolerated>,
 }
@@ -53,6 +52,19 @@ pub struct FailedRegression {
     pub alarm: Alarm,
     /// Whether no entry of the file is about this alarm.
     pub is_new: bool,
+}
+
+impl Repeated {
+    /// What it still breaks. A drill that cannot run does not show that the problem is gone.
+    #[must_use]
+    pub fn problem(&self) -> Option<String> {
+        match &self.failure {
+            Some(FailedRegression { alarm, .. }) => {
+                Some(format!("{alarm} (alarm = {:?})", alarm.id))
+            }
+            None => self.obstacle.clone(),
+        }
+    }
 }
 
 impl Regression {
@@ -71,14 +83,14 @@ impl Regression {
     /// Runs the drill on built-in nodes, and says what it still breaks.
     #[must_use]
     pub fn problem(&self) -> Option<String> {
-        self.clone().repeat(&[], None, None).problem
+        self.clone().repeat(&[], None, None).problem()
     }
 
     /// Runs the drill, with `real` on real servers. `others` may accept its alarms too, and `old` is the baseline.
     pub fn repeat(&mut self, others: &[Self], real: Option<&Real>, old: Option<&Real>) -> Repeated {
         let mut repeated = Repeated::default();
         if let Some(server) = self.server.as_ref().filter(|_| real.is_none()) {
-            repeated.problem = Some(format!(
+            repeated.obstacle = Some(format!(
                 "{} (found in {server}: use assert_regressions_pass_on)",
                 self.found
             ));
@@ -89,7 +101,7 @@ impl Regression {
             let mut result =
                 real.map_or_else(|| case.run(WorldKind::Event), |real| real.run(&case));
             if let Some(why) = result.inconclusive.filter(|_| result.trace.is_none()) {
-                repeated.problem = Some(format!("{} (cannot be repeated: {why})", self.found));
+                repeated.obstacle = Some(format!("{} (cannot be repeated: {why})", self.found));
                 return repeated;
             }
             // Real servers keep their known bugs, so only the invariant that was found counts.
@@ -100,7 +112,6 @@ impl Regression {
                 let known = real.and_then(|_| Known::behind_real(&case, &alarm));
                 let known = known.map(|known| Excuse::Known(known.name.to_owned()));
                 let Some(why) = known.or_else(|| self.tolerate(&alarm, others, old)) else {
-                    repeated.problem = Some(format!("{alarm} (alarm = {:?})", alarm.id));
                     let mut entries = std::iter::once(&*self).chain(others);
                     repeated.failure = Some(FailedRegression {
                         is_new: !entries.any(|entry| entry.names(&alarm)),
@@ -365,7 +376,7 @@ fn assert_no_problem(file: &Path, real: Option<&Real>) {
         let mut others = regressions.clone();
         others.retain(|other| other.server.is_some() == regression.server.is_some());
         let real = real.filter(|_| regression.server.is_some());
-        let problem = regression.clone().repeat(&others, real, None).problem?;
+        let problem = regression.clone().repeat(&others, real, None).problem()?;
         let Case { seed, .. } = regression.case;
         Some(format!(
             "{problem}\nwith seed {seed} and this drill:\n{}",

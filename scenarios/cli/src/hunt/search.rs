@@ -58,7 +58,7 @@ impl Search<'_> {
                 .is_some_and(|failure| failure.is_new);
             report
                 .still_broken
-                .extend(repeated.problem.filter(|_| !is_new));
+                .extend(repeated.problem().filter(|_| !is_new));
             report.failed_regressions.extend(repeated.failure);
             for tolerated in repeated.tolerated {
                 tolerated.add_to(&mut report.tolerated);
