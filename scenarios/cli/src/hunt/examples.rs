@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use redrill::hunt::{Case, Excuse, Hunt, HuntReport, Known, Servers};
+use redrill::hunt::{Case, Excuse, Group, Hunt, HuntReport, Known, Servers};
 
 use super::page::main_reasons;
 use super::repeat;
@@ -14,15 +14,6 @@ pub(super) struct Example {
     /// It runs the file.
     pub(super) command: String,
     case: Case,
-}
-
-/// The drills in which a known bug has shown.
-#[derive(Default)]
-pub(super) struct Sightings {
-    /// Ascending.
-    pub(super) seeds: Vec<u64>,
-    /// Whether the first one is of the search in released versions. Otherwise it is of the main search.
-    is_of_released: bool,
 }
 
 impl Example {
@@ -59,13 +50,13 @@ pub(super) fn all(hunt: &Hunt, report: &HuntReport, folder: &Path) -> Vec<Exampl
         Example::new(hunt.case(seed), path, report)
     });
     let released = hunt.unguided().in_servers(Servers::Released);
-    let known = known_bugs(report).into_iter().map(|(known, sightings)| {
-        let source = if sightings.is_of_released {
-            &released
-        } else {
-            hunt
+    let known = known_bugs(report).into_iter().map(|(known, seeds)| {
+        let seed = seeds[0];
+        let shows_it = |group: &Group| {
+            group.cause.as_deref() == Some(known.name) && group.seeds.contains(&seed)
         };
-        let seed = sightings.seeds[0];
+        let is_of_main_search = report.hunted.groups.iter().any(shows_it);
+        let source = if is_of_main_search { hunt } else { &released };
         Example::new(
             source.case(seed),
             folder.join(known_file(&known, seed)),
@@ -82,32 +73,24 @@ pub(super) fn all(hunt: &Hunt, report: &HuntReport, folder: &Path) -> Vec<Exampl
 pub(super) fn still_broken(report: &HuntReport, folder: &Path) -> impl Iterator<Item = Example> {
     let failures = report.failed_regressions.iter();
     let old = failures.filter(|failure| !failure.is_new);
-    old.zip(1..).map(move |(failure, number)| {
-        let path = folder.join(format!("regression-{number}.toml"));
-        Example::new(failure.case.clone(), path, report)
-    })
+    old.zip(regression_files())
+        .map(move |(failure, name)| Example::new(failure.case.clone(), folder.join(name), report))
 }
 
-/// Each has at least one seed.
-pub(super) fn known_bugs(report: &HuntReport) -> BTreeMap<Known, Sightings> {
-    let mut bugs: BTreeMap<Known, Sightings> = BTreeMap::new();
-    for (hunted, is_released) in [(&report.hunted, false), (&report.released, true)] {
-        for group in &hunted.groups {
-            let cause = group.cause.as_deref().and_then(Known::named);
-            let Some((cause, first)) = cause.zip(group.seeds.first()) else {
-                continue;
-            };
-            let sightings = bugs.entry(cause).or_default();
-            if sightings
-                .seeds
-                .first()
-                .is_none_or(|earlier| first < earlier)
-            {
-                sightings.is_of_released = is_released;
-            }
-            sightings.seeds.extend(&group.seeds);
-            sightings.seeds.sort_unstable();
-            sightings.seeds.dedup();
+pub(super) fn regression_files() -> impl Iterator<Item = String> {
+    (1..).map(|number| format!("regression-{number}.toml"))
+}
+
+/// The seeds of the drills in which each has shown: at least one, and ascending.
+pub(super) fn known_bugs(report: &HuntReport) -> BTreeMap<Known, Vec<u64>> {
+    let mut bugs: BTreeMap<Known, Vec<u64>> = BTreeMap::new();
+    let groups = report.hunted.groups.iter().chain(&report.released.groups);
+    for group in groups.filter(|group| !group.seeds.is_empty()) {
+        if let Some(cause) = group.cause.as_deref().and_then(Known::named) {
+            let seeds = bugs.entry(cause).or_default();
+            seeds.extend(&group.seeds);
+            seeds.sort_unstable();
+            seeds.dedup();
         }
     }
     bugs

@@ -8,7 +8,7 @@ use redrill::hunt::{Group, HuntReport, Hunted, Known, Reason};
 use redrill::reports::summary::DrillOutcome;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
 
-use super::examples::{Sightings, known_bugs, known_file};
+use super::examples::{known_bugs, known_file};
 use super::{HuntArguments, file_name, real, repeat};
 
 /// The first line.
@@ -101,7 +101,7 @@ pub(super) fn known_findings(
     find: &dyn Fn(&str) -> Option<PathBuf>,
 ) -> String {
     let mut text = String::new();
-    for (cause, Sightings { seeds, .. }) in known_bugs(report) {
+    for (cause, seeds) in known_bugs(report) {
         let (drills, first) = (counted(seeds.len() as u64, "drill"), seeds[0]);
         let words = format!(
             "known: {} in {drills}, the first with seed {first}. {}",

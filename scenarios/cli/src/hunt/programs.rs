@@ -38,10 +38,7 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
     let _lock = files::lock_folder(&arguments.out);
 
     let mut errors = Vec::from_iter(save_report(&report, &arguments.out).err());
-    let mut regression_files = (1..).map(|number| match number {
-        1 => "regression.toml".to_owned(),
-        _ => format!("regression-{number}.toml"),
-    });
+    let mut regression_files = super::examples::regression_files();
     let mut page = found.page(&mut |failure, is_first| {
         let kept = hunt.keep(failure, &arguments.regressions);
         errors.extend(kept.err().map(|error| error.to_string()));
