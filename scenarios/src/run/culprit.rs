@@ -4,8 +4,9 @@ use redrill_node::{Bug, Engine};
 use redrill_reports::measures::{Measures, OutageReason, ShardOutage};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::time;
-use redrill_sim::checkers::{AnyCheck, Findings, Invariant, check};
+use redrill_sim::checkers::{AnyCheck, Invariant, check};
 use redrill_sim::scenario::Scenario;
+use redrill_sim::trace::Trace;
 use redrill_sim::{WorldKind, run};
 
 /// The longest run, in records of its event log, that is repeated for each bug.
@@ -59,8 +60,10 @@ impl Suspects<'_> {
         };
         // If several changes help, the outage was bad luck, such as a split vote, and any change would do.
         let slowing = self.bugs().filter(|bug| breaks(*bug, Invariant::L));
-        let mut bugs =
-            slowing.filter(|bug| self.run_without(*bug).is_some_and(|it| is_short(&it.1)));
+        let mut bugs = slowing.filter(|bug| {
+            self.measures_without(*bug)
+                .is_some_and(|without| is_short(&without))
+        });
         let (Some(bug), None) = (bugs.next(), bugs.next()) else {
             return;
         };
@@ -80,7 +83,7 @@ impl Suspects<'_> {
         let longest = lost.max_by(|one, other| one.lasted_ms.total_cmp(&other.lasted_ms));
         let Some(outage) = longest else { return };
         for bug in self.bugs().filter(|bug| !bug.adds().is_empty()) {
-            let Some((_, without)) = self.run_without(bug) else {
+            let Some(without) = self.measures_without(bug) else {
                 continue;
             };
             let same = (without.outages.iter())
@@ -132,10 +135,15 @@ impl Suspects<'_> {
 
     pub(crate) fn passes_without(&self, bug: Bug, code: Invariant) -> bool {
         self.run_without(bug)
-            .is_some_and(|(findings, _)| !findings.broken().contains(&code))
+            .is_some_and(|trace| !check(&trace).broken().contains(&code))
     }
 
-    fn run_without(&self, bug: Bug) -> Option<(Findings, Measures)> {
+    fn measures_without(&self, bug: Bug) -> Option<Measures> {
+        let trace = self.run_without(bug)?;
+        Some(Measures::of(&trace, &check(&trace)))
+    }
+
+    fn run_without(&self, bug: Bug) -> Option<Trace> {
         let mut fixed = self.scenario.clone();
         fixed.config.fixes.push(bug);
         for node in &mut fixed.cluster.nodes {
@@ -143,10 +151,7 @@ impl Suspects<'_> {
                 config.fixes.push(bug);
             }
         }
-        let run = run(&fixed, self.seed, WorldKind::Event).ok()?;
-        let findings = check(&run.trace);
-        let measures = Measures::of(&run.trace, &findings);
-        Some((findings, measures))
+        Some(run(&fixed, self.seed, WorldKind::Event).ok()?.trace)
     }
 }
 
