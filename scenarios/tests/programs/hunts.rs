@@ -430,3 +430,23 @@ fn a_program_that_cannot_follow_ask_fails_with_a_whole_reshard() {
         assert!(text.contains(part), "{text}");
     }
 }
+
+#[test]
+fn a_command_without_a_key_gets_its_faults_on_a_master_and_on_a_replica() {
+    let drill = drill("").set("cluster.replicas-per-master=1").unwrap();
+    for command in ["PUBLISH news 1", "SCAN 0", "TIME"] {
+        for node in [0, 1] {
+            let shop = drill.clone().client("shop", move |cluster| async move {
+                let mut link = Link::to(node, &cluster);
+                insist(&mut link, "DBSIZE").await;
+                link.send(command).await.map(drop)
+            });
+            let found = hunt_all_pairs(shop).to_string();
+            let name = command.split(' ').next().unwrap();
+            assert!(
+                found.contains("late-reply") && found.contains(&format!("after shop sends {name}")),
+                "{command} to node {node}: {found}"
+            );
+        }
+    }
+}

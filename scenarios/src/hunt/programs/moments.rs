@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use redrill_node::key_slot;
 use redrill_sim::judge::programs::{Patterns, cut_short, own_end_us};
-use redrill_sim::log::attempt::{Attempt, End, VERBS, constant_part};
-use redrill_sim::trace::{Event, Header, Phase, Trace};
+use redrill_sim::log::attempt::{Attempt, End, Purpose, VERBS, constant_part};
+use redrill_sim::trace::{Event, Header, NodeInfo, Phase, Trace};
 
 use super::kinds::Kind;
 
@@ -41,8 +41,16 @@ pub(super) struct Moment {
     /// `key:NAME` or `slot:N`, for selectors.
     pub(super) place: String,
     pub(super) expires_ms: Option<u64>,
-    /// The node of a subscription. It need not be a master.
+    /// The node of a command without a key, such as a subscription. It need not be a master.
     pub(super) node: Option<String>,
+}
+
+#[derive(Clone, Copy)]
+struct Sent {
+    at_ms: u64,
+    took_ms: u64,
+    /// Among all commands.
+    index: usize,
 }
 
 impl Moments {
@@ -67,10 +75,12 @@ impl Moments {
             if let Event::Attempt(attempt) = &record.event {
                 let program = &trace.header.clients[usize::from(attempt.client)].name;
                 let took_us = attempt.ended_us.unwrap_or(0).saturating_sub(record.at_us);
-                let times = (at_ms, took_us.div_ceil(1000));
-                let moment = Moment::of(attempt, program, times, moments.lines.len())
-                    .or_else(|| Moment::of_subscription(attempt, &trace.header, at_ms));
-                if let Some(moment) = moment {
+                let sent = Sent {
+                    at_ms,
+                    took_ms: took_us.div_ceil(1000),
+                    index: moments.lines.len(),
+                };
+                if let Some(moment) = Moment::of(attempt, &trace.header, sent) {
                     let kind = Kind::of(attempt, &moments.patterns);
                     moments.kinds.entry(kind).or_default().push(moment);
                 }
@@ -98,64 +108,62 @@ impl Moments {
 }
 
 impl Moment {
-    fn of(
-        attempt: &Attempt,
-        program: &str,
-        (at_ms, took_ms): (u64, u64),
-        index: usize,
-    ) -> Option<Self> {
-        let key = attempt
-            .key
-            .as_deref()
-            .filter(|_| attempt.end == End::Succeeded);
-        let (key, slot) = key.zip(attempt.slot)?;
-        let [writes, reads, _] = VERBS;
-        let verb = attempt.write.map_or(reads, |_| writes);
-        // The drill still applies if the program draws other ids.
-        let after = format!("{program} {verb} {}", constant_part(key));
+    /// `None` for upkeep, and for a command that has failed.
+    fn of(attempt: &Attempt, header: &Header, sent: Sent) -> Option<Self> {
+        let program = &header.clients.get(usize::from(attempt.client))?.name;
+        let node = header.nodes.get(usize::from(attempt.node?))?;
+        let slot = match attempt.key {
+            Some(_) => attempt.slot?,
+            None => slot_in_shard_of(node, attempt.slot, header)?,
+        };
         // The log has only the beginning of a long key, and no binary one.
-        let is_whole =
-            key == constant_part(key) && key_slot(key.as_bytes()) == slot && !key.is_empty();
-        Some(Self {
-            program: program.to_owned(),
-            after: Some((after.trim_end().to_owned(), index)),
-            at_ms,
-            took_ms,
+        let is_whole = |key: &&str| {
+            *key == constant_part(key) && key_slot(key.as_bytes()) == slot && !key.is_empty()
+        };
+        let place = match attempt.key.as_deref().filter(is_whole) {
+            Some(key) => format!("key:{key}"),
+            None => format!("slot:{slot}"),
+        };
+        let moment = Self {
+            program: program.clone(),
+            after: Some((trigger(attempt, program), sent.index)),
+            at_ms: sent.at_ms,
+            took_ms: sent.took_ms,
             slot,
-            place: match is_whole {
-                true => format!("key:{key}"),
-                false => format!("slot:{slot}"),
-            },
+            place,
             expires_ms: attempt.expires_ms,
-            node: None,
-        })
-    }
-
-    fn of_subscription(attempt: &Attempt, header: &Header, at_ms: u64) -> Option<Self> {
-        if !attempt.is_subscription() {
-            return None;
+            node: attempt.key.is_none().then(|| node.name.clone()),
+        };
+        if attempt.is_subscription() {
+            return Some(Self {
+                after: None,
+                at_ms: sent.at_ms + SUBSCRIBED_MS,
+                took_ms: 0,
+                ..moment
+            });
         }
-        let info = |node| header.nodes.get(usize::from(node));
-        let node = info(attempt.node?)?;
-        let master = node.replica_of.and_then(info).unwrap_or(node);
-        let slot = attempt
-            .slot
-            .or(master.slots.first().map(|range| range.first))?;
-        // A node of another shard only redirects the subscriber.
-        master.slots.iter().find(|range| range.contains(slot))?;
-        Some(Self {
-            program: header
-                .clients
-                .get(usize::from(attempt.client))?
-                .name
-                .clone(),
-            after: None,
-            at_ms: at_ms + SUBSCRIBED_MS,
-            took_ms: 0,
-            slot,
-            place: format!("slot:{slot}"),
-            expires_ms: None,
-            node: Some(node.name.clone()),
-        })
+        (attempt.purpose == Purpose::Work && attempt.end == End::Succeeded).then_some(moment)
     }
+}
+
+/// The `after` of a step that waits for such a command. It still applies if the program draws other ids.
+fn trigger(attempt: &Attempt, program: &str) -> String {
+    let [writes, reads, sends] = VERBS;
+    let (verb, object) = match (&attempt.key, attempt.write) {
+        (Some(key), Some(_)) => (writes, constant_part(key)),
+        (Some(key), None) => (reads, constant_part(key)),
+        (None, _) => (sends, &*attempt.command),
+    };
+    format!("{program} {verb} {object}").trim_end().to_owned()
+}
+
+/// The `wanted` slot, or else any. `None` if the node is of another shard, and so only redirects the program.
+fn slot_in_shard_of(node: &NodeInfo, wanted: Option<u16>, header: &Header) -> Option<u16> {
+    let master = match node.replica_of {
+        Some(master) => header.nodes.get(usize::from(master))?,
+        None => node,
+    };
+    let slot = wanted.unwrap_or(master.slots.first()?.first);
+    let is_owned = master.slots.iter().any(|range| range.contains(slot));
+    is_owned.then_some(slot)
 }

@@ -208,10 +208,11 @@ impl Writer<'_> {
         let (program, place) = (Value::from(moment.program.as_str()), &moment.place);
         let [master, replicas] =
             ["master", "replica"].map(|it| Value::from(format!("{it}-of:{place}")));
-        let block = |to: &Value| {
+        let node = moment.node.clone().map_or(master.clone(), Value::from);
+        let block = |from: &Value, to: &Value| {
             (
                 "block",
-                table([("from", master.clone()), ("to", to.clone())]).into(),
+                table([("from", from.clone()), ("to", to.clone())]).into(),
             )
         };
         let (wait_ms, replied_ms) = (self.wait_ms(), moment.took_ms + 1);
@@ -221,7 +222,7 @@ impl Writer<'_> {
         let later_ms = self.later_ms(expiry_ms);
         let mut step = |delay_ms, action, lasts| self.step(moment, delay_ms, action, lasts);
         match tactic {
-            LateReply => step(0, table([block(&program)]), Some(("for", wait_ms))),
+            LateReply => step(0, table([block(&node, &program)]), Some(("for", wait_ms))),
             LostWrite | LostReply => {
                 let to = if tactic == LostWrite {
                     &replicas
@@ -231,14 +232,13 @@ impl Writer<'_> {
                 let delay_ms = replied_ms.next_multiple_of(10) + 10;
                 step(
                     0,
-                    table([block(to)]),
+                    table([block(&master, to)]),
                     Some(("for", delay_ms.next_multiple_of(1000))),
                 );
                 let crash = table([("crash", master.clone()), ("how", "power-off".into())]);
                 step(delay_ms, crash, Some(("restart-after", failover_ms)));
             }
             DeadMaster | GoneMaster | GoneHost | NewAddress => {
-                let node = moment.node.clone().map_or(master, Value::from);
                 self.crash(tactic, moment, node, later_ms);
             }
             PausedMaster => {
