@@ -293,6 +293,9 @@ bugs! {
     PromotedEmpty = "promoted-empty", breaks "D";
     /// The state file is truncated in place instead of replaced.
     TornStateFile = "torn-state-file", breaks "P";
+    /// A replica that hears of a failover from its former master first forgets which slots are moving. If it is promoted
+    /// later, clients cannot reach the keys that have moved. Valkey 9 deletes these keys.
+    SiblingClosesSlots = "sibling-closes-slot", breaks "D", in WITH_REPLICATED_SETSLOT;
 }
 
 impl Engine {
@@ -335,6 +338,6 @@ impl Bug {
     /// Whether a released server had it.
     #[must_use]
     pub const fn was_released(self) -> bool {
-        (self as u16) <= Self::LowersSuccessorEpoch as u16
+        (self as u16) <= Self::LowersSuccessorEpoch as u16 || !self.engines().is_empty()
     }
 }

@@ -332,7 +332,9 @@ impl Cluster {
         }
         // A failover within the shard keeps the slots that are moving; a new shard has its own.
         let mends = self.has_quirk(Quirk::MendsOpenSlots);
-        let keeps_open_slots = why == RoleChange::SlotsTaken && self.share_shard(master, MYSELF);
+        let follows_failover = why == RoleChange::SlotsTaken
+            || why == RoleChange::SubReplica && !self.has_bug(Bug::SiblingClosesSlots);
+        let keeps_open_slots = follows_failover && self.share_shard(master, MYSELF);
         if mends && !keeps_open_slots {
             self.nodes.migrating.clear();
             self.nodes.importing.clear();

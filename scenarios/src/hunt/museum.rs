@@ -58,6 +58,7 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "returning-importer", 651;
     "reset-reaches-replicas", 1;
     "reset-redirects-slot", 4;
+    "sibling-closes-slot", 0;
     "slots-after-power-loss", 0;
     "slots-of-old-keys", 811003426;
     "stale-fail", 7;

@@ -51,6 +51,7 @@ pub const FINDINGS: &[Finding] = findings! {
     "returning-importer" LossCause;
     "returning-masters";
     "reused-address" Invitation;
+    "sibling-closes-slot" LossCause;
     "slots-after-power-loss";
     "slots-of-old-keys";
     "slow-script" SameKeys;
