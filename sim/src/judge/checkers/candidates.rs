@@ -21,7 +21,7 @@ pub(super) struct Candidates(BTreeMap<NodeNumber, Replica>);
 struct Replica {
     /// To any master: data get no older because their shard has another one.
     link: Link,
-    /// When it last accepted `CLUSTER FAILOVER`.
+    /// When its last manual failover began.
     asked_us: Option<u64>,
     /// When it reached each current epoch.
     epochs_us: BTreeMap<u64, u64>,
@@ -57,6 +57,13 @@ impl Checker for Candidates {
         } else if matches!(fact, Fact::MasterLinkLost) && replica.link == Link::Up {
             replica.link = Link::LostAt(*at_us);
         } else if let Fact::ManualFailoverAccepted { .. } = fact {
+            replica.asked_us = Some(*at_us);
+        } else if let Fact::ManualFailoverRequested { .. } = fact
+            && cluster
+                .node(*node)
+                .is_some_and(|now| now.replica_of.is_some())
+        {
+            // A late request can reach a former master. Servers keep one timer for both roles in a manual failover.
             replica.asked_us = Some(*at_us);
         } else if let Fact::CurrentEpoch { epoch } = fact {
             // A reset lowers the epoch.

@@ -11,7 +11,8 @@
 //!
 //! Two masters with the same config epoch notice it in the next packet between them
 //! (`clusterHandleConfigEpochCollision`). No link is silent for longer than half a node-timeout, so
-//! we expect different epochs after a node-timeout and two seconds.
+//! we expect different epochs after a node-timeout and two seconds. A master may first wait for `cluster_state:ok`, because a new
+//! epoch would give it its slots back if it has been replaced.
 
 use redrill_node::{EpochChange, Fact};
 
@@ -235,6 +236,7 @@ impl Epochs {
         let mut owners: Vec<(u64, NodeNumber)> = cluster
             .running()
             .filter(|(number, node)| node.replica_of.is_none() && node.view.slots.owns_any(*number))
+            .filter(|(_, node)| node.state_ok)
             .map(|(number, node)| (node.config_epoch, number))
             .filter(|(epoch, _)| *epoch > 0)
             .collect();
@@ -252,7 +254,12 @@ impl Epochs {
                 .flat_map(|node| {
                     let known = self.nodes.get(usize::from(node));
                     let changed = known.map_or(0, |known| known.config_epoch_since_us);
-                    [changed, cluster.connectivity.last_recovered_us(node)]
+                    let in_state = cluster.node(node).map_or(0, |now| now.state_since_us);
+                    [
+                        changed,
+                        in_state,
+                        cluster.connectivity.last_recovered_us(node),
+                    ]
                 })
                 .max()
                 .unwrap_or(at_us);
