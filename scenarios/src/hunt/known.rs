@@ -74,18 +74,18 @@ impl Known {
         let (scenario, seed) = (&case.scenario()?, case.seed);
         let suspects = Suspects { scenario, seed };
         let candidates = suspects.that_can_cause(code);
-        let needed = Vec::from_iter(
-            candidates
-                .iter()
-                .filter(|bug| suspects.passes_without(**bug, code)),
-        );
+        let needed = suspects.needed(&candidates, code);
         // Any fix that shifts the timing removes a race. Only its cause raises the alarm without the other bugs.
         let shows_alone = |bug: &&Bug| shows(&with_bug(&fixed, **bug), 0..RACE_SEEDS, alarm);
-        // If each of two bugs raises the alarm, neither is needed.
         let is_enough = |bug: &&Bug| !with_bug(&fixed, **bug).is_without(alarm.kind);
-        let racing = (needed.iter().copied()).find(|bug| needed.len() > 1 && shows_alone(bug));
-        let bug = racing.or(needed.first().copied());
-        let bug = bug.or_else(|| candidates.iter().find(is_enough));
+        let bug = match &needed[..] {
+            [only] => Some(only),
+            [likeliest, ..] => needed.iter().find(shows_alone).or(Some(likeliest)),
+            // If each of two bugs raises the alarm, neither is needed. Alone, a race may need another seed.
+            [] => {
+                (candidates.iter().find(is_enough)).or_else(|| candidates.iter().find(shows_alone))
+            }
+        };
         bug.copied().map(Self::of)
     }
 

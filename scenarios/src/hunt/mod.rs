@@ -138,7 +138,7 @@ pub struct Group {
     pub alarm: Alarm,
     /// Ascending.
     pub seeds: Vec<u64>,
-    /// The name of the known cause, once somebody has looked for it.
+    /// The name of the known cause that each of these drills has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
 }

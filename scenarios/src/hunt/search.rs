@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 use super::dice::{Dice, Purpose};
 use super::generate::{self, Shape};
 use super::guide::{self, Guide, Sights};
-use super::{Alarm, Case, CaseResult, Hunt, Hunted, Servers, deployment, steps};
+use super::{Alarm, Case, CaseResult, Hunt, Hunted, Known, Servers, deployment, steps};
 use crate::run::servers::RealServers;
 
 impl Hunt {
@@ -206,15 +206,23 @@ impl Hunt {
         };
         let sights = self.sights_of(&result);
         let mut hunted = Hunted::of(seed, result);
-        if let Some(real) = &self.real {
-            real.name_causes(
-                &case,
-                &mut hunted,
-                self.guide.as_ref().map_or(&[], Guide::unexplained),
-            );
+        for group in &mut hunted.groups {
+            let known = self.cause_of(&case, &group.alarm);
+            group.cause = known.map(|known| known.name.to_owned());
         }
         hunted.drills = xxh3_64_with_seed(case.text().as_bytes(), seed);
         (case, hunted, sights)
+    }
+
+    /// This takes several runs. We still ask for each drill, because different bugs raise the same alarm, and a known one
+    /// must not hide a new one.
+    fn cause_of(&self, case: &Case, alarm: &Alarm) -> Option<Known> {
+        let unexplained = self.guide.as_ref().map_or(&[][..], Guide::unexplained);
+        match (&self.real, self.servers) {
+            (Some(real), _) => real.cause_of(case, alarm, unexplained),
+            (None, Servers::Released) => Known::behind(case, alarm),
+            (None, Servers::Fixed) => Known::by_design(alarm),
+        }
     }
 
     /// A drill with an alarm is not kept: its successors would raise the same one again and again. Nor is a slow one, because a

@@ -1,5 +1,6 @@
-use redrill_node::Bug;
+use redrill_node::{Bug, Fact};
 use redrill_sim::failure::{EndlessLoop, Failure, Halt};
+use redrill_sim::trace::{Event, Record};
 use redrill_sim::{RunError, WorldKind};
 
 use super::*;
@@ -237,17 +238,82 @@ fn first_blamed(text: &str) -> Option<&'static str> {
 }
 
 #[test]
-fn a_former_master_that_stands_unasked_is_blamed_on_the_pause_of_its_successor() {
+fn a_former_master_may_ask_for_votes_after_the_late_request_of_a_replica() {
     let two_manual_failovers = "engine = 'redis-7.0'\nduration = '4s'\ncluster.replicas-per-master = 2\n\
         config.cluster-node-timeout = 2000\nworkload.clients = []\nstep = [\n\
         { at = '0s', degrade = { from = 'r3a', to = 'm3', delay = '+100ms' } },\n\
         { at = '0s', degrade = { from = 'r3b', to = 'm3', delay = '+100ms' } },\n\
         { at = '1s', on = 'r3a', run = 'CLUSTER FAILOVER' },\n\
         { at = '1090ms', on = 'r3b', run = 'CLUSTER FAILOVER', jitter = '20ms' }]";
-    assert_eq!(
-        first_blamed(two_manual_failovers),
-        Some("pause-after-promotion")
+    let (drill, seed) = (two_manual_failovers.parse().unwrap(), 0);
+    let first = Case { drill, seed };
+    let is_election_of_m3 = |record: &Record| {
+        matches!(
+            record.event,
+            Event::Node {
+                node: 2,
+                fact: Fact::ElectionStarted { .. }
+            }
+        )
+    };
+    let mut results = first
+        .with_next_seeds(0..30)
+        .map(|case| case.run(WorldKind::Event));
+    let result = results.find(|result| {
+        result
+            .trace
+            .as_ref()
+            .unwrap()
+            .records
+            .iter()
+            .any(is_election_of_m3)
+    });
+    let alarms = result.expect("m3 never asks for votes").alarms;
+    assert!(
+        alarms.iter().all(|alarm| alarm.id != "candidate"),
+        "{alarms:?}"
     );
+}
+
+/// The known bugs that a hunt in released servers names, each with its seeds.
+fn causes(seeds: &[u64]) -> Vec<(Option<String>, Vec<u64>)> {
+    let hunt = Hunt::new(Engine::ALL).in_servers(Servers::Released);
+    let groups = hunt.run(seeds, 1).unwrap().groups.into_iter();
+    groups.map(|group| (group.cause, group.seeds)).collect()
+}
+
+#[test]
+fn two_drills_with_the_same_alarm_each_get_the_name_of_their_own_bug() {
+    let [one, other] = [107_000_503, 107_001_962];
+    assert_eq!(
+        causes(&[one, other]),
+        [
+            (Some("valkey-969".into()), vec![one]),
+            (Some("replica-without-data".into()), vec![other])
+        ]
+    );
+}
+
+#[test]
+fn a_rare_race_is_blamed_on_the_fix_that_changes_the_run_last() {
+    let seed = 108_000_484;
+    assert_eq!(causes(&[seed]), [(Some("redis-15472".into()), vec![seed])]);
+    let case = Hunt::new(Engine::ALL)
+        .in_servers(Servers::Released)
+        .case(seed);
+    let drill = crate::Drill::parse(&case.text()).unwrap().seed(seed);
+    let summary = drill.without_repairs().simulate(&|_| {}).unwrap().summary;
+    let words = &summary.runs[0].violations[0].words;
+    assert!(
+        words.contains("The likeliest cause is the known bug redis-15472"),
+        "{words}"
+    );
+}
+
+#[test]
+fn an_alarm_that_two_races_raise_in_one_run_is_known() {
+    let seed = 107_000_782;
+    assert_eq!(causes(&[seed])[0], (Some("valkey-2811".into()), vec![seed]));
 }
 
 #[test]

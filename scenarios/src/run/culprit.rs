@@ -1,5 +1,8 @@
 //! Finds the known bug behind a result: in the same run without the bug, the outage is short, or the rule holds.
 
+use std::cell::LazyCell;
+use std::cmp::Reverse;
+
 use redrill_node::{Bug, Engine};
 use redrill_reports::measures::{Measures, OutageReason, ShardOutage};
 use redrill_reports::summary::RunSummary;
@@ -33,9 +36,11 @@ pub(crate) fn name_known_bugs(scenario: &Scenario, summary: &mut RunSummary) {
         suspects.of_longest_outage(measures);
     }
     if let Some(broken) = summary.violations.first_mut() {
-        let mut bugs = suspects.that_can_cause(broken.code).into_iter();
-        if let Some(bug) = bugs.find(|bug| suspects.passes_without(*bug, broken.code)) {
-            broken.words += &format!(".{}", sentence(bug));
+        let candidates = suspects.that_can_cause(broken.code);
+        match suspects.needed(&candidates, broken.code)[..] {
+            [] => {}
+            [bug] => broken.words += &format!(". The cause is {}", described(bug)),
+            [bug, ..] => broken.words += &format!(". The likeliest cause is {}", described(bug)),
         }
     }
 }
@@ -70,7 +75,7 @@ impl Suspects<'_> {
         for outage in &mut measures.outages {
             if outage.explanation == worst.explanation {
                 outage.known_bug = Some(bug.name().to_owned());
-                outage.explanation += &sentence(bug);
+                outage.explanation += &format!(" The cause is {}", described(bug));
             }
         }
     }
@@ -133,9 +138,23 @@ impl Suspects<'_> {
         self.bugs().any(|bug| is_symptom(AnyCheck::NoCrash, bug))
     }
 
-    pub(crate) fn passes_without(&self, bug: Bug, code: Invariant) -> bool {
-        self.run_without(bug)
-            .is_some_and(|trace| !check(&trace).broken().contains(&code))
+    /// The candidates without which the invariant holds, the likeliest cause first. Any fix that shifts the timing removes a
+    /// race, but it must do so beforehand. So we prefer the fix that leaves the run unchanged for longest.
+    pub(crate) fn needed(&self, candidates: &[Bug], code: Invariant) -> Vec<Bug> {
+        let original = LazyCell::new(|| run(self.scenario, self.seed, WorldKind::Event));
+        let mut needed = Vec::new();
+        for &bug in candidates {
+            if let Some(fixed) = self.run_without(bug)
+                && !check(&fixed).broken().contains(&code)
+                && let Ok(original) = &*original
+            {
+                let pairs = original.trace.records.iter().zip(&fixed.records);
+                let unchanged = pairs.take_while(|(one, other)| one == other).count();
+                needed.push((Reverse(unchanged), bug));
+            }
+        }
+        needed.sort_unstable();
+        needed.into_iter().map(|(_, bug)| bug).collect()
     }
 
     fn measures_without(&self, bug: Bug) -> Option<Measures> {
@@ -176,8 +195,6 @@ fn is_symptom(check: AnyCheck, bug: Bug) -> bool {
         AnyCheck::Invitation => invites,
         AnyCheck::NoCrash => crashes,
         AnyCheck::Successor => bug == Bug::PromotesItself,
-        // A former master that a sibling asks for a manual failover takes the pause of its successor for its own turn.
-        AnyCheck::Candidate => bug == Bug::PausedAfterPromotion,
         // A master that still imports a slot ignores the successor of its source, and never serves again.
         AnyCheck::Exam => is_listed || bug == Bug::ForgetsOpenSlots,
         // What makes a failover slow, or the owner of a slot wrong, can also last for good.
@@ -210,16 +227,12 @@ fn breaks(bug: Bug, invariant: Invariant) -> bool {
     bug.breaks().split(", ").any(|it| it == invariant.name())
 }
 
-fn sentence(bug: Bug) -> String {
+fn described(bug: Bug) -> String {
     let without = Engine::ALL.iter().filter(|engine| !bug.is_in(**engine));
     let without: Vec<&str> = without.map(|engine| engine.name()).collect();
     let engines = match without[..] {
         [] => "No release is without it".to_owned(),
         _ => format!("Engines without it: {}", without.join(", ")),
     };
-    format!(
-        " The cause is the known bug {}: {} {engines}.",
-        bug.name(),
-        bug.words()
-    )
+    format!("the known bug {}: {} {engines}.", bug.name(), bug.words())
 }

@@ -6,12 +6,11 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use redrill::Shard;
-use redrill::hunt::{self, AlarmKind, Hunt, HuntReport, Hunted, Known, Regression, Servers};
+use redrill::hunt::{self, AlarmKind, Hunt, HuntReport, Regression, Servers};
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::text::counted;
 use redrill_node::Engine;
 
-use self::budget::Budget;
 use self::finding::Finding;
 pub(super) use self::page::merged_page;
 use self::page::{how_to_accept, known_findings, main_reasons, summary, unseen, verdict};
@@ -226,13 +225,15 @@ fn in_built_in_nodes(
     let compared = search.compare_with_baseline(&mut report);
     let compared = compared.or_exit(Exit::Usage)?;
     let budget = search.budget();
-    let mut news = name_new(hunt, &mut report.hunted, budget);
-    news.extend(name_known(
-        &released,
-        &mut report.released,
-        &report.hunted,
-        budget,
-    ));
+    let mut news: Vec<Finding> = Vec::new();
+    for (hunt, hunted) in [(&*hunt, &report.hunted), (&released, &report.released)] {
+        for group in &hunted.groups {
+            let is_reported = news.iter().any(|finding| finding.is_about(&group.alarm));
+            if group.cause.is_none() && !is_reported {
+                news.push(Finding::smallest(hunt, group, budget.half()));
+            }
+        }
+    }
     Ok((report, compared, news))
 }
 
@@ -272,37 +273,6 @@ fn save(
     errors.extend(examples.iter().filter_map(|example| example.save().err()));
     errors.extend(news.iter().filter_map(|it| it.save(arguments).err()));
     errors
-}
-
-/// Alarms in servers without known bugs are new, unless the protocol is designed so.
-fn name_new(hunt: &Hunt, hunted: &mut Hunted, budget: Budget<'_>) -> Vec<Finding> {
-    let mut news = Vec::new();
-    for group in &mut hunted.groups {
-        group.cause = Known::by_design(&group.alarm).map(|known| known.name.to_owned());
-        if group.cause.is_none() {
-            news.push(Finding::smallest(hunt, group, budget.half()));
-        }
-    }
-    news
-}
-
-/// Names the bugs behind alarms in released servers.
-fn name_known(
-    released: &Hunt,
-    hunted: &mut Hunted,
-    new: &Hunted,
-    budget: Budget<'_>,
-) -> Vec<Finding> {
-    let mut news = Vec::new();
-    for group in &mut hunted.groups {
-        let first = group.seeds.first().copied().unwrap_or_default();
-        let known = Known::behind(&released.case(first), &group.alarm);
-        group.cause = known.map(|known| known.name.to_owned());
-        if group.cause.is_none() && !new.groups.iter().any(|it| it.is_same(group)) {
-            news.push(Finding::smallest(released, group, budget.half()));
-        }
-    }
-    news
 }
 
 /// Writes `hunt.json`.

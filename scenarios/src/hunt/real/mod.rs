@@ -23,7 +23,7 @@ use super::generate::Shape;
 use super::identity::Identity;
 use super::known::Known;
 use super::shrink::{Shrunk, smallest};
-use super::{Hunt, Hunted, Servers};
+use super::{Hunt, Servers};
 use crate::drill::{DrillFile, InvalidDrill};
 use crate::run::culprit::Suspects;
 use crate::run::servers::RealServers;
@@ -124,16 +124,17 @@ impl Real {
         self.abilities.as_ref().map(Abilities::counts)
     }
 
-    /// A known bug is looked for in each drill, so that it excuses no other one. That takes as long as several runs, and
-    /// we can spare it for a problem that is `unexplained` anyway.
-    pub(super) fn name_causes(&self, case: &Case, hunted: &mut Hunted, unexplained: &[Alarm]) {
-        for group in &mut hunted.groups {
-            let known =
-                match self.names_causes && !unexplained.iter().any(|it| it.is_same(&group.alarm)) {
-                    true => Known::behind_real(case, &group.alarm),
-                    false => group.alarm.shown.clone(),
-                };
-            group.cause = known.map(|known| known.name.to_owned());
+    /// We spare the runs on built-in nodes for a problem that is `unexplained` anyway.
+    pub(super) fn cause_of(
+        &self,
+        case: &Case,
+        alarm: &Alarm,
+        unexplained: &[Alarm],
+    ) -> Option<Known> {
+        if self.names_causes && !unexplained.iter().any(|other| other.is_same(alarm)) {
+            Known::behind_real(case, alarm)
+        } else {
+            alarm.shown.clone()
         }
     }
 
