@@ -739,3 +739,12 @@ fn a_takeover_that_rescues_a_cluster_passes_whenever_it_comes() {
         assert!(passed && names_r1, "at {at} s: {text}");
     }
 }
+
+#[test]
+fn a_step_that_only_prolongs_an_outage_is_not_given_as_its_beginning() {
+    let stall = r#"at = "5s"; stall = "m1"; how = "sigstop"; for = "1500ms"; expect = "any""#;
+    let crash = r#"at = "6400ms"; crash = "m1""#;
+    let says = "(step 2: m1 was killed; the outage had begun 1.40 s before that)";
+    assert_says(&drill(&[stall, crash]), true, &[says]);
+    assert!(!first_lines(&drill(&[crash])).0.contains("had begun"));
+}

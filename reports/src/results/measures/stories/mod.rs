@@ -244,9 +244,9 @@ impl Group<'_> {
             _ if self.is_everything([]) => "The whole cluster was".to_owned(),
             _ => format!("Shards {shards} were"),
         };
-        let fault = self
-            .fault()
-            .map_or_else(String::new, |fault| format!(" ({fault})"));
+        let fault = self.fault().map_or_else(String::new, |fault| {
+            format!(" ({fault}{})", self.earlier_start())
+        });
         if !outage.length.is_lower_bound {
             let time = self.time(|story| story.outage.length.us);
             return format!("{subject} down for {time}{fault}.");
@@ -260,6 +260,19 @@ impl Group<'_> {
         };
         let time = Value::from(outage.length).rough_time();
         format!("{subject} down for {time}, {until}{fault}.")
+    }
+
+    /// An outage is named after its main fault, which may only have prolonged it.
+    fn earlier_start(&self) -> String {
+        const NOTABLE_US: u64 = 1_000_000;
+        let lead_us = |story: &Story<'_>| {
+            let Outage { fault, span, .. } = story.outage;
+            fault.map_or(0, |fault| fault.began_us.saturating_sub(span.from_us))
+        };
+        if lead_us(self.first) < NOTABLE_US {
+            return String::new();
+        }
+        format!("; the outage had begun {} before that", self.time(lead_us))
     }
 
     /// `step 1: m1 was killed`
