@@ -57,10 +57,7 @@ fn a_replica_that_returns_empty_is_named_as_the_reason() {
 fn flushall_is_named_as_the_reason() {
     let flush = "[[step]]\nat = \"4s\"\nrun = \"FLUSHALL\"\non = \"m1\"\n";
     let (_, run) = run(&after_the_load("", flush), "event");
-    assert_eq!(
-        losses(&run),
-        ["deleted: an operator deleted all keys of m1"]
-    );
+    assert_eq!(losses(&run), ["deleted: a command deleted all keys of m1"]);
     assert_eq!(run["verdict"], "valid");
 }
 

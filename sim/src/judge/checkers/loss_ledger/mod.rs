@@ -167,7 +167,7 @@ impl LossCause {
             Self::Forced => "CLUSTER FAILOVER FORCE or TAKEOVER",
             Self::NotPersisted => "a node restarted without its data",
             Self::WaitedElsewhere => "WAIT was satisfied by a replica that was not promoted",
-            Self::Deleted => "an operator deleted all keys",
+            Self::Deleted => "a command deleted all keys",
             Self::Open => "the log does not prove a reason",
             Self::Unexplained => "no cause that Redis Cluster allows",
         }

@@ -32,7 +32,7 @@ impl Causes<'_, '_> {
             let (cause, why) = if deletion.by_operator {
                 (
                     LossCause::Deleted,
-                    format!("an operator deleted all keys of {name}"),
+                    format!("a command deleted all keys of {name}"),
                 )
             } else {
                 let why = format!("{name} deleted the keys of slots that it no longer owned");

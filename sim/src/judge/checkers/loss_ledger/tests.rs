@@ -528,7 +528,7 @@ fn keys_deleted_by_flushall_are_explained() {
     log.fact("m1", Fact::Flushed { keys: 1 });
     operator(&mut log, "FLUSHALL");
     log.converged().audited(1, None, "m1");
-    let why = "an operator deleted all keys of m1";
+    let why = "a command deleted all keys of m1";
     assert_reason(&log.check(), "deleted", why);
 }
 
