@@ -200,7 +200,10 @@ impl Program<'_> {
         let unknown = messages(false).next();
         let cut_short =
             self.info.must_work && cut_short(self.trace).any(|client| client == self.client);
-        let unchecked_commands = self.unchecked_commands();
+        let mut unchecked_commands = self.unchecked_commands();
+        if self.info.must_work && problems.is_empty() && !around.has_error {
+            unchecked_commands.extend(self.without_work());
+        }
         let mut not_checked = unchecked_commands.clone();
         if cut_short && problems.is_empty() && !around.has_error {
             not_checked.insert(0, self.missing_verdict());
@@ -250,6 +253,7 @@ impl Program<'_> {
         let name = &self.info.name;
         let unanswered = self.note_on(|it| it.is_executed_unanswered() && !it.is_cut_short);
         let mut notes = Vec::from_iter(unanswered.into_iter().chain(self.note_on(|it| it.is_lost)));
+        notes.extend(self.flush());
         let first_fault = self
             .trace
             .records
@@ -271,6 +275,35 @@ impl Program<'_> {
             ));
         }
         notes
+    }
+
+    /// A standby or a monitor is meant to be idle, so this does not fail a run in which another program works.
+    fn without_work(&self) -> Option<String> {
+        let is_idle = !self.standing.has_tried && self.standing.unread.is_none();
+        is_idle.then(|| {
+            format!(
+                "Not checked: whether {} works, because it sent no data command.",
+                self.info.name
+            )
+        })
+    }
+
+    /// Test suites often begin with such a command.
+    fn flush(&self) -> Option<String> {
+        let mut attempts = self.fates.iter().map(|fate| fate.attempt);
+        let flush = attempts.find(|attempt| {
+            ["FLUSHALL", "FLUSHDB"].contains(&&*attempt.command) && attempt.end == End::Succeeded
+        })?;
+        let has_workload = self
+            .trace
+            .header
+            .clients
+            .iter()
+            .any(|client| !client.is_program);
+        has_workload.then(|| format!(
+            "{} sent {}. If that deletes keys of the drill's own clients, their writes count as lost. Delete only your own keys.",
+            self.info.name, flush.command
+        ))
     }
 
     fn missing_verdict(&self) -> String {
