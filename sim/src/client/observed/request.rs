@@ -4,7 +4,7 @@ use redrill_node::{
     Slot, Word, command_digest, key_digest, key_of_command, key_slot, sha1_hex, write_digest,
 };
 
-use crate::log::attempt::{Attempt, Purpose};
+use crate::log::attempt::{Attempt, Purpose, constant_part};
 use crate::log::trace::{ClientNumber, NodeNumber};
 use crate::scenario::command_table::flags;
 
@@ -170,6 +170,7 @@ fn qualifier(name: &str, command: &[Word]) -> Option<String> {
         "EVAL" | "EVAL_RO" => sha1_hex(command.get(1)?),
         "EVALSHA" | "EVALSHA_RO" => text(1)?.to_ascii_lowercase(),
         "FCALL" | "FCALL_RO" => return text(1),
+        "PUBLISH" => return Some(constant_part(&text(1)?).to_owned()),
         "XACK" | "XAUTOCLAIM" | "XCLAIM" | "XPENDING" => return text(2),
         "XREADGROUP" => {
             let option = command

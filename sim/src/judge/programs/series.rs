@@ -114,7 +114,8 @@ impl<'a> Kind<'a> {
             attempt.key_word()
         };
         let word = word.filter(|_| attempt.end != End::Unread);
-        let pattern = word.map(|_| patterns.of(attempt));
+        let has_pattern = word.is_some() || attempt.key.is_none() && attempt.qualifier.is_some();
+        let pattern = has_pattern.then(|| patterns.of(attempt));
         let all = std::iter::once(Keys::OfShard(shard))
             .chain(word.map(Keys::WithWord))
             .chain(pattern.map(Keys::Like));
