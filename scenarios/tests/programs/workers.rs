@@ -187,3 +187,81 @@ fn a_command_is_named_if_it_only_ever_gets_an_error() {
     assert!(has_note("SET alive 1"));
     assert!(!has_note("LPUSH mails 1"));
 }
+
+#[test]
+fn a_heartbeat_hides_no_worker_that_dies_at_its_start_or_later() {
+    let commands = [
+        ["SET a 1", "INCR b"],
+        ["PUBLISH alive 1", "PUBLISH orders:7 1"],
+    ];
+    for [heartbeat, work] in commands {
+        for starts_ms in [0, 4_000] {
+            for (survives, wanted) in [(true, Pass), (false, ExpectationMissed)] {
+                let shop = move |cluster: Cluster| async move {
+                    pause(starts_ms).await;
+                    let mut works = true;
+                    while !cluster.is_over() {
+                        let _ = Link::to(1, &cluster).send(heartbeat).await;
+                        if works {
+                            works = Link::to(0, &cluster).send(work).await.is_ok() || survives;
+                        }
+                        pause(200).await;
+                    }
+                };
+                for fault in FAULTS {
+                    let (result, _) = run(&with_fault(fault).client("shop", shop));
+                    assert_eq!(
+                        result.outcome(),
+                        wanted,
+                        "{work} from {starts_ms} ms, {fault}"
+                    );
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn only_an_idle_program_is_called_not_checked() {
+    let drill = drill("")
+        .client("shop", |_| async {})
+        .client("web", |cluster| count(cluster, 100));
+    let (_, page) = run(&drill);
+    assert!(page.contains("Not checked: whether shop works"));
+    assert!(!page.contains("Not checked: whether web works"));
+}
+
+#[test]
+fn a_flush_is_named_only_if_the_drill_has_clients_of_its_own() {
+    for (clients, is_named) in [("[{ count = 1 }]", true), ("[]", false)] {
+        let drill = drill("")
+            .set(&format!("workload.clients={clients}"))
+            .unwrap();
+        let shop = drill.client("shop", |cluster| async move {
+            pause(500).await;
+            Link::to(0, &cluster).send("FLUSHALL").await.map(drop)
+        });
+        assert_eq!(run(&shop).1.contains("shop sent FLUSHALL"), is_named);
+    }
+}
+
+#[test]
+fn a_program_may_use_other_keys_after_a_failed_start() {
+    let shop = |cluster: Cluster| async move {
+        pause(4_000).await;
+        let is_first_try = Link::to(0, &cluster).send("PING").await.is_ok();
+        let command = if is_first_try {
+            "INCR first{b}"
+        } else {
+            "INCR second{b}"
+        };
+        while !cluster.is_over() {
+            let _ = Link::to(0, &cluster).send(command).await;
+            pause(200).await;
+        }
+    };
+    assert_eq!(
+        run(&with_fault(FAULTS[0]).client("shop", shop)).0.outcome(),
+        Pass
+    );
+}

@@ -21,7 +21,7 @@ pub struct Attempt {
     /// The beginning of its first key, as text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Box<str>>,
-    /// What else tells commands for one key apart: a consumer group, a function, or the beginning of a script's SHA-1.
+    /// What else tells commands apart: a consumer group, a function, the beginning of a script's SHA-1, or a channel up to its id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub qualifier: Option<Box<str>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,10 +41,12 @@ pub struct Attempt {
     /// The code of an error, or `nil`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply: Option<Box<str>>,
-    /// Only for the last command of its kind, or the last failure of a program that never began its work, and only if the run
-    /// was compared with one without faults.
+    /// Only for the last command of its kind, and only if the run was compared with one without faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub without_faults: Option<WithoutFaults>,
+    /// Only for the first failure of a program: a kind of command that it never sent, but keeps sending without faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prevented: Option<Box<str>>,
 }
 
 /// What a run without faults shows about a kind of command that has stopped.
@@ -119,6 +121,7 @@ impl Attempt {
             ended_us: None,
             reply: None,
             without_faults: None,
+            prevented: None,
         }
     }
 

@@ -31,7 +31,7 @@ use crate::scenario::weather::WeatherKind;
 pub const SCHEMA_VERSION: u32 = 6;
 
 /// The first version with limits for measures that are newer than release 0.5, the ends of test suites, the qualifiers of
-/// commands, and differences between databases.
+/// commands, work that a fault has prevented, and differences between databases.
 pub(crate) const VERSION_WITH_LATER_LIMITS: u32 = 6;
 
 /// Version 6 only adds these, and steps that accept both outcomes. A log with programs or defects, but without these, has this version.

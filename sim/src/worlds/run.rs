@@ -142,6 +142,7 @@ fn run_and_compare(
         let calm = without_faults(scenario, &run.trace);
         let calm = run_once(&calm, seed, setup, &mut |controls| controls.finish())?;
         compare(&mut run.trace, &calm.trace);
+        run.trace.header.schema_version = schema_version(scenario, setup.world, &run.trace.records);
         run.trace_hash = TraceHash::of(&run.trace);
     }
     Ok(run)
@@ -376,10 +377,8 @@ fn schema_version(scenario: &Scenario, world: WorldKind, records: &[Record]) -> 
     };
     let of_record = |record: &Record| {
         if let Event::Attempt(attempt) = &record.event {
-            return attempt
-                .qualifier
-                .is_some()
-                .then_some(VERSION_WITH_LATER_LIMITS);
+            let has_later_field = attempt.qualifier.is_some() || attempt.prevented.is_some();
+            return has_later_field.then_some(VERSION_WITH_LATER_LIMITS);
         }
         Some(record.event.hidden()?.schema_version())
     };

@@ -6,13 +6,14 @@ use std::collections::BTreeSet;
 
 use super::rhythm::JITTER_US;
 use super::series::{Keys, Kind, Sent, Series, Stop, Symptom, pauses_us};
+use super::starts::missing_work;
 use super::{Life, Patterns, Standing};
 use crate::log::attempt::WithoutFaults;
 use crate::log::trace::{Event, Trace};
 
 /// A program may choose its commands at random. Whatever their rate, chance gives this many in one run and none in the
 /// other less than once in 4,000 times.
-const SIGNIFICANT: usize = 10;
+pub(super) const SIGNIFICANT: usize = 10;
 
 /// The same for the turns of a timer, which chance does not leave out.
 const SIGNIFICANT_OF_TIMER: usize = 3;
@@ -24,7 +25,7 @@ pub(crate) fn needs_comparison(trace: &Trace) -> bool {
     }
     let programs = standings(trace, &Patterns::learn(&trace.records));
     let has_suspect = |program: &Standing<'_>| {
-        suspects(program).next().is_some() || program.failure_of_monitor().is_some()
+        suspects(program).next().is_some() || program.early_failure().is_some()
     };
     programs.iter().any(has_suspect) && !has_error(trace)
 }
@@ -42,14 +43,20 @@ pub(crate) fn compare(trace: &mut Trace, calm: &Trace) {
         .map(|(disturbed, calm)| Program { disturbed, calm })
         .collect();
     let mut answers = Vec::new();
+    let mut prevented = Vec::new();
     for program in &programs {
         for stop in suspects(&program.disturbed) {
             answers.push((stop.last.index, program.compare(stop, &programs)));
         }
-        if let Some(failure) = program.disturbed.failure_of_monitor()
-            && program.calm.has_worked
-        {
-            answers.push((failure.index, Some(WithoutFaults::GoesOn)));
+        if let Some(failure) = program.disturbed.early_failure() {
+            let since_us = program.disturbed.times.healed_us;
+            let missing = missing_work(trace, calm, failure.attempt.client, since_us);
+            prevented.push((failure.index, missing));
+        }
+    }
+    for (index, missing) in prevented {
+        if let Event::Attempt(attempt) = &mut trace.records[index].event {
+            attempt.prevented = missing;
         }
     }
     for (index, answer) in answers {
@@ -172,7 +179,7 @@ impl<'a> Program<'a> {
             Keys::WithWord(other) => Some(other) == word,
             // A rare pattern can be missing from the other run by chance.
             Keys::Like(pattern) => {
-                Some(pattern.first_word()) == word
+                pattern.first_word() == word.unwrap_or_default()
                     && series.served_since(since_us).len() >= SIGNIFICANT
             }
         };

@@ -8,6 +8,7 @@ mod rhythm;
 mod routes;
 mod series;
 mod standing;
+mod starts;
 
 pub(crate) use comparison::{compare, has_error, needs_comparison};
 pub use fates::{Executed, Fate, fates};

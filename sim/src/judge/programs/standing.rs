@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::series::{AllSeries, Failing, Kind, Sent, Stop, Times};
 use super::{Patterns, Routes};
-use crate::log::attempt::{Attempt, End, Purpose, WithoutFaults};
+use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::trace::{ClientNumber, Event, NodeNumber, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
 
@@ -53,7 +53,10 @@ pub struct Standing<'a> {
     /// The command after which we could not read a connection.
     pub unread: Option<&'a str>,
     /// Its last attempt that did not succeed.
-    pub last_failure: Option<Sent<'a>>,
+    pub last_failure: Option<&'a Attempt>,
+    first_failure: Option<Sent<'a>>,
+    /// Whether a fault began before its first work.
+    is_disturbed_early: bool,
     /// Set if its very last attempts have failed.
     pub failing: Option<Failing<'a>>,
     /// The kinds of command that seem to have stopped, the clearest first.
@@ -146,10 +149,12 @@ impl<'a> Standing<'a> {
                 }
             } else if event.begins(Phase::Disturb) {
                 standing.times.first_fault_us = None;
+                standing.is_disturbed_early = false;
             } else if event.begins(Phase::Heal) {
                 standing.times.healed_us = at_us;
             } else if event.fault().is_some() {
                 standing.times.first_fault_us.get_or_insert(at_us);
+                standing.is_disturbed_early |= standing.series.by_kind.is_empty();
             }
         }
         standing.conclude();
@@ -161,20 +166,17 @@ impl<'a> Standing<'a> {
             self.stops = self.series.stops(self.times);
         }
         // A monitor is meant to try dead nodes, and has no other commands that this could hold up.
-        let is_harmless =
-            |failure: Sent<'_>| failure.attempt.without_faults != Some(WithoutFaults::GoesOn);
-        if self.failure_of_monitor().is_some_and(is_harmless) {
+        if self.has_monitored_again && !self.has_worked && self.series.by_kind.is_empty() {
             self.has_tried = false;
             self.failing = None;
         }
     }
 
-    /// Its last failure, if it has sent only what a monitor sends. So does the library of a service that a fault has kept
-    /// from starting, and only a run without faults can tell them apart.
-    pub(super) fn failure_of_monitor(&self) -> Option<Sent<'a>> {
-        let only_monitors =
-            self.has_monitored_again && !self.has_worked && self.series.by_kind.is_empty();
-        self.last_failure.filter(|_| only_monitors)
+    /// Its first failure, if a fault came before its first work. A part of the program may then never have begun.
+    #[must_use]
+    pub fn early_failure(&self) -> Option<Sent<'a>> {
+        self.first_failure
+            .filter(|_| self.is_disturbed_early && self.life == Life::Runs)
     }
 
     fn new(life: Life, now_us: u64) -> Self {
@@ -192,6 +194,8 @@ impl<'a> Standing<'a> {
             is_silent_since_start: false,
             unread: None,
             last_failure: None,
+            first_failure: None,
+            is_disturbed_early: false,
             failing: None,
             stops: Vec::new(),
             has_monitored_again: false,
@@ -207,7 +211,7 @@ impl<'a> Standing<'a> {
     /// Whether more time may change its result.
     #[must_use]
     pub fn may_recover(&self) -> bool {
-        let has_not_begun = self.failed_start().is_some() || self.failure_of_monitor().is_some();
+        let has_not_begun = self.failed_start().is_some() || self.early_failure().is_some();
         self.life == Life::Runs
             && (has_not_begun || self.is_silent_since_start || !self.stops.is_empty())
     }
@@ -239,7 +243,7 @@ impl<'a> Standing<'a> {
         let is_in_vain =
             attempt.is_unanswered() && attempt.node.is_some_and(|node| down.contains(&node));
         let is_served = is_served && !is_in_vain;
-        self.add(sent, is_served);
+        self.add(attempt, is_served);
         if attempt.purpose == Purpose::Work {
             let is_open = attempt.ended_us.is_none_or(|ended_us| ended_us >= stop_us);
             for kind in kinds {
@@ -249,14 +253,14 @@ impl<'a> Standing<'a> {
             self.series.add_contact(sent, is_served);
         }
         if !is_served {
+            self.first_failure.get_or_insert(sent);
             self.failing = Some(Failing::continued(self.failing, sent));
         } else if attempt.purpose == Purpose::Work || !self.series.has_failed_work(self.failing) {
             self.failing = None;
         }
     }
 
-    fn add(&mut self, sent: Sent<'a>, is_served: bool) {
-        let attempt = sent.attempt;
+    fn add(&mut self, attempt: &'a Attempt, is_served: bool) {
         let is_work = attempt.purpose == Purpose::Work;
         self.has_connected |= is_served;
         self.has_tried |= is_work || !is_served;
@@ -267,7 +271,7 @@ impl<'a> Standing<'a> {
         if attempt.end == End::Unread {
             self.unread = self.unread.filter(|_| !is_work).or(Some(&attempt.command));
         } else if !is_served || is_work && attempt.end == End::Rejected {
-            self.last_failure = Some(sent);
+            self.last_failure = Some(attempt);
         } else {
             self.has_worked |= is_work;
         }

@@ -108,7 +108,8 @@ impl Program<'_> {
     pub(super) fn problem_in_commands(&self, around: Surroundings) -> Option<Problem> {
         let standing = &self.standing;
         let end_us = self.times.load_end_us();
-        if !around.has_witness {
+        let prevented = self.prevented();
+        if !around.has_witness && prevented.is_none() {
             let what = if standing.has_connected {
                 "only connected to the cluster"
             } else {
@@ -120,7 +121,8 @@ impl Program<'_> {
         let failure = self
             .ended_early()
             .or_else(|| self.never_worked())
-            .or_else(|| self.stopped(around));
+            .or_else(|| self.stopped(around))
+            .or(prevented);
         failure.filter(|_| !around.is_down).or_else(|| {
             let words = "sent no command after it was started again, so the run does not show that it works";
             let is_idle = standing.is_silent_since_start && standing.life != Life::Down;
@@ -149,6 +151,17 @@ impl Program<'_> {
         })
     }
 
+    /// For a part of the program that has not survived its start.
+    fn prevented(&self) -> Option<Problem> {
+        let failure = self.standing.early_failure()?;
+        let kind = failure.attempt.prevented.as_deref()?;
+        let words = format!(
+            "it never sent {kind} after a failed attempt at {}, but kept sending it in a run without faults",
+            self.time(failure.at_us)
+        );
+        Some(self.failure(ProblemKind::Stopped, failure.at_us, &words))
+    }
+
     fn never_worked(&self) -> Option<Problem> {
         let standing = &self.standing;
         if standing.has_worked || standing.unread.is_some() || !standing.has_tried {
@@ -159,7 +172,7 @@ impl Program<'_> {
             |late| format!("its commands worked {late}"),
         );
         Some(Problem {
-            details: Some(self.attempt_words(standing.last_failure?.attempt)),
+            details: Some(self.attempt_words(standing.last_failure?)),
             ..self.failure(ProblemKind::NeverWorked, self.times.formed_us, &words)
         })
     }

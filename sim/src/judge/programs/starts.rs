@@ -1,0 +1,68 @@
+//! Work that a fault has kept from ever beginning.
+//!
+//! A thread that dies at its first connect leaves no command in the log, so no series of it can stop. Only the run without
+//! faults shows what is missing. That run doubles the time, so we make it only if a fault came before the program's first work.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::comparison::SIGNIFICANT;
+use super::{Pattern, Patterns};
+use crate::log::attempt::{End, Purpose};
+use crate::log::trace::{ClientNumber, Event, Phase, Record, Trace};
+
+/// The commands of one kind from one program.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Work<'a> {
+    program: ClientNumber,
+    command: &'a str,
+    pattern: Pattern<'a>,
+}
+
+/// A kind of command, such as `SADD orders`, that the program has never sent, but keeps sending after `since_us` in the `calm`
+/// run. It is not missing if other keys or another program have taken its place.
+pub(super) fn missing_work(
+    trace: &Trace,
+    calm: &Trace,
+    program: ClientNumber,
+    since_us: u64,
+) -> Option<Box<str>> {
+    let patterns = Patterns::learn(&calm.records);
+    let [sent, usual] = [trace, calm].map(|run| successes(run, &patterns, since_us));
+    let new = sent.keys().filter(|work| !usual.contains_key(work));
+    let replaced: BTreeSet<&str> = new.map(|work| work.command).collect();
+    let (missing, _) = usual.iter().find(|(work, count)| {
+        work.program == program
+            && **count >= SIGNIFICANT
+            && !sent.contains_key(work)
+            && !replaced.contains(work.command)
+    })?;
+    Some(
+        format!("{} {}", missing.command, missing.pattern)
+            .trim_end()
+            .into(),
+    )
+}
+
+/// All work of a run, and how often it has succeeded after `since_us`.
+fn successes<'a>(
+    trace: &'a Trace,
+    patterns: &Patterns,
+    since_us: u64,
+) -> BTreeMap<Work<'a>, usize> {
+    let mut counts = BTreeMap::new();
+    let records = trace.records.iter();
+    for Record { at_us, event } in records.take_while(|record| !record.event.begins(Phase::Audit)) {
+        if let Event::Attempt(attempt) = event
+            && attempt.purpose == Purpose::Work
+        {
+            let work = Work {
+                program: attempt.client,
+                command: &attempt.command,
+                pattern: patterns.of(attempt),
+            };
+            *counts.entry(work).or_default() +=
+                usize::from(attempt.end == End::Succeeded && *at_us >= since_us);
+        }
+    }
+    counts
+}
