@@ -265,3 +265,28 @@ fn a_program_may_use_other_keys_after_a_failed_start() {
         Pass
     );
 }
+
+#[test]
+fn a_program_that_gives_up_at_its_start_fails_however_many_commands_came_before() {
+    for before in 0..4 {
+        let shop = move |cluster: Cluster| async move {
+            pause(4_000).await;
+            let mut works = true;
+            for turn in (0..).take_while(|_| !cluster.is_over()) {
+                works =
+                    works && (turn < before || Link::to(0, &cluster).send("PING").await.is_ok());
+                let command = if works { "GET a" } else { "PING" };
+                let _ = Link::to(1, &cluster).send(command).await;
+                pause(200).await;
+            }
+        };
+        for fault in FAULTS {
+            let (result, _) = run(&with_fault(fault).client("shop", shop));
+            assert_eq!(
+                result.outcome(),
+                ExpectationMissed,
+                "{before} commands, {fault}"
+            );
+        }
+    }
+}

@@ -44,7 +44,7 @@ pub struct Attempt {
     /// Only for the last command of its kind, and only if the run was compared with one without faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub without_faults: Option<WithoutFaults>,
-    /// Only for the first failure of a program: a kind of command that it never sent, but keeps sending without faults.
+    /// Only for the first failure of a program: a kind of command that it sent once at most, but keeps sending without faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prevented: Option<Box<str>>,
 }

@@ -18,8 +18,15 @@ struct Work<'a> {
     pattern: Pattern<'a>,
 }
 
-/// A kind of command, such as `SADD orders`, that the program has never sent, but keeps sending after `since_us` in the `calm`
-/// run. It is not missing if other keys or another program have taken its place.
+#[derive(Default)]
+struct Progress {
+    /// Whether its series can tell if it has stopped. A single command has no rhythm, unless it waits.
+    has_begun: bool,
+    late_successes: usize,
+}
+
+/// A kind of command, such as `SADD orders`, that the program has sent once at most, but keeps sending after `since_us` in the
+/// `calm` run. It is not missing if other keys or another program have taken its place.
 pub(super) fn missing_work(
     trace: &Trace,
     calm: &Trace,
@@ -27,13 +34,13 @@ pub(super) fn missing_work(
     since_us: u64,
 ) -> Option<Box<str>> {
     let patterns = Patterns::learn(&calm.records);
-    let [sent, usual] = [trace, calm].map(|run| successes(run, &patterns, since_us));
+    let [sent, usual] = [trace, calm].map(|run| all_work(run, &patterns, since_us));
     let new = sent.keys().filter(|work| !usual.contains_key(work));
     let replaced: BTreeSet<&str> = new.map(|work| work.command).collect();
-    let (missing, _) = usual.iter().find(|(work, count)| {
+    let (missing, _) = usual.iter().find(|(work, progress)| {
         work.program == program
-            && **count >= SIGNIFICANT
-            && !sent.contains_key(work)
+            && progress.late_successes >= SIGNIFICANT
+            && !sent.get(work).is_some_and(|own| own.has_begun)
             && !replaced.contains(work.command)
     })?;
     Some(
@@ -43,13 +50,13 @@ pub(super) fn missing_work(
     )
 }
 
-/// All work of a run, and how often it has succeeded after `since_us`.
-fn successes<'a>(
+/// A command is late from `since_us` on.
+fn all_work<'a>(
     trace: &'a Trace,
     patterns: &Patterns,
     since_us: u64,
-) -> BTreeMap<Work<'a>, usize> {
-    let mut counts = BTreeMap::new();
+) -> BTreeMap<Work<'a>, Progress> {
+    let mut all = BTreeMap::<Work<'a>, Progress>::new();
     let records = trace.records.iter();
     for Record { at_us, event } in records.take_while(|record| !record.event.begins(Phase::Audit)) {
         if let Event::Attempt(attempt) = event
@@ -60,9 +67,12 @@ fn successes<'a>(
                 command: &attempt.command,
                 pattern: patterns.of(attempt),
             };
-            *counts.entry(work).or_default() +=
-                usize::from(attempt.end == End::Succeeded && *at_us >= since_us);
+            let is_repeated = all.contains_key(&work);
+            let is_late = *at_us >= since_us;
+            let progress = all.entry(work).or_default();
+            progress.has_begun |= is_repeated || is_late || attempt.may_block;
+            progress.late_successes += usize::from(is_late && attempt.end == End::Succeeded);
         }
     }
-    counts
+    all
 }

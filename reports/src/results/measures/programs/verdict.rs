@@ -156,8 +156,7 @@ impl Program<'_> {
         let failure = self.standing.early_failure()?;
         let kind = failure.attempt.prevented.as_deref()?;
         let words = format!(
-            "it never sent {kind} after a failed attempt at {}, but kept sending it in a run without faults",
-            self.time(failure.at_us)
+            "after a fault during its start, it sent {kind} once at most, but kept sending it in a run without faults"
         );
         Some(self.failure(ProblemKind::Stopped, failure.at_us, &words))
     }
