@@ -262,7 +262,7 @@ bugs! {
     /// clients there. They cannot reach the keys that have moved.
     RedirectsToResetReplica = "reset-redirects-slot", breaks "D", in WITH_REPLICATED_SETSLOT;
     /// If a former master names its successor in an old message, the successor gets its old config epoch back.
-    LowersSuccessorEpoch = "valkey-2811", breaks "V4",
+    LowersSuccessorEpoch = "valkey-2811", breaks "V4", fix needs IgnoresLateDemotion,
         in WITH_LOWERED_EPOCHS;
     /// A node believes an old message in which a former master names it as its successor, and takes its old config epoch
     /// back. If it is a replica by then, it becomes a master without slots, which never takes over.
