@@ -357,7 +357,7 @@ fn check(
 }
 
 /// The checks for the source of an atomic slot migration. It sends keys of slots that this node does not own
-/// yet, so only a lack of memory stops it (`mustObeyClient`).
+/// yet, so only a lack of memory stops it (`mustObeyClient`). It waits during any pause, or a manual failover would lose its keys.
 fn check_slot_source(node: &mut Node, spec: &Spec) -> Result<Admission, Refusal> {
     check_busy(&node.data, spec)?;
     if node.data.config.maxmemory_bytes > 0
@@ -365,6 +365,9 @@ fn check_slot_source(node: &mut Node, spec: &Spec) -> Result<Admission, Refusal>
         && spec.flags.contains(Flags::DENYOOM)
     {
         return Err(CommandError::OUT_OF_MEMORY.into());
+    }
+    if node.data.clients.paused().is_some() {
+        return Ok(Admission::Postpone);
     }
     Ok(Admission::Run)
 }
