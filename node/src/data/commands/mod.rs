@@ -366,7 +366,7 @@ fn check_slot_source(node: &mut Node, spec: &Spec) -> Result<Admission, Refusal>
     {
         return Err(CommandError::OUT_OF_MEMORY.into());
     }
-    if node.data.clients.paused().is_some() {
+    if clients::writes_paused(&node.data) {
         return Ok(Admission::Postpone);
     }
     Ok(Admission::Run)

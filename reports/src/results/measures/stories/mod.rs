@@ -264,7 +264,6 @@ impl Group<'_> {
 
     /// An outage is named after its main fault, which may only have prolonged it.
     fn earlier_start(&self) -> String {
-        const NOTABLE_US: u64 = 1_000_000;
         let lead_us = |story: &Story<'_>| {
             let Outage { fault, span, .. } = story.outage;
             fault.map_or(0, |fault| fault.began_us.saturating_sub(span.from_us))
