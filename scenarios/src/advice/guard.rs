@@ -9,22 +9,46 @@ use redrill_sim::checkers::describe_slots;
 use super::shell::quoted;
 
 /// `keys_in RANGES CLI...` prints the number of keys in these slots, or -1 if the node did not answer for all of them.
-const KEYS_IN: &str = r#"keys_in() {
-  { echo "$1" | tr , '\n' | while IFS=- read -r first last; do
-      seq "$first" "${last:-$first}"
-    done | sed 's/^/CLUSTER COUNTKEYSINSLOT /'; echo PING; } |
-    { shift; "$@" 2>/dev/null; } | tr -d '\r' |
-    awk '/^[0-9]+$/ { n += $1; next } { rest = rest $0 }
+/// Valkey 9 counts only in the selected database, and `INFO` lists those that have keys.
+const KEYS_IN: &str = r#"keys_in() (
+  ranges=$1; shift
+  keyspace=$("$@" INFO keyspace 2>/dev/null </dev/null)
+  case $keyspace in *'# Keyspace'*) ;; *) echo -1; exit ;; esac
+  others=$(echo "$keyspace" | sed -n 's/^db\([1-9][0-9]*\):.*/\1/p')
+  { printf '0\n%s\n' "$others" | grep . | while read -r database; do
+      [ "$database" = 0 ] || echo "SELECT $database"
+      echo "$ranges" | tr , '\n' | while IFS=- read -r first last; do
+        seq "$first" "${last:-$first}"
+      done | sed 's/^/CLUSTER COUNTKEYSINSLOT /'
+    done; echo PING; } | "$@" 2>/dev/null | tr -d '\r' |
+    awk '/^[0-9]+$/ { n += $1; next } $0 != "OK" { rest = rest $0 }
       END { print rest == "PONG" ? n + 0 : -1 }'
+)"#;
+
+/// `some_keys COUNT`. An operator can accept an empty shard, but not a count that failed.
+const SOME_KEYS: &str = r#"some_keys() {
+  [ "$1" -gt 0 ] || [ "$1 ${ACCEPT_EMPTY-}" = '0 yes' ]
+}"#;
+
+/// `no_more_keys COUNT OTHER_COUNT`.
+const NO_MORE_KEYS: &str = r#"no_more_keys() {
+  [ "$1" -ge 0 ] && [ "$2" -ge 0 ] && [ $(($1 * 9)) -le $(($2 * 10)) ]
 }"#;
 
 /// Redis 8.8 counts no key in a slot that the node does not own, but `DBSIZE` has them. `hidden_keys CLI...` prints that
-/// difference, or -1. Clients cannot write within the transaction.
+/// difference, or -1. Clients cannot write within the transaction. Valkey hides none, so database 0 is enough.
 const HIDDEN_KEYS: &str = r#"hidden_keys() {
   { echo MULTI; echo DBSIZE; seq 0 16383 |
     sed 's/^/CLUSTER COUNTKEYSINSLOT /'; echo EXEC; } | "$@" 2>/dev/null |
     tr -d '\r' | awk '/^[0-9]+$/ { n = count++ ? n - $1 : $1 }
       END { print count == 16385 ? n : -1 }'
+}"#;
+
+/// `no_other_owner SLOT` reads `CLUSTER NODES`. An error has no line with `myself`.
+const NO_OTHER_OWNER: &str = r#"no_other_owner() {
+  awk -v range="connected.* $1(-| |\$)" '/myself/ { listed = 1; next }
+    /,fail|disconnected/ { next } $0 ~ range { owned = 1 }
+    END { exit owned || listed == 0 }'
 }"#;
 
 #[derive(Clone, PartialEq, Debug)]
@@ -62,9 +86,11 @@ impl Guard {
     /// The definitions of the shell functions that its test calls.
     pub(super) const fn functions(&self) -> &'static [&'static str] {
         match self {
-            Self::HasKeys(_) | Self::HasKeysFor { .. } | Self::HasNoMoreKeys { .. } => &[KEYS_IN],
-            Self::MayHaveKeys(_) | Self::HasNoKeys(_) => &[KEYS_IN, HIDDEN_KEYS],
-            Self::ReachesNoOwner(_) => &[],
+            Self::HasKeys(_) | Self::HasKeysFor { .. } => &[KEYS_IN, SOME_KEYS],
+            Self::HasNoMoreKeys { .. } => &[KEYS_IN, NO_MORE_KEYS],
+            Self::MayHaveKeys(_) => &[KEYS_IN, HIDDEN_KEYS, SOME_KEYS],
+            Self::HasNoKeys(_) => &[KEYS_IN, HIDDEN_KEYS],
+            Self::ReachesNoOwner(_) => &[NO_OTHER_OWNER],
         }
     }
 
@@ -77,9 +103,8 @@ impl Guard {
         let own = cli(node)?;
         Ok(match self {
             Self::HasKeys(slots) | Self::HasKeysFor { slots, .. } => vec![
-                format!("[ \"$(keys_in {}", ranges(slots)),
-                format!("{own})\" -gt 0 ] ||"),
-                r#"[ "${ACCEPT_EMPTY-}" = yes ]"#.to_owned(),
+                format!("some_keys \"$(keys_in {}", ranges(slots)),
+                format!("{own})\""),
             ],
             Self::HasNoKeys(slots) => vec![
                 format!("[ \"$(keys_in {}", ranges(slots)),
@@ -87,21 +112,19 @@ impl Guard {
                 format!("[ \"$(hidden_keys {own})\" = 0 ]"),
             ],
             Self::MayHaveKeys(slots) => vec![
-                format!("[ \"$(keys_in {}", ranges(slots)),
-                format!("{own})\" -gt 0 ] ||"),
-                format!("[ \"$(hidden_keys {own})\" -gt 0 ] ||"),
-                r#"[ "${ACCEPT_EMPTY-}" = yes ]"#.to_owned(),
+                format!("some_keys \"$(keys_in {}", ranges(slots)),
+                format!("{own})\" ||"),
+                format!("[ \"$(hidden_keys {own})\" -gt 0 ]"),
             ],
             Self::HasNoMoreKeys { slots, than } => vec![
-                format!("[ $(($(keys_in {}", ranges(slots)),
-                format!("{own}) * 9)) -le"),
-                format!("$(($(keys_in {}", ranges(slots)),
-                format!("{}) * 10)) ]", cli(than)?),
+                format!("no_more_keys \"$(keys_in {}", ranges(slots)),
+                format!("{own})\""),
+                format!("\"$(keys_in {}", ranges(slots)),
+                format!("{})\"", cli(than)?),
             ],
             Self::ReachesNoOwner(slot) => vec![
-                format!("! {own} CLUSTER NODES |"),
-                "grep -Ev 'myself|,fail|disconnected' |".to_owned(),
-                format!("grep -Eq 'connected.* {slot}(-| |$)'"),
+                format!("{own} CLUSTER NODES |"),
+                format!("no_other_owner {slot}"),
             ],
         })
     }
@@ -123,9 +146,13 @@ impl Guard {
                 describe_slots(slots)
             ),
             Self::HasNoMoreKeys { than, .. } => {
-                format!("{node} has more keys than {than}, and the next command would delete them.")
+                format!(
+                    "{node} has more keys than {than}, or one of them does not answer. The next command could delete keys."
+                )
             }
-            Self::ReachesNoOwner(slot) => format!("{node} reaches a master that owns slot {slot}."),
+            Self::ReachesNoOwner(slot) => {
+                format!("{node} reaches a master that owns slot {slot}, or does not answer.")
+            }
         }
     }
 }
@@ -133,4 +160,74 @@ impl Guard {
 fn ranges(slots: &[SlotRange]) -> String {
     let each: Vec<_> = slots.iter().map(ToString::to_string).collect();
     quoted(&each.join(","))
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    /// Each function is a node. `holding DATABASE KEYS` has so many keys in slot 0 of that database.
+    const NODES: &str = r#"
+silent() { return 1; }
+refusing() { echo NOAUTH Authentication required.; }
+loading() { if [ "${1-}" = INFO ]; then echo '# Keyspace'; else echo LOADING; fi; }
+holding() {
+  case ${3-} in
+    INFO) printf '# Keyspace\r\ndb%s:keys=%s\r\n' "$1" "$2" ;;
+    CLUSTER) echo 'a :1 myself,slave b 0 0 1 connected' ;;
+    *) awk -v own="$1" -v keys="$2" '/SELECT/ { db = $2; print "OK" } /PING/ { print "PONG" }
+         /DBSIZE|COUNTKEYS/ { print (db + 0 == own && $3 + 0 == 0) ? keys : 0 }' ;;
+  esac
+}"#;
+
+    fn slots() -> Vec<SlotRange> {
+        vec![SlotRange { first: 0, last: 9 }]
+    }
+
+    fn no_more_than(node: &str) -> Guard {
+        Guard::HasNoMoreKeys {
+            slots: slots(),
+            than: node.to_owned(),
+        }
+    }
+
+    fn passes(guard: &Guard, node: &str, accept_empty: &str) -> bool {
+        let test = guard.test(node, |node| Ok::<_, ()>(node.to_owned()));
+        let functions = guard.functions().join("\n");
+        let script = format!("{NODES}\n{functions}\n{}", test.unwrap().join(" "));
+        let mut shell = Command::new("sh");
+        shell
+            .args(["-c", &script])
+            .env("ACCEPT_EMPTY", accept_empty);
+        shell.status().unwrap().success()
+    }
+
+    #[test]
+    fn no_guard_passes_without_an_answer() {
+        let guards = [
+            Guard::HasKeys(slots()),
+            Guard::MayHaveKeys(slots()),
+            Guard::HasNoKeys(slots()),
+            Guard::ReachesNoOwner(0),
+            no_more_than("holding 0 1"),
+        ];
+        for node in ["silent", "refusing", "loading"] {
+            for guard in &guards {
+                assert!(passes(guard, "holding 0 0", "yes"), "{guard:?}");
+                assert!(!passes(guard, node, "yes"), "{guard:?} on {node}");
+            }
+            assert!(!passes(&no_more_than(node), "holding 0 0", "yes"), "{node}");
+        }
+    }
+
+    #[test]
+    fn keys_count_in_every_database() {
+        for node in ["holding 0 100", "holding 1 100", "holding 12 100"] {
+            assert!(passes(&Guard::HasKeys(slots()), node, ""), "{node}");
+            assert!(!passes(&Guard::HasNoKeys(slots()), node, ""), "{node}");
+            assert!(!passes(&no_more_than("holding 0 50"), node, ""), "{node}");
+        }
+    }
 }

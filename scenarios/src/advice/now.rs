@@ -114,7 +114,7 @@ impl AsItIs {
             .then(|| patient(has_stranger).repair_with(&self.trial, hints))
             .flatten();
         if let Some(repair) = without.as_mut().filter(|_| has_stranger) {
-            let caution = "Check first that the replica has its keys (DBSIZE): it may have copied the empty node.";
+            let caution = "Check first that the replica has its keys (INFO keyspace): it may have copied the empty node.";
             repair.change.cautions.insert(0, caution.to_owned());
         }
         let is_master = |node: usize| !layout.nodes()[node].slots.is_empty();

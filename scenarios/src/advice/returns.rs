@@ -40,7 +40,7 @@ pub(super) fn start_and_meet(
         .filter(|it| !it.0.is_empty())
         .map(|(nodes, verb)| format!("{verb} {}", list(&layout.names(nodes))));
     let mut change = Change::new(Vec::from_iter(titles).join(". "));
-    let caution = "Check first that each has its old id (CLUSTER MYID) and its keys (DBSIZE): replicas copy what their master has.";
+    let caution = "Check first that each has its old id (CLUSTER MYID) and its keys (INFO keyspace): replicas copy what their master has.";
     change
         .cautions
         .extend((!moved.is_empty()).then(|| caution.to_owned()));
@@ -55,7 +55,7 @@ pub(super) fn start_and_meet(
         let found: Vec<usize> = moved.iter().filter(is_meant).copied().collect();
         change.on_each(layout.names(&found), [Act::ByHand(Work::Find)]);
         for &node in &found {
-            compare_with_replicas(layout, node, &mut change);
+            compare_with_replicas(layout, node, moved, &mut change);
         }
         for name in layout.names(&found) {
             change.on(layout.name(*layout.running().first()?), [meet(name)]);
@@ -90,8 +90,9 @@ fn see_keys_of_master(layout: &Layout, replica: usize, change: &mut Change) {
 }
 
 /// The replicas copy a master as soon as they find it again, even if it has come back empty.
-fn compare_with_replicas(layout: &Layout, master: usize, change: &mut Change) {
-    let replicas = layout.all(|node| layout.nodes()[node].replica_of == Some(master));
+fn compare_with_replicas(layout: &Layout, master: usize, moved: &[usize], change: &mut Change) {
+    let mut replicas = layout.all(|node| layout.nodes()[node].replica_of == Some(master));
+    replicas.retain(|replica| layout.runs(*replica) || moved.contains(replica));
     let (name, slots) = (layout.name(master), &layout.nodes()[master].slots);
     if replicas.is_empty() || slots.is_empty() {
         return;

@@ -127,17 +127,34 @@ impl NodeAnswers {
         self.field("min_slaves_good_slaves").is_some()
     }
 
-    /// The number of keys in its first database; `None` if the reply ends before that.
+    /// The number of each database with keys, and its line in `INFO`.
+    #[doc(hidden)]
+    pub fn databases(&self) -> impl Iterator<Item = (u32, &str)> {
+        let fields = self.info.iter();
+        fields.filter_map(|(name, line)| {
+            Some((name.strip_prefix("db")?.parse().ok()?, line.as_str()))
+        })
+    }
+
+    pub(super) fn lists_keys(&self) -> bool {
+        self.databases().next().is_some()
+    }
+
+    /// The number of keys in all databases; `None` if the reply ends before them.
     pub(super) fn keys(&self) -> Option<u64> {
-        let Some(database) = self.field("db0") else {
+        // Without keys, the last section is empty. The one before it shows that the reply is complete.
+        if !self.lists_keys() {
             return self.field("cluster_enabled").map(|_| 0);
+        }
+        let count = |line: &str| {
+            line.strip_prefix("keys=")?
+                .split(',')
+                .next()?
+                .parse::<u64>()
+                .ok()
         };
-        database
-            .strip_prefix("keys=")?
-            .split(',')
-            .next()?
-            .parse()
-            .ok()
+        self.databases()
+            .try_fold(0_u64, |sum, (_, line)| sum.checked_add(count(line)?))
     }
 
     /// Whether it has missed writes that another replica has. Offsets can be compared only within one replication id.
@@ -157,9 +174,7 @@ impl NodeAnswers {
 
     /// Whether it has no key, and its link has not been up since its start.
     pub(super) fn has_never_synced(&self) -> bool {
-        // Without keys, the last section is empty. The one before it shows that the reply is complete.
-        let has_no_key = self.field("cluster_enabled").is_some() && self.field("db0").is_none();
-        has_no_key && self.field("master_link_down_since_seconds") == Some("-1")
+        self.keys() == Some(0) && self.field("master_link_down_since_seconds") == Some("-1")
     }
 
     pub(super) fn replicas(&self) -> impl Iterator<Item = ConnectedReplica<'_>> {

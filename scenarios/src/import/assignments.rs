@@ -179,7 +179,7 @@ impl Assignment<'_> {
         let Some(counts) = &self.imported.known.unowned_keys else {
             let replica = &replicas.next()?.name;
             return Some(format!(
-                "Compare DBSIZE first: if {replica} has more keys than {heir}, send it SAVE and copy its file."
+                "Compare INFO keyspace first: if {replica} has more keys than {heir}, send it SAVE and copy its file."
             ));
         };
         let of_heir = counts

@@ -174,7 +174,7 @@ fn without_master(imported: &Imported<'_>) -> Vec<Diagnostic> {
         if let Some(followed) = named.follows.and_then(|id| imported.find(id)) {
             let fact = format!("is a replica of the replica {}, so it cannot take over", followed.name);
             return Some(about(&fact).next(NextStep::new(format!(
-                "Send it CLUSTER REPLICATE with the id of {0}, after you have seen that {0} has the keys of the shard (DBSIZE)",
+                "Send it CLUSTER REPLICATE with the id of {0}, after you have seen that {0} has the keys of the shard (INFO keyspace)",
                 master.name
             ))));
         }

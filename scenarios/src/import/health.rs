@@ -167,9 +167,10 @@ fn uses(answers: &NodeAnswers, share: f64) -> bool {
     let not_counted = answers
         .number("mem_not_counted_for_evict")
         .unwrap_or_default();
-    let has_no_ttl = answers
-        .field("db0")
-        .is_some_and(|keys| keys.contains(",expires=0,"));
+    let has_no_ttl = answers.lists_keys()
+        && answers
+            .databases()
+            .all(|(_, keys)| keys.contains(",expires=0,"));
     let cannot_evict = answers.field("maxmemory_policy").is_some_and(|policy| {
         policy == "noeviction" || policy.starts_with("volatile") && has_no_ttl
     });

@@ -19,7 +19,7 @@ pub trait RunningNodes {
     /// What the node at each of these addresses says about itself.
     fn answers(&mut self, addresses: &[String]) -> Vec<NodeAnswers>;
 
-    /// The number of keys in each of these slots; `None` if the node does not say.
+    /// The number of keys in each of these slots, in all databases; `None` if the node does not say.
     fn count_keys(&mut self, address: &str, slots: &[Slot]) -> Option<Vec<u64>>;
 }
 

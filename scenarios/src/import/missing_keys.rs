@@ -29,7 +29,7 @@ pub(super) fn find(imported: &Imported<'_>) -> Vec<Diagnostic> {
         let master = imported.find(replica.node.replica_of?)?;
         let of_master = known.answers.get(&master.node.id)?;
         // A paste can end before the keys.
-        let has_count = known.asked.is_some() || of_master.field("db0").is_some();
+        let has_count = known.asked.is_some() || of_master.lists_keys();
         let is_ready = master.owns_slots() && of_master.field("loading") != Some("1");
         Some(Pair {
             replica: &replica.name,

@@ -23,6 +23,7 @@ pub(super) enum Question<'a> {
     Info,
     ConfigGet(&'a str),
     CountKeysInSlot(Slot),
+    Select(u32),
 }
 
 impl Question<'_> {
@@ -30,6 +31,7 @@ impl Question<'_> {
         let words: &[&str] = match self {
             Self::ClusterNodes => &["CLUSTER", "NODES"],
             Self::Info => &["INFO"],
+            Self::Select(database) => &["SELECT", &database.to_string()],
             Self::ConfigGet(name) => &["CONFIG", "GET", name],
             Self::CountKeysInSlot(slot) => &["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()],
         };

@@ -55,15 +55,27 @@ impl RunningNodes for Nodes<'_> {
 
     fn count_keys(&mut self, address: &str, slots: &[Slot]) -> Option<Vec<u64>> {
         let mut connection = Connection::open(address, self.0).ok()?;
-        let mut counts = Vec::new();
-        for slots in slots.chunks(PIPELINED) {
-            let questions = slots.iter().map(|slot| Question::CountKeysInSlot(*slot));
-            for reply in connection.ask_all(questions).ok()? {
-                counts.push(reply.concat().parse().ok()?);
-            }
+        let mut answers = NodeAnswers::default();
+        answers.set_info(&info(&mut connection).ok()?);
+        let mut counts = vec![0; slots.len()];
+        add_counts(&mut connection, slots, &mut counts)?;
+        for (database, _) in answers.databases().filter(|(database, _)| *database > 0) {
+            connection.ask(Question::Select(database)).ok()?;
+            add_counts(&mut connection, slots, &mut counts)?;
         }
         Some(counts)
     }
+}
+
+/// Those of the selected database.
+fn add_counts(connection: &mut Connection, slots: &[Slot], counts: &mut [u64]) -> Option<()> {
+    for (slots, counts) in slots.chunks(PIPELINED).zip(counts.chunks_mut(PIPELINED)) {
+        let questions = slots.iter().map(|slot| Question::CountKeysInSlot(*slot));
+        for (reply, count) in connection.ask_all(questions).ok()?.iter().zip(counts) {
+            *count = count.checked_add(reply.concat().parse().ok()?)?;
+        }
+    }
+    Some(())
 }
 
 fn locked<T>(shared: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {

@@ -40,7 +40,7 @@ list_nodes() {
     ask INFO
     lack=''
     ! found '^role:master' || ! found '^connected_slaves:0' || lack='(no replica)'
-    only '^(role|master_(host|port|link_status)|db0):'
+    only '^(role|master_(host|port|link_status)|db[0-9]+):'
     say "  $node: $(printf %s "${reply:-no answer}" | cut -d, -f1 |
       sed 's/^master_//' | tr '\n' ' ')$lack"
   done

@@ -26,7 +26,7 @@ impl RealCluster {
         let link_is_up = answers.and_then(|answers| answers.link_is_up());
         let link_is_up = link_is_up.or_else(|| of_master?.has_online(&replica.address));
         let running = |name| self.observed_on(replica.id, name).or(|| self.running(name));
-        let has_keys = answers.is_some_and(|answers| answers.field("db0").is_some());
+        let has_keys = answers.is_some_and(|answers| answers.lists_keys());
         // If some replica is in sync, a file or the reply of another node does not show what replicas have.
         let is_disproved = self.observed_on(replica.id, "masterauth") == Fact::Unknown
             && self.has_replica_in_sync();

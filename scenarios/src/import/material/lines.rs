@@ -86,8 +86,9 @@ fn is_field(line: &str) -> bool {
             .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
         // `redis-cli --cluster check` has `slots:`, and a wrapped list can have `redis1:6379@16379`.
         let is_of_info = name.contains('_')
-            || ["role", "loading", "maxmemory", "db0"].contains(&name)
-            || value.starts_with("ip=");
+            || ["role", "loading", "maxmemory"].contains(&name)
+            || value.starts_with("ip=")
+            || value.starts_with("keys=");
         is_word && is_of_info && !value.contains([' ', '@'])
     })
 }
