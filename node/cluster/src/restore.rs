@@ -165,7 +165,7 @@ fn known_nodes(
         let inherited = of_master.map(|master| master.shard_id.unwrap_or(master.id));
         nodes[index].shard_id = node.shard_id.or(inherited).unwrap_or(node.id);
     }
-    mark_masters_with_replicas(&mut nodes);
+    mark_migration_targets(&mut nodes, &saved.nodes);
     for index in nodes.indices() {
         nodes.track(index);
     }
@@ -380,13 +380,13 @@ fn find_or_add(cluster: &mut NodeTable, id: NodeId, now: WallMillis) -> PeerInde
     }
 }
 
-fn mark_masters_with_replicas(nodes: &mut NodeTable) {
-    let any_replicas = nodes.peers().any(|(_, peer)| !peer.replicas.is_empty());
-    for index in nodes.indices() {
-        let Some(peer) = nodes.get(index) else {
-            continue;
-        };
-        if !peer.replicas.is_empty() || (any_replicas && *peer.slots != SlotSet::new()) {
+/// A server reads its file line by line. A master without a replica becomes a target only if its slots come after the
+/// line of some replica (`clusterNodeSetSlotBit`).
+fn mark_migration_targets(nodes: &mut NodeTable, lines: &[SavedNode]) {
+    let later = lines.iter().skip_while(|line| line.replica_of.is_none());
+    for line in later {
+        let owner = (!line.slots.is_empty()).then_some(line.id);
+        if let Some(index) = line.replica_of.or(owner).and_then(|id| nodes.find(id)) {
             nodes.add_flags(index, NodeFlags::MIGRATE_TO);
         }
     }

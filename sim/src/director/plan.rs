@@ -347,7 +347,7 @@ fn state(
     let has_shard_ids = config.has_quirk(Quirk::ShardIds);
     let specs = &scenario.cluster.nodes;
     let formed = scenario.cluster.formation == Formation::Formed && !specs[index].is_spare;
-    let nodes = 0..specs.len();
+    let nodes = order_of_lines(specs).into_iter();
     let nodes = nodes.filter(|&other| other == index || formed && !specs[other].is_spare);
     let nodes = nodes.map(|other| {
         let spec = &specs[other];
@@ -402,4 +402,18 @@ fn state(
         current_epoch: if formed { greatest } else { 0 },
         last_vote_epoch: 0,
     }
+}
+
+/// That of the drill, but masters without a replica come before all replicas. Otherwise a spare replica would migrate to
+/// them, which it does not do in a cluster that was created so.
+fn order_of_lines(specs: &[NodeSpec]) -> Vec<usize> {
+    let mut is_alone: Vec<bool> = specs.iter().map(|spec| !spec.slots.is_empty()).collect();
+    for master in specs.iter().filter_map(|spec| spec.replica_of) {
+        is_alone[master] = false;
+    }
+    let mut order: Vec<usize> = (0..specs.len()).collect();
+    if let Some(first) = specs.iter().position(|spec| spec.replica_of.is_some()) {
+        order[first..].sort_by_key(|node| !is_alone[*node]);
+    }
+    order
 }
