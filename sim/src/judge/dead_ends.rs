@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::{NodeId, SlotRange, SlotSet};
 
 use crate::judge::checkers::describe_slots;
-use crate::judge::succession::quorum;
+use crate::judge::cluster_state::{Obstacle, State};
 use crate::log::state::{ClusterState, NodeState, Shortage};
 use crate::log::trace::NodeInfo;
 use crate::scenario::words::list;
@@ -101,6 +101,25 @@ pub fn shortage(master: &str, lacks: Shortage) -> DeadEnd {
         }
     };
     DeadEnd::new(format!("{master} refuses writes, because {why}"))
+}
+
+/// Completes "The master does not run, and".
+#[doc(hidden)]
+pub fn no_takeover(obstacle: &Obstacle, name: impl Fn(usize) -> String) -> String {
+    match obstacle {
+        Obstacle::NoQuorum(quorum) => format!(
+            "a replica needs the votes of {} of the {} masters",
+            quorum.needed(),
+            quorum.voters
+        ),
+        Obstacle::VotesRefused => "the other masters do not vote for its replicas".to_owned(),
+        Obstacle::NoReplica | Obstacle::ReplicasLost => "no replica of it is left".to_owned(),
+        Obstacle::ReplicasUnfit(replicas) => {
+            let verb = if replicas.len() == 1 { "does" } else { "do" };
+            let replicas = replicas.iter().map(|(replica, _)| name(*replica));
+            format!("{} {verb} not take over", names(&replicas.collect()))
+        }
+    }
 }
 
 /// A node whose process ends with this error whenever it is started.
@@ -248,45 +267,23 @@ impl Situation<'_> {
     }
 
     fn of_lost_masters(&self, lost: &BTreeMap<NodeId, &[SlotRange]>) -> Vec<DeadEnd> {
-        let replicas = |master: &NodeId| -> BTreeSet<String> {
-            let replicas = self
-                .state
-                .running()
-                .filter(|(_, node)| node.replica_of == Some(*master));
-            replicas.map(|(number, _)| self.name_of(number)).collect()
-        };
-        if let Some((needed, voters)) = self.missing_majority(lost) {
-            let fate = self.fate(lost.keys());
-            return vec![DeadEnd::new(format!(
-                "{fate}, and a replica needs the votes of {needed} of the {voters} masters"
-            ))];
+        let state = State::of_run(self.state);
+        let mut found = Vec::new();
+        for (id, master) in lost.keys().zip(state.lost_owners()) {
+            let Ok(Err(obstacle)) = state.takeover(master) else {
+                continue;
+            };
+            let why = no_takeover(&obstacle, |node| self.name_of(node as u16));
+            if matches!(obstacle, Obstacle::NoQuorum(_)) {
+                return vec![DeadEnd::new(format!(
+                    "{}, and {why}",
+                    self.fate(lost.keys())
+                ))];
+            }
+            let fate = self.fate(std::iter::once(id));
+            found.push(DeadEnd::new(format!("{fate}, and {why}")));
         }
-        let can_replace = |id: &NodeId| {
-            let mut running = self.state.running();
-            running.any(|(_, node)| node.replica_of == Some(*id) && node.may_stand)
-        };
-        let each = lost.keys().filter(|id| !can_replace(id)).map(|id| {
-            let (fate, replicas) = (self.fate(std::iter::once(id)), replicas(id));
-            DeadEnd::new(match replicas.is_empty() {
-                true => format!("{fate}, and no replica of it is left"),
-                false => format!("{fate}, and {} does not take over", names(&replicas)),
-            })
-        });
-        each.collect()
-    }
-
-    /// The votes that a replica needs, and the number of masters with slots, if no replica can get enough.
-    fn missing_majority(&self, lost: &BTreeMap<NodeId, &[SlotRange]>) -> Option<(u16, u16)> {
-        let reached = |node: &NodeState| {
-            let silent = node.silent.iter().filter(|it| !it.slots.is_empty());
-            node.voters.saturating_sub(silent.count() as u16)
-        };
-        let in_cluster = self.state.running().filter(|(_, node)| node.knows > 1);
-        // The table of a replica that must win counts. That of a node that was reset can lack the lost masters.
-        let is_heir = |node: &NodeState| node.replica_of.is_some_and(|it| lost.contains_key(&it));
-        let (_, best) = in_cluster.max_by_key(|(_, node)| (is_heir(node), reached(node)))?;
-        let needed = quorum(best.voters.into()) as u16;
-        (!lost.is_empty() && reached(best) < needed).then_some((needed, best.voters))
+        found
     }
 
     /// What happened to masters that are lost: `m1 and m2 lost their files`.

@@ -1,9 +1,11 @@
 //! Who may replace a failed master: the rules of the protocol as functions of a node's settings.
 //!
-//! Reports explain with them, and checkers take their limits from them. The node has its
-//! own implementation in `election.rs`.
+//! Checkers take their limits from them. The rules themselves are in `cluster_state`, and the node has its own in
+//! `election.rs`.
 
 use redrill_node::Config;
+
+use super::cluster_state::{self, Member, Quorum, Role};
 
 /// After a minority, a master refuses writes for a node-timeout, but at most this long (`CLUSTER_MAX_REJOIN_DELAY`).
 #[doc(hidden)]
@@ -16,7 +18,7 @@ pub const CRON_US: u64 = 200_000;
 /// The votes that a replica needs, if this many masters have slots (`needed_quorum` in `cluster.c`).
 #[must_use]
 pub const fn quorum(voters: usize) -> usize {
-    voters / 2 + 1
+    Quorum::of(voters).needed()
 }
 
 /// The settings of a node that decide whether and when it replaces its master.
@@ -86,10 +88,11 @@ impl Settings {
     pub const fn oldest_data_us(&self) -> Option<u64> {
         match self.validity_factor {
             0 => None,
-            factor => Some(
-                self.ping_period_us
-                    .saturating_add(self.node_timeout_us.saturating_mul(factor)),
-            ),
+            factor => Some(cluster_state::oldest_data_us(
+                self.ping_period_us,
+                self.node_timeout_us,
+                factor,
+            )),
         }
     }
 
@@ -103,19 +106,20 @@ impl Settings {
     /// (`clusterHandleSlaveFailover`); `None` if it does.
     #[must_use]
     pub fn refusal(&self, link: Link, now_us: u64) -> Option<Refusal> {
-        if !self.may_stand {
-            return Some(Refusal::NotAllowed);
-        }
-        let limit_us = self.oldest_data_us()?;
-        let mut age_us = match link {
-            Link::Up => return None,
-            Link::Never => return Some(Refusal::NeverConnected),
-            Link::LostAt(lost_us) => now_us.saturating_sub(lost_us),
-        };
-        if age_us > self.node_timeout_us {
-            age_us -= self.node_timeout_us;
-        }
-        (age_us > limit_us).then_some(Refusal::DataTooOld { age_us, limit_us })
+        let mut replica = Member::new(Role::Idle);
+        replica.settings.no_failover = Ok(!self.may_stand);
+        replica.settings.validity_factor = Ok(self.validity_factor);
+        replica.settings.node_timeout_us = Ok(self.node_timeout_us);
+        replica.settings.ping_period_us = Ok(self.ping_period_us);
+        replica.link = Ok(match link {
+            Link::Up => cluster_state::Link::Up,
+            Link::Never => cluster_state::Link::Never,
+            Link::LostAt(lost_us) => cluster_state::Link::Down {
+                for_us: Ok(now_us.saturating_sub(lost_us)),
+            },
+        });
+        // It has all facts that the rule needs.
+        replica.bar().ok()?
     }
 }
 

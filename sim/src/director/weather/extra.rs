@@ -7,7 +7,7 @@ use redrill_node::{AppendFsync, Config};
 use super::draw::hosts;
 use super::{WeatherAction, WeatherFault};
 use crate::director::fault::Effect;
-use crate::judge::succession::quorum;
+use crate::judge::cluster_state::Quorum;
 use crate::scenario::{Scenario, Selector};
 
 /// With `appendfsync everysec`, Redis postpones writes to the append-only file for this long while
@@ -88,7 +88,7 @@ pub(super) fn isolates(scenario: &Scenario, action: WeatherAction) -> bool {
         }
         other => return other.is_some(),
     };
-    let quorum = quorum(scenario.cluster.masters().count());
+    let quorum = Quorum::of(scenario.cluster.masters().count()).needed();
     let hears_too_little = |some: &BTreeSet<usize>, others: &BTreeSet<usize>| {
         let mut some = some.iter();
         some.any(|master| others.iter().filter(|it| *it != master).count() >= quorum)
