@@ -13,10 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Director;
 use super::world::World;
+use crate::judge::cluster_state::{Ending, Files};
 use crate::log::hidden_event::HiddenEvent;
 use crate::log::supervised::{Happening, Supervised};
 use crate::log::trace::{Event, FaultSource, NodeNumber, ProcessChange};
-use crate::scenario::deployment::{Address, Kind, Restart, Supervisor, Template, Volume};
+use crate::scenario::deployment::{Address, Kind, Restart, Supervisor, Template};
 use crate::scenario::words::duration_text;
 use crate::scenario::{CrashKind, NodeChange, Scenario};
 pub(super) use probes::Asked;
@@ -254,6 +255,13 @@ impl<'a> Director<'a> {
                 let wait_us = pod.next_back_off_us(self.supervisor(pod).kind, now_us);
                 let words = format!("has ended, and starts again in {}", time(wait_us));
                 self.note(now_us, node, Happening::BacksOff, words);
+                let deployment = &self.scenario.deployment;
+                let files = Files::of(deployment, Some(pod.revision.template));
+                self.change_next_start(
+                    node,
+                    deployment.next_start.new_address,
+                    !files.survive(Ending::Process),
+                );
                 Life::Waiting(now_us + wait_us)
             }
         };
@@ -269,8 +277,12 @@ impl<'a> Director<'a> {
             let is_pod = director.supervisor(pod).kind.has_kubelet();
             let unpowered_us = pod.unpowered_since_us.take().filter(|_| is_pod);
             let is_evicted = unpowered_us.is_some_and(|it| now_us - it >= EVICTED_AFTER_US);
-            let loses_files =
-                template.volume == Volume::None || is_evicted && !template.keeps_files();
+            let ended = if is_evicted {
+                Ending::Pod
+            } else {
+                Ending::Process
+            };
+            let loses_files = !Files::of_template(template).survive(ended);
             let moves = unpowered_us.is_some() && template.address == Address::New;
             director.change_next_start(node, moves, loses_files);
             pod.is_new = false;
