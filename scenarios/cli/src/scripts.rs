@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::import::Examined;
+use redrill::internal::Examined;
 
 use crate::{files, output};
 

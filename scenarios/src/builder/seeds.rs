@@ -13,7 +13,7 @@ use redrill_sim::{RunError, WorldKind, in_parallel};
 use toml::{Table, Value};
 
 use super::Drill;
-use crate::advice::repair;
+use crate::advice::repair::of_run;
 use crate::drill::InvalidDrill;
 use crate::run::RunDrillError;
 use crate::run::culprit::name_known_bugs;
@@ -160,7 +160,7 @@ impl Drill {
 
     fn add_repair(&self, summary: &mut RunSummary, scenario: &Scenario) {
         if self.tries_repairs {
-            repair::add_to(summary, &|| self.layout(&[]).ok(), scenario);
+            of_run::add_to(summary, &|| self.layout(&[]).ok(), scenario);
         }
     }
 

@@ -3,7 +3,7 @@
 mod assembly;
 pub(crate) mod assumed;
 pub(crate) mod describe;
-mod diagnostic;
+pub(crate) mod diagnostic;
 mod directives;
 mod distributions;
 pub(crate) mod expectations;
@@ -17,6 +17,7 @@ mod objectives;
 pub(crate) mod obstacles;
 pub(crate) mod operations;
 pub(crate) mod pasted_passwords;
+pub(crate) mod pod_scripts;
 mod read;
 pub mod record;
 mod resolved;

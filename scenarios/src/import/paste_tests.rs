@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use redrill_node::{NodeFlags, SavedNode};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::doubts::Doubt;
-use super::{RealCluster, former_masters};
+use crate::import::RealCluster;
+use crate::import::facts::former_masters;
+use crate::import::read::list_doubts::Doubt;
 
 struct Dice(u64);
 

@@ -1,16 +1,17 @@
 //! What an import keeps of a real cluster, and what it says about the rest.
 
+use redrill_node::{Engine, NodeId, ServerVersion};
 use redrill_sim::scenario::Scenario;
 
-use super::*;
 use crate::drill::TextStyle;
+use crate::import::*;
 
-pub(super) fn id(node: u8) -> String {
+pub(crate) fn id(node: u8) -> String {
     format!("a{node}").repeat(20)
 }
 
 /// `CLUSTER NODES` of three masters and their replicas. `flags` has further flags of some nodes.
-pub(super) fn list(flags: &[(u8, &str)]) -> String {
+pub(crate) fn list(flags: &[(u8, &str)]) -> String {
     let line = |node: u8| {
         let own = flags.iter().find(|(it, _)| *it == node);
         let own = own.map_or("", |(_, flags)| flags);
@@ -28,7 +29,7 @@ pub(super) fn list(flags: &[(u8, &str)]) -> String {
     (1..=6).map(line).collect()
 }
 
-pub(super) fn cluster(text: &str) -> RealCluster {
+pub(crate) fn cluster(text: &str) -> RealCluster {
     RealCluster::parse(text, "nodes.txt").unwrap()
 }
 
@@ -61,17 +62,17 @@ fn answering(
     cluster(text).with_answers(answers.collect())
 }
 
-pub(super) struct Made {
-    pub(super) scenario: Scenario,
+pub(crate) struct Made {
+    pub(crate) scenario: Scenario,
     /// The drill in one line, without the marks of comments.
     words: String,
-    pub(super) warnings: String,
+    pub(crate) warnings: String,
     problems: String,
 }
 
 /// Imports a cluster. The drill must be valid.
 #[track_caller]
-pub(super) fn made(cluster: &RealCluster) -> Made {
+pub(crate) fn made(cluster: &RealCluster) -> Made {
     let drill = cluster.drill("made", &[]).unwrap();
     let parsed = crate::drill::parse("made.toml", "made", &drill.text, &[]);
     let parsed = parsed.unwrap_or_else(|bad| panic!("{}", bad.render(TextStyle::default())));
@@ -96,7 +97,7 @@ impl Made {
 }
 
 #[track_caller]
-pub(super) fn says(text: &str, words: &str) {
+pub(crate) fn says(text: &str, words: &str) {
     assert!(text.contains(words), "`{words}` is not in: {text}");
 }
 

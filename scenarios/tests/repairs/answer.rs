@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill::import::Examined;
+use redrill::internal::Examined;
 use redrill::reports::diagnostics::NextStep;
 use redrill_node::NodeId;
 use toml::Table;
@@ -156,7 +156,7 @@ impl Repair {
 }
 
 /// The operator reads only what the short result shows.
-fn as_shown(repair: &redrill::import::Repair) -> Repair {
+fn as_shown(repair: &redrill::internal::Repair) -> Repair {
     let step = NextStep {
         when: repair.when.clone(),
         ..repair.advice.next_step(None)

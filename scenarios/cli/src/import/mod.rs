@@ -9,8 +9,8 @@ mod tls;
 use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
-use redrill::import::{Examined, Login, RealCluster, ZoneRule};
-use redrill::internal::{decode_text, join, read_file, read_stream};
+use redrill::import::{Login, RealCluster, ZoneRule};
+use redrill::internal::{Examined, decode_text, join, read_file, read_stream};
 use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
 use redrill::sim::limits::TEXT_MB;
 use redrill_node::ServerVersion;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
 use redrill::import::RealCluster;
-use redrill::import::material::{Material, Sorted};
+use redrill::internal::{Material, Sorted};
 use redrill::reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill::sim::limits::TEXT_MB;
 use redrill_tools::incident::{Knowledge, Logs, nodes};

@@ -1,8 +1,7 @@
 //! Adds what a running cluster, lists and replies show to what the logs show.
 
-use redrill::import::material::{Sorted, unread};
-use redrill::import::{Examined, RealCluster};
-use redrill::internal::join;
+use redrill::import::RealCluster;
+use redrill::internal::{Examined, Sorted, join, unread};
 use redrill::reports::diagnostics::{Diagnostic, Section, Severity, codes};
 use redrill::reports::rehearsal::PlacedNode;
 use redrill::sim::words::list;

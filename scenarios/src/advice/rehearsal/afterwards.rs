@@ -8,9 +8,10 @@ use redrill_reports::rehearsal::Afterwards;
 
 use super::bench::{Bench, Tested};
 use super::failures::{Failure, Subject};
-use crate::advice::apply::take_roles;
-use crate::advice::layout::{Layout, Place};
-use crate::advice::{now, placement};
+use crate::advice::repair::as_it_is;
+use crate::advice::rules::placement;
+use crate::advice::trial::apply::take_roles;
+use crate::layout::{Layout, Place};
 
 /// Each takes a few runs, and more of them would say the same. Updates and drains are always tried.
 const MOST_RISKS: usize = 3;
@@ -112,7 +113,7 @@ impl<'a> Weakened<'a> {
         } else {
             placement::of_existing(&layout)
         };
-        let remedy = change.and_then(|change| now::tried(&layout, change, None).ok());
+        let remedy = change.and_then(|change| as_it_is::tried(&layout, change, None).ok());
         Some(Risk {
             after,
             next,

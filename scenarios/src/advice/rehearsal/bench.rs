@@ -9,9 +9,9 @@ use redrill_sim::scenario::Scenario;
 
 use super::drills::drill;
 use super::failures::{Failure, Fault, Subject, usual};
-use crate::advice::layout::Layout;
 use crate::advice::trial::{NOTICED_MS, Trial};
 use crate::drill::written::NewDrill;
+use crate::layout::Layout;
 
 #[derive(Clone, Copy)]
 pub(super) struct Bench<'a> {

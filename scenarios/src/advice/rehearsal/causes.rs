@@ -9,9 +9,9 @@ use redrill_reports::rehearsal::{Effect, Stop};
 use redrill_sim::succession::quorum;
 
 use super::failures::{Failure, Fault, Subject};
-use crate::advice::layout::{Layout, Place};
-use crate::advice::settings::{locked_out, masters_without_password};
-use crate::advice::troubles::Kind;
+use crate::advice::rules::settings::{locked_out, masters_without_password};
+use crate::diagnosis::troubles::Kind;
+use crate::layout::{Layout, Place};
 
 /// The most urgent first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -13,10 +13,10 @@ use super::failures::{Fault, Subject};
 use super::plan::{Accepted, Aim};
 use super::problems::{self, Problem};
 use super::{Options, PLAN_SCRIPT, unknowns};
-use crate::advice::layout::Layout;
-use crate::advice::now::AsItIs;
+use crate::advice::repair::as_it_is::AsItIs;
 use crate::advice::trial::NOTICED_MS;
-use crate::advice::troubles::Kind;
+use crate::diagnosis::troubles::Kind;
+use crate::layout::Layout;
 
 /// What a rehearsal has found, besides its [`Rehearsal`].
 pub(super) struct Findings<'a> {

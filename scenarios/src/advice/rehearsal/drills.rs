@@ -7,12 +7,12 @@ use redrill_sim::fault::Settling;
 use toml::Value;
 
 use super::failures::{Fault, Named, Subject, kind_of_shard};
-use crate::advice::apply::limit_us;
+use crate::advice::change::durations::{replacement_us, seconds};
 use crate::advice::change::{Act, Change, Work};
-use crate::advice::layout::Layout;
-use crate::advice::pods::replacement_us;
-use crate::advice::trial::{client_name, loaded, preload, seconds};
+use crate::advice::trial::apply::limit_us;
+use crate::advice::trial::{client_name, loaded, preload};
 use crate::drill::written::{NewDrill, NewStep};
+use crate::layout::Layout;
 
 /// Clients write for this long before the fault, µs.
 const START_US: u64 = 2_000_000;

@@ -7,9 +7,9 @@ use redrill_reports::text::rough_time;
 use super::bench::{Bench, Tested};
 use super::failures::{self, Fault, Subject};
 use super::not_simulated;
-use crate::advice::layout::Layout;
-use crate::advice::repair::{NONE_FOUND, Patient};
+use crate::advice::repair::of_run::{NONE_FOUND, Patient};
 use crate::advice::trial::Trial;
+use crate::layout::Layout;
 
 /// Each takes a few runs, and more of them would say the same.
 const MOST_EMERGENCIES: usize = 6;

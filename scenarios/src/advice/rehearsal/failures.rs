@@ -7,7 +7,7 @@ use redrill_node::SlotRange;
 use redrill_reports::rehearsal::{CAREFUL_RESTART, PLAIN_RESTART};
 use redrill_sim::scenario::deployment::{Address, Owner};
 
-use crate::advice::layout::{Layout, Place};
+use crate::layout::{Layout, Place};
 
 /// Up to this number, each host or zone with several nodes runs by itself.
 const MOST_PLACES: usize = 6;

@@ -7,9 +7,9 @@ use redrill_reports::rehearsal::Runs;
 use redrill_reports::summary::{Invocation, ON_CLUSTER, explanations};
 
 use super::bench::{Bench, Tested};
-use crate::advice::layout::Layout;
 use crate::advice::trial::Trial;
 use crate::drill::written::NewDrill;
+use crate::layout::Layout;
 
 pub(super) struct Folder<'a> {
     /// Its path, for the commands.

@@ -26,18 +26,19 @@ use redrill_reports::text::counted;
 use redrill_sim::limits::RUNS;
 use redrill_sim::words::list;
 
-use crate::advice::conflicts::conflicts;
-use crate::advice::layout::Layout;
-use crate::advice::now::AsItIs;
-use crate::advice::troubles;
+use crate::advice::repair::as_it_is::AsItIs;
+use crate::diagnosis::conflicts::conflicts;
+use crate::diagnosis::troubles;
 use crate::drill::Condition;
 use crate::drill::node_patterns::ZoneRule;
 use crate::drill::units::duration_text;
+use crate::layout::Layout;
 use bench::{Bench, Tested};
 use failures::Subject;
 use folder::Folder;
-pub use limits::parse_limits;
 use plan::{Accepted, Search};
+
+pub use limits::parse_limits;
 pub use survival::Survival;
 pub(crate) use survival::survival;
 pub use ways_out::SCRIPT_STEM;

@@ -6,9 +6,9 @@ use redrill_reports::rehearsal::{Loss, Stop};
 use redrill_sim::succession::quorum;
 
 use super::causes::{Blame, Cause, Harm, Level, blame};
-use crate::advice::conflicts::conflicts;
-use crate::advice::layout::Layout;
-use crate::advice::troubles::{self, some_of};
+use crate::diagnosis::conflicts::conflicts;
+use crate::diagnosis::troubles::{self, some_of};
+use crate::layout::Layout;
 
 const KEEP_RUNNING: &str =
     "Do not patch or restart these nodes first: that deletes their data and ids.";

@@ -13,9 +13,9 @@ use super::causes::{Harm, absent};
 use super::drills::drill;
 use super::failures::{Failure, Fault, Subject, usual};
 use super::problems;
-use crate::advice::layout::Layout;
 use crate::advice::trial::Trial;
-use crate::advice::troubles::ask_for_plan;
+use crate::diagnosis::troubles::ask_for_plan;
+use crate::layout::Layout;
 
 /// A check should answer within seconds.
 const MOST_NODES: usize = 100;

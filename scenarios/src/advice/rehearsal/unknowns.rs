@@ -7,9 +7,9 @@ use redrill_reports::rehearsal::{Effect, Otherwise, UnknownFact};
 
 use super::bench::{Bench, Tested, effect};
 use super::failures::Subject;
-use crate::advice::cases::other_cases;
-use crate::advice::layout::Layout;
+use crate::advice::trial::unknown_cases::other_cases;
 use crate::drill::unknown::{Tried, Unknown};
+use crate::layout::Layout;
 
 /// For each of the results, the cases in which it is clearly different.
 pub(super) fn otherwise(

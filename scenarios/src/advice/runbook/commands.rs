@@ -9,9 +9,9 @@ use redrill_sim::scenario::{AnyAction, CrashKind, NodeChange, Scenario, Step};
 use redrill_sim::trace::FaultTargets;
 
 use super::{pods, signals};
-use crate::advice::kubectl;
-use crate::advice::shell::Shell;
-use crate::advice::step::drill_limit_s;
+use crate::advice::change::step::drill_limit_s;
+use crate::advice::script::kubectl;
+use crate::advice::script::shell::Shell;
 use crate::drill::operations::RunsIn;
 
 /// Paragraphs in Markdown.

@@ -5,11 +5,11 @@ use redrill_reports::advice::Advice;
 use redrill_sim::scenario::{Scenario, Selector, Step, StepAction, Trigger};
 
 use super::Moment;
-use crate::advice::apply::take_roles;
-use crate::advice::layout::Layout;
-use crate::advice::placement;
-use crate::advice::repair::Patient;
+use crate::advice::repair::of_run::Patient;
+use crate::advice::rules::placement;
 use crate::advice::trial::Trial;
+use crate::advice::trial::apply::take_roles;
+use crate::layout::Layout;
 
 /// Of longer drills, only the first steps are examined.
 const MOST_STEPS: usize = 30;

@@ -18,17 +18,16 @@ use std::sync::OnceLock;
 use redrill_reports::escape::markdown;
 use redrill_reports::lead::Spread;
 use redrill_reports::measures::Measures;
-use redrill_reports::summary::{Assessment, Issue};
-use redrill_reports::summary::{Invocation, command_line};
+use redrill_reports::summary::{Assessment, Invocation, Issue, command_line};
 use redrill_reports::text::rough_time;
 use redrill_sim::scenario::{Scenario, Selector, StepAction, Trigger};
 use redrill_sim::trace::{Event, FaultTargets, Phase, Trace};
 use redrill_sim::{RunError, in_parallel};
 
-use crate::advice::layout::Layout;
-use crate::advice::shell::Shell;
+use crate::advice::script::shell::Shell;
 use crate::advice::trial::Trial;
 use crate::drill::operations::RunsIn;
+use crate::layout::Layout;
 use commands::{Action, code};
 use hazards::{Course, WayOut, with_old_data};
 
@@ -227,7 +226,7 @@ fn before(layout: &Layout, shell: &Shell<'_>) -> String {
         text += "The drill has no addresses, so these are those of a cluster on one machine. Add `--cluster` with a file from `redrill import`.\n\n";
     }
     text.extend(
-        crate::advice::troubles::sentences(layout)
+        crate::diagnosis::troubles::sentences(layout)
             .iter()
             .map(|it| format!("**{}**\n\n", markdown(it))),
     );

@@ -5,8 +5,8 @@ use redrill_sim::scenario::deployment::Supervisor;
 use redrill_sim::scenario::{NodeChange, Scenario, Selector};
 
 use super::commands::code;
-use crate::advice::kubectl;
-use crate::advice::shell::{Shell, quoted};
+use crate::advice::script::kubectl;
+use crate::advice::script::shell::{Shell, quoted};
 
 /// The sets of these nodes, each with its pods among them.
 fn by_set<'a>(shell: &Shell<'a>, nodes: &[usize]) -> Vec<(&'a Supervisor, Vec<String>)> {

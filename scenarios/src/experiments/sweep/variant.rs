@@ -5,7 +5,7 @@
 
 use redrill_sim::scenario::{Scenario, Trigger};
 
-use crate::advice::trial::seconds;
+use crate::advice::change::durations::seconds;
 use crate::drill::{InvalidDrill, ParsedDrill, duration};
 
 /// Parses the drill with these overrides.

@@ -19,10 +19,11 @@ use redrill_sim::trace::Phase;
 use toml::{Table, Value as Toml};
 
 use super::early_end::{Awaited, EarlyEnd};
-use crate::advice::layout::{Layout, Place};
-use crate::advice::trial::{client_name, seconds};
+use crate::advice::change::durations::seconds;
+use crate::advice::trial::client_name;
 use crate::drill::written::{NewDrill, NewStep};
 use crate::experiments::breaking_point::{BreakingPoint, first_reaction};
+use crate::layout::{Layout, Place};
 use crate::run::finished::FinishedRun;
 use crate::run::judge::judge;
 

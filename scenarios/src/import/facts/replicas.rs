@@ -2,11 +2,11 @@
 
 use redrill_node::SavedNode;
 
-use super::Fact;
-use crate::import::RealCluster;
+use super::real_cluster::RealCluster;
+use super::settings::Fact;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(in crate::import) enum ReplicaData {
+pub(crate) enum ReplicaData {
     InSync,
     /// Its link is down, and it may have old data.
     Old,
@@ -18,7 +18,7 @@ pub(in crate::import) enum ReplicaData {
 }
 
 impl RealCluster {
-    pub(in crate::import) fn data_of(&self, replica: &SavedNode) -> ReplicaData {
+    pub(crate) fn data_of(&self, replica: &SavedNode) -> ReplicaData {
         let answers = self.answers.get(&replica.id);
         let of_master = replica
             .replica_of

@@ -5,11 +5,11 @@
 
 use indexmap::IndexMap;
 
-use crate::advice::act::{Act, Work};
+use crate::advice::change::act::{Act, Work};
+use crate::advice::change::pod_act::PodAct;
+use crate::advice::change::step::{Fact, Word, words_with};
 use crate::advice::change::{Change, Task};
-use crate::advice::layout::Layout;
-use crate::advice::pods::PodAct;
-use crate::advice::step::{Fact, Word, words_with};
+use crate::layout::Layout;
 
 /// The master of each replica that is in sync.
 struct Masters(IndexMap<String, String>);

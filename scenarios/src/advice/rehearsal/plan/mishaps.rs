@@ -7,13 +7,13 @@ use std::mem::{Discriminant, discriminant};
 
 use redrill_sim::fault::Settling;
 
-use crate::advice::act::{Act, Kept};
+use crate::advice::change::act::{Act, Kept};
 use crate::advice::change::first_step;
-use crate::advice::layout::Layout;
-use crate::advice::script::{Stage, label};
-use crate::advice::step::{self, Action, Step};
+use crate::advice::change::step::{self, Action, Step};
+use crate::advice::script::plan::{Stage, label};
 use crate::advice::trial::{loaded, preload};
 use crate::drill::written::{NewDrill, NewStep};
+use crate::layout::Layout;
 
 /// A fault after a step. No later step runs, as if the script had noticed it.
 pub(super) struct Mishap {

@@ -17,12 +17,12 @@ use redrill_reports::rehearsal::{Emergency, Loss, Plan, Risk};
 use super::bench::{Bench, Tested};
 use super::failures::{Failure, Subject};
 use super::folder::Folder;
-use crate::advice::apply::{Application, Applied};
 use crate::advice::change::Change;
-use crate::advice::layout::Layout;
-use crate::advice::now::{self, AsItIs, Remedy};
-use crate::advice::script::{self, Stage};
-use crate::advice::{next_start, placement, returns, settings};
+use crate::advice::repair::as_it_is::{self, AsItIs, Remedy};
+use crate::advice::rules::{next_start, placement, returns, settings};
+use crate::advice::script::plan::{self, Stage};
+use crate::advice::trial::apply::{Application, Applied};
+use crate::layout::Layout;
 
 /// Of the failures that a change helps with, the rest is counted.
 const MOST_NAMED: usize = 3;
@@ -176,8 +176,8 @@ impl<'a> Search<'a> {
         }));
         self.mend(Aim::Return, returns::bring_back(&self.layout));
         self.mend(Aim::Login, settings::masterauth(&self.layout));
-        self.mend(Aim::Sync, now::reconnect(&self.layout));
-        self.mend(Aim::Slots, now::close_slots(&self.layout));
+        self.mend(Aim::Sync, as_it_is::reconnect(&self.layout));
+        self.mend(Aim::Slots, as_it_is::close_slots(&self.layout));
         true
     }
 
@@ -185,7 +185,7 @@ impl<'a> Search<'a> {
         let Some(change) = change else {
             return;
         };
-        match now::tried(&self.layout, change.clone(), None) {
+        match as_it_is::tried(&self.layout, change.clone(), None) {
             Ok(remedy) => self.accept(aim, remedy, Vec::new(), None),
             Err(why) => self.reject(&change, &why),
         }
@@ -336,7 +336,7 @@ impl<'a> Search<'a> {
                 .map(|accepted| accepted.advice.clone())
                 .collect(),
             risks,
-            script: Some(script::write(whole, &self.stages()).map_err(|error| error.to_string())?),
+            script: Some(plan::write(whole, &self.stages()).map_err(|error| error.to_string())?),
             ..Plan::default()
         })
     }

@@ -3,13 +3,13 @@
 //! Each patch replaces all pods, so we want only one. Its parts are therefore chosen first, on a cluster that simply has
 //! them, and only the whole is applied.
 
-use super::super::bench::Tested;
-use super::super::failures::{self, Subject};
 use super::{Aim, Search, gain};
-use crate::advice::apply::{self, Application};
 use crate::advice::change::Change;
-use crate::advice::placement;
-use crate::advice::pods::rules::{self, Part};
+use crate::advice::rehearsal::bench::Tested;
+use crate::advice::rehearsal::failures::{self, Subject};
+use crate::advice::rules::placement;
+use crate::advice::rules::pods::{self, Part};
+use crate::advice::trial::apply::{self, Application};
 
 impl Search<'_> {
     pub(super) fn move_to_volumes(&mut self) -> Result<(), String> {
@@ -26,7 +26,7 @@ impl Search<'_> {
                 .deployment
                 .stateful_sets()
                 .find(|it| it.name == name);
-            let Some(change) = set.and_then(|it| rules::move_to_volumes(&layout, it)) else {
+            let Some(change) = set.and_then(|it| pods::move_to_volumes(&layout, it)) else {
                 continue;
             };
             whole = whole.then(&change);
@@ -49,8 +49,8 @@ impl Search<'_> {
                 Part::Startup | Part::PatientLiveness | Part::Spread => it.has_stop_by_probe(),
             };
             let with = [&parts[..], &[part]].concat();
-            let is_new = rules::patch(&self.layout, &[part], false).is_some();
-            let Some(change) = rules::patch(&self.layout, &with, false)
+            let is_new = pods::patch(&self.layout, &[part], false).is_some();
+            let Some(change) = pods::patch(&self.layout, &with, false)
                 .filter(|_| is_new && best.iter().any(has_cause))
             else {
                 continue;
@@ -70,7 +70,7 @@ impl Search<'_> {
             return Ok(());
         }
         let mut tried = Vec::new();
-        for budget in rules::budgets(&self.layout) {
+        for budget in pods::budgets(&self.layout) {
             let layout = apply::as_if(&self.layout, &budget)?;
             let mut drains = failures::usual(&layout);
             drains.retain(|it| *it.subject() == Subject::Drain);
@@ -123,7 +123,7 @@ impl Search<'_> {
     /// The short way, if its rolling update does no harm. Otherwise the long one, which says what the short one costs.
     fn safest_patch(&self, parts: &[Part]) -> Result<Option<Change>, String> {
         let [Some(plain), Some(mut gentle)] =
-            [false, true].map(|it| rules::patch(&self.layout, parts, it))
+            [false, true].map(|it| pods::patch(&self.layout, parts, it))
         else {
             return Ok(None);
         };

@@ -5,13 +5,13 @@
 use indexmap::IndexMap;
 use redrill_reports::rehearsal::{Effect, Loss, Risk, Stop, Window};
 
-use super::super::bench::{Bench, Tested, effect};
-use super::super::folder::Folder;
 use super::mishaps::{self, Fault, Mishap};
-use crate::advice::layout::Layout;
-use crate::advice::script::Stage;
+use crate::advice::rehearsal::bench::{Bench, Tested, effect};
+use crate::advice::rehearsal::folder::Folder;
+use crate::advice::script::plan::Stage;
 use crate::advice::trial::Trial;
 use crate::drill::written::NewDrill;
+use crate::layout::Layout;
 
 /// So many runs start together, whatever the number of threads is.
 const BATCH: usize = 4;

@@ -1,0 +1,152 @@
+//! What an operator does, in order, and the steps of a drill that do the same.
+
+pub(crate) mod act;
+pub(crate) mod durations;
+pub(crate) mod guard;
+pub(crate) mod pod_act;
+pub(crate) mod step;
+
+use redrill_node::{SlotRange, SlotSet};
+
+use crate::drill::written::NewStep;
+use step::{Step, Word, words_with};
+
+pub(crate) use crate::advice::change::act::{Act, Work};
+
+/// Nodes are named, because their numbers change with their roles.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(crate) struct Change {
+    /// What to do, as a sentence without its full stop.
+    pub(crate) title: String,
+    /// What the reader must check or accept first, because no run can know it.
+    pub(crate) cautions: Vec<String>,
+    /// How it works. Unlike cautions, a short result leaves these out.
+    pub(crate) remarks: Vec<String>,
+    pub(crate) tasks: Vec<Task>,
+    /// The directives whose running values it gives to the next start.
+    pub(crate) keeps: Vec<&'static str>,
+}
+
+/// All acts for one node, then for the next one.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Task {
+    pub(crate) nodes: Vec<String>,
+    pub(crate) acts: Vec<Act>,
+}
+
+pub(crate) fn meet(node: &str) -> Act {
+    Act::Send(words_with("CLUSTER MEET", Word::Address(node.to_owned())))
+}
+
+/// It waits, so that `then` counts from the end of each later step.
+pub(crate) fn first_step(any_running: &str) -> NewStep {
+    NewStep::new("poll", "PING")
+        .set("on", any_running)
+        .set("until", "PONG")
+}
+
+impl Change {
+    pub(crate) fn new(title: impl Into<String>) -> Self {
+        Self {
+            title: title.into(),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn on(&mut self, node: &str, acts: impl IntoIterator<Item = Act>) {
+        self.on_each([node], acts);
+    }
+
+    pub(crate) fn on_each<'a>(
+        &mut self,
+        nodes: impl IntoIterator<Item = &'a str>,
+        acts: impl IntoIterator<Item = Act>,
+    ) {
+        let nodes = Vec::from_iter(nodes.into_iter().map(str::to_owned));
+        let acts = acts.into_iter().collect();
+        self.tasks
+            .extend((!nodes.is_empty()).then_some(Task { nodes, acts }));
+    }
+
+    /// This change, and then another one.
+    pub(crate) fn then(&self, next: &Self) -> Self {
+        let title = match self.tasks.is_empty() {
+            true => next.title.clone(),
+            false => format!("{}. {}", self.title, next.title),
+        };
+        Self {
+            title,
+            cautions: [&self.cautions[..], &next.cautions].concat(),
+            remarks: [&self.remarks[..], &next.remarks].concat(),
+            tasks: [&self.tasks[..], &next.tasks].concat(),
+            keeps: [&self.keeps[..], &next.keeps].concat(),
+        }
+    }
+
+    /// Whether it assumes another cause than the one that the drill of the cluster has.
+    pub(crate) fn has_guess(&self) -> bool {
+        self.acts().any(|it| *it.1 == Act::ByHand(Work::Find))
+    }
+
+    /// Each act with its node, in order.
+    pub(crate) fn acts(&self) -> impl Iterator<Item = (&str, &Act)> {
+        let nodes = self
+            .tasks
+            .iter()
+            .flat_map(|task| task.nodes.iter().map(move |node| (node, task)));
+        nodes.flat_map(|(node, task)| task.acts.iter().map(move |act| (node.as_str(), act)))
+    }
+
+    pub(crate) fn all_steps(&self) -> Vec<Step> {
+        self.acts()
+            .flat_map(|(node, act)| act.steps(node))
+            .collect()
+    }
+
+    pub(crate) fn needs_config(&self) -> bool {
+        self.all_steps()
+            .iter()
+            .any(|step| step.words().contains(&Word::Config))
+    }
+
+    /// The steps of a drill. The first one gets no time here. The last one waits until the cluster has settled, which ends
+    /// the drill.
+    pub(crate) fn steps(&self, any_running: &str) -> (NewStep, Vec<NewStep>) {
+        let mut steps = step::in_drill(&self.all_steps());
+        steps.push(NewStep::new("wait", "settled").set("then", "0s"));
+        (first_step(any_running), steps)
+    }
+
+    /// Ends the migration of the `open` slots of a target, from each of the `owners` that has some. A target that `is_down`
+    /// knows no owner of a slot and would refuse the keys, so it is told the owner first.
+    pub(crate) fn import<'a>(
+        &mut self,
+        (target, is_down): (&str, bool),
+        open: &[SlotRange],
+        owners: impl Iterator<Item = (&'a str, &'a [SlotRange])>,
+    ) {
+        let open: SlotSet = open.iter().collect();
+        for (source, owned) in owners {
+            let owned = owned.iter().flat_map(|it| it.first..=it.last);
+            let moving = Vec::from_iter(owned.filter(|it| open.contains(*it)));
+            if moving.is_empty() {
+                continue;
+            }
+            let slots = SlotSet::from_iter(moving).ranges();
+            if is_down {
+                let tell = |slot| {
+                    Act::Send(words_with(
+                        &format!("CLUSTER SETSLOT {slot} NODE"),
+                        Word::Id(source.to_owned()),
+                    ))
+                };
+                self.on(
+                    target,
+                    slots.iter().flat_map(|it| it.first..=it.last).map(tell),
+                );
+            }
+            let from = source.to_owned();
+            self.on(target, [Act::Import { slots, from }]);
+        }
+    }
+}

@@ -1,0 +1,407 @@
+//! One step of an operator: conditions before, an action, conditions after, and a time limit.
+//!
+//! A drill, the lines to paste and `plan.sh` are three forms of the same steps. A drill can only wait for a text in a
+//! reply, so it lacks the few conditions that need a pattern. These guard against a cluster that differs from ours.
+
+use redrill_node::{NodeId, SlotRange};
+use redrill_sim::scenario::Scenario;
+
+use super::act::Work;
+use super::durations::{copy_us, gossip_s, replacement_us};
+use super::guard::Guard;
+use super::pod_act::PodAct;
+use crate::drill::written::NewStep;
+
+/// The size of a shard is often unknown, and people need time too.
+const LEAST_LONG_WAIT_S: u64 = 600;
+const LEAST_SHORT_WAIT_S: u64 = 30;
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Step {
+    pub(crate) node: String,
+    pub(crate) before: Vec<Check>,
+    pub(crate) action: Action,
+    /// If there are some and they hold already, the step is done.
+    pub(crate) after: Vec<Check>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Action {
+    None,
+    /// The reply must be `OK`.
+    Send(Vec<Word>),
+    /// The same, if a refusal does no harm.
+    Try(Vec<Word>),
+    Sleep {
+        seconds: u64,
+    },
+    Import {
+        slots: Vec<SlotRange>,
+        from: String,
+    },
+    Pod(PodAct),
+    ByHand(Work),
+}
+
+/// A word of a command.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Word {
+    Text(String),
+    /// `CONFIG`, which a site can rename.
+    Config,
+    Id(String),
+    /// The id that a node had at the start. With `id`, another node has taken its name.
+    OldId {
+        name: String,
+        id: Option<NodeId>,
+    },
+    /// IP address and ports, as `CLUSTER MEET` takes them.
+    Address(String),
+    /// Quoted as in a drill. It must be the last word, which `redis-cli -x` reads from its input.
+    Password(String),
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Check {
+    pub(crate) node: String,
+    pub(crate) fact: Fact,
+}
+
+/// What can be asked of a node.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Fact {
+    Answers,
+    /// It may still load its data.
+    Runs,
+    IsMaster,
+    InSync,
+    Serves,
+    /// It knows no other node, so `CLUSTER MEET` cannot join two clusters.
+    IsAlone,
+    Knows(String),
+    /// It is a replica of this node.
+    Follows(String),
+    Forgot(Word),
+    Setting {
+        name: &'static str,
+        value: String,
+    },
+    AofIsOn,
+    /// No rewrite is due, runs or has failed. That is also true without an append-only file.
+    AofIsWritten,
+    Guard(Guard),
+    /// This node has about as many keys, from the same replication stream. So they are not the last copy.
+    CopiedBy(String),
+    /// The same without the stream, for a replica that is out of sync.
+    KeysAreOn(String),
+    /// No other node that it reaches owns the range that begins with this slot.
+    OwnerIsGone(u16),
+    NoOpenSlots,
+    PodIsReady,
+}
+
+/// A command that only reads, and what its reply must have.
+pub(crate) struct Query {
+    pub(crate) command: Vec<Word>,
+    pub(crate) wanted: Wanted,
+}
+
+pub(crate) enum Wanted {
+    Part(Word),
+    Line(String),
+    /// For `grep -E`.
+    Pattern(String),
+}
+
+/// The words of a command without quotes.
+pub(crate) fn words(command: &str) -> Vec<Word> {
+    command.split(' ').map(Word::text).collect()
+}
+
+pub(crate) fn words_with(command: &str, last: Word) -> Vec<Word> {
+    words(command).into_iter().chain([last]).collect()
+}
+
+pub(crate) fn config(rest: &[&str]) -> Vec<Word> {
+    let rest = rest.iter().copied().map(Word::text);
+    [Word::Config].into_iter().chain(rest).collect()
+}
+
+impl Word {
+    pub(crate) fn text(text: &str) -> Self {
+        Self::Text(text.to_owned())
+    }
+
+    /// The node whose present id or address it is.
+    pub(crate) fn node(&self) -> Option<&str> {
+        match self {
+            Self::Id(name) | Self::Address(name) => Some(name),
+            Self::Text(_) | Self::Config | Self::OldId { .. } | Self::Password(_) => None,
+        }
+    }
+
+    pub(crate) fn in_drill(&self) -> String {
+        match self {
+            Self::Text(text) if text.is_empty() || text.contains(' ') => format!("\"{text}\""),
+            Self::Text(text) | Self::Password(text) => text.clone(),
+            Self::Config => "CONFIG".to_owned(),
+            Self::OldId { id: Some(id), .. } => id.to_string(),
+            Self::Id(name) | Self::OldId { name, id: None } => format!("{{id:{name}}}"),
+            Self::Address(name) => format!("{{address:{name}}}"),
+        }
+    }
+}
+
+fn drill_command(command: &[Word]) -> String {
+    let words: Vec<_> = command.iter().map(Word::in_drill).collect();
+    words.join(" ")
+}
+
+impl Fact {
+    pub(crate) fn on(self, node: &str) -> Check {
+        Check {
+            node: node.to_owned(),
+            fact: self,
+        }
+    }
+
+    /// Empty for the facts that no single reply shows.
+    pub(crate) fn queries(&self) -> Vec<Query> {
+        let query = |command, wanted| vec![Query { command, wanted }];
+        let has = |command, text| query(words(command), Wanted::Part(Word::text(text)));
+        let in_table = |pattern| query(words("CLUSTER NODES"), Wanted::Pattern(pattern));
+        match self {
+            Self::Answers => has("PING", "PONG"),
+            Self::Runs => query(
+                words("PING"),
+                Wanted::Pattern("^(PONG|LOADING|MASTERDOWN)".to_owned()),
+            ),
+            Self::IsMaster => has("INFO replication", "role:master"),
+            Self::InSync => has("INFO replication", "master_link_status:up"),
+            Self::Serves => has("CLUSTER INFO", "cluster_state:ok"),
+            Self::IsAlone => query(
+                words("CLUSTER INFO"),
+                Wanted::Line("cluster_known_nodes:1".to_owned()),
+            ),
+            Self::Knows(other) => query(
+                words("CLUSTER NODES"),
+                Wanted::Part(Word::Id(other.clone())),
+            ),
+            Self::Follows(master) => query(
+                words_with("CLUSTER REPLICAS", Word::Id(master.clone())),
+                Wanted::Part(Word::text("myself")),
+            ),
+            Self::Forgot(id) => query(
+                words_with("CLUSTER REPLICAS", id.clone()),
+                Wanted::Pattern("Unknown node".to_owned()),
+            ),
+            Self::Setting { name, value } => {
+                query(config(&["GET", name]), Wanted::Line(value.clone()))
+            }
+            Self::AofIsOn => has("INFO persistence", "aof_enabled:1"),
+            Self::AofIsWritten => [
+                "aof_rewrite_scheduled:0",
+                "aof_rewrite_in_progress:0",
+                "aof_last_bgrewrite_status:ok",
+            ]
+            .into_iter()
+            .flat_map(|line| has("INFO persistence", line))
+            .collect(),
+            Self::OwnerIsGone(slot) => {
+                in_table(format!("((myself|,fail).* |dis)connected.* {slot}(-| |$)"))
+            }
+            Self::NoOpenSlots => in_table("myself[^[]*$".to_owned()),
+            Self::Guard(_) | Self::CopiedBy(_) | Self::KeysAreOn(_) | Self::PodIsReady => {
+                Vec::new()
+            }
+        }
+    }
+
+    /// The other node that must have the keys.
+    pub(crate) fn holder(&self) -> Option<&str> {
+        if let Self::CopiedBy(holder) | Self::KeysAreOn(holder) = self {
+            Some(holder)
+        } else {
+            None
+        }
+    }
+
+    /// Whether a wait for it grows with the data.
+    const fn is_slow(&self) -> bool {
+        matches!(self, Self::InSync | Self::AofIsWritten | Self::PodIsReady)
+    }
+}
+
+impl Check {
+    fn polls(&self) -> impl Iterator<Item = NewStep> {
+        self.fact.queries().into_iter().filter_map(|query| {
+            let until = match query.wanted {
+                Wanted::Part(word) => word.in_drill(),
+                Wanted::Line(line) => line,
+                Wanted::Pattern(_) => return None,
+            };
+            let poll = NewStep::new("poll", drill_command(&query.command));
+            Some(poll.set("on", self.node.as_str()).set("until", until))
+        })
+    }
+}
+
+impl Action {
+    /// Empty if it sends none.
+    pub(crate) fn command(&self) -> &[Word] {
+        match self {
+            Self::Send(command) | Self::Try(command) => command,
+            Self::None
+            | Self::Sleep { .. }
+            | Self::Import { .. }
+            | Self::Pod(_)
+            | Self::ByHand(_) => &[],
+        }
+    }
+
+    fn in_drill(&self, node: &str) -> Vec<NewStep> {
+        let run = |command| NewStep::new("run", drill_command(command)).set("on", node);
+        match self {
+            Self::None | Self::Sleep { .. } => Vec::new(),
+            Self::Send(command) => vec![run(command)],
+            Self::Try(command) => vec![run(command).set("optional", true)],
+            Self::Import { slots, from } => {
+                let slots: Vec<_> = slots.iter().map(ToString::to_string).collect();
+                let mut keys = toml::Table::new();
+                keys.insert("slots".to_owned(), slots.into());
+                keys.insert("from".to_owned(), from.as_str().into());
+                keys.insert("to".to_owned(), node.into());
+                vec![NewStep::new("move-slots", keys)]
+            }
+            Self::Pod(act) => act.step(node).into_iter().collect(),
+            Self::ByHand(work) => work.in_drill(node),
+        }
+    }
+}
+
+impl Step {
+    pub(crate) fn new(node: &str, action: Action) -> Self {
+        Self {
+            node: node.to_owned(),
+            before: Vec::new(),
+            action,
+            after: Vec::new(),
+        }
+    }
+
+    /// Adds conditions before, on its own node.
+    pub(crate) fn only_if(mut self, facts: impl IntoIterator<Item = Fact>) -> Self {
+        self.before
+            .extend(facts.into_iter().map(|fact| fact.on(&self.node)));
+        self
+    }
+
+    /// Adds conditions after, on its own node.
+    pub(crate) fn until(mut self, facts: impl IntoIterator<Item = Fact>) -> Self {
+        self.after
+            .extend(facts.into_iter().map(|fact| fact.on(&self.node)));
+        self
+    }
+
+    pub(crate) fn checks(&self) -> impl Iterator<Item = &Check> {
+        self.before.iter().chain(&self.after)
+    }
+
+    pub(crate) fn guards(&self) -> impl Iterator<Item = &Guard> {
+        self.checks().filter_map(|check| {
+            let Fact::Guard(guard) = &check.fact else {
+                return None;
+            };
+            Some(guard)
+        })
+    }
+
+    /// The words of its action and its queries.
+    pub(crate) fn words(&self) -> Vec<Word> {
+        let queries = self.checks().flat_map(|check| check.fact.queries());
+        let asked = queries.flat_map(|query| query.command);
+        self.action.command().iter().cloned().chain(asked).collect()
+    }
+
+    /// Its own node, and then the others that it asks or names.
+    pub(crate) fn nodes(&self) -> indexmap::IndexSet<String> {
+        let asked = self.checks().map(|check| check.node.clone());
+        let compared = self.guards().filter_map(Guard::other_node);
+        let words = self.words();
+        let named = words.iter().filter_map(Word::node).map(str::to_owned);
+        let holders = self.checks().filter_map(|check| check.fact.holder());
+        [self.node.clone()]
+            .into_iter()
+            .chain(named)
+            .chain(asked)
+            .chain(compared.map(str::to_owned))
+            .chain(holders.map(str::to_owned))
+            .collect()
+    }
+
+    /// The longest time that it needs in a simulation in which nothing goes wrong.
+    pub(crate) fn longest_us(&self, scenario: &Scenario) -> u64 {
+        const SECOND_US: u64 = 1_000_000;
+        let action_us = match &self.action {
+            Action::None => 0,
+            Action::Send(_) | Action::Try(_) => SECOND_US,
+            Action::Sleep { seconds } => seconds * SECOND_US,
+            Action::Import { slots, .. } => slots
+                .iter()
+                .map(|range| range.count() as u64 * 100_000)
+                .sum(),
+            Action::ByHand(_) => copy_us(scenario),
+            Action::Pod(act) => act.pods(scenario) * replacement_us(scenario),
+        };
+        let wait_us = |check: &Check| {
+            if check.fact.is_slow() {
+                copy_us(scenario)
+            } else {
+                SECOND_US
+            }
+        };
+        action_us + self.checks().map(wait_us).sum::<u64>()
+    }
+
+    /// The time limit on a real cluster, for its action and for each of its two waits.
+    pub(crate) fn limit_s(&self, scenario: &Scenario) -> u64 {
+        let is_slow = matches!(
+            self.action,
+            Action::Import { .. } | Action::Pod(_) | Action::ByHand(_)
+        ) || self.after.iter().any(|check| {
+            check.fact.is_slow() || matches!(check.fact, Fact::Answers | Fact::Serves)
+        });
+        if is_slow {
+            LEAST_LONG_WAIT_S.max(2 * self.longest_us(scenario).div_ceil(1_000_000))
+        } else {
+            short_limit_s(scenario)
+        }
+    }
+}
+
+/// For a wait of a runbook. All runs have ended it within the drill.
+pub(crate) fn drill_limit_s(scenario: &Scenario) -> u64 {
+    LEAST_LONG_WAIT_S.max(scenario.duration_us.div_ceil(1_000_000))
+}
+
+/// For what needs only gossip. A failed election is repeated after four node-timeouts.
+pub(crate) fn short_limit_s(scenario: &Scenario) -> u64 {
+    LEAST_SHORT_WAIT_S + 4 * gossip_s(scenario)
+}
+
+/// The steps of a drill, each after the one before is done.
+pub(crate) fn in_drill(steps: &[Step]) -> Vec<NewStep> {
+    let mut written = Vec::new();
+    let mut sleep_s = 0;
+    for step in steps {
+        if let Action::Sleep { seconds } = step.action {
+            sleep_s += seconds;
+        }
+        let before = step.before.iter().flat_map(Check::polls);
+        let after = step.after.iter().flat_map(Check::polls);
+        for next in before.chain(step.action.in_drill(&step.node)).chain(after) {
+            written.push(next.set("then", format!("{}s", std::mem::take(&mut sleep_s))));
+        }
+    }
+    written
+}

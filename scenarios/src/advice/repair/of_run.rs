@@ -1,0 +1,249 @@
+//! Finds the commands that get a cluster out of a dead end: the run is repeated with them at its end.
+//!
+//! One repair can uncover the next problem. After a takeover, for example, the new master lacks replicas. So we go on
+//! from the state that the last run has left, and keep the first proposal that makes it better.
+
+use redrill_node::{SlotRange, SlotSet};
+use redrill_reports::advice::Advice;
+use redrill_reports::summary::RunSummary;
+use redrill_sim::client::Logins;
+use redrill_sim::dead_ends::{unserved, unwritable};
+use redrill_sim::scenario::{Scenario, Trigger};
+use redrill_sim::state::ClusterState;
+
+use crate::advice::change::Change;
+use crate::advice::rules::dead_ends::Situation;
+use crate::advice::rules::promotions::Hints;
+use crate::advice::trial::apply::limit_us;
+use crate::advice::trial::{Seen, Trial};
+use crate::drill::written::NewDrill;
+use crate::layout::Layout;
+
+const MOST_ROUNDS: usize = 4;
+
+pub(crate) const NONE_FOUND: &str = "redrill found no commands that repair this";
+
+/// Each try is a whole run, which takes minutes above this size.
+pub(crate) const MOST_NODES: usize = 200;
+
+/// A run that may need a repair.
+#[derive(Clone, Copy)]
+pub(crate) struct Patient<'a> {
+    pub(crate) layout: &'a Layout,
+    pub(crate) scenario: &'a Scenario,
+    pub(crate) seed: u64,
+    /// Whether the repair comes after all faults are undone. Otherwise the nodes that are down stay so.
+    pub(crate) after_healing: bool,
+}
+
+pub(crate) struct Repair {
+    pub(crate) change: Change,
+    /// The run with it.
+    pub(crate) trial: Trial,
+}
+
+/// Less is better, and the first field counts most.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Harm {
+    unserved: usize,
+    unwritable: usize,
+    /// Slots that no running node has. With full coverage, only this shows that the first of two repairs has helped.
+    ownerless: usize,
+    problems: usize,
+}
+
+impl Patient<'_> {
+    fn state<'t>(&self, seen: &'t Seen) -> &'t ClusterState {
+        if self.after_healing {
+            &seen.healed
+        } else {
+            &seen.at_end
+        }
+    }
+
+    fn harm(&self, trial: &Trial) -> Option<Harm> {
+        let (seen, aftermath) = (trial.seen.as_ref()?, trial.aftermath()?);
+        let count = |ranges: Vec<SlotRange>| ranges.iter().map(|it| it.count()).sum();
+        let problems = if self.after_healing {
+            &aftermath.problems
+        } else {
+            &aftermath.at_end
+        };
+        let state = self.state(seen);
+        let owned = state.running().flat_map(|it| &it.1.slots).collect();
+        let mut ownerless: SlotSet = seen.nodes.iter().flat_map(|it| &it.slots).collect();
+        ownerless.remove_all(&owned);
+        Some(Harm {
+            unserved: count(unserved(state, &seen.nodes)),
+            unwritable: count(unwritable(state, &seen.nodes)),
+            ownerless: count(ownerless.ranges()),
+            problems: problems.len(),
+        })
+    }
+
+    /// The run with a change at its end; `None` if a command of it was refused, or a wait did not end.
+    pub(crate) fn try_out(&self, change: &Change, before: &Seen) -> Option<Trial> {
+        let running = self.state(before).running().next()?.0;
+        let (first, steps) = change.steps(self.layout.name(running.into()));
+        let drill = steps
+            .into_iter()
+            .fold(NewDrill::new().step(first.at("0s")), NewDrill::step);
+        let mut steps = self.layout.scenario_of("repair", &drill).ok()?.steps;
+        steps.retain(|it| it.trigger != Trigger::Before);
+        let within_us = limit_us(self.scenario, change);
+        steps.first_mut()?.trigger = Trigger::Repair {
+            after_healing: self.after_healing,
+            within_us,
+        };
+        let mut scenario = self.scenario.clone();
+        scenario.steps.append(&mut steps);
+        let trial = Trial::run(&scenario, self.seed).ok()?;
+        trial.seen.as_ref()?.obstacle.is_none().then_some(trial)
+    }
+
+    /// `sick` is the run without a repair. `None` if it needs none, or if no commands give all slots a master again.
+    pub(crate) fn repair(&self, sick: &Trial) -> Option<Repair> {
+        self.repair_with(sick, &Hints::default())
+    }
+
+    pub(crate) fn repair_with(&self, sick: &Trial, hints: &Hints) -> Option<Repair> {
+        let before = sick
+            .seen
+            .as_ref()
+            .filter(|it| it.nodes.len() <= MOST_NODES)?;
+        let mut best = Repair {
+            change: Change::default(),
+            trial: sick.clone(),
+        };
+        let logins = Logins::of(self.scenario);
+        for _ in 0..MOST_ROUNDS {
+            let (seen, harm) = (best.trial.seen.as_ref()?, self.harm(&best.trial)?);
+            let situation = Situation {
+                layout: self.layout,
+                state: self.state(seen),
+                infos: &seen.nodes,
+                passwords: logins.passwords(),
+                hints,
+            };
+            let mut proposals = situation
+                .proposals(self.after_healing)
+                .into_iter()
+                .take_while(|_| harm != Harm::default());
+            let better = proposals.find_map(|next| {
+                let change = best.change.then(&next);
+                let trial = self.try_out(&change, before)?;
+                let is_safe = trial.summary.violations.len() <= sick.summary.violations.len();
+                (is_safe && self.harm(&trial)? < harm).then_some(Repair { change, trial })
+            });
+            let Some(better) = better else { break };
+            best = better;
+        }
+        (!best.change.tasks.is_empty() && self.harm(&best.trial)?.unwritable == 0).then_some(best)
+    }
+
+    /// The commands for people.
+    pub(crate) fn advice(&self, change: &Change, trial: &Trial) -> Advice {
+        let mut shell = self.layout.shell();
+        if let Some(seen) = &trial.seen {
+            let running = self
+                .state(seen)
+                .running()
+                .map(|(node, now)| (&seen.nodes[usize::from(node)], now));
+            shell.have_new_id.extend(
+                running
+                    .filter(|it| it.0.id != it.1.id)
+                    .map(|it| it.0.name.clone()),
+            );
+            shell.lack_address.extend(seen.moved.iter().cloned());
+        }
+        let has_problems = self.harm(trial).is_some_and(|it| it.problems > 0);
+        let left = trial
+            .aftermath()
+            .into_iter()
+            .filter(|_| has_problems)
+            .flat_map(|it| &it.problems);
+        let left = left.map(|it| format!("This remains: {}.", it.problem));
+        let lost = trial
+            .summary
+            .measures
+            .as_ref()
+            .and_then(|it| it.lost_shards_text());
+        let worked = "In the simulation, all slots took writes after these commands.".to_owned();
+        let mut advice = shell.advice(change, [worked]);
+        for caution in lost.into_iter().chain(left) {
+            advice.warn(caution);
+        }
+        advice
+    }
+}
+
+/// Adds the repair to the summary of a run that has left a problem. The runs have no programs of users.
+pub(crate) fn add_to(
+    summary: &mut RunSummary,
+    layout: &dyn Fn() -> Option<Layout>,
+    scenario: &Scenario,
+) {
+    let seed = summary.seed;
+    let Some(aftermath) = summary
+        .measures
+        .as_mut()
+        .and_then(|it| it.aftermath.as_mut())
+    else {
+        return;
+    };
+    let after_healing = aftermath.is_down || !aftermath.problems.is_empty();
+    let needs_repair = after_healing || !aftermath.at_end.is_empty();
+    let Some(layout) =
+        (needs_repair && !scenario.has_exam && scenario.cluster.nodes.len() <= MOST_NODES)
+            .then(layout)
+            .flatten()
+    else {
+        return;
+    };
+    let mut scenario = scenario.clone();
+    scenario.workload.clients.retain(|it| !it.is_program);
+    scenario.servers.clone_from(&layout.scenario.servers);
+    let patient = Patient {
+        layout: &layout,
+        scenario: &scenario,
+        seed,
+        after_healing,
+    };
+    let repair = Trial::run(&scenario, seed)
+        .ok()
+        .and_then(|sick| patient.repair(&sick));
+    aftermath.repair = repair
+        .as_ref()
+        .map(|it| patient.advice(&it.change, &it.trial));
+    if let (Some(advice), false) = (&mut aftermath.repair, after_healing) {
+        advice.title = format!(
+            "If the nodes that were down do not return: {}",
+            advice.title
+        );
+    }
+    let remedy = aftermath.repair.as_ref().map_or(NONE_FOUND, |it| &it.title);
+    // A repair that leaves some damage is the remedy of no single problem, unless it has ended the outage.
+    let solved = match repair.as_ref().and_then(|repair| repair.trial.aftermath()) {
+        // We say only once that there is no repair.
+        None => 1,
+        Some(left) if !after_healing && left.at_end.is_empty() => usize::MAX,
+        Some(left)
+            if after_healing
+                && !left.is_down
+                && (aftermath.is_down || left.problems.is_empty()) =>
+        {
+            usize::MAX
+        }
+        Some(_) => 0,
+    };
+    let problems = if after_healing {
+        &mut aftermath.problems
+    } else {
+        &mut aftermath.at_end
+    };
+    let solved = problems
+        .iter_mut()
+        .take(solved)
+        .filter(|problem| problem.remedy.is_empty());
+    solved.for_each(|problem| remedy.clone_into(&mut problem.remedy));
+}

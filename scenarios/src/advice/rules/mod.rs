@@ -1,0 +1,12 @@
+//! Rules propose changes. They run nothing, so they may be simple and wrong.
+
+mod configure;
+pub(crate) mod dead_ends;
+pub(crate) mod moves;
+pub(crate) mod next_start;
+pub(crate) mod placement;
+pub(crate) mod pods;
+pub(crate) mod promotions;
+pub(crate) mod returns;
+pub(crate) mod settings;
+pub(crate) mod unowned_slots;

@@ -1,0 +1,513 @@
+//! Proposes new masters for slots whose master is lost. These are the repairs that can delete the last copy of keys.
+//!
+//! When a node takes slots, the replicas of their old master copy it, and other nodes no longer serve the keys that they
+//! have in them. Our run only assumes where the keys are. So each such step first counts them on the real nodes.
+
+use std::collections::BTreeSet;
+
+use redrill_node::{NodeId, SlotRange, SlotSet};
+use redrill_sim::checkers::describe_slots;
+use redrill_sim::state::NodeState;
+use redrill_sim::succession::quorum;
+use redrill_sim::words::list;
+
+use super::dead_ends::Situation;
+use crate::advice::change::guard::Guard;
+use crate::advice::change::step::{Action, Check, Fact, Step, Word, words};
+use crate::advice::change::{Act, Change};
+use crate::layout::Layout;
+
+/// What the real cluster has shown, and a drill cannot say.
+#[derive(Clone, Default)]
+pub(crate) struct Hints {
+    /// The other masters would not vote for a replica: they have forgotten its master, or do not agree that it failed.
+    pub(crate) lacks_votes: bool,
+    /// These slots have no owner in some list. The drill gives them to a lost master.
+    pub(crate) unowned: SlotSet,
+}
+
+/// Where the keys of slots without an owner are.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Keys {
+    /// The other nodes still list the heir as their owner, so clients have sent them to no other node.
+    AsListed,
+    OnHeir,
+    /// No node that runs has one.
+    Nowhere,
+    Unknown,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Failover {
+    /// It needs the votes of a majority.
+    Force,
+    /// It needs none, so it gives slots two masters if the old one runs.
+    Takeover,
+}
+
+/// A lost master, and the replica that replaces it.
+struct Succession<'a> {
+    master: NodeId,
+    slots: &'a [SlotRange],
+    heir: u16,
+    /// They will copy the heir.
+    siblings: Vec<u16>,
+}
+
+impl Hints {
+    fn unowned_among(&self, slots: &[SlotRange]) -> Vec<SlotRange> {
+        let slots = slots.iter().flat_map(|range| range.first..=range.last);
+        slots
+            .filter(|slot| self.unowned.contains(*slot))
+            .collect::<SlotSet>()
+            .ranges()
+    }
+
+    /// That the node reaches no owner of these slots. It may know none at all.
+    fn owner_is_gone(&self, slots: &[SlotRange]) -> Option<Fact> {
+        let first = slots.first()?.first;
+        Some(if self.unowned_among(slots).is_empty() {
+            Fact::OwnerIsGone(first)
+        } else {
+            Fact::Guard(Guard::ReachesNoOwner(first))
+        })
+    }
+
+    /// For a master that has started again. The others may have forgotten it, and it may have given up its slots itself.
+    pub(crate) fn rejoin(&self, layout: &Layout, master: usize) -> Change {
+        let mut change = Change::default();
+        let (name, unowned) = (
+            layout.name(master),
+            self.unowned_among(&layout.nodes()[master].slots),
+        );
+        if self.lacks_votes && !layout.nodes()[master].slots.is_empty() {
+            change.on_each(
+                layout.names(&layout.running()),
+                [crate::advice::change::meet(name)],
+            );
+        }
+        if !unowned.is_empty() {
+            let step = Step::new(name, Action::Try(add_slots(layout, &unowned)));
+            change.on(
+                name,
+                [Act::Repair(step.only_if([
+                    Fact::Answers,
+                    Fact::Guard(Guard::MayHaveKeys(unowned)),
+                ]))],
+            );
+        }
+        change
+    }
+}
+
+impl Situation<'_> {
+    fn successions(&self) -> Vec<Succession<'_>> {
+        let lost = self.state.lost_masters().into_iter();
+        let each = lost.filter_map(|(master, slots)| {
+            let members = self.state.members();
+            let mut replicas: Vec<_> = members
+                .filter(|(_, node)| node.replica_of == Some(master))
+                .collect();
+            replicas.sort_by_key(|(replica, node)| {
+                let condition = self.layout.troubles[usize::from(*replica)].condition;
+                (condition, !node.may_stand)
+            });
+            let mut replicas = replicas.into_iter().map(|(replica, _)| replica);
+            let heir = replicas.next()?;
+            let siblings: BTreeSet<u16> = replicas.chain(self.listed_replicas(master)).collect();
+            Some(Succession {
+                master,
+                slots,
+                heir,
+                siblings: siblings
+                    .into_iter()
+                    .filter(|sibling| *sibling != heir)
+                    .collect(),
+            })
+        });
+        each.collect()
+    }
+
+    /// The node of the layout, if it was down before the run.
+    fn down_in_layout(&self, id: NodeId) -> Option<usize> {
+        let node = self.layout.find(self.name_of_old(id)?)?;
+        (!self.layout.runs(node)).then_some(node)
+    }
+
+    /// The running replicas of a master that is down in the real cluster. In our run, one may have migrated away.
+    fn listed_replicas(&self, master: NodeId) -> Vec<u16> {
+        let master = self.down_in_layout(master);
+        let is_replica = |node: &u16| {
+            master.is_some() && self.layout.nodes()[usize::from(*node)].replica_of == master
+        };
+        self.state
+            .members()
+            .map(|(node, _)| node)
+            .filter(is_replica)
+            .collect()
+    }
+
+    fn has_votes(&self) -> bool {
+        let running = self.masters().count();
+        !self.hints.lacks_votes && running >= quorum(running + self.state.lost_masters().len())
+    }
+
+    /// Promotes the replicas that have data.
+    pub(crate) fn promote(&self, how: Failover) -> Option<Change> {
+        let mut successions = self.successions();
+        successions.retain(|succession| !self.layout.lacks_data(succession.heir.into()));
+        let mut change = self.promotions(&successions, how)?;
+        change
+            .cautions
+            .push("Writes that a replica does not have are lost.".to_owned());
+        change.remarks.push("The commands stop if it has no key of its shard; for a shard that is empty, set ACCEPT_EMPTY=yes."
+                .to_owned(),
+        );
+        for Succession { heir, siblings, .. } in successions {
+            let siblings: Vec<&str> = siblings
+                .into_iter()
+                .map(|sibling| self.name(sibling))
+                .collect();
+            if !siblings.is_empty() {
+                change.cautions.push(format!(
+                    "{0} will overwrite the data of {1}, and equal numbers of keys do not show which are newer. Check \
+                     that {0} has the highest master_repl_offset in INFO. If one of them has restarted, that does not \
+                     tell either: copy the files of {1} first.",
+                    self.name(heir),
+                    list(&siblings)
+                ));
+            }
+            if self
+                .layout
+                .scenario
+                .config_of(heir.into())
+                .cluster_replica_no_failover
+            {
+                change.cautions.push(format!(
+                    "{} has cluster-replica-no-failover yes. If a plan was moving it, it may lack the keys that the \
+                     simulation assumes.",
+                    self.name(heir)
+                ));
+            }
+        }
+        Some(change)
+    }
+
+    /// For the shards in which no replica has data. For a failure that is only rehearsed, the advice is to let one sync.
+    pub(crate) fn promote_empty(&self) -> Option<Change> {
+        let mut successions = self.successions();
+        successions.retain(|succession| {
+            self.layout.lacks_data(succession.heir.into())
+                && self.down_in_layout(succession.master).is_some()
+        });
+        let how = if self.has_votes() {
+            Failover::Force
+        } else {
+            Failover::Takeover
+        };
+        let mut change = self.promotions(&successions, how)?;
+        let old = self.old_masters(&successions);
+        change.title += &format!(", without the keys of {old}");
+        change.cautions.push(giving_up(&old));
+        change
+            .cautions
+            .extend(self.of_dead_replicas(successions.iter().map(|succession| succession.master)));
+        Some(change)
+    }
+
+    fn old_masters(&self, successions: &[Succession<'_>]) -> String {
+        let names = successions
+            .iter()
+            .filter_map(|succession| self.name_of_old(succession.master));
+        list(&names.collect::<Vec<_>>())
+    }
+
+    fn promotions(&self, successions: &[Succession<'_>], how: Failover) -> Option<Change> {
+        if successions.is_empty() || how == Failover::Force && !self.has_votes() {
+            return None;
+        }
+        let heirs: Vec<&str> = successions
+            .iter()
+            .map(|succession| self.name(succession.heir))
+            .collect();
+        let mut change = Change::new(format!("Promote {}", list(&heirs)));
+        if how == Failover::Takeover {
+            change.cautions.push(format!(
+                "Make sure first that {} cannot run: otherwise slots have two masters.",
+                self.old_masters(successions)
+            ));
+        }
+        for succession in successions {
+            let heir = self.name(succession.heir);
+            let unowned = self.hints.unowned_among(succession.slots);
+            change.on(
+                heir,
+                [Act::Repair(self.promotion(succession, how, &unowned))],
+            );
+            if !unowned.is_empty() {
+                change.on(
+                    heir,
+                    [Act::Repair(Step::new(
+                        heir,
+                        Action::Try(add_slots(self.layout, &unowned)),
+                    ))],
+                );
+                change.remarks.push(format!(
+                    "{heir} then takes {}. If it has them already, it answers that a slot is busy, which does no harm.",
+                    describe_slots(&unowned)
+                ));
+            }
+        }
+        Some(change)
+    }
+
+    /// The command is refused if the node has won an election meanwhile.
+    fn promotion(&self, succession: &Succession<'_>, how: Failover, unowned: &[SlotRange]) -> Step {
+        let (heir, slots) = (self.name(succession.heir), succession.slots);
+        let command = match how {
+            Failover::Force => "CLUSTER FAILOVER FORCE",
+            Failover::Takeover => "CLUSTER FAILOVER TAKEOVER",
+        };
+        let has_data = !self.layout.lacks_data(succession.heir.into());
+        let has_keys = match unowned {
+            [] => Guard::HasKeys(slots.to_vec()),
+            [..] => Guard::MayHaveKeys(slots.to_vec()),
+        };
+        let mut step = Step::new(heir, Action::Try(words(command)))
+            .only_if(self.hints.owner_is_gone(slots))
+            .until([Fact::IsMaster]);
+        // Without an election, nothing else would show that the others have forgotten the replica.
+        if let Some((master, _)) = self.masters().next().filter(|_| how == Failover::Takeover) {
+            step.before
+                .push(Fact::Knows(heir.to_owned()).on(self.name(master)));
+        }
+        for &sibling in &succession.siblings {
+            let guard = Guard::HasNoMoreKeys {
+                slots: slots.to_vec(),
+                than: heir.to_owned(),
+            };
+            step.before.push(Fact::Guard(guard).on(self.name(sibling)));
+        }
+        if !unowned.is_empty() {
+            let others = self.holders(succession.heir).into_iter().filter(|name| {
+                succession
+                    .siblings
+                    .iter()
+                    .all(|sibling| self.name(*sibling) != *name)
+            });
+            step.before.extend(have_no_keys(others, unowned));
+        }
+        // This comes last, because the other checks name the node that has the keys.
+        step.only_if(has_data.then_some(Fact::Guard(has_keys)))
+    }
+
+    /// The other nodes whose keys are no copy of a running master's.
+    fn holders(&self, heir: u16) -> Vec<&str> {
+        let is_holder = |node: &NodeState| {
+            node.replica_of
+                .is_none_or(|master| self.state.find(master).is_none())
+        };
+        let holders = self
+            .state
+            .members()
+            .filter(|(number, node)| *number != heir && is_holder(node));
+        holders.map(|(number, _)| self.name(number)).collect()
+    }
+
+    /// The last resort: slots without a replica get another master.
+    pub(crate) fn give_away_slots(&self) -> Option<Change> {
+        let has_replica = |id: &NodeId| {
+            self.state
+                .members()
+                .any(|(_, node)| node.replica_of == Some(*id))
+        };
+        let (waiting, lost): (Vec<_>, Vec<_>) = self
+            .state
+            .lost_masters()
+            .into_iter()
+            .partition(|(id, _)| has_replica(id));
+        let mut slots: SlotSet = self.infos.iter().flat_map(|info| &info.slots).collect();
+        slots.remove_all(&self.masters().flat_map(|(_, node)| &node.slots).collect());
+        slots.remove_all(&waiting.iter().flat_map(|(_, slots)| *slots).collect());
+        let heir = self.heir_of(&slots)?;
+        let (name, others) = (self.name(heir), self.holders(heir));
+        if lost.is_empty() {
+            return Some(assign(
+                self.layout,
+                name,
+                &slots.ranges(),
+                Keys::Unknown,
+                &others,
+            ));
+        }
+        let old = lost
+            .iter()
+            .map(|(id, _)| Some((self.name_of_old(*id)?, *id)));
+        let old: Vec<(&str, NodeId)> = old.collect::<Option<_>>()?;
+        let names = list(&old.iter().map(|(name, _)| *name).collect::<Vec<_>>());
+        let mut change = Change::new(format!(
+            "Give the slots of {names} to {name}, without their keys"
+        ));
+        change.cautions.push(format!(
+"Make sure first that {names} cannot run: a master that is only paused or cut off would delete its keys."
+));
+        change.cautions.push(giving_up(&names));
+        if self.layout.lacks_engine() {
+            change.cautions.push(
+                "The commands need Redis 7 or Valkey. For Redis 6.2, give --engine.".to_owned(),
+            );
+        }
+        change
+            .cautions
+            .extend(self.of_dead_replicas(old.iter().map(|(_, id)| *id)));
+        // If the real node has kept its id, it may have its keys too.
+        let alone = self.state.running().filter(|(_, node)| node.knows == 1);
+        let alone = alone.map(|(node, _)| self.name(node));
+        change.on_each(
+            alone.filter(|name| old.iter().any(|(lost, _)| lost == name)),
+            [Act::Wait(Fact::IsAlone)],
+        );
+        let gone = lost
+            .iter()
+            .filter_map(|(_, slots)| self.hints.owner_is_gone(slots));
+        change.on(name, gone.map(Act::Wait));
+        // They come before FORGET, which alone would make it harder to bring the master back.
+        for check in have_no_keys(others, &slots.ranges()) {
+            change.on(&check.node, [Act::Wait(check.fact)]);
+        }
+        let forget = old.into_iter().map(|(name, id)| Act::Forget {
+            name: name.to_owned(),
+            old_id: self.runs_anew(name).then_some(id),
+        });
+        change.on_each(self.member_names(), forget);
+        let add = Step::new(name, Action::Send(add_slots(self.layout, &slots.ranges())));
+        change.on(name, [Act::Repair(add.only_if([Fact::IsMaster]))]);
+        Some(change)
+    }
+
+    /// A master that had these slots or imports some may have keys in them. Otherwise the smallest one.
+    fn heir_of(&self, slots: &SlotSet) -> Option<u16> {
+        let masters = self
+            .state
+            .members()
+            .filter(|(_, node)| node.replica_of.is_none() && !slots.is_empty());
+        let best = masters.min_by_key(|(number, node)| {
+            let mut near = self.infos[usize::from(*number)]
+                .slots
+                .iter()
+                .chain(&node.importing);
+            let may_have_keys =
+                near.any(|range| (range.first..=range.last).any(|slot| slots.contains(slot)));
+            let size: usize = node.slots.iter().map(|range| range.count()).sum();
+            (!may_have_keys, node.slots.is_empty(), size)
+        });
+        best.map(|(number, _)| number)
+    }
+
+    /// When a dead replica starts, it syncs from the new owner of its slots, or from the node at the address of its master.
+    fn of_dead_replicas(&self, masters: impl Iterator<Item = NodeId>) -> Option<String> {
+        let masters: Vec<NodeId> = masters.collect();
+        let dead = self
+            .infos
+            .iter()
+            .zip(&self.state.nodes)
+            .filter(|(info, state)| {
+                let master = info
+                    .replica_of
+                    .map(|master| self.infos[usize::from(master)].id);
+                state.is_none() && master.is_some_and(|master| masters.contains(&master))
+            });
+        let dead: Vec<&str> = dead.map(|(info, _)| info.name.as_str()).collect();
+        (!dead.is_empty()).then(|| {
+            format!("The files of {} may have the keys too. A start would overwrite them, so copy them first.", list(&dead))
+        })
+    }
+
+    fn runs_anew(&self, name: &str) -> bool {
+        self.state
+            .running()
+            .any(|(node, _)| self.name(node) == name)
+    }
+}
+
+/// Stops unless this master has about the keys of the node, which will copy it.
+pub(crate) fn keys_are_on(master: &str, slots: &[SlotRange]) -> Act {
+    Act::Wait(Fact::Guard(Guard::HasNoMoreKeys {
+        slots: slots.to_vec(),
+        than: master.to_owned(),
+    }))
+}
+
+fn giving_up(masters: &str) -> String {
+    format!(
+        "This gives up all keys of {masters}. Only their files or a backup have them, and redrill cannot try to restore one."
+    )
+}
+
+fn have_no_keys<'a>(nodes: impl IntoIterator<Item = &'a str>, slots: &[SlotRange]) -> Vec<Check> {
+    let guard = Fact::Guard(Guard::HasNoKeys(slots.to_vec()));
+    nodes
+        .into_iter()
+        .map(|node| guard.clone().on(node))
+        .collect()
+}
+
+/// Gives slots without an owner to a master, if none of the `others` has keys in them.
+pub(crate) fn assign(
+    layout: &Layout,
+    master: &str,
+    slots: &[SlotRange],
+    keys: Keys,
+    others: &[&str],
+) -> Change {
+    let mut change = Change::new(format!("Give {} to {master}", describe_slots(slots)));
+    change.cautions.push(match keys {
+        Keys::AsListed => format!("Other nodes still list {master} as their owner."),
+        Keys::OnHeir => format!("{master} has keys in them."),
+        Keys::Nowhere => "No node of the cluster that answers has a key in them. A master that is down, or that all others \
+                          have forgotten, may still have some, and would lose them. So the commands stop until you have \
+                          checked that, and set ACCEPT_EMPTY=yes."
+            .to_owned(),
+        Keys::Unknown => format!(
+            "Their keys may be on any node. So the commands count them first, and stop unless only {master} has some. If \
+             you are sure that there are none, also on nodes that are down or forgotten, set ACCEPT_EMPTY=yes."
+        ),
+    });
+    let mut step = Step::new(master, Action::Send(add_slots(layout, slots)));
+    if keys != Keys::AsListed {
+        step.before = have_no_keys(others.iter().copied(), slots);
+        step = step.only_if([Fact::Guard(Guard::MayHaveKeys(slots.to_vec()))]);
+    }
+    // A node that has become a replica since the list would take the slots too, and serve none of them.
+    change.on(master, [Act::Repair(step.only_if([Fact::IsMaster]))]);
+    change
+}
+
+/// Redis 6.2 has no `ADDSLOTSRANGE`.
+fn add_slots(layout: &Layout, slots: &[SlotRange]) -> Vec<Word> {
+    let engines = layout.scenario.engines();
+    let (command, numbers): (_, Vec<u16>) = if engines
+        .iter()
+        .any(|engine| engine.version().starts_with("6."))
+    {
+        (
+            "CLUSTER ADDSLOTS",
+            slots
+                .iter()
+                .flat_map(|range| range.first..=range.last)
+                .collect(),
+        )
+    } else {
+        (
+            "CLUSTER ADDSLOTSRANGE",
+            slots
+                .iter()
+                .flat_map(|range| [range.first, range.last])
+                .collect(),
+        )
+    };
+    let numbers = numbers
+        .into_iter()
+        .map(|number| Word::Text(number.to_string()));
+    words(command).into_iter().chain(numbers).collect()
+}

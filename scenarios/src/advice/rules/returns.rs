@@ -1,0 +1,134 @@
+//! Brings back the nodes that are down, or that run at an address which the others do not know.
+
+use redrill_sim::words::list;
+
+use super::promotions::{Hints, keys_are_on};
+use crate::advice::change::durations::gossip_s;
+use crate::advice::change::guard::Guard;
+use crate::advice::change::step::Fact;
+use crate::advice::change::{Act, Change, Work, meet};
+use crate::drill::Condition;
+use crate::layout::Layout;
+
+/// Starts the nodes that are down, masters first, and tells the cluster where those are that have moved.
+pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
+    bring_back_with(layout, &Hints::default())
+}
+
+pub(crate) fn bring_back_with(layout: &Layout, hints: &Hints) -> Option<Change> {
+    let with = |condition| layout.all(|it| layout.troubles[it].condition == Some(condition));
+    start_and_meet(
+        layout,
+        &with(Condition::Down),
+        &with(Condition::Replaced),
+        hints,
+    )
+}
+
+pub(crate) fn start_and_meet(
+    layout: &Layout,
+    down: &[usize],
+    moved: &[usize],
+    hints: &Hints,
+) -> Option<Change> {
+    let titles = [
+        (down, "Start"),
+        (moved, "Tell the cluster the new address of"),
+    ];
+    let titles = titles
+        .iter()
+        .filter(|it| !it.0.is_empty())
+        .map(|(nodes, verb)| format!("{verb} {}", list(&layout.names(nodes))));
+    let mut change = Change::new(Vec::from_iter(titles).join(". "));
+    let caution = "Check first that each has its old id (CLUSTER MYID) and its keys (INFO keyspace): replicas copy what their master has.";
+    change
+        .cautions
+        .extend((!moved.is_empty()).then(|| caution.to_owned()));
+    // A replica that is met before the masters have found each other would stand for election.
+    for are_masters in [true, false] {
+        let is_meant = |node: &&usize| layout.nodes()[**node].replica_of.is_none() == are_masters;
+        for &node in down.iter().filter(is_meant) {
+            see_keys_of_master(layout, node, &mut change);
+            change.on(layout.name(node), [Act::ByHand(Work::Start)]);
+            change.tasks.extend(hints.rejoin(layout, node).tasks);
+        }
+        let found: Vec<usize> = moved.iter().filter(is_meant).copied().collect();
+        change.on_each(layout.names(&found), [Act::ByHand(Work::Find)]);
+        for &node in &found {
+            compare_with_replicas(layout, node, moved, &mut change);
+        }
+        for name in layout.names(&found) {
+            change.on(layout.name(*layout.running().first()?), [meet(name)]);
+        }
+        for &node in down.iter().chain(moved).filter(is_meant) {
+            confirm_shard(layout, node, &mut change);
+            change.on(
+                layout.name(node),
+                until_well(layout, node, moved.contains(&node)),
+            );
+        }
+    }
+    (!change.tasks.is_empty()).then_some(change)
+}
+
+/// A replica that starts overwrites its files with what its master has.
+fn see_keys_of_master(layout: &Layout, replica: usize, change: &mut Change) {
+    let is_there = |master: &usize| {
+        layout.troubles[*master].condition != Some(Condition::Gone)
+            && !layout.nodes()[*master].slots.is_empty()
+    };
+    if let Some(master) = layout.nodes()[replica].replica_of.filter(is_there) {
+        let guard = Guard::HasKeysFor {
+            slots: layout.nodes()[master].slots.clone(),
+            replica: layout.name(replica).to_owned(),
+        };
+        change.on(
+            layout.name(master),
+            [Fact::Answers, Fact::Guard(guard)].map(Act::Wait),
+        );
+    }
+}
+
+/// The replicas copy a master as soon as they find it again, even if it has come back empty.
+fn compare_with_replicas(layout: &Layout, master: usize, moved: &[usize], change: &mut Change) {
+    let mut replicas = layout.all(|node| layout.nodes()[node].replica_of == Some(master));
+    replicas.retain(|replica| layout.runs(*replica) || moved.contains(replica));
+    let (name, slots) = (layout.name(master), &layout.nodes()[master].slots);
+    if replicas.is_empty() || slots.is_empty() {
+        return;
+    }
+    change.on(name, [Act::Wait(Fact::Answers)]);
+    change.on_each(layout.names(&replicas), [keys_are_on(name, slots)]);
+}
+
+fn until_well(layout: &Layout, node: usize, has_moved: bool) -> Vec<Act> {
+    let Some(master) = layout.nodes()[node].replica_of else {
+        return vec![Act::until_serving()];
+    };
+    let mut acts = Vec::new();
+    // A replica of Redis keeps trying the old address of its master, even after it has heard of a new one.
+    if has_moved {
+        let seconds = gossip_s(&layout.scenario);
+        acts.extend([Act::until_serving(), Act::Sleep { seconds }]);
+        acts.extend(Act::replicate_again(layout.name(master)));
+    }
+    acts.push(Act::until_in_sync());
+    acts
+}
+
+/// Later steps rely on the shard that the drill assumes for a former master, so they wait until the real node shows it.
+fn confirm_shard(layout: &Layout, node: usize, change: &mut Change) {
+    let Some(master) = layout.nodes()[node]
+        .replica_of
+        .filter(|_| layout.troubles[node].lacks_shard)
+    else {
+        return;
+    };
+    let name = layout.name(node);
+    let master = layout.name(master);
+    change.cautions.push(format!(
+        "{name} follows the node that has its old slots. If that is not {master}, the wait fails: rehearse again with a \
+         new list."
+    ));
+    change.on(name, [Act::Wait(Fact::Follows(master.to_owned()))]);
+}

@@ -1,0 +1,51 @@
+//! What a change sends to the nodes, for people to read. The lines have names instead of addresses, so that they cannot
+//! be pasted without the checks of the script.
+
+use crate::advice::change::Change;
+use crate::advice::change::step::{Action, Step, Word};
+
+/// If more nodes get the same commands, they are counted.
+const MOST_NAMED: usize = 4;
+
+/// `CLUSTER ADDSLOTS` can have thousands.
+const MOST_WORDS: usize = 10;
+
+pub(super) fn outline(change: &Change) -> Vec<String> {
+    let mut lines = Vec::new();
+    for task in &change.tasks {
+        let nodes = match task.nodes.len() {
+            ..=MOST_NAMED => task.nodes.join(", "),
+            count => format!("{count} nodes"),
+        };
+        let steps = task.acts.iter().flat_map(|act| act.steps(&task.nodes[0]));
+        for step in steps {
+            let is_for_each = step.node == task.nodes[0];
+            let prompt = if is_for_each { &nodes } else { &step.node };
+            lines.extend(command(&step).map(|command| format!("{prompt}> {command}")));
+        }
+    }
+    lines
+}
+
+/// The title of a change names the work of people and of `kubectl`.
+fn command(step: &Step) -> Option<String> {
+    match &step.action {
+        Action::Send(words) | Action::Try(words) => {
+            let mut shown: Vec<_> = words.iter().take(MOST_WORDS).map(word).collect();
+            shown.extend((words.len() > MOST_WORDS).then(|| "...".to_owned()));
+            Some(shown.join(" "))
+        }
+        Action::Import { .. } => Some("redis-cli --cluster fix".to_owned()),
+        Action::None | Action::Sleep { .. } | Action::Pod(_) | Action::ByHand(_) => None,
+    }
+}
+
+fn word(word: &Word) -> String {
+    match word {
+        Word::Text(_) | Word::Config => word.in_drill(),
+        Word::Id(name) => format!("<id of {name}>"),
+        Word::OldId { name, .. } => format!("<old id of {name}>"),
+        Word::Address(name) => format!("<address of {name}>"),
+        Word::Password(_) => "<password>".to_owned(),
+    }
+}

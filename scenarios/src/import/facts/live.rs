@@ -1,0 +1,155 @@
+//! Asks all nodes of a running cluster, and joins what they say.
+//!
+//! An address does not prove who answers: pods swap theirs, and a node that has lost its files has a new id. So each
+//! answer belongs to the id in its own list.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, Slot};
+
+use super::real_cluster::RealCluster;
+use super::unowned_slots::{self, KeyCounts};
+use crate::import::read::answers::NodeAnswers;
+use crate::import::read::lists;
+use crate::import::read::merged::{self, View};
+
+/// A second round asks the nodes and addresses that only the lists of the first one have.
+const ROUNDS: usize = 2;
+
+/// The way to the nodes of a running cluster.
+pub trait RunningNodes {
+    /// What the node at each of these addresses says about itself.
+    fn answers(&mut self, addresses: &[String]) -> Vec<NodeAnswers>;
+
+    /// The number of keys in each of these slots, in all databases; `None` if the node does not say.
+    fn count_keys(&mut self, address: &str, slots: &[Slot]) -> Option<Vec<u64>>;
+}
+
+/// What has come back from an address.
+struct Contact {
+    /// The node that a list has at this address.
+    expected: NodeId,
+    address: Address,
+    answers: NodeAnswers,
+    /// `None` if it has printed no list.
+    view: Option<View>,
+}
+
+impl Contact {
+    fn id(&self) -> NodeId {
+        let own = self.view.as_ref().and_then(View::observer);
+        own.unwrap_or(self.expected)
+    }
+}
+
+impl RealCluster {
+    /// Adds the answers of all nodes. `asked` is the address of the node that gave the list.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_running(mut self, asked: &str, running: &mut dyn RunningNodes) -> Self {
+        let first = self.views.clone();
+        let mut contacts: BTreeMap<String, Contact> = BTreeMap::new();
+        for _ in 0..ROUNDS {
+            let mut addresses: BTreeMap<NodeId, String> = self.addresses().collect();
+            // A node does not always know its own address.
+            let observers = first.iter().filter_map(View::observer);
+            addresses.extend(observers.map(|id| (id, asked.to_owned())));
+            addresses.retain(|id, address| {
+                let has_answered =
+                    |contact: &Contact| contact.view.is_some() && contact.id() == *id;
+                !contacts.contains_key(address) && !contacts.values().any(has_answered)
+            });
+            let (ids, addresses): (Vec<_>, Vec<_>) = addresses.into_iter().unzip();
+            let answers = running.answers(&addresses);
+            for ((expected, address), answers) in ids.into_iter().zip(addresses).zip(answers) {
+                contacts.insert(address, self.contact(expected, answers));
+            }
+            self.join(&first, &contacts);
+        }
+        self.count_keys(&contacts, running);
+        self.asked_at(asked)
+    }
+
+    /// All lists share the sets of slots that they agree on, which are most of their memory.
+    fn contact(&self, expected: NodeId, mut answers: NodeAnswers) -> Contact {
+        let list = answers.list.take().unwrap_or_default();
+        let mut nodes = lists::printed_nodes(&list).unwrap_or_default();
+        let known: BTreeMap<_, _> = self.nodes.iter().map(|node| (node.id, node)).collect();
+        for node in &mut nodes {
+            if let Some(same) = known.get(&node.id).filter(|same| same.slots == node.slots) {
+                node.slots = same.slots.clone();
+            }
+        }
+        Contact {
+            expected,
+            address: known[&expected].address,
+            answers,
+            view: View::new(nodes),
+        }
+    }
+
+    /// A stranger may belong to another cluster, so its list and its answers do not count.
+    fn join(&mut self, first: &[View], contacts: &BTreeMap<String, Contact>) {
+        let listed: BTreeSet<NodeId> = self.nodes.iter().map(|node| node.id).collect();
+        let mut members: Vec<&Contact> = contacts.values().collect();
+        members.retain(|contact| listed.contains(&contact.id()));
+        members.sort_by_key(|contact| contact.view.is_some());
+        let mut observers = BTreeSet::new();
+        let own_views = members.iter().filter_map(|contact| contact.view.as_ref());
+        let views = first.iter().chain(own_views);
+        let views = views.filter(|view| observers.insert(view.observer()));
+        let list = merged::of_running(views.cloned().collect());
+        self.nodes = list.nodes;
+        self.doubts = list.doubts;
+        self.views = list.views;
+        for contact in members {
+            self.answers.insert(contact.id(), contact.answers.clone());
+        }
+        for contact in contacts.values() {
+            if contact.id() != contact.expected {
+                self.correct_address(contact);
+            }
+        }
+    }
+
+    /// The node that has answered has this address, and the expected one has lost it.
+    fn correct_address(&mut self, contact: &Contact) {
+        let is_found = self.has_view_of(contact.expected);
+        for node in &mut self.nodes {
+            if node.id == contact.id() {
+                node.address = contact.address;
+                node.flags.remove(NodeFlags::NOADDR);
+            } else if node.id == contact.expected && !is_found {
+                node.flags |= NodeFlags::NOADDR;
+            }
+        }
+    }
+
+    /// Slots without an owner may have keys on any node.
+    fn count_keys(&mut self, contacts: &BTreeMap<String, Contact>, running: &mut dyn RunningNodes) {
+        let unowned = unowned_slots::slots(&self.nodes);
+        if unowned.is_empty() {
+            return;
+        }
+        let all: Vec<Slot> = (0..SLOT_COUNT as Slot).collect();
+        let mut found = KeyCounts::default();
+        for (address, contact) in contacts {
+            if !self.has_view_of(contact.id()) {
+                continue;
+            }
+            let Some(counts) = running.count_keys(address, &all) else {
+                return;
+            };
+            let shown: u64 = counts.iter().sum();
+            let counts = all.iter().copied().zip(counts);
+            let counts: BTreeMap<_, _> = counts
+                .filter(|(slot, keys)| *keys > 0 && unowned.contains(*slot))
+                .collect();
+            if counts.is_empty() && contact.answers.keys().is_some_and(|keys| keys > shown) {
+                found.hiding.insert(contact.id());
+            }
+            found.by_node.insert(contact.id(), counts);
+        }
+        self.unowned_keys = Some(found);
+    }
+}

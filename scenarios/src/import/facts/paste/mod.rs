@@ -1,0 +1,306 @@
+//! What people paste when a cluster is broken: lists, replies and settings in any order, with prose between them.
+//!
+//! An import refuses a damaged list, because its drill must be right. The person on call may have nothing better. So we
+//! use what can be read, say what could not, and propose no repair if a node may be missing.
+
+mod known;
+#[cfg(test)]
+mod tests;
+
+use redrill_reports::diagnostics::{Diagnostic, codes};
+
+use super::real_cluster::RealCluster;
+use crate::diagnosis::damage::warning;
+use crate::import::read::cluster_info::ClusterInfo;
+use crate::import::read::error::ImportError;
+use crate::import::read::line_kinds::{Kind, Lines};
+use crate::import::read::list_doubts::Doubt;
+use crate::import::read::settings::NodeSettings;
+use crate::import::read::source::{Source, SourceKind};
+use crate::import::read::{config_file, lists};
+
+#[derive(Default)]
+pub struct Material {
+    files: Vec<File>,
+}
+
+struct File {
+    name: String,
+    lines: Lines,
+    /// `Some` if it is a whole `redis.conf`, so that a missing directive has its default.
+    configuration: Option<String>,
+    list: Option<List>,
+    cluster_info: Option<ClusterInfo>,
+    /// The kinds of other replies that it has.
+    replies: Vec<Part>,
+}
+
+/// The part of a file that the reader of lists accepts.
+struct List {
+    text: String,
+    is_state_file: bool,
+    /// The number of the first line that was left out.
+    damaged: Option<usize>,
+}
+
+impl List {
+    /// Prose with a node id looks like a damaged list, so each further attempt has fewer lines.
+    fn find(lines: &Lines) -> Option<Self> {
+        let is_list = |text: &str| lists::printed_nodes(text).is_ok_and(|nodes| !nodes.is_empty());
+        let with_prose = lines.only(&[Kind::Node, Kind::Other]);
+        // Logs come with megabytes of other programs' lines, and the reader tries many forms.
+        if !lines.has(Kind::Node)
+            && !with_prose.contains("master")
+            && !with_prose.contains("primary")
+        {
+            return None;
+        }
+        let is_state_file = with_prose.contains("\nvars currentEpoch")
+            && RealCluster::parse_state_file(&with_prose, "").is_ok();
+        let nodes = lines.only(&[Kind::Node]);
+        if let Some(text) = [&with_prose, &nodes].into_iter().find(|text| is_list(text)) {
+            return Some(Self {
+                text: text.clone(),
+                is_state_file,
+                damaged: None,
+            });
+        }
+        let numbered = (1..)
+            .zip(nodes.lines())
+            .filter(|(_, line)| !line.is_empty());
+        let (whole, damaged): (Vec<_>, Vec<_>) = numbered.partition(|(_, line)| is_list(line));
+        let text: String = whole
+            .into_iter()
+            .flat_map(|(_, line)| [line, "\n"])
+            .collect();
+        is_list(&text).then(|| Self {
+            text,
+            is_state_file: false,
+            damaged: damaged.first().map(|(number, _)| *number),
+        })
+    }
+}
+
+impl File {
+    fn add_replies(&self, cluster: &mut RealCluster) {
+        if !self.replies.is_empty() {
+            cluster.read_all_replies(&self.lines.only(&[Kind::Field, Kind::Other]), &self.name);
+        }
+    }
+
+    fn unused(&self, has_state: bool) -> Option<Diagnostic> {
+        let has_reply = self.list.as_ref().is_some_and(|list| !list.is_state_file);
+        if self.used(true, has_reply) != self.used(has_state, has_reply) {
+            let title = format!("The lists and replies in {} are not used", self.name);
+            let why =
+                "The running nodes are newer. To add saved settings, give the file to --config.";
+            return Some(warning(codes::UNREAD_INPUT, title).consequence(why));
+        }
+        let title = format!("The list of nodes in {} is too damaged to read", self.name);
+        (self.list.is_none() && self.lines.has(Kind::Node))
+            .then(|| warning(codes::INCOMPLETE_LIST, title))
+    }
+
+    fn used(&self, has_state: bool, has_list: bool) -> Option<(String, Vec<Part>)> {
+        let mut found = Vec::new();
+        if has_state {
+            found.extend(has_list.then_some(Part::List));
+            found.extend(self.cluster_info.map(|_| Part::ClusterInfo));
+            found.extend(&self.replies);
+        }
+        found.extend(self.lines.has(Kind::Directive).then_some(Part::Settings));
+        (!found.is_empty()).then(|| (self.name.clone(), found))
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Part {
+    List,
+    ClusterInfo,
+    Info,
+    ConfigGet,
+    Settings,
+}
+
+impl Part {
+    /// For JSON.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::List => "node-list",
+            Self::ClusterInfo => "cluster-info",
+            Self::Info => "info",
+            Self::ConfigGet | Self::Settings => "configuration",
+        }
+    }
+
+    #[must_use]
+    pub const fn words(self) -> &'static str {
+        match self {
+            Self::List => "a list of nodes",
+            Self::ClusterInfo => "CLUSTER INFO",
+            Self::Info => "INFO",
+            Self::ConfigGet => "CONFIG GET",
+            Self::Settings => "settings",
+        }
+    }
+}
+
+/// All that was read.
+pub struct Sorted {
+    /// It has no nodes if there was no list.
+    pub cluster: RealCluster,
+    /// The parts of each file that count.
+    pub used: Vec<(String, Vec<Part>)>,
+    /// About the parts that do not.
+    pub warnings: Vec<Diagnostic>,
+}
+
+impl Material {
+    /// `text` has no lines of logs.
+    pub fn add(&mut self, name: &str, text: &str) {
+        let lines = Lines::of(text);
+        let is_whole = text.lines().all(config_file::is_understood)
+            && lines.only(&[Kind::Directive]).contains("cluster-enabled");
+        self.files.push(File {
+            name: name.to_owned(),
+            list: List::find(&lines).filter(|_| !is_whole),
+            configuration: is_whole.then(|| text.to_owned()),
+            cluster_info: cluster_info(&lines),
+            replies: if is_whole {
+                Vec::new()
+            } else {
+                replies(&lines)
+            },
+            lines,
+        });
+    }
+
+    /// A `running` cluster is newer than any saved list or reply, so only the settings of files are added to it.
+    #[must_use]
+    pub fn sort(&self, running: Option<RealCluster>) -> Sorted {
+        let has_state = running.is_none();
+        let lists = self.lists();
+        let mut warnings = Vec::new();
+        let listed = || {
+            let read = joined(&lists)?;
+            read.map_err(|error| warnings.push(unread("the lists of nodes", &error)))
+                .ok()
+        };
+        let mut cluster = running
+            .or_else(listed)
+            .unwrap_or_else(RealCluster::without_nodes);
+        let mut used = Vec::new();
+        for file in &self.files {
+            let has_list =
+                !cluster.nodes.is_empty() && lists.iter().any(|(name, _)| *name == file.name);
+            used.extend(file.used(has_state, has_list));
+            if has_state {
+                file.add_replies(&mut cluster);
+                cluster.cluster_info = file.cluster_info.unwrap_or(cluster.cluster_info);
+            }
+            if let Some(Err(error)) = file
+                .configuration
+                .as_ref()
+                .map(|text| cluster.read_settings(text, &file.name))
+            {
+                warnings.push(unread(&file.name, &error));
+            }
+            warnings.extend(file.unused(has_state));
+        }
+        cluster
+            .sources
+            .extend(self.files.iter().filter_map(excerpt));
+        Sorted {
+            cluster,
+            used,
+            warnings,
+        }
+    }
+
+    /// A `nodes.conf` can be old, so it counts only if there is no other list.
+    fn lists(&self) -> Vec<(&str, &List)> {
+        let files = self.files.iter();
+        let mut lists: Vec<_> = files
+            .filter_map(|file| Some((file.name.as_str(), file.list.as_ref()?)))
+            .collect();
+        if lists.len() > 1 {
+            lists.retain(|(_, list)| !list.is_state_file);
+        }
+        lists
+    }
+}
+
+/// Prose can quote a field of a reply that was true at another time, so only lines of their own count.
+fn cluster_info(lines: &Lines) -> Option<ClusterInfo> {
+    let fields = lines.only(&[Kind::Field]);
+    if fields.contains("cluster_state:") {
+        return Some(ClusterInfo::in_text(&fields));
+    }
+    // A web page puts a whole reply into one line.
+    let text = lines.only(&[Kind::Field, Kind::Other]);
+    text.contains("cluster_slots_assigned:")
+        .then(|| ClusterInfo::in_text(&text))
+}
+
+fn replies(lines: &Lines) -> Vec<Part> {
+    let mut read = RealCluster::without_nodes();
+    read.read_all_replies(&lines.only(&[Kind::Field, Kind::Other]), "");
+    let has_settings = read
+        .sources
+        .iter()
+        .any(|source| !source.settings.is_empty());
+    let info = (!read.answers_of_unknown_nodes.is_empty()).then_some(Part::Info);
+    info.into_iter()
+        .chain(has_settings.then_some(Part::ConfigGet))
+        .collect()
+}
+
+fn joined(lists: &[(&str, &List)]) -> Option<Result<RealCluster, ImportError>> {
+    let (name, first) = lists.first()?;
+    let text: String = lists.iter().map(|(_, list)| list.text.as_str()).collect();
+    let cluster = RealCluster::new(&text, first.is_state_file, name).map(|mut cluster| {
+        let damaged = lists.iter().find_map(|(_, list)| list.damaged);
+        if let Some(line) = damaged {
+            // It explains why slots are missing.
+            cluster
+                .doubts
+                .retain(|doubt| !doubt.forbids_repair() && *doubt != Doubt::MissingSlots);
+            cluster.doubts.push(Doubt::DamagedLine(line));
+        }
+        cluster.cluster_info = ClusterInfo::default();
+        cluster
+    });
+    Some(cluster)
+}
+
+/// People paste a few lines of their configuration. Those that they leave out are unknown, and have no default.
+fn excerpt(file: &File) -> Option<Source> {
+    let mut settings = NodeSettings::default();
+    let has_some = settings
+        .read_configuration(&file.lines.only(&[Kind::Directive]))
+        .ok()?;
+    settings.is_complete = false;
+    (has_some && file.configuration.is_none()).then(|| Source {
+        kind: SourceKind::File,
+        name: file.name.clone(),
+        settings,
+    })
+}
+
+/// The warning for a part of the input that a reader has refused.
+#[must_use]
+pub fn unread(what: &str, error: &ImportError) -> Diagnostic {
+    if let ImportError::MasterMissing { replica, .. } = error {
+        return warning(
+            codes::REPLICA_WITHOUT_MASTER,
+            format!("{replica} follows a master that the list lacks"),
+        )
+        .consequence("Lines are missing, or the other nodes have forgotten that master.")
+        .cautions([
+            "Do not restart or reset this replica: it may have the only copy of its keys.",
+        ]);
+    }
+    warning(codes::UNREAD_INPUT, format!("redrill could not use {what}"))
+        .consequence(format!("The reason: {error}."))
+}

@@ -1,0 +1,218 @@
+//! What running nodes say about themselves.
+
+use std::collections::BTreeMap;
+
+use redrill_node::{Address, ServerVersion};
+
+use super::settings::NodeSettings;
+
+/// What a running node answered.
+#[derive(Clone, Debug, Default)]
+pub struct NodeAnswers {
+    /// The fields of `INFO`.
+    info: BTreeMap<String, String>,
+    /// The replies to `CONFIG GET`.
+    pub settings: NodeSettings,
+    /// How many keys clients changed per second.
+    pub writes_per_s: Option<f64>,
+    /// What the node refused, or why it did not answer.
+    pub problems: Vec<String>,
+    /// Whether connections to it open, and stay silent.
+    #[doc(hidden)]
+    pub hangs: bool,
+    /// Whether it answers `BUSY`.
+    #[doc(hidden)]
+    pub is_busy: bool,
+    /// The reply to `CLUSTER NODES`, until it is joined with those of the other nodes.
+    pub(crate) list: Option<String>,
+}
+
+/// A replica in the `INFO` of its master.
+pub(crate) struct ConnectedReplica<'a> {
+    pub(crate) host: &'a str,
+    pub(crate) port: u16,
+    is_online: bool,
+    offset: Option<u64>,
+    lag_s: Option<u64>,
+}
+
+impl NodeAnswers {
+    /// Takes the reply to `INFO`.
+    pub fn set_info(&mut self, reply: &str) {
+        let fields = reply.lines().filter_map(|line| line.trim().split_once(':'));
+        self.info = fields
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect();
+    }
+
+    /// Adds further sections of `INFO`.
+    pub(crate) fn add_info(&mut self, fields: &[(&str, &str)]) {
+        self.info.extend(
+            fields
+                .iter()
+                .map(|(name, value)| ((*name).to_owned(), (*value).to_owned())),
+        );
+    }
+
+    /// Takes the reply to `CLUSTER NODES`.
+    pub fn set_nodes(&mut self, reply: &str) {
+        self.list = Some(reply.to_owned());
+    }
+
+    /// A number in the reply to `INFO`.
+    #[must_use]
+    pub fn number(&self, field: &str) -> Option<f64> {
+        self.info.get(field)?.parse().ok()
+    }
+
+    /// Whether it is a master now.
+    #[must_use]
+    pub fn is_master(&self) -> bool {
+        self.info.get("role").is_some_and(|role| role == "master")
+    }
+
+    pub(crate) fn field(&self, name: &str) -> Option<&str> {
+        self.info.get(name).map(String::as_str)
+    }
+
+    /// Whether it has replied to `INFO` or `CONFIG GET`.
+    pub(crate) fn runs(&self) -> bool {
+        !self.info.is_empty() || !self.settings.is_empty()
+    }
+
+    pub(crate) fn version(&self) -> Option<ServerVersion> {
+        match self.field("valkey_version") {
+            Some(version) => ServerVersion::new("valkey", version),
+            None => ServerVersion::new("redis", self.field("redis_version")?),
+        }
+    }
+
+    pub(crate) fn zone(&self) -> Option<&str> {
+        let in_info = || self.field("availability_zone").filter(|it| !it.is_empty());
+        self.settings.zone.as_deref().or_else(in_info)
+    }
+
+    /// The few settings that `INFO` shows; for nodes that refuse `CONFIG GET`.
+    pub(crate) fn setting_in_info(&self, name: &str) -> Option<&str> {
+        let value = match name {
+            "appendonly" if self.field("aof_enabled")? == "1" => "yes",
+            "appendonly" if self.field("aof_enabled")? == "0" => "no",
+            // `master_replid` comes later in the same section, so the reply was not cut before the count.
+            "min-replicas-to-write"
+                if !self.counts_good_replicas() && self.settings.stated(name).is_none() =>
+            {
+                self.field("master_replid").map(|_| "0")?
+            }
+            "hz" => self.field("configured_hz")?,
+            "maxclients" | "maxmemory" | "maxmemory-policy" | "repl-backlog-size" => {
+                self.field(&name.replace('-', "_"))?
+            }
+            _ => return None,
+        };
+        NodeSettings::default()
+            .set(name, value)
+            .ok()
+            .map(|()| value)
+    }
+
+    /// Whether the connection to its master is up; `None` for a master.
+    pub(crate) fn link_is_up(&self) -> Option<bool> {
+        self.info
+            .get("master_link_status")
+            .map(|status| status == "up")
+    }
+
+    /// A server does so only with `min-replicas-to-write`.
+    pub(crate) fn counts_good_replicas(&self) -> bool {
+        self.field("min_slaves_good_slaves").is_some()
+    }
+
+    /// The number of each database with keys, and its line in `INFO`.
+    #[doc(hidden)]
+    pub fn databases(&self) -> impl Iterator<Item = (u32, &str)> {
+        let fields = self.info.iter();
+        fields.filter_map(|(name, line)| {
+            Some((name.strip_prefix("db")?.parse().ok()?, line.as_str()))
+        })
+    }
+
+    pub(crate) fn lists_keys(&self) -> bool {
+        self.databases().next().is_some()
+    }
+
+    /// The number of keys in all databases; `None` if the reply ends before them.
+    pub(crate) fn keys(&self) -> Option<u64> {
+        // Without keys, the last section is empty. The one before it shows that the reply is complete.
+        if !self.lists_keys() {
+            return self.field("cluster_enabled").map(|_| 0);
+        }
+        let count = |line: &str| {
+            line.strip_prefix("keys=")?
+                .split(',')
+                .next()?
+                .parse::<u64>()
+                .ok()
+        };
+        self.databases()
+            .try_fold(0_u64, |sum, (_, line)| sum.checked_add(count(line)?))
+    }
+
+    /// Whether it has missed writes that another replica has. Offsets can be compared only within one replication id.
+    pub(crate) fn is_behind(&self, other: &Self) -> bool {
+        let offsets = self
+            .number("master_repl_offset")
+            .zip(other.number("master_repl_offset"));
+        let keys = self.keys().zip(other.keys());
+        let is_clearly_less = |own: u64, more: u64| own < more - more / 20;
+        let has_same_history = self.field("master_replid") == other.field("master_replid");
+        match keys {
+            Some((own, more)) if is_clearly_less(own, more) => true,
+            Some((more, fewer)) if is_clearly_less(fewer, more) => false,
+            Some(_) | None => has_same_history && offsets.is_some_and(|(own, other)| own < other),
+        }
+    }
+
+    /// Whether it has no key, and its link has not been up since its start.
+    pub(crate) fn has_never_synced(&self) -> bool {
+        self.keys() == Some(0) && self.field("master_link_down_since_seconds") == Some("-1")
+    }
+
+    pub(crate) fn replicas(&self) -> impl Iterator<Item = ConnectedReplica<'_>> {
+        let lines = (0..u16::MAX).map_while(|number| self.field(&format!("slave{number}")));
+        lines.filter_map(|line| {
+            let fields: BTreeMap<&str, &str> = line
+                .split(',')
+                .filter_map(|field| field.split_once('='))
+                .collect();
+            let number = |name| fields.get(name)?.parse().ok();
+            Some(ConnectedReplica {
+                host: fields.get("ip")?,
+                port: fields.get("port")?.parse().ok()?,
+                is_online: *fields.get("state")? == "online",
+                offset: number("offset"),
+                lag_s: number("lag"),
+            })
+        })
+    }
+
+    /// Whether this master has that replica online. Behind a proxy it sees other addresses, and we cannot tell.
+    pub(crate) fn has_online(&self, replica: &Address) -> Option<bool> {
+        let is_it = |listed: &ConnectedReplica<'_>| {
+            listed.port == replica.port && listed.host.parse().ok() == replica.ip
+        };
+        let has_none = self.is_master() && self.field("connected_slaves") == Some("0");
+        self.replicas()
+            .find(is_it)
+            .map(|listed| listed.is_online)
+            .or(has_none.then_some(false))
+    }
+
+    /// How far the last replica is behind, in bytes and seconds. Only a master knows this.
+    pub(crate) fn lag(&self) -> Option<(u64, u64)> {
+        let offset = self.number("master_repl_offset")? as u64;
+        let lags = self
+            .replicas()
+            .filter_map(|replica| Some((offset.saturating_sub(replica.offset?), replica.lag_s?)));
+        lags.max()
+    }
+}

@@ -1,0 +1,198 @@
+//! Reads the output of `redis-cli --cluster check`. `create`, `fix` and `reshard` print the same.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::ops::Range;
+use std::sync::Arc;
+
+use redrill_node::nodes_conf::NodesConfError;
+use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, SavedNode, SlotSet};
+
+use super::pasted;
+
+const HINT: &str = "use the complete output of redis-cli --cluster check, or of CLUSTER NODES";
+
+/// At the end of a line, these are more likely the start of a port.
+const CUT_PORTS: Range<u16> = 1..1000;
+
+/// A word of the text, and its line.
+#[derive(Clone, Copy)]
+struct Word<'a> {
+    text: &'a str,
+    start: usize,
+    line: usize,
+    column: usize,
+}
+
+/// The nodes in all outputs of `redis-cli --cluster check`, or `None` if the text is something else.
+/// The output has no config epochs, so the masters get different ones.
+///
+/// # Errors
+/// [`NodesConfError`] with the position of an invalid address or slot.
+pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError> {
+    let mut nodes: Vec<SavedNode> = Vec::new();
+    let plain = pasted::plain(text);
+    // The first word of a node whose slots or master have not come yet.
+    let mut unfinished = None;
+    let mut damaged = None;
+    for line in lines(&plain) {
+        // A prompt or a quotation mark may come before the first word.
+        let starts = |start: &str| line.iter().position(|word| word.text.starts_with(start));
+        if let Some((role, id)) = head(&line) {
+            let node = node(role, id, line.get(role + 2), nodes.len() as u64 + 1, &line)?;
+            check_complete(unfinished.replace(line[role]))?;
+            nodes.push(node);
+        } else if let Some(role) = damaged_head(&line) {
+            // Otherwise the next lines would change the node before it.
+            damaged.get_or_insert_with(|| role.wrong("node", "M: or S: and a whole node id"));
+        } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("slots:")) {
+            if unfinished.is_none() {
+                return Err(line[at].wrong("node", "a line with M: or S: before the slots"));
+            }
+            node.slots = Arc::new(slots(&line[at..])?);
+            unfinished = unfinished.filter(|_| node.flags.contains(NodeFlags::REPLICA));
+            let is_failed = line.iter().any(|word| word.text.contains("fail"));
+            node.flags.set(NodeFlags::FAIL, is_failed);
+        } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("replicates")) {
+            unfinished = None;
+            let master = line.get(at + 1).copied().unwrap_or(line[at]);
+            let id = NodeId::from_hex(master.text.as_bytes());
+            node.replica_of = Some(id.map_err(|_| master.wrong("master", "the id of a node"))?);
+        }
+    }
+    if let Some(error) = damaged.filter(|_| plain.contains("slots:")) {
+        return Err(error);
+    }
+    check_complete(unfinished)?;
+    Ok(Some(nodes).filter(|nodes| !nodes.is_empty()))
+}
+
+fn check_complete(unfinished: Option<Word<'_>>) -> Result<(), NodesConfError> {
+    match unfinished {
+        Some(role) => Err(NodesConfError {
+            problem: "the line with the slots or the master of this node is cut or missing"
+                .to_owned(),
+            ..role.wrong("node", "")
+        }),
+        None => Ok(()),
+    }
+}
+
+/// What is left of `M:` or `S:` in a line that has no valid id.
+fn damaged_head<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
+    let is_role = |word: &Word<'_>| {
+        matches!(
+            word.text.trim_end_matches([':', '.', '…', '$', '>']),
+            "M" | "S"
+        )
+    };
+    line.iter().copied().take(2).find(is_role)
+}
+
+fn lines(text: &str) -> impl Iterator<Item = Vec<Word<'_>>> {
+    let mut line_start = 0;
+    text.split_inclusive('\n')
+        .zip(1..)
+        .map(move |(line, number)| {
+            let start = line_start;
+            line_start += line.len();
+            let words = line.split_whitespace().map(|word| {
+                let column = word.as_ptr() as usize - line.as_ptr() as usize;
+                Word {
+                    text: word,
+                    start: start + column,
+                    line: number,
+                    column: column + 1,
+                }
+            });
+            words.collect()
+        })
+}
+
+/// The position of `M:` or `S:` in the first line of a node, and the node's id.
+fn head(line: &[Word<'_>]) -> Option<(usize, NodeId)> {
+    let role = (line.iter()).position(|word| matches!(word.text, "M:" | "S:"))?;
+    let id = NodeId::from_hex(line.get(role + 1)?.text.as_bytes()).ok()?;
+    Some((role, id))
+}
+
+fn node(
+    role: usize,
+    id: NodeId,
+    address: Option<&Word<'_>>,
+    config_epoch: u64,
+    line: &[Word<'_>],
+) -> Result<SavedNode, NodesConfError> {
+    let address = address.unwrap_or(&line[role + 1]);
+    let expected = "an address such as 10.0.0.1:6379";
+    let (host, port) = (address.text.rsplit_once(':'))
+        .and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)))
+        .filter(|(_, port)| !CUT_PORTS.contains(port))
+        .ok_or_else(|| address.wrong("address", expected))?;
+    // The first node has the address that was given to redis-cli.
+    let ip: Option<IpAddr> = match host {
+        "localhost" => Some(Ipv4Addr::LOCALHOST.into()),
+        _ => host.trim_matches(['[', ']']).parse().ok(),
+    };
+    let is_name = ip.is_none() && !host.is_empty();
+    let flags = match line[role].text {
+        "M:" => NodeFlags::MASTER,
+        _ => NodeFlags::REPLICA,
+    };
+    Ok(SavedNode {
+        id,
+        address: Address {
+            ip,
+            port,
+            bus_port: port.checked_add(Address::BUS_PORT_OFFSET).unwrap_or(port),
+        },
+        hostname: is_name.then(|| host.into()),
+        shard_id: None,
+        flags,
+        replica_of: None,
+        ping_sent_ms: 0,
+        pong_received_ms: 0,
+        config_epoch,
+        link_up: true,
+        slots: Arc::default(),
+        migrating: Vec::new(),
+        importing: Vec::new(),
+    })
+}
+
+/// Reads `slots:[0-100],[200] (102 slots) master`. Older versions write no brackets.
+fn slots(words: &[Word<'_>]) -> Result<SlotSet, NodesConfError> {
+    let mut slots = SlotSet::new();
+    for word in words.iter().take_while(|word| !word.text.starts_with('(')) {
+        let list = word.text.trim_start_matches("slots:");
+        let ranges = list
+            .split([',', '[', ']'])
+            .filter(|range| !range.is_empty());
+        for range in ranges {
+            let range =
+                slot_range(range).ok_or_else(|| word.wrong("slots", "slots from 0 to 16383"))?;
+            for slot in range {
+                slots.insert(slot);
+            }
+        }
+    }
+    Ok(slots)
+}
+
+fn slot_range(text: &str) -> Option<Range<u16>> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    let (first, last): (u16, u16) = (first.parse().ok()?, last.parse().ok()?);
+    (first <= last && usize::from(last) < SLOT_COUNT).then_some(first..last + 1)
+}
+
+impl Word<'_> {
+    fn wrong(self, field: &'static str, expected: &str) -> NodesConfError {
+        NodesConfError {
+            line: self.line,
+            column: self.column,
+            field,
+            problem: format!("expected {expected}, found `{}`", self.text),
+            span: self.start..self.start + self.text.len(),
+            hint: HINT,
+        }
+    }
+}

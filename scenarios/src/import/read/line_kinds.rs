@@ -1,0 +1,125 @@
+//! Says what each line of a paste is, so that every reader gets only its own lines.
+
+use redrill_node::Config;
+use redrill_node::formats::resp::split_args;
+
+use super::config_file::name_and_value;
+use super::pasted;
+use super::settings::NodeSettings;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Kind {
+    /// It begins like a line of `CLUSTER NODES`.
+    Node,
+    /// A field of `INFO` or `CLUSTER INFO`.
+    Field,
+    Directive,
+    /// Prose, prompts, and the formats whose lines say nothing by themselves.
+    Other,
+}
+
+pub(crate) struct Lines(Vec<(Kind, String)>);
+
+impl Lines {
+    pub(crate) fn of(text: &str) -> Self {
+        // People put the lines that matter in bold.
+        let plain = pasted::plain(text).replace("**", "");
+        let lines = plain.lines().map(|line| {
+            // Mails and chats quote lines.
+            let bare = line
+                .trim_start_matches([' ', '>', '`'])
+                .trim_end_matches([' ', '`']);
+            match kind(bare) {
+                kind @ (Kind::Field | Kind::Directive) => (kind, bare.to_owned()),
+                kind @ (Kind::Node | Kind::Other) => (kind, line.to_owned()),
+            }
+        });
+        Self(lines.collect())
+    }
+
+    /// The other lines are empty, so that all keep their numbers.
+    pub(crate) fn only(&self, kinds: &[Kind]) -> String {
+        let lines = self.0.iter().map(|(kind, line)| {
+            if kinds.contains(kind) {
+                line.as_str()
+            } else {
+                ""
+            }
+        });
+        lines.flat_map(|line| [line, "\n"]).collect()
+    }
+
+    pub(crate) fn has(&self, wanted: Kind) -> bool {
+        self.0.iter().any(|(kind, _)| *kind == wanted)
+    }
+}
+
+fn kind(line: &str) -> Kind {
+    if is_directive(line) {
+        Kind::Directive
+    } else if is_field(line) {
+        Kind::Field
+    } else if is_node(line) {
+        Kind::Node
+    } else {
+        Kind::Other
+    }
+}
+
+/// A sentence can begin with the name of a directive, but it does not go on with a valid value.
+fn is_directive(line: &str) -> bool {
+    let Some((directive, value)) =
+        name_and_value(line).and_then(|(name, value)| Some((Config::directive(&name)?, value)))
+    else {
+        return false;
+    };
+    let words = split_args(value.as_bytes()).unwrap_or_default();
+    let mut settings = NodeSettings::default();
+    (words.len() == 1 || directive.words)
+        && settings.read_configuration(line).is_ok()
+        && settings.unknown_values.is_empty()
+}
+
+fn is_field(line: &str) -> bool {
+    line.split_once(':').is_some_and(|(name, value)| {
+        let is_word = name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        // `redis-cli --cluster check` has `slots:`, and a wrapped list can have `redis1:6379@16379`.
+        let is_of_info = name.contains('_')
+            || ["role", "loading", "maxmemory"].contains(&name)
+            || value.starts_with("ip=")
+            || value.starts_with("keys=");
+        is_word && is_of_info && !value.contains([' ', '@'])
+    })
+}
+
+/// A sentence can have an id, but no address and flags after it. A line that is cut can end anywhere.
+fn is_node(line: &str) -> bool {
+    const FLAGS: [&str; 7] = [
+        "myself",
+        "master",
+        "slave",
+        "handshake",
+        "noflags",
+        "noaddr",
+        "fail",
+    ];
+    let is_flag = |word: &str| {
+        FLAGS
+            .iter()
+            .any(|flag| word.starts_with(flag) || flag.starts_with(word))
+    };
+    if !pasted::may_be_a_damaged_node(line) || line.starts_with("M: ") || line.starts_with("S: ") {
+        return false;
+    }
+    let start = pasted::id_start(line).unwrap_or_default();
+    let words: Vec<_> = line[start..].split_whitespace().take(3).collect();
+    let has_link_state = line.contains(':') && line.split(' ').any(pasted::is_link_state);
+    has_link_state
+        || match words[..] {
+            [_, address, flags] => address.contains(':') && is_flag(flags),
+            [id, ..] => start == 0 && id.bytes().all(|byte| byte.is_ascii_hexdigit()),
+            [] => false,
+        }
+}

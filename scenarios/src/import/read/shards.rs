@@ -1,0 +1,242 @@
+//! Reads the reply of `CLUSTER SHARDS`, as JSON or in any format of `redis-cli`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use redrill_node::nodes_conf::NodesConfError;
+use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, SavedNode, SlotRange, SlotSet};
+use serde_json::Value;
+
+use super::{lists, pasted};
+
+/// The keys of the reply. All other words are values, or text around the reply.
+const KEYS: [&str; 13] = [
+    "slots",
+    "nodes",
+    "id",
+    "port",
+    "tls-port",
+    "ip",
+    "endpoint",
+    "hostname",
+    "role",
+    "replication-offset",
+    "health",
+    "availability-zone",
+    "shard-id",
+];
+
+/// The nodes in all replies of `CLUSTER SHARDS`; `None` if the text is something else. The reply has no config epochs, so the
+/// masters get different ones.
+///
+/// # Errors
+/// [`NodesConfError`] if a node lacks its id or its role.
+pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError> {
+    let Some(reader) = read(text) else {
+        return Ok(None);
+    };
+    if let Some(id) = reader.damaged {
+        let span = text
+            .rfind(&id)
+            .map_or(0..0, |start| start..start + id.len());
+        let problem = "the id or the role of this node is cut or missing".to_owned();
+        return Err(lists::damage(text, span, "node", problem));
+    }
+    Ok(Some(reader.nodes).filter(|nodes| !nodes.is_empty()))
+}
+
+/// The `availability-zone` of the nodes that have one.
+pub(crate) fn zones(text: &str) -> BTreeMap<NodeId, String> {
+    read(text).map(|reader| reader.zones).unwrap_or_default()
+}
+
+fn read(text: &str) -> Option<Reader> {
+    let words = json_words(text).unwrap_or_else(|| printed_words(text));
+    let has = |key: &str| words.iter().any(|word| word == key);
+    if !has("slots") || !has("nodes") || !has("role") {
+        return None;
+    }
+    let mut reader = Reader::default();
+    for (index, word) in words.iter().enumerate() {
+        match is_key(word) {
+            true => reader.key(word, words.get(index + 1).filter(|next| !is_key(next))),
+            false => reader.slot(word),
+        }
+    }
+    reader.end_shard();
+    Some(reader)
+}
+
+fn is_key(word: &str) -> bool {
+    KEYS.contains(&word)
+}
+
+/// The keys and values of `redis-cli --json`.
+fn json_words(text: &str) -> Option<Vec<String>> {
+    let json = text.get(text.find('[')?..=text.rfind(']')?)?;
+    let value: Value = serde_json::from_str(json).ok()?;
+    let mut words = Vec::new();
+    flatten(&value, &mut words);
+    Some(words)
+}
+
+fn flatten(value: &Value, words: &mut Vec<String>) {
+    match value {
+        Value::Array(items) => items.iter().for_each(|item| flatten(item, words)),
+        Value::Object(fields) => {
+            // In the order of the reply: the slots come before the nodes, and the id before all else.
+            let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
+            fields.sort_by_key(|(name, _)| KEYS.iter().position(|key| key == name));
+            for (name, value) in fields {
+                words.push(name.clone());
+                flatten(value, words);
+            }
+        }
+        Value::String(text) => words.push(text.clone()),
+        Value::Null | Value::Bool(_) | Value::Number(_) => words.push(value.to_string()),
+    }
+}
+
+/// The words without the numbers of list items, types and quotes: `1) 1) "slots"`, `2) (integer) 5460`.
+fn printed_words(text: &str) -> Vec<String> {
+    let is_number = |word: &str| {
+        let digits = word.trim_end_matches([')', '#', '~']);
+        digits.len() < word.len() && digits.bytes().all(|byte| byte.is_ascii_digit())
+    };
+    let plain = pasted::plain(text);
+    let words = plain.split_whitespace();
+    let words = words.filter(|word| !is_number(word) && !matches!(*word, "(integer)" | "=>"));
+    words
+        .map(|word| word.trim_matches('"').to_owned())
+        .collect()
+}
+
+#[derive(Default)]
+struct Reader {
+    nodes: Vec<SavedNode>,
+    /// The first node of the current shard.
+    shard: usize,
+    reads_slots: bool,
+    slots: Vec<u16>,
+    /// The id of the first node that is not complete.
+    damaged: Option<String>,
+    zones: BTreeMap<NodeId, String>,
+}
+
+impl Reader {
+    fn key(&mut self, key: &str, value: Option<&String>) {
+        let is_slots = key == "slots";
+        if is_slots {
+            self.end_shard();
+        }
+        self.reads_slots = is_slots;
+        let Some(value) = value else {
+            return;
+        };
+        if key == "id" {
+            match NodeId::from_hex(value.as_bytes()) {
+                Ok(id) => self.nodes.push(node(id)),
+                Err(_) if value.starts_with(|letter: char| letter.is_ascii_hexdigit()) => {
+                    self.damaged.get_or_insert_with(|| value.clone());
+                }
+                Err(_) => {}
+            }
+        }
+        // Without a node, the key belongs to the text around the reply.
+        let Some(node) = self.nodes.get_mut(self.shard..).and_then(<[_]>::last_mut) else {
+            return;
+        };
+        match key {
+            "port" | "tls-port" => {
+                node.address.port = value.parse().unwrap_or_default();
+                node.address.bus_port = node.address.port.saturating_add(Address::BUS_PORT_OFFSET);
+            }
+            "ip" => node.address.ip = value.parse().ok(),
+            "hostname" => node.hostname = Some(value.as_str().into()),
+            "endpoint" if node.address.ip.is_none() && value.contains('.') => {
+                node.hostname.get_or_insert_with(|| value.as_str().into());
+            }
+            "role" if matches!(value.as_str(), "master" | "primary") => {
+                node.flags |= NodeFlags::MASTER;
+            }
+            "role" if matches!(value.as_str(), "replica" | "slave") => {
+                node.flags |= NodeFlags::REPLICA
+            }
+            "health" if value.starts_with("fail") => node.flags |= NodeFlags::FAIL,
+            "availability-zone" if !value.is_empty() => {
+                self.zones.insert(node.id, value.clone());
+            }
+            _ => {}
+        }
+    }
+
+    fn slot(&mut self, word: &str) {
+        let slot: Option<u16> = word.parse().ok();
+        let slot = slot.filter(|slot| usize::from(*slot) < SLOT_COUNT);
+        self.slots.extend(slot.filter(|_| self.reads_slots));
+    }
+
+    /// Gives the slots to the master, and the master to its replicas.
+    fn end_shard(&mut self) {
+        let pairs = self.slots.as_chunks().0.iter();
+        let ranges: Vec<SlotRange> = (pairs.filter(|[first, last]| first <= last))
+            .map(|[first, last]| SlotRange {
+                first: *first,
+                last: *last,
+            })
+            .collect();
+        self.slots.clear();
+        // Since Valkey 9.1, a shard has an id too. Only a node has a role.
+        let mut read = self.nodes.split_off(self.shard);
+        if let Some(cut) = read
+            .iter()
+            .find(|node| node.flags.is_empty() && node.address.port > 0)
+        {
+            self.damaged.get_or_insert_with(|| cut.id.to_string());
+        }
+        read.retain(|node| !node.flags.is_empty());
+        self.nodes.append(&mut read);
+        let epoch = self.nodes.len() as u64;
+        let shard = &mut self.nodes[self.shard..];
+        let is_master = |node: &&mut SavedNode| node.flags.contains(NodeFlags::MASTER);
+        // A master that failed may be listed beside the one that replaced it.
+        let mut masters: Vec<&mut SavedNode> = shard.iter_mut().filter(is_master).collect();
+        masters.sort_by_key(|node| node.flags.contains(NodeFlags::FAIL));
+        let master = masters.into_iter().next().map(|master| {
+            master.slots = Arc::new(ranges.iter().collect::<SlotSet>());
+            master.id
+        });
+        for node in shard {
+            // Redis 7.0 lists a former master as a shard of its own. Its epoch is lower than that of its successor.
+            let is_former = ranges.is_empty() && node.flags.contains(NodeFlags::FAIL);
+            node.config_epoch = if is_former { 0 } else { epoch };
+            node.shard_id = master;
+            if node.flags.contains(NodeFlags::REPLICA) {
+                node.replica_of = Some(master.unwrap_or(NodeId([0; 20])));
+            }
+        }
+        self.shard = self.nodes.len();
+    }
+}
+
+fn node(id: NodeId) -> SavedNode {
+    SavedNode {
+        id,
+        address: Address {
+            ip: None,
+            port: 0,
+            bus_port: 0,
+        },
+        hostname: None,
+        shard_id: None,
+        flags: NodeFlags::empty(),
+        replica_of: None,
+        ping_sent_ms: 0,
+        pong_received_ms: 0,
+        config_epoch: 0,
+        link_up: true,
+        slots: Arc::default(),
+        migrating: Vec::new(),
+        importing: Vec::new(),
+    }
+}
