@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::Dice;
 use super::world::World;
-use crate::incident::input::dates;
+use crate::incident::read::dates;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Damage {

@@ -8,13 +8,13 @@ use redrill_sim::server_lines::words::Said;
 use super::damage::Given;
 use super::troubles::Trouble;
 use super::world::{Promotion, State, World};
-use crate::incident::absences::{End, Rank};
-use crate::incident::analysis::Analysis;
-use crate::incident::clues::{Clue, is_mark};
-use crate::incident::nodes::{Sign, Who};
-use crate::incident::outages::{APART_MS, Down, Episode};
-use crate::incident::quorum::NoQuorum;
-use crate::incident::silences::{Silence, Suspect};
+use crate::incident::rules::failover_without_crash::{Silence, Suspect};
+use crate::incident::rules::quorum_lost::NoQuorum;
+use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::lines_about_nodes::{Clue, is_mark};
+use crate::incident::timeline::node_absences::{End, Rank};
+use crate::incident::timeline::nodes::{Sign, Who};
+use crate::incident::timeline::outages::{APART_MS, Down, Episode};
 use crate::incident::{IncidentError, Incidents, Knowledge, nodes};
 
 /// How far a time may be from the truth, ms: a message takes time, and a server acts in its next cron.

@@ -1,0 +1,147 @@
+//! Joins the findings about an event into one diagnostic, whose title is the cause that explains most.
+
+use std::cmp::Reverse;
+
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
+use redrill_reports::text::counted;
+use redrill_sim::server_lines::words::Said;
+
+use crate::incident::rules::codes;
+use crate::incident::rules::finding::{Depth, Finding, Part};
+use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::nodes::Sign;
+use crate::incident::timeline::outages::Episode;
+use crate::incident::wording::merged_lines::Statement;
+
+/// A sentence cites at most so many lines. The course has all of them.
+const MOST_PLACES: usize = 2;
+
+/// Each finding takes about three lines. Further ones are details.
+const MOST_EVIDENCE: usize = 3;
+
+/// Logs are of the past, so they give no repair that redrill could try.
+#[must_use]
+pub fn ask_the_cluster() -> NextStep {
+    NextStep {
+        when: Some("the cluster is still down".to_owned()),
+        ..NextStep::new("give redrill a running node, to get a repair")
+            .command("redrill incident HOST:PORT")
+    }
+}
+
+#[must_use]
+pub fn check_the_cluster() -> NextStep {
+    NextStep::new("Check the present state of the cluster").command("redrill incident HOST:PORT")
+}
+
+impl Analysis {
+    /// `Text. [n0.log:31]`
+    pub(crate) fn cited(&self, sentence: &str, signs: &[Sign]) -> String {
+        let mut places: Vec<String> = signs
+            .iter()
+            .take(MOST_PLACES)
+            .map(|sign| self.place(&sign.line))
+            .collect();
+        places.dedup();
+        if places.is_empty() {
+            sentence.to_owned()
+        } else {
+            format!("{sentence} [{}]", places.join(" "))
+        }
+    }
+
+    /// `None` if no finding has a cause.
+    pub(super) fn diagnose(
+        &self,
+        findings: &[Finding],
+        episode: Option<&Episode>,
+    ) -> Option<Diagnostic> {
+        let mut findings: Vec<&Finding> = findings.iter().collect();
+        findings.sort_by_key(|finding| Reverse(finding.cause.as_ref().map(|cause| cause.depth)));
+        let cause = findings.first()?.cause.as_ref()?;
+        let mut diagnostic = cause.diagnostic.clone();
+        let mut consequences: Vec<String> = diagnostic.consequence.take().into_iter().collect();
+        for finding in &findings {
+            let sentence = self.cited(&finding.sentence, &finding.signs);
+            match finding.part {
+                _ if finding.repeats(findings[0]) => {}
+                Part::Evidence if diagnostic.evidence.len() < MOST_EVIDENCE => {
+                    diagnostic.evidence.push(sentence)
+                }
+                Part::Evidence | Part::Detail => diagnostic.details.push(sentence),
+                Part::Consequence => consequences.push(sentence),
+            }
+            for caution in finding
+                .cause
+                .iter()
+                .flat_map(|cause| &cause.diagnostic.cautions)
+            {
+                if !diagnostic.cautions.contains(caution) {
+                    diagnostic.cautions.push(caution.clone());
+                }
+            }
+        }
+        diagnostic.consequence = (!consequences.is_empty()).then(|| consequences.join(" "));
+        if let Some(episode) = episode {
+            diagnostic.severity = if self.is_down_at_end(episode) {
+                Severity::Down
+            } else {
+                Severity::Outage
+            };
+            diagnostic.cautions.extend(self.loss_cautions(episode));
+        }
+        if episode.map_or(cause.depth == Depth::Blocker, Episode::is_open) {
+            diagnostic.next_steps.insert(0, ask_the_cluster());
+        } else if diagnostic.next_steps.is_empty() {
+            diagnostic.next_steps.push(check_the_cluster());
+        }
+        Some(diagnostic)
+    }
+
+    /// An outage whose end is merely missing from the logs does not count.
+    fn is_down_at_end(&self, episode: &Episode) -> bool {
+        let is_last = self
+            .episodes
+            .last()
+            .is_some_and(|last| last.from_ms == episode.from_ms);
+        let recoveries = self.nodes.within(episode.to_ms, i64::MAX, |line| {
+            matches!(
+                line.said,
+                Said::State { ok: true } | Said::Wins | Said::TakesOver | Said::Follows(_)
+            )
+        });
+        // From Redis 7.2 on, the change to ok is no warning.
+        let goes_on = episode
+            .stops
+            .iter()
+            .any(|stop| stop.to.is_none() && !self.nodes[stop.from.who].has_only_warnings)
+            || episode
+                .downs
+                .iter()
+                .any(|down| down.absence.is_gone() || self.obstacle_of(down).is_some());
+        is_last && episode.is_open() && goes_on && recoveries.is_empty()
+    }
+
+    /// If nothing else was found, these warnings are the only lead.
+    pub(super) fn diagnose_warnings(
+        &self,
+        warnings: &[Statement],
+        is_only_lead: bool,
+    ) -> Option<Diagnostic> {
+        let severity = if is_only_lead {
+            Severity::Warning
+        } else {
+            Severity::Note
+        };
+        let title = format!(
+            "the logs have {} that redrill does not know",
+            counted(warnings.len() as u64, "warning")
+        );
+        let evidence = warnings
+            .iter()
+            .take(MOST_EVIDENCE)
+            .map(|warning| self.cited(&self.timed(warning), &warning.signs));
+        (!warnings.is_empty())
+            .then(|| Diagnostic::new(severity, codes::UNKNOWN_WARNING, title).evidence(evidence))
+    }
+}

@@ -1,0 +1,201 @@
+//! Whose line it is, according to a collector: a pod, a container, a host or a file.
+
+use std::borrow::Cow;
+
+use memchr::memmem::find;
+
+use super::open_files::without_rotation;
+
+/// The fields that name a node, each with the names that collectors use for it. Names are in lower case and have only
+/// letters. The first ones alone name a node, and the others only together.
+const FIELDS: [&[&str]; 6] = [
+    &["podname", "pod", "kubepodname"],
+    &["logstreamname", "logstream"],
+    &[
+        "filename",
+        "logfilepath",
+        "filepath",
+        "file",
+        "path",
+        "logname",
+    ],
+    &["systemdunit", "unit"],
+    &["containername", "container", "containerid"],
+    &[
+        "hostname",
+        "host",
+        "instance",
+        "instanceid",
+        "nodename",
+        "node",
+    ],
+];
+
+/// So many of [`FIELDS`] name a node alone.
+const UNIQUE_FIELDS: usize = 2;
+
+/// The name of a log within a file.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) struct Label {
+    /// Its parts are separated by `/`, and the last one says most. May be empty.
+    pub(super) name: String,
+    /// Whether it means the same node in all files.
+    pub(super) is_unique: bool,
+}
+
+/// The fields of a record that may name its node.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Fields<'a> {
+    /// `--node-field`
+    wanted: Option<&'a str>,
+    chosen: Option<Cow<'a, str>>,
+    /// What stands before the record.
+    prefix: Label,
+    usual: [Option<Cow<'a, str>>; FIELDS.len()],
+}
+
+impl<'a> Fields<'a> {
+    pub(super) fn new(wanted: Option<&'a str>) -> Self {
+        Self {
+            wanted,
+            ..Self::default()
+        }
+    }
+
+    /// `parent` is the key of the object that has this field.
+    pub(super) fn add(&mut self, parent: &str, key: &str, value: Cow<'a, str>) {
+        if value.is_empty() {
+            return;
+        }
+        if let Some(wanted) = self.wanted {
+            let before = wanted.strip_suffix(key).map(|it| it.trim_end_matches('.'));
+            if before.is_some_and(|it| it.is_empty() || !parent.is_empty() && it.ends_with(parent))
+            {
+                self.chosen = Some(value);
+            }
+            return;
+        }
+        // `kubernetes.pod.name`, `k8s.pod.name` and `{"pod": {"name": ...}}` are the same.
+        let mut parts = key.rsplit(['.', '/']);
+        let last = parts.next().unwrap_or(key);
+        let before = if last == "name" {
+            parts.next().unwrap_or(parent)
+        } else {
+            ""
+        };
+        let letters = || (before.bytes().chain(last.bytes())).filter(u8::is_ascii_alphabetic);
+        let is_key = |name: &&str| letters().map(|it| it.to_ascii_lowercase()).eq(name.bytes());
+        // For Splunk, the source is the file. For others it is `stdout`, or the kind of program.
+        let is_file = key == "source" && value.contains('/');
+        let index = FIELDS.iter().position(|names| names.iter().any(is_key));
+        if let Some(index) = index.or(is_file.then_some(UNIQUE_FIELDS)) {
+            self.usual[index].get_or_insert(value);
+        }
+    }
+
+    /// This label counts if no field names the node.
+    pub(super) fn inherit(&mut self, prefix: Label) {
+        if !prefix.name.is_empty() {
+            self.prefix = prefix;
+        }
+    }
+
+    pub(super) fn label(&self) -> Label {
+        if self.chosen.is_none() && self.usual.iter().all(Option::is_none) {
+            return self.prefix.clone();
+        }
+        let (unique, others) = self.usual.split_at(UNIQUE_FIELDS);
+        let unique = self.chosen.iter().chain(unique.iter().flatten()).next();
+        let parts = others.iter().flatten().map(|it| without_rotation(it));
+        Label {
+            name: unique.map_or_else(|| parts.collect::<Vec<_>>().join("/"), ToString::to_string),
+            is_unique: unique.is_some(),
+        }
+    }
+}
+
+impl Label {
+    /// The label in the text before a line: `key="value"` as Loki prints it, or the first word that is no date and no
+    /// decoration.
+    pub(super) fn of_prefix(prefix: &[u8], wanted: Option<&str>) -> Self {
+        if find(prefix, b"=\"").is_some() {
+            let prefix = String::from_utf8_lossy(prefix);
+            let mut fields = Fields::new(wanted);
+            for pair in prefix.split([',', '{', '}', ' ']) {
+                if let Some((key, value)) = pair.split_once('=') {
+                    fields.add("", key, value.trim_matches('"').into());
+                }
+            }
+            return fields.label();
+        }
+        let mut words = prefix.split(|byte| b" \t|\"".contains(byte));
+        let word = String::from_utf8_lossy(words.find(|word| is_name(word)).unwrap_or_default());
+        let word = word.trim_matches(['[', ']']);
+        // `kubectl logs --prefix` writes pod/NAME/CONTAINER.
+        let pod = word
+            .strip_prefix("pod/")
+            .and_then(|it| it.split('/').next());
+        Self {
+            name: pod
+                .unwrap_or_else(|| without_rotation(file_of_grep(word)))
+                .to_owned(),
+            is_unique: pod.is_some(),
+        }
+    }
+}
+
+/// `grep` writes `FILE:` or `FILE:LINE:`, and `FILE-` or `FILE-LINE-` before the lines around a match.
+fn file_of_grep(word: &str) -> &str {
+    let Some(end @ (':' | '-')) = word.chars().next_back() else {
+        return word;
+    };
+    let word = &word[..word.len() - 1];
+    let file = word.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    file.strip_suffix(end).unwrap_or(word)
+}
+
+fn is_name(word: &[u8]) -> bool {
+    const NO_NAMES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun UTC stdout stderr F P > {} ` ```";
+    let is_address = word.iter().filter(|byte| **byte == b'.').count() == 3;
+    let is_time = word
+        .iter()
+        .all(|it| it.is_ascii_digit() || b":.,-+TZ/[]".contains(it));
+    (is_address || !is_time) && !NO_NAMES.split(' ').any(|it| it.as_bytes() == word)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_node_is_found_in_whatever_a_collector_writes_before_a_line() {
+        for (prefix, name) in [
+            ("", ""),
+            (
+                "[pod/redis-0/redis] 2026-12-24T05:00:36.374999Z ",
+                "redis-0",
+            ),
+            ("redis-node-1-1  | ", "redis-node-1-1"),
+            ("Dec 24 05:00:36 cache1 redis-server[20867]: ", "cache1"),
+            (
+                "2026-12-24T05:00:36+0000 10.0.0.1 redis-server[20867]: ",
+                "10.0.0.1",
+            ),
+            ("2026-12-24T05:00:36.374999Z stdout F ", ""),
+            (
+                "2026-12-24T05:00:36Z {app=\"redis\", pod=\"redis-0\"} ",
+                "redis-0",
+            ),
+            ("n0.log.1:", "n0.log"),
+            ("logs/n0.log:31:", "logs/n0.log"),
+            ("logs/n0.log-30-", "logs/n0.log"),
+            ("31:", ""),
+        ] {
+            assert_eq!(
+                Label::of_prefix(prefix.as_bytes(), None).name,
+                name,
+                "{prefix}"
+            );
+        }
+    }
+}

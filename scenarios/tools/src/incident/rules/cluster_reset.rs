@@ -1,0 +1,67 @@
+//! Finds `CLUSTER RESET`. It stops a node without a FAIL mark, as a lost quorum does, and most servers do not log it.
+
+use redrill_reports::diagnostics::NextStep;
+use redrill_sim::server_lines::remarks::Remark;
+use redrill_sim::server_lines::words::Said;
+
+use super::codes;
+use super::finding::{Depth, Finding};
+use crate::incident::read::{Line, Role};
+use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::nodes::Sign;
+use crate::incident::timeline::outages::{APART_MS, SHORTEST_MS};
+
+impl Analysis {
+    /// The resets that were followed by cluster state fail.
+    pub(super) fn resets(&self, from_ms: i64, to_ms: i64) -> Vec<Sign> {
+        let mut signs = self.nodes.within(from_ms - APART_MS, to_ms, |line| {
+            self.says_reset(line)
+                || matches!(line.said, Said::Renames { .. }) && line.role == Role::Master
+        });
+        signs.retain(|sign| {
+            let (node, at_ms) = (&self.nodes[sign.who], sign.at_ms());
+            let may_be_elected = node.within(at_ms - APART_MS, at_ms).iter().any(|line| {
+                line.is_cut()
+                    || matches!(
+                        line.said,
+                        Said::Wins | Said::TakesOver | Said::AsksForVotes { .. }
+                    )
+            });
+            let mut after = node.within(at_ms, at_ms + SHORTEST_MS).iter();
+            !may_be_elected && after.any(|line| line.said == Said::State { ok: false })
+        });
+        signs
+    }
+
+    fn says_reset(&self, line: &Line) -> bool {
+        matches!(
+            line.said,
+            Said::Is { is_new: true, .. } | Said::Remark(Remark::Command)
+        ) && ["Node hard reset", "Cluster reset"]
+            .iter()
+            .any(|start| self.input.text(line).starts_with(start))
+    }
+
+    pub(crate) fn finding_of_resets(&self, from_ms: i64, to_ms: i64) -> Option<Finding> {
+        let mut signs = self.resets(from_ms, to_ms);
+        let (deed, title) = if signs.iter().any(|sign| self.says_reset(&sign.line)) {
+            signs.retain(|sign| self.says_reset(&sign.line));
+            ("got CLUSTER RESET", "got CLUSTER RESET")
+        } else {
+            (
+                "changed from replica to master without an election",
+                "became master without an election; suspect: CLUSTER RESET",
+            )
+        };
+        let nodes = || signs.iter().map(|sign| sign.who);
+        let sentence = format!(
+            "From {} on, {} {deed}, and the cluster state became fail. After a reset, a node knows no owner of any slot.",
+            self.time(*signs.first()?),
+            self.names(nodes())
+        );
+        let cause = self.problem(codes::CLUSTER_RESET, nodes(), title)
+            .cautions(["A reset deletes the keys of a replica. A master accepts it only without keys, as after FLUSHALL."])
+            .next(NextStep::new("Find the person, start script or operator that resets nodes"));
+        Some(Finding::evidence(sentence, signs).with_cause(Depth::Trigger, cause))
+    }
+}

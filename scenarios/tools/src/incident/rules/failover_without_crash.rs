@@ -1,0 +1,329 @@
+//! Finds masters that were replaced although their process lived on, and whether it ran in that time.
+//!
+//! Both a paused master and one that is cut off log that they were replaced when they are back. The difference is in the
+//! time before: a master that runs without a network notices that after the node-timeout, and logs cluster state fail. A
+//! paused one logs nothing, and then everything at once. A slow process or a partial cut can imitate the other kind, so
+//! the result is only a suspect.
+
+use redrill_sim::server_lines::words::{Refusal, Said};
+
+use crate::incident::read::processes::is_of_start;
+use crate::incident::read::{CONTAINER_PIDS, Hint, Line, Role};
+use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::clock_offsets::MESSAGE_MS;
+use crate::incident::timeline::lines_about_nodes::is_mark;
+use crate::incident::timeline::node_absences::End;
+use crate::incident::timeline::nodes::Sign;
+use crate::incident::timeline::outages::{Down, Episode};
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Silence {
+    /// The old master logs that it was replaced.
+    pub(crate) back: Sign,
+    /// The first of the lines that it wrote at once then.
+    pub(crate) woke: Sign,
+    /// Its last line before those.
+    pub(crate) before: Option<Sign>,
+    /// Its cluster state became fail, and was not ok again before `back`.
+    pub(crate) stop: Option<Sign>,
+    /// The first FAIL mark, if its time can be compared with the others.
+    pub(crate) mark: Option<Sign>,
+    /// Whether a line shows that it was out of contact. Otherwise an operator may have replaced it.
+    pub(crate) is_proved: bool,
+    /// `None`: the logs fit both.
+    pub(crate) suspect: Option<Suspect>,
+    /// It was silent for the node-timeout, and at least for this time, ms.
+    pub(crate) beyond_timeout_ms: i64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Suspect {
+    Process,
+    Network,
+}
+
+/// A process that wakes up handles what has arrived within this time, ms.
+const BURST_MS: i64 = 500;
+
+/// A master that runs learns of its successor, or notices that it is alone, within about this time of the failover, ms.
+const NOTICES_MS: i64 = 1000;
+
+/// After a pause, a node has new links within this time, ms.
+const RECONNECTS_MS: i64 = 5000;
+
+/// Without a FAIL mark, a start so shortly before may be the reason for the failover, ms.
+const RESTART_MS: i64 = 60_000;
+
+/// A master without a known id that is back later than this, ms, is not counted to an outage.
+const RETURNS_MS: i64 = 300_000;
+
+fn is_replaced(line: &Line) -> bool {
+    matches!(line.said, Said::Follows(_)) && line.role == Role::Master
+}
+
+/// Its own replica has asked for its vote. In a manual failover, it would have granted it.
+fn refuses_successor(line: &Line, back: Sign) -> bool {
+    matches!(line.said, Said::Refuses { to, why: Refusal::MasterIsUp, .. } if back.line.said == Said::Follows(to))
+}
+
+impl Analysis {
+    pub(crate) fn silences_of(&self, episode: &Episode) -> Vec<Silence> {
+        let mut all: Vec<Silence> = episode
+            .longest_downs()
+            .into_iter()
+            .filter_map(|down| self.silence_of(down))
+            .collect();
+        let others = self.silences_near(episode).into_iter();
+        all.extend(others.filter(|silence| self.belongs_to(silence, episode)));
+        all
+    }
+
+    /// That of another master soon after. Its own log can be the only sign of it, and then it makes no episode.
+    pub(crate) fn silence_beside(&self, episode: &Episode) -> Option<Silence> {
+        self.silences_near(episode).into_iter().find(|silence| {
+            let has_forked = silence
+                .before
+                .is_some_and(|before| before.line.hint == Some(Hint::Forks));
+            let mut downs = episode.downs.iter();
+            (silence.is_proved || has_forked)
+                && !self.belongs_to(silence, episode)
+                && downs.all(|down| down.absence.who != silence.back.who)
+        })
+    }
+
+    fn silences_near(&self, episode: &Episode) -> Vec<Silence> {
+        let next = self
+            .episodes
+            .iter()
+            .find(|next| next.from_ms > episode.from_ms && !next.downs.is_empty());
+        let to_ms = next
+            .map_or(i64::MAX, |next| next.from_ms)
+            .min(episode.to_ms + RETURNS_MS);
+        self.silences_within(episode.from_ms, to_ms)
+    }
+
+    /// A log that lacks its start has no node id, so no line says that it is that of a master that was down.
+    fn belongs_to(&self, silence: &Silence, episode: &Episode) -> bool {
+        let who = silence.back.who;
+        let lacks_log = |down: &Down| {
+            self.nodes[down.absence.who].lines.is_empty() && !down.absence.has_ended()
+        };
+        let may_be_down = self.nodes[who].id.is_none()
+            && episode.downs.iter().any(lacks_log)
+            && silence
+                .before
+                .is_none_or(|before| before.at_ms() <= episode.to_ms);
+        let has_stopped = silence.is_proved
+            && episode
+                .stops
+                .iter()
+                .any(|stop| Some(stop.from) == silence.stop);
+        (may_be_down || has_stopped) && episode.downs.iter().all(|down| down.absence.who != who)
+    }
+
+    /// Those that the log of the old master shows by itself.
+    pub(crate) fn silences_within(&self, from_ms: i64, to_ms: i64) -> Vec<Silence> {
+        let replaced = self.nodes.within(from_ms, to_ms, is_replaced);
+        replaced
+            .into_iter()
+            .filter_map(|back| self.silence(back, None))
+            .collect()
+    }
+
+    pub(super) fn silence_of(&self, down: &Down) -> Option<Silence> {
+        let (absence, who) = (&down.absence, down.absence.who);
+        let was_replaced = matches!(absence.end?, End::Succeeded(_) | End::Replaced { .. });
+        let mark = absence
+            .mark()
+            .filter(|_| was_replaced && !absence.has_ended())?;
+        let mut later = self.nodes[who].within(mark.at_ms(), i64::MAX).iter();
+        let line = *later
+            .find(|line| is_replaced(line) || line.role == Role::Replica)
+            .filter(|line| is_replaced(line))?;
+        self.silence(Sign { who, line }, Some(down))
+    }
+
+    fn silence(&self, back: Sign, down: Option<&Down>) -> Option<Silence> {
+        let sign = |line: &Line| Sign {
+            line: *line,
+            ..back
+        };
+        let is_comparable = |other: &Sign| self.agrees_on_return(*other, back);
+        let term = self.lines_as_master(back);
+        let (burst, earlier) =
+            term.split_at(term.partition_point(|line| back.at_ms() - line.at_ms <= BURST_MS));
+        let last_state = term
+            .iter()
+            .find(|line| matches!(line.said, Said::State { .. }));
+        let mut silence = Silence {
+            back,
+            woke: burst.last().map_or(back, sign),
+            before: earlier.first().map(sign),
+            stop: last_state
+                .filter(|line| line.said == Said::State { ok: false })
+                .map(sign),
+            mark: down
+                .and_then(|down| down.absence.mark())
+                .filter(is_comparable),
+            is_proved: false,
+            suspect: None,
+            beyond_timeout_ms: 0,
+        };
+        let was_alone = silence.stop.is_some_and(|stop| self.is_alone_at(stop));
+        silence.is_proved =
+            down.is_some() || was_alone || burst.iter().any(|line| refuses_successor(line, back));
+        let mut recent = term
+            .iter()
+            .take_while(|line| back.at_ms() - line.at_ms <= RECONNECTS_MS);
+        let was_asked = recent.any(|line| match line.said {
+            Said::Grants { to, .. } => back.line.said == Said::Follows(to) && down.is_none(),
+            said => matches!(said, Said::ManualAskedBy(_) | Said::ClosesSlot(_)),
+        });
+        // A master that wakes from a pause can mark its healthy successor FAIL, and take its slots back at once.
+        let just_now = self.nodes[back.who].within(back.at_ms() - RECONNECTS_MS, back.at_ms());
+        let is_new = just_now.iter().any(|line| line.said == Said::Wins);
+        if was_asked || is_new || !self.has_survived(&silence, &term) {
+            return None;
+        }
+        Some(self.with_suspect_and_length(silence, burst, down))
+    }
+
+    fn with_suspect_and_length(
+        &self,
+        mut silence: Silence,
+        burst: &[Line],
+        down: Option<&Down>,
+    ) -> Silence {
+        let is_comparable = |other: &Sign| self.agrees_on_return(*other, silence.back);
+        let won = down.and_then(|down| match down.absence.end? {
+            End::Succeeded(won) if down.absence.back().is_none() => Some(won).filter(is_comparable),
+            _ => None,
+        });
+        silence.suspect = self
+            .suspect(&silence, burst, won)
+            .filter(|_| silence.is_proved);
+        let (from, to) = match silence.suspect {
+            Some(Suspect::Process) => (silence.mark, Some(silence.woke)),
+            Some(Suspect::Network) => (silence.mark.or(silence.stop), Some(silence.woke)),
+            // If it had been in contact after the promotion, it would have learned of it.
+            None => (silence.mark, won.and(Some(silence.woke))),
+        };
+        silence.beyond_timeout_ms = from
+            .zip(to)
+            .map_or(0, |(from, to)| (to.at_ms() - from.at_ms()).max(0));
+        silence
+    }
+
+    /// Whether the time of `other` can be compared with that of `back`. A paused node shares few events with other logs,
+    /// but they clear its FAIL mark when it is back.
+    fn agrees_on_return(&self, other: Sign, back: Sign) -> bool {
+        let (node, clock) = (&self.nodes[back.who], self.nodes[other.who].clock);
+        let clears =
+            |line: &Line| matches!(line.said, Said::Clears { id, .. } if Some(id) == node.id);
+        node.clock == clock
+            || self
+                .nodes
+                .within(back.at_ms() - MESSAGE_MS, back.at_ms() + MESSAGE_MS, clears)
+                .iter()
+                .any(|sign| self.nodes[sign.who].clock == clock)
+    }
+
+    /// The lines of this process before `back`, since it started or became master. The last one comes first.
+    fn lines_as_master(&self, back: Sign) -> Vec<Line> {
+        let lines = self.nodes[back.who]
+            .within(i64::MIN, back.at_ms())
+            .iter()
+            .rev();
+        lines
+            .skip_while(|line| **line != back.line)
+            .skip(1)
+            .take_while(|line| !is_of_start(line.said) && line.role != Role::Replica)
+            .filter(|line| line.role == Role::Master && line.pid == back.line.pid)
+            .copied()
+            .collect()
+    }
+
+    /// Whether the failure of no other node explains this cluster state.
+    fn is_alone_at(&self, stop: Sign) -> bool {
+        let before = self.nodes[stop.who].within(stop.at_ms() - BURST_MS, stop.at_ms());
+        !before
+            .iter()
+            .any(|line| is_mark(line.said) || line.is_cut())
+    }
+
+    /// The same process id does not prove it in a container, and a filter may have removed the lines of a start.
+    fn has_survived(&self, silence: &Silence, term: &[Line]) -> bool {
+        let (node, back) = (&self.nodes[silence.back.who], silence.back);
+        let since_ms = silence
+            .mark
+            .map_or(silence.stop.unwrap_or(back).at_ms(), |mark| mark.at_ms());
+        let has_served = term.iter().any(|line| {
+            line.said == Said::State { ok: true } && line.at_ms < since_ms - NOTICES_MS
+        });
+        // Without a mark or a stop, we do not know when it began to be silent.
+        let from_ms = if has_served && silence.mark.or(silence.stop).is_some() {
+            since_ms
+        } else {
+            since_ms - RESTART_MS
+        };
+        let lines = node.within(from_ms, back.at_ms()).iter();
+        let mut meanwhile = lines.take_while(|line| **line != back.line);
+        if meanwhile.any(|line| {
+            is_of_start(line.said) || line.is_cut() || matches!(line.said, Said::Ends(_))
+        }) {
+            return false;
+        }
+        // A new process has no replica to lose, and its state is fail from the start.
+        let remembers = silence
+            .stop
+            .is_some_and(|stop| stop.at_ms() >= silence.woke.at_ms())
+            || term.iter().any(|line| {
+                line.at_ms >= silence.woke.at_ms() && matches!(line.said, Said::ReplicaLost(_))
+            });
+        let would_show_start = back.line.pid >= CONTAINER_PIDS
+            || node
+                .lines
+                .iter()
+                .any(|line| is_of_start(line.said) || line.hint == Some(Hint::Forks));
+        // The lines of its return do not show that this process ran before.
+        let ran_before =
+            silence.before.is_some() && term.last().is_some_and(|first| first.at_ms <= since_ms);
+        remembers || would_show_start && ran_before
+    }
+
+    fn suspect(&self, silence: &Silence, burst: &[Line], won: Option<Sign>) -> Option<Suspect> {
+        let woke_ms = silence.woke.at_ms();
+        let replaced_ms = silence
+            .mark
+            .map(|mark| won.map_or(mark.at_ms() + NOTICES_MS, |won| won.at_ms()));
+        if let Some(stop) = silence.stop.filter(|stop| stop.at_ms() < woke_ms) {
+            let ran = woke_ms - stop.at_ms() >= RECONNECTS_MS
+                || replaced_ms.is_some_and(|ms| stop.at_ms() <= ms);
+            // A state that was fail long before the mark has another reason.
+            let is_related = silence.mark.is_none_or(|mark| {
+                mark.at_ms() - stop.at_ms() <= self.timeout.ms().unwrap_or(RECONNECTS_MS * 2)
+            });
+            return (ran && is_related && self.is_alone_at(stop)).then_some(Suspect::Network);
+        }
+        let mut lines = self.nodes[silence.back.who].lines.iter();
+        let would_show_stop =
+            lines.any(|line| matches!(line.said, Said::State { .. } | Said::SaveDone));
+        let before_ms = silence.before?.at_ms();
+        let is_late = match silence.mark.zip(replaced_ms) {
+            Some((mark, replaced_ms)) => {
+                before_ms < mark.at_ms() && woke_ms - replaced_ms >= NOTICES_MS
+            }
+            None => {
+                // It reads the request for its vote after the promotion has closed the replication link.
+                let mut before_request = burst
+                    .iter()
+                    .skip_while(|line| !refuses_successor(line, silence.back));
+                let reads_late =
+                    before_request.any(|line| matches!(line.said, Said::ReplicaLost(_)));
+                woke_ms - before_ms >= self.timeout.ms().unwrap_or(NOTICES_MS)
+                    && (reads_late || silence.stop.is_some())
+            }
+        };
+        (would_show_stop && is_late).then_some(Suspect::Process)
+    }
+}

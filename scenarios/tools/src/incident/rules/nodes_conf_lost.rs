@@ -1,0 +1,101 @@
+//! Follows a server that restarts without its `nodes.conf`. For the cluster it is a new node, and the old one stays down.
+
+use redrill_reports::diagnostics::NextStep;
+use redrill_sim::server_lines::phrases::port;
+use redrill_sim::server_lines::words::Said;
+
+use super::codes;
+use super::finding::{Depth, Finding};
+use crate::incident::read::{Input, Line, Role};
+use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::nodes::{Node, Sign, Who};
+
+/// A server came back as another node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NewId {
+    pub(crate) old: Who,
+    /// The line in which the new node says its id.
+    pub(crate) sign: Sign,
+}
+
+/// The line in which `new` gets its id, if it is the server that was `old`. It follows `old` in the same log.
+pub(crate) fn line_of_new_id(old: &Node, new: &Node, input: &Input) -> Option<Line> {
+    let port_of = |node: &Node| {
+        let line = node
+            .lines
+            .iter()
+            .find(|line| matches!(line.said, Said::Mode(_)))?;
+        port(input.text(line).as_bytes())
+    };
+    let has_other_port = port_of(old)
+        .zip(port_of(new))
+        .is_some_and(|(old, new)| old != new);
+    // People also paste the first starts of several nodes into one file.
+    let has_run = old.lines.iter().any(|line| {
+        line.role == Role::Replica
+            || old.is_master_in(line)
+            || line.said == Said::State { ok: true }
+    });
+    let line = new
+        .lines
+        .iter()
+        .find(|line| matches!(line.said, Said::Is { is_new: true, .. }))?;
+    let is_reset = input.text(line).starts_with("Node hard reset");
+    (has_run && !has_other_port && !is_reset).then_some(*line)
+}
+
+impl Analysis {
+    /// `None` if there are no `restarts`.
+    pub(crate) fn finding_of_new_ids(&self, restarts: &[NewId], is_cause: bool) -> Option<Finding> {
+        let first = restarts
+            .iter()
+            .map(|restart| restart.sign)
+            .min_by_key(Sign::at_ms)?;
+        let names = self.names(restarts.iter().map(|restart| restart.old));
+        let when = if restarts.len() == 1 {
+            "At"
+        } else {
+            "Starting at"
+        };
+        let mut text = format!(
+            "{when} {}, {names} restarted without nodes.conf. Such a server gets a new node id \
+             and knows no other node, and its old id stays down.",
+            self.time(first)
+        );
+        if self.is_no_member_left(restarts) {
+            text += " That is every node in these logs, and no line shows that one joined a \
+                     cluster again. If there are no others, the cluster is gone, and does not \
+                     come back by itself.";
+        }
+        let cause = self
+            .problem(
+                codes::NODES_CONF_LOST,
+                restarts.iter().map(|restart| restart.old),
+                "restarted without nodes.conf",
+            )
+            .cautions([
+                "The data files may be gone too. Keep old volumes and backups, and do not create \
+                 the cluster again before you have looked for them.",
+            ])
+            .next(NextStep::new(
+                "Keep nodes.conf and the data on a volume that survives a restart",
+            ));
+        let depth = if is_cause {
+            Depth::Blocker
+        } else {
+            Depth::Trigger
+        };
+        Some(Finding::evidence(text, [first]).with_cause(depth, cause))
+    }
+
+    fn is_no_member_left(&self, restarts: &[NewId]) -> bool {
+        let is_in_cluster =
+            |line: &Line| line.role == Role::Replica || line.said == Said::State { ok: true };
+        restarts.len() > 1
+            && self.nodes.logged().all(|(who, node)| {
+                let is_old = restarts.iter().any(|restart| restart.old == who);
+                let is_new = restarts.iter().any(|restart| restart.sign.who == who);
+                is_old || is_new && !node.lines.iter().any(is_in_cluster)
+            })
+    }
+}

@@ -1,0 +1,95 @@
+//! Everything that follows from the logs.
+
+use redrill::import::{NodeSettings, RealCluster};
+use redrill_node::SavedNode;
+
+use super::masters_of_replicas::{self, Term};
+use super::node_absences::{self, Absence};
+use super::node_timeout::Timeout;
+use super::nodes::{Nodes, Who};
+use super::outages::{self, Episode};
+use super::saves_and_syncs::{self, Notable};
+use super::{clock_offsets, lines_about_nodes, node_ids_of_logs};
+use crate::incident::read::knowledge::Knowledge;
+use crate::incident::read::{Input, Stream, log_names};
+
+#[derive(Debug)]
+pub(crate) struct Analysis {
+    pub(crate) input: Input,
+    pub(crate) nodes: Nodes,
+    /// By replica, and then in the order of time.
+    terms: Vec<Term>,
+    /// Of masters and of all other nodes.
+    pub(crate) absences: Vec<Absence>,
+    pub(crate) episodes: Vec<Episode>,
+    pub(crate) notables: Vec<Notable>,
+    /// The output of `CLUSTER NODES`. It may be from any time, so no statement rests on its roles.
+    pub(crate) listed: Vec<SavedNode>,
+    pub(crate) settings: NodeSettings,
+    pub(crate) timeout: Timeout,
+    /// Whether results may contain only our own words, numbers and times.
+    pub(crate) hides: bool,
+    /// The short names of the files.
+    pub(crate) files: Vec<String>,
+}
+
+impl Analysis {
+    pub(crate) fn new(mut input: Input, streams: Vec<Stream>, known: &Knowledge) -> Self {
+        let listed = known.nodes.as_ref().map_or(&[][..], RealCluster::nodes);
+        input.known.ids.extend(listed.iter().map(|node| node.id));
+
+        let mut nodes = Nodes::of_logs(&input, streams);
+        let mut terms = masters_of_replicas::terms(&nodes);
+        let writers = masters_of_replicas::writers(&nodes);
+        node_ids_of_logs::by_names(&mut nodes, &input, listed);
+        node_ids_of_logs::by_elections(&mut nodes);
+        masters_of_replicas::identify(&mut nodes, &terms, &writers);
+        nodes.complete(&input, listed, known.hides_addresses);
+        masters_of_replicas::resolve(&mut terms, &nodes, &input, &writers);
+        clock_offsets::compare(&mut nodes);
+        masters_of_replicas::add_nameless(&mut terms, &mut nodes);
+
+        let clues = lines_about_nodes::collect(&nodes, &terms)
+            .into_iter()
+            .enumerate();
+        let absences: Vec<Absence> = clues
+            .flat_map(|(who, clues)| node_absences::find(who, &clues))
+            .collect();
+        let timeout = Timeout::new(known, &nodes, &absences);
+        Self {
+            episodes: outages::episodes(&nodes, &absences, timeout.ms()),
+            notables: saves_and_syncs::find(&nodes),
+            files: log_names::shown_files(&input.files, known.hides_addresses),
+            listed: listed.to_vec(),
+            settings: known.settings.clone(),
+            hides: known.hides_addresses,
+            input,
+            nodes,
+            terms,
+            absences,
+            timeout,
+        }
+    }
+
+    pub(crate) fn name(&self, who: Who) -> &str {
+        &self.nodes[who].name
+    }
+
+    /// The term of a replica at a time.
+    pub(crate) fn term(&self, replica: Who, at_ms: i64) -> Option<&Term> {
+        let index = self.nodes[replica]
+            .lines
+            .partition_point(|it| it.at_ms <= at_ms)
+            .saturating_sub(1);
+        let next = self
+            .terms
+            .partition_point(|it| (it.replica, it.lines.start) <= (replica, index));
+        self.terms[..next].last().filter(|it| it.replica == replica)
+    }
+
+    /// The node with an id of the list.
+    pub(crate) fn listed_as(&self, id: redrill_node::NodeId) -> Option<Who> {
+        self.nodes
+            .with_id(self.input.known.ids.get_index_of(&id)?.try_into().ok()?)
+    }
+}

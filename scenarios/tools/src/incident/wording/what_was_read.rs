@@ -1,0 +1,88 @@
+//! What was read.
+
+use redrill_reports::text::counted;
+
+use super::single_lines::length;
+use crate::incident::read::{Line, Naming, dates};
+use crate::incident::timeline::analysis::Analysis;
+
+/// Of more things of one kind, only the first are named.
+pub(crate) const MOST: usize = 3;
+
+impl Analysis {
+    pub(crate) fn day(&self, at_ms: i64) -> String {
+        match self.input.lacks_years {
+            true => dates::day_without_year(at_ms),
+            false => dates::day(at_ms),
+        }
+    }
+
+    /// `n0.log:31`
+    pub(crate) fn place(&self, line: &Line) -> String {
+        format!("{}:{}", self.files[usize::from(line.file)], line.number)
+    }
+
+    /// The times of the first and of the last line.
+    pub(crate) fn span_ms(&self) -> (i64, i64) {
+        let logs = || self.nodes.logged().map(|it| it.1);
+        let first_ms = logs().map(|it| it.first_ms()).min().unwrap_or(0);
+        (first_ms, logs().map(|it| it.last_ms()).max().unwrap_or(0))
+    }
+
+    pub(crate) fn span(&self) -> String {
+        let (first_ms, last_ms) = self.span_ms();
+        let time = |ms| dates::time_of_day(ms)[..8].to_owned();
+        let until = match dates::is_same_day(first_ms, last_ms) {
+            true => time(last_ms),
+            false => format!("{} {}", self.day(last_ms), time(last_ms)),
+        };
+        format!("{} {} to {until}", self.day(first_ms), time(first_ms))
+    }
+
+    pub(crate) fn what_was_read(&self) -> Vec<String> {
+        let logs = self.names(self.nodes.logged().map(|it| it.0));
+        let mut read = vec![format!(
+            "{} of {logs}, from {}.",
+            counted(self.input.count, "line"),
+            self.span()
+        )];
+        for node in self.nodes.all.iter().filter(|it| it.ahead_ms != 0) {
+            let way = if node.ahead_ms > 0 { "ahead" } else { "behind" };
+            let (name, by) = (&node.name, length(node.ahead_ms.abs()));
+            read.push(format!("The clock of {name} is {by} {way}, judging by the events that other logs have too. Its times are corrected."));
+        }
+        read.extend(self.timeout.origin());
+        read.extend(self.tables());
+        let skipped = &self.input.skipped;
+        read.extend(skipped.iter().take(MOST).map(|(file, error)| match error {
+            Some(error) if !self.hides => {
+                format!("{} could not be read: {error}.", self.files[*file])
+            }
+            Some(_) => format!("{} could not be read.", self.files[*file]),
+            None => format!("{} has no line of a server.", self.files[*file]),
+        }));
+        if skipped.len() > MOST {
+            read.push(format!(
+                "The same is true for {}.",
+                counted((skipped.len() - MOST) as u64, "more file")
+            ));
+        }
+        read
+    }
+
+    /// How the lines of a table were given to nodes, if no title said it.
+    fn tables(&self) -> impl Iterator<Item = String> {
+        let shown = |titles: &[String]| match self.hides {
+            true => String::new(),
+            false => format!(" ({})", titles.join(", ").replace(char::is_control, " ")),
+        };
+        self.input.tables.iter().take(MOST).map(move |(file, naming)| {
+            let how = match naming {
+                Naming::Inferred(title) => format!("the only column with names{} is taken for the node", shown(std::slice::from_ref(title))),
+                Naming::Unknown(titles) => format!("no column{} is known to name the node, so only process ids tell nodes apart", shown(titles)),
+                Naming::Known => String::new(),
+            };
+            format!("In {}, {how}. --node-field NAME chooses the column.", self.files[*file])
+        })
+    }
+}
