@@ -1,24 +1,18 @@
 //! Finds the worst event among the statements that belong to no outage, and puts it into the first sentences.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use redrill_reports::diagnostics::NextStep;
-use redrill_sim::server_lines::words::{Id, Said};
+use redrill_sim::server_lines::words::Said;
 
 use crate::incident::read::dates;
-use crate::incident::rules::codes;
-use crate::incident::rules::finding::{Depth, Finding};
+use crate::incident::rules::finding::Finding;
 use crate::incident::timeline::analysis::Analysis;
-use crate::incident::timeline::nodes::Sign;
 use crate::incident::wording::merged_lines::Statement;
-use crate::incident::wording::single_lines::{Weight, length};
+use crate::incident::wording::single_lines::Weight;
 
 /// Statements that follow each other within this time, ms, are one event.
 const EVENT_MS: i64 = 30_000;
-
-/// Nodes that are marked FAIL within this time of each other, ms, have failed together.
-const TOGETHER_MS: i64 = 10_000;
 
 /// An event of this severity is mentioned beside an outage: a crash, lost data, or three nodes that have failed.
 const SEVERE: u32 = 18;
@@ -36,13 +30,6 @@ pub(crate) fn apart_ms(event: &[Statement], at_ms: i64) -> i64 {
 
 pub(crate) fn span_ms(event: &[Statement]) -> (i64, i64) {
     (event[0].at_ms(), event[event.len() - 1].at_ms())
-}
-
-const fn marked(sign: Sign) -> Option<Id> {
-    match sign.line.said {
-        Said::MarksFailed(id) | Said::HearsFailed { id, .. } => Some(id),
-        _ => None,
-    }
 }
 
 impl Analysis {
@@ -171,58 +158,5 @@ impl Analysis {
             finding.sentence
         );
         Some(finding)
-    }
-
-    /// Several nodes were marked FAIL at once.
-    fn storm(&self, event: &[Statement]) -> Option<Finding> {
-        let mut seen = BTreeSet::new();
-        let signs = event.iter().map(|it| it.signs[0]);
-        let marks = Vec::from_iter(
-            signs
-                .clone()
-                .filter(|it| marked(*it).is_some_and(|id| seen.insert(id))),
-        );
-        let together = marks.chunk_by(|one, next| next.at_ms() - one.at_ms() <= TOGETHER_MS);
-        let marks @ [first, .., last] = together.max_by_key(|it| it.len())? else {
-            return None;
-        };
-        let candidate = |sign: Sign| match sign.line.said {
-            Said::Grants { to, .. } | Said::Refuses { to, .. } => self.nodes.with_id(to),
-            _ => None,
-        };
-        let later = signs.filter(|it| it.at_ms() >= first.at_ms());
-        let candidates = BTreeSet::from_iter(later.filter_map(candidate));
-        let votes = match candidates.len() {
-            0 => String::new(),
-            1 => format!(
-                " Then {} asked for votes.",
-                self.names(candidates.into_iter())
-            ),
-            count => format!(
-                " Then {count} replicas competed for votes: {}.",
-                self.names(candidates.into_iter())
-            ),
-        };
-        let nodes = || {
-            marks
-                .iter()
-                .filter_map(|mark| self.nodes.with_id(marked(*mark)?))
-        };
-        let what = format!(
-            "were marked FAIL within {}",
-            length(last.at_ms() - first.at_ms())
-        );
-        let sentence = format!(
-            "At {}, {} nodes {what}: {}.{votes}",
-            self.time(*first),
-            marks.len(),
-            self.names(nodes())
-        );
-        let cause = self
-            .problem(codes::STOPPED_ANSWERING, nodes(), &what)
-            .next(NextStep::new(
-                "Find out what these nodes share, such as a host, a zone or a rollout",
-            ));
-        Some(Finding::evidence(sentence, [*first, *last]).with_cause(Depth::Symptom, cause))
     }
 }

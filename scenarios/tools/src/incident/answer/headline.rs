@@ -3,21 +3,11 @@
 use std::cmp::Reverse;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
-use redrill_reports::text::counted;
 use redrill_sim::server_lines::words::Said;
 
-use crate::incident::rules::codes;
-use crate::incident::rules::finding::{Depth, Finding, Part};
+use crate::incident::rules::finding::{Depth, Finding, MOST_EVIDENCE, Part};
 use crate::incident::timeline::analysis::Analysis;
-use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::Episode;
-use crate::incident::wording::merged_lines::Statement;
-
-/// A sentence cites at most so many lines. The course has all of them.
-const MOST_PLACES: usize = 2;
-
-/// Each finding takes about three lines. Further ones are details.
-const MOST_EVIDENCE: usize = 3;
 
 /// Logs are of the past, so they give no repair that redrill could try.
 #[must_use]
@@ -35,21 +25,6 @@ pub fn check_the_cluster() -> NextStep {
 }
 
 impl Analysis {
-    /// `Text. [n0.log:31]`
-    pub(crate) fn cited(&self, sentence: &str, signs: &[Sign]) -> String {
-        let mut places: Vec<String> = signs
-            .iter()
-            .take(MOST_PLACES)
-            .map(|sign| self.place(&sign.line))
-            .collect();
-        places.dedup();
-        if places.is_empty() {
-            sentence.to_owned()
-        } else {
-            format!("{sentence} [{}]", places.join(" "))
-        }
-    }
-
     /// `None` if no finding has a cause.
     pub(super) fn diagnose(
         &self,
@@ -120,28 +95,5 @@ impl Analysis {
                 .iter()
                 .any(|down| down.absence.is_gone() || self.obstacle_of(down).is_some());
         is_last && episode.is_open() && goes_on && recoveries.is_empty()
-    }
-
-    /// If nothing else was found, these warnings are the only lead.
-    pub(super) fn diagnose_warnings(
-        &self,
-        warnings: &[Statement],
-        is_only_lead: bool,
-    ) -> Option<Diagnostic> {
-        let severity = if is_only_lead {
-            Severity::Warning
-        } else {
-            Severity::Note
-        };
-        let title = format!(
-            "the logs have {} that redrill does not know",
-            counted(warnings.len() as u64, "warning")
-        );
-        let evidence = warnings
-            .iter()
-            .take(MOST_EVIDENCE)
-            .map(|warning| self.cited(&self.timed(warning), &warning.signs));
-        (!warnings.is_empty())
-            .then(|| Diagnostic::new(severity, codes::UNKNOWN_WARNING, title).evidence(evidence))
     }
 }

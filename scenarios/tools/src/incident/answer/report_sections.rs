@@ -13,7 +13,7 @@ use redrill_sim::trace::Trace;
 use super::events_without_outage;
 use crate::incident::read::dates;
 use crate::incident::rules::finding::Finding;
-use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::analysis::{AFTER_MS, Analysis, BEFORE_MS};
 use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::{self, Episode};
 use crate::incident::wording::merged_lines::Statement;
@@ -81,12 +81,6 @@ pub struct LogLine {
 /// What may explain an outage belongs to its story if it is at most so long before it, ms.
 const LEADS_MS: i64 = 300_000;
 
-/// Everything belongs to its story from this time before it, ms.
-const BEFORE_MS: i64 = 20_000;
-
-/// And until this time after it, ms: the old master returns.
-pub(super) const AFTER_MS: i64 = 30_000;
-
 /// People give a time to the minute, ms.
 const MINUTE_MS: i64 = 60_000;
 
@@ -105,22 +99,6 @@ impl Incident {
 }
 
 impl Analysis {
-    /// The time of which everything belongs to the story of an outage.
-    pub(crate) fn window_ms(&self, index: usize) -> (i64, i64) {
-        let episode = &self.episodes[index];
-        let last_ms = self.episodes[..index]
-            .last()
-            .map_or(i64::MIN, |it| it.to_ms + 1);
-        let next_ms = self
-            .episodes
-            .get(index + 1)
-            .map_or(i64::MAX, |it| it.from_ms - 1);
-        (
-            (episode.from_ms - BEFORE_MS).max(last_ms),
-            (episode.to_ms + AFTER_MS).min(next_ms),
-        )
-    }
-
     fn course(&self, index: usize) -> Vec<Statement> {
         let (from_ms, to_ms) = self.window_ms(index);
         let began_ms = self.episodes[index].from_ms;

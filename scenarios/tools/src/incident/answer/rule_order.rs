@@ -1,44 +1,22 @@
 //! The headline and the next step for a master that was down, and for a single statement.
 
-use redrill_node::FailoverKind;
-use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Severity};
-use redrill_sim::server_lines::words::{Ending, Said};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
+use redrill_sim::server_lines::words::Said;
 
-use super::outage_story::MANUAL_MS;
-use crate::incident::read::{Line, Role};
+use crate::incident::read::Role;
 use crate::incident::rules::codes;
 use crate::incident::rules::finding::{Depth, Finding};
-use crate::incident::rules::suspects::SLOWLOG;
+use crate::incident::rules::replica_auth_failed::set_masterauth;
 use crate::incident::timeline::analysis::Analysis;
-use crate::incident::timeline::lines_about_nodes::Clue;
-use crate::incident::timeline::nodes::{Sign, Who};
+use crate::incident::timeline::failover_obstacles::{Obstacle, Reason};
+use crate::incident::timeline::kinds_of_failure::Failure;
+use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::{Down, Episode};
 use crate::incident::timeline::saves_and_syncs::What;
 use crate::incident::wording::merged_lines::Statement;
-use crate::incident::wording::single_lines::{Weight, ending_in_words, length};
-
-pub(crate) fn set_masterauth() -> NextStep {
-    NextStep::new(
-        "Set masterauth (with ACL users also masteruser) on all nodes, and in their redis.conf",
-    )
-}
+use crate::incident::wording::single_lines::Weight;
 
 impl Analysis {
-    /// The title begins with the names of the nodes, and goes on with `words`.
-    pub(crate) fn problem(
-        &self,
-        code: Code,
-        nodes: impl IntoIterator<Item = Who>,
-        words: &str,
-    ) -> Diagnostic {
-        let mut nodes: Vec<Who> = nodes.into_iter().collect();
-        nodes.sort_unstable();
-        nodes.dedup();
-        let title = format!("{} {words}", self.names(nodes.iter().copied()));
-        Diagnostic::new(Severity::Problem, code, title)
-            .nodes(nodes.iter().map(|who| self.name(*who)))
-    }
-
     /// The title names all masters of the episode that failed in the same way.
     pub(super) fn finding_of_down(&self, down: &Down, episode: &Episode) -> Finding {
         let finding = Finding::evidence(self.down(down), [down.proof.from, down.proof.to]);
@@ -76,105 +54,6 @@ impl Analysis {
         }
     }
 
-    fn cause_unknown(&self, nodes: impl Iterator<Item = Who>, down: &Down) -> Diagnostic {
-        let absence = &down.absence;
-        let cleared = absence.find(|clue| matches!(clue, Clue::Cleared(_)));
-        let marked = cleared.and_then(|cleared| {
-            let mark = absence.mark_of(cleared.who)?;
-            let sentence = format!(
-                "{} cleared the FAIL mark of {} after {}.",
-                self.name(cleared.who),
-                self.name(absence.who),
-                length(cleared.at_ms() - mark.at_ms())
-            );
-            Some(self.cited(&sentence, &[mark, cleared]))
-        });
-        let step = NextStep::new(format!(
-            "Ask {} whether it restarted (uptime), or ran a slow command",
-            self.name(absence.who)
-        ));
-        self.problem(
-            codes::STOPPED_ANSWERING,
-            nodes,
-            "stopped answering; the logs do not show why",
-        )
-        .evidence(marked)
-        .next(
-            step.command("redis-cli -h HOST -p PORT INFO server")
-                .command(SLOWLOG),
-        )
-    }
-
-    fn cause_of_ending(&self, nodes: impl Iterator<Item = Who>, ending: Ending) -> Diagnostic {
-        let action = match ending {
-            Ending::InOrder => {
-                "Find out who stopped the server. Before a planned stop of a master, run CLUSTER FAILOVER on its replica"
-            }
-            Ending::Signal(_) | Ending::Assertion | Ending::Panic => {
-                "Keep the crash report, and search the issues and release notes of the server for its first lines"
-            }
-            Ending::OutOfMemory | Ending::KilledForMemory => {
-                "Compare maxmemory with the memory of the host or container. Leave room for forks and buffers"
-            }
-            Ending::CannotReadStateFile => {
-                "Check whether nodes.conf is damaged, or in use by another process"
-            }
-            Ending::CannotWriteStateFile | Ending::CannotWriteAof => {
-                "Check the free space and the permissions of the data folder"
-            }
-            Ending::CannotLoadData => {
-                "Check the data files with redis-check-aof or redis-check-rdb"
-            }
-            Ending::CannotListen => {
-                "Check the settings port and bind, and whether another process has the port"
-            }
-        };
-        let caution = match ending {
-            Ending::CannotReadStateFile => {
-                Some("Do not delete nodes.conf: the node would lose its id and its slots.")
-            }
-            Ending::CannotLoadData => Some(
-                "Copy the files first: redis-check-aof --fix drops all writes after the damage.",
-            ),
-            _ => None,
-        };
-        let code = if ending == Ending::InOrder {
-            codes::SERVER_SHUT_DOWN
-        } else {
-            codes::SERVER_CRASHED
-        };
-        self.problem(code, nodes, &ending_in_words(ending))
-            .cautions(caution)
-            .next(NextStep::new(action))
-    }
-
-    /// A planned failover makes no episode, but it answers why the roles have changed.
-    pub(super) fn finding_of_manual_failover(&self, from_ms: i64, to_ms: i64) -> Option<Finding> {
-        let is_request = |line: &Line| line.said == Said::Manual(FailoverKind::Manual);
-        let request = self
-            .nodes
-            .within(from_ms, to_ms, is_request)
-            .into_iter()
-            .find(|request| {
-                let later =
-                    self.nodes[request.who].within(request.at_ms(), request.at_ms() + MANUAL_MS);
-                later.iter().any(|line| line.said == Said::Wins)
-            })?;
-        let mut cause = self
-            .problem(
-                codes::MANUAL_FAILOVER,
-                [request.who],
-                "took over because a client sent CLUSTER FAILOVER",
-            )
-            .next(NextStep::new(
-                "If that was not planned, look for a preStop hook, an operator or a script",
-            ));
-        cause.severity = Severity::Warning;
-        let finding =
-            Finding::detail("Newer servers name the client in the line of the request.".to_owned());
-        Some(finding.with_cause(Depth::Symptom, cause))
-    }
-
     pub(super) fn finding_of_statement(&self, statement: &Statement) -> Finding {
         if statement.discards_data() {
             // It has a diagnostic of its own.
@@ -206,38 +85,90 @@ impl Analysis {
             }
         }
     }
-}
 
-/// How a master failed.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Failure {
-    Ended(Ending),
-    Refused,
-    Restarted,
-    Silent,
-}
+    pub(super) fn finding_of_obstacle(&self, obstacle: Obstacle) -> Finding {
+        let signs = self
+            .last_setback(obstacle.sign)
+            .into_iter()
+            .chain([obstacle.sign]);
+        Finding::evidence(self.obstacle_in_words(obstacle), signs)
+            .with_cause(Depth::Blocker, self.cause_of_obstacle(obstacle))
+    }
 
-impl Failure {
-    /// What happened to a process after its FAIL mark is not the reason for that mark.
-    fn of(down: &Down) -> Self {
-        let absence = &down.absence;
-        let last_words = absence.find(|clue| clue == Clue::Ends);
-        let is_before_mark = |sign: &Sign| {
-            absence
-                .mark()
-                .is_none_or(|mark| sign.at_ms() <= mark.at_ms())
+    fn cause_of_obstacle(&self, obstacle: Obstacle) -> Diagnostic {
+        let problem = |code, why: &str| {
+            self.problem(
+                code,
+                [obstacle.replica],
+                &format!("could not take over: {why}"),
+            )
+            .nodes(obstacle.master.map(|master| self.name(master)))
         };
-        match last_words.filter(is_before_mark).map(|sign| sign.line.said) {
-            Some(Said::Ends(ending)) => Self::Ended(ending),
-            _ if absence.process_end().is_some() => Self::Refused,
-            _ if last_words.is_none()
-                && absence
-                    .find(|clue| matches!(clue, Clue::Starts { .. }))
-                    .is_some() =>
-            {
-                Self::Restarted
+        let check_bus = NextStep::new(
+            "Check that the replica and all masters reach each other on the cluster bus port",
+        );
+        let setback = self.last_setback(obstacle.sign).map(|sign| sign.line.said);
+        let stale = match (obstacle.reason, setback) {
+            (Reason::TooFewVotes, _) => {
+                return problem(codes::TOO_FEW_VOTES, "it got too few votes").next(check_bus);
             }
-            _ => Self::Silent,
+            (Reason::Refused(_), _) => {
+                return problem(codes::TOO_FEW_VOTES, "a master refused its vote");
+            }
+            (Reason::DataTooOld, Some(Said::CannotAuthenticate)) => {
+                problem(codes::AUTH_FAILED, "masterauth is missing or wrong").next(set_masterauth())
+            }
+            (Reason::DataTooOld, Some(Said::CopyFailed)) => {
+                problem(codes::STALE_REPLICA, "its full resync had failed")
+            }
+            (Reason::DataTooOld, Some(_)) => {
+                problem(codes::STALE_REPLICA, "it had not synced since its start")
+            }
+            (Reason::DataTooOld, None) => problem(codes::STALE_REPLICA, "its data was too old"),
+        };
+        let name = self.name(obstacle.replica);
+        let mut later = self.nodes[obstacle.replica]
+            .within(obstacle.sign.at_ms(), i64::MAX)
+            .iter();
+        let end = later.find(|line| {
+            matches!(
+                line.said,
+                Said::Wins | Said::TakesOver | Said::InSync { .. }
+            )
+        });
+        let caution = match end.map(|line| line.said) {
+            Some(Said::InSync { .. }) => return stale,
+            Some(_) => {
+                format!("{name} took over later without a sync, so it may have old data, or none.")
+            }
+            None => format!(
+                "{name} may have old data, or none. If its master can return with its data, do not force a failover or set \
+                 cluster-replica-validity-factor to 0: that master would then copy {name}."
+            ),
+        };
+        stale.cautions([caution])
+    }
+
+    /// Sentences that begin with the name of a node, so that they can continue another sentence.
+    pub(super) fn obstacle_in_words(&self, obstacle: Obstacle) -> String {
+        let replica = self.name(obstacle.replica);
+        let time = self.time(obstacle.sign);
+        match obstacle.reason {
+            Reason::DataTooOld => format!(
+                "{replica} could not take over at {time}, because it had been without its master for too long \
+                 (cluster-replica-validity-factor).{}",
+                self.why_not_in_sync(obstacle.sign).unwrap_or_default()
+            ),
+            Reason::TooFewVotes => format!(
+                "{replica} could not take over at {time}, because it did not get enough votes{}.{}",
+                self.counted_votes(obstacle.sign).unwrap_or_default(),
+                self.refused_vote(obstacle.sign).unwrap_or_default()
+            ),
+            Reason::Refused(why) => format!(
+                "{} refused to vote for {replica} at {time}, because {}.",
+                self.name(obstacle.sign.who),
+                why.words()
+            ),
         }
     }
 }

@@ -1,38 +1,23 @@
-//! Compares the logs of a real rehearsal with the runs of its drill.
-//!
-//! Logs give lower bounds, and may be incomplete. So a row agrees only if its lines could also have contradicted the runs,
-//! and differs only if they contradict all runs. Everything else is unknown.
+//! Chooses the outages that `--against` compares with the runs of a drill.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use redrill::Drill;
-use redrill_reports::diagnostics::{Block, Diagnostic, Section, Severity};
-use redrill_reports::html::{ComparedRow, Comparison};
 use redrill_reports::measures::Measures;
-use redrill_reports::summary::{DrillOutcome, ON_CLUSTER, Summary};
-use redrill_reports::table::{Side, Table};
-use redrill_reports::text::{TERMINAL_WIDTH, counted};
+use redrill_reports::summary::{ON_CLUSTER, Summary};
 
 use crate::incident::answer::outage_list::Incidents;
 use crate::incident::read::dates;
 use crate::incident::read::error::IncidentError;
 use crate::incident::read::knowledge::Knowledge;
-use crate::incident::rules::codes;
-use crate::incident::rules::drill_comparison_rows::{Kind, Row, Sides, WRITES_STOP};
+use crate::incident::rules::drill_comparison::Prediction;
+use crate::incident::rules::drill_comparison_rows::Sides;
 use crate::incident::timeline::outages::{APART_MS, Episode};
 
 const NODE_TIMEOUT: &str = "cluster-node-timeout";
 
 /// An outage that is further from the time of `--at`, ms, is not the one that was rehearsed.
 const NEAR_MS: i64 = 600_000;
-
-/// What was predicted and what the logs show.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Prediction {
-    outcome: DrillOutcome,
-    comparison: Comparison,
-}
 
 /// The part of the logs that is compared.
 struct Scope<'a> {
@@ -82,24 +67,7 @@ impl Incidents {
             episodes: scope.episodes,
             during_ms: scope.during_ms,
         };
-        let rows = sides.rows();
-        let outcome = outcome(&rows);
-        let mut notes = Vec::from_iter(scope.note);
-        notes.extend(rows.iter().filter_map(|it| it.note.clone()));
-        let mut seen = BTreeSet::new();
-        notes.retain(|it| seen.insert(it.clone()));
-        let comparison = Comparison {
-            sentence: sentence(outcome, &rows).to_owned(),
-            differs: outcome == DrillOutcome::ExpectationMissed,
-            drill: drill.scenario().name.clone(),
-            runs: counted(runs.len() as u64, "run"),
-            rows: rows.into_iter().map(|it| it.cells).collect(),
-            notes,
-        };
-        Ok(Prediction {
-            outcome,
-            comparison,
-        })
+        Ok(Prediction::of(&sides, scope.note))
     }
 
     fn everything(&self) -> Scope<'_> {
@@ -151,87 +119,4 @@ fn separate_outages(run: &Measures) -> usize {
         over_ms = over_ms.max(outage.from_ms + outage.lasted_ms);
     }
     count
-}
-
-/// The same number of failovers alone is no match: one of their times must agree too.
-fn outcome(rows: &[Row]) -> DrillOutcome {
-    let of = |kind| rows.iter().filter(move |it| it.kind == kind);
-    let agrees = |it: &Row| it.cells.agrees == Some(true);
-    let is_timed = of(Kind::Time).next().is_none() || of(Kind::Time).any(agrees);
-    let differs = rows.iter().any(|it| it.cells.agrees == Some(false));
-    DrillOutcome::of_comparison(differs, of(Kind::Count).all(agrees) && is_timed)
-}
-
-fn sentence(outcome: DrillOutcome, rows: &[Row]) -> &'static str {
-    let lacks_length = |it: &Row| it.cells.what == WRITES_STOP && it.cells.agrees.is_none();
-    match outcome {
-        DrillOutcome::Pass if rows.iter().any(lacks_length) => {
-            "The failover went as predicted. The logs do not show how long writes stopped."
-        }
-        DrillOutcome::Pass => "It went as predicted, as far as the logs show.",
-        DrillOutcome::Inconclusive => "The logs show too little to compare them with the drill.",
-        DrillOutcome::ExpectationMissed | DrillOutcome::InvariantBroken => {
-            "It did not go as predicted."
-        }
-    }
-}
-
-impl Prediction {
-    /// A difference is a missed expectation.
-    #[must_use]
-    pub const fn outcome(&self) -> DrillOutcome {
-        self.outcome
-    }
-
-    /// For the page.
-    #[must_use]
-    pub const fn comparison(&self) -> &Comparison {
-        &self.comparison
-    }
-
-    /// For JSON. People get [`Self::section`].
-    #[must_use]
-    pub fn diagnostic(&self) -> Diagnostic {
-        let comparison = &self.comparison;
-        let severity = if comparison.differs {
-            Severity::Warning
-        } else {
-            Severity::Note
-        };
-        let rows = comparison.rows.iter().map(|row| {
-            format!(
-                "{}: predicted {}, seen {}: {}.",
-                row.what,
-                row.predicted,
-                row.seen,
-                row.verdict()
-            )
-        });
-        Diagnostic::new(
-            severity,
-            codes::DRILL_COMPARISON,
-            comparison.sentence.trim_end_matches('.'),
-        )
-        .evidence(rows)
-        .details(&comparison.notes)
-    }
-
-    /// One sentence, a table, and why rows are unknown.
-    #[must_use]
-    pub fn section(&self) -> Section {
-        let it = &self.comparison;
-        let mut table = Table::new(&it.titles().map(|title| (title, Side::Left)));
-        for row in &it.rows {
-            let ComparedRow {
-                what,
-                predicted,
-                seen,
-                ..
-            } = row.clone();
-            table.row(vec![what, predicted, seen, row.verdict().to_owned()]);
-        }
-        let table = Block::Lines(table.render_within(TERMINAL_WIDTH, "  ", 1));
-        let notes = it.notes.iter().cloned().map(Block::Sentences);
-        Section::new(&it.sentence, [table].into_iter().chain(notes))
-    }
 }

@@ -15,7 +15,7 @@ use crate::incident::timeline::lines_about_nodes::Clue;
 use crate::incident::timeline::node_absences::{Absence, End};
 use crate::incident::timeline::nodes::{Sign, Who};
 use crate::incident::timeline::outages::{Down, Episode, SHORTEST_MS};
-use crate::incident::wording::single_lines::length;
+use crate::incident::wording::names_and_times::length;
 
 /// A few dozen runs do not show the rarest times, and the clocks of two servers differ.
 const SLACK: f64 = 1.25;
@@ -27,7 +27,7 @@ const ENOUGH_RUNS: usize = 8;
 /// Of more failovers, only the first have rows of their own, and those that differ.
 const MOST_FAILOVERS: usize = 6;
 
-pub(crate) const WRITES_STOP: &str = "writes stop";
+pub(super) const WRITES_STOP: &str = "writes stop";
 
 const NOT_SHOWN: &str = "not shown";
 
@@ -89,7 +89,7 @@ impl Row {
 }
 
 impl Sides<'_> {
-    pub(crate) fn rows(&self) -> Vec<Row> {
+    pub(super) fn rows(&self) -> Vec<Row> {
         let is_replaced = |it: &&Absence| match it.end {
             Some(End::Succeeded(_)) => it.mark().is_some(),
             // Each replica of a master without a name reports it.

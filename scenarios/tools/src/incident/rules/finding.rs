@@ -1,9 +1,10 @@
 //! The sentences about an event, each with its place in a diagnostic.
 
-use redrill_reports::diagnostics::Diagnostic;
+use redrill_reports::diagnostics::{Code, Diagnostic, Severity};
 use redrill_sim::server_lines::words::Said;
 
-use crate::incident::timeline::nodes::Sign;
+use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::nodes::{Sign, Who};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Finding {
@@ -40,6 +41,12 @@ pub(crate) enum Depth {
     /// Why the cluster did not recover.
     Blocker,
 }
+
+/// Of more masters that were down, the first sentences have only the longest outages.
+pub(crate) const MOST_DOWNS: usize = 4;
+
+/// Each finding takes about three lines. Further ones are details.
+pub(crate) const MOST_EVIDENCE: usize = 3;
 
 impl Finding {
     pub(crate) fn evidence(sentence: String, signs: impl IntoIterator<Item = Sign>) -> Self {
@@ -85,5 +92,22 @@ impl Finding {
             cause: Some(Cause { depth, diagnostic }),
             ..self
         }
+    }
+}
+
+impl Analysis {
+    /// The title begins with the names of the nodes, and goes on with `words`.
+    pub(crate) fn problem(
+        &self,
+        code: Code,
+        nodes: impl IntoIterator<Item = Who>,
+        words: &str,
+    ) -> Diagnostic {
+        let mut nodes: Vec<Who> = nodes.into_iter().collect();
+        nodes.sort_unstable();
+        nodes.dedup();
+        let title = format!("{} {words}", self.names(nodes.iter().copied()));
+        Diagnostic::new(Severity::Problem, code, title)
+            .nodes(nodes.iter().map(|who| self.name(*who)))
     }
 }

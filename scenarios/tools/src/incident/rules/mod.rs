@@ -2,12 +2,20 @@
 
 mod cluster_reset;
 pub mod codes;
+mod data_discarded;
+pub(super) mod drill_comparison;
 pub(super) mod drill_comparison_rows;
+mod failover_on_request;
 pub(super) mod failover_without_crash;
 pub(super) mod finding;
-pub(super) mod nodes_conf_lost;
+mod nodes_conf_lost;
 mod not_in_logs;
 pub(super) mod quorum_lost;
+pub(super) mod replica_auth_failed;
+mod replica_data_too_old;
+mod server_crashed;
 mod state_was_fail;
-pub(super) mod suspects;
+mod stopped_answering;
+mod too_few_votes;
 pub(super) mod unattributed_lines;
+mod unknown_warning;

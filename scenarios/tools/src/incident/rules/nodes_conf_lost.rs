@@ -1,48 +1,16 @@
 //! Follows a server that restarts without its `nodes.conf`. For the cluster it is a new node, and the old one stays down.
 
 use redrill_reports::diagnostics::NextStep;
-use redrill_sim::server_lines::phrases::port;
 use redrill_sim::server_lines::words::Said;
 
 use super::codes;
 use super::finding::{Depth, Finding};
-use crate::incident::read::{Input, Line, Role};
+use crate::incident::read::{Line, Role};
 use crate::incident::timeline::analysis::Analysis;
-use crate::incident::timeline::nodes::{Node, Sign, Who};
-
-/// A server came back as another node.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct NewId {
-    pub(crate) old: Who,
-    /// The line in which the new node says its id.
-    pub(crate) sign: Sign,
-}
-
-/// The line in which `new` gets its id, if it is the server that was `old`. It follows `old` in the same log.
-pub(crate) fn line_of_new_id(old: &Node, new: &Node, input: &Input) -> Option<Line> {
-    let port_of = |node: &Node| {
-        let line = node
-            .lines
-            .iter()
-            .find(|line| matches!(line.said, Said::Mode(_)))?;
-        port(input.text(line).as_bytes())
-    };
-    let has_other_port = port_of(old)
-        .zip(port_of(new))
-        .is_some_and(|(old, new)| old != new);
-    // People also paste the first starts of several nodes into one file.
-    let has_run = old.lines.iter().any(|line| {
-        line.role == Role::Replica
-            || old.is_master_in(line)
-            || line.said == Said::State { ok: true }
-    });
-    let line = new
-        .lines
-        .iter()
-        .find(|line| matches!(line.said, Said::Is { is_new: true, .. }))?;
-    let is_reset = input.text(line).starts_with("Node hard reset");
-    (has_run && !has_other_port && !is_reset).then_some(*line)
-}
+use crate::incident::timeline::new_node_ids::NewId;
+use crate::incident::timeline::nodes::Sign;
+use crate::incident::timeline::outages::{Down, Episode};
+use crate::incident::wording::merged_lines::Statement;
 
 impl Analysis {
     /// `None` if there are no `restarts`.
@@ -97,5 +65,23 @@ impl Analysis {
                 let is_new = restarts.iter().any(|restart| restart.sign.who == who);
                 is_old || is_new && !node.lines.iter().any(is_in_cluster)
             })
+    }
+
+    pub(crate) fn new_ids_during(
+        &self,
+        episode: &Episode,
+        course: &[Statement],
+        is_cause: bool,
+    ) -> Option<Finding> {
+        let mut restarts = self.nodes.new_ids.clone();
+        restarts.retain(|restart| {
+            let stays_down =
+                |down: &Down| down.absence.who == restart.old && down.absence.is_gone();
+            episode.downs.iter().any(stays_down)
+                || course
+                    .iter()
+                    .any(|statement| statement.signs.contains(&restart.sign))
+        });
+        self.finding_of_new_ids(&restarts, is_cause)
     }
 }

@@ -18,7 +18,7 @@ use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::{WRITABLE_DELAY_MS, is_mark};
 use crate::incident::timeline::nodes::{Node, Sign, Who};
 use crate::incident::timeline::outages::{APART_MS, Down, SHORTEST_MS};
-use crate::incident::wording::single_lines::length;
+use crate::incident::wording::names_and_times::length;
 
 /// A missing quorum.
 pub(crate) struct NoQuorum {

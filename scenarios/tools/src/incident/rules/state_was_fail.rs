@@ -7,15 +7,13 @@ use redrill_reports::diagnostics::NextStep;
 use redrill_sim::server_lines::words::Said;
 
 use super::codes;
-use super::finding::{Depth, Finding};
-use crate::incident::answer::outage_story::MOST_DOWNS;
+use super::finding::{Depth, Finding, MOST_DOWNS};
 use crate::incident::read::{Line, Role};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::is_mark;
-use crate::incident::timeline::node_absences::End;
 use crate::incident::timeline::nodes::Who;
-use crate::incident::timeline::outages::{self, APART_MS, Down, SHORTEST_MS, Stop};
-use crate::incident::wording::single_lines::length;
+use crate::incident::timeline::outages::{self, APART_MS, SHORTEST_MS, Stop};
+use crate::incident::wording::names_and_times::length;
 
 /// A master that has lost the majority stays in state fail for the node-timeout, but at least for this time, ms.
 const LEAST_REJOIN_MS: i64 = 500;
@@ -151,23 +149,6 @@ impl Analysis {
             format!(
                 "The cluster state was fail (CLUSTERDOWN) {}.",
                 parts.join("; ")
-            )
-        })
-    }
-
-    /// A promotion ends the outage only if the new master accepts clients.
-    pub(crate) fn refusing_successor(&self, down: &Down, stops: &[Stop]) -> Option<String> {
-        let Some(End::Succeeded(won)) = down.absence.end else {
-            return None;
-        };
-        let mut own = stops.iter().filter(|stop| stop.from.who == won.who);
-        let last = own.rfind(|stop| stop.from.at_ms() <= won.at_ms())?;
-        let after_ms = last.to?.at_ms() - won.at_ms();
-        (after_ms >= SHORTEST_MS).then(|| {
-            format!(
-                "After its promotion, {} still answered CLUSTERDOWN for {}.",
-                self.name(won.who),
-                length(after_ms)
             )
         })
     }

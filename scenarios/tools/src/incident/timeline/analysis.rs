@@ -3,13 +3,14 @@
 use redrill::import::{NodeSettings, RealCluster};
 use redrill_node::SavedNode;
 
+use super::lines_about_nodes::{self, is_mark};
 use super::masters_of_replicas::{self, Term};
 use super::node_absences::{self, Absence};
 use super::node_timeout::Timeout;
 use super::nodes::{Nodes, Who};
-use super::outages::{self, Episode};
+use super::outages::{self, Down, Episode};
 use super::saves_and_syncs::{self, Notable};
-use super::{clock_offsets, lines_about_nodes, node_ids_of_logs};
+use super::{clock_offsets, node_ids_of_logs};
 use crate::incident::read::knowledge::Knowledge;
 use crate::incident::read::{Input, Stream, log_names};
 
@@ -32,6 +33,12 @@ pub(crate) struct Analysis {
     /// The short names of the files.
     pub(crate) files: Vec<String>,
 }
+
+/// Everything belongs to its story from this time before it, ms.
+pub(crate) const BEFORE_MS: i64 = 20_000;
+
+/// And until this time after it, ms: the old master returns.
+pub(crate) const AFTER_MS: i64 = 30_000;
 
 impl Analysis {
     pub(crate) fn new(mut input: Input, streams: Vec<Stream>, known: &Knowledge) -> Self {
@@ -91,5 +98,33 @@ impl Analysis {
     pub(crate) fn listed_as(&self, id: redrill_node::NodeId) -> Option<Who> {
         self.nodes
             .with_id(self.input.known.ids.get_index_of(&id)?.try_into().ok()?)
+    }
+
+    /// The times of the first and of the last line.
+    pub(crate) fn span_ms(&self) -> (i64, i64) {
+        let logs = || self.nodes.logged().map(|it| it.1);
+        let first_ms = logs().map(|it| it.first_ms()).min().unwrap_or(0);
+        (first_ms, logs().map(|it| it.last_ms()).max().unwrap_or(0))
+    }
+
+    /// Whether the node-timeout would make the length longer, and is not known.
+    pub(crate) fn lacks_timeout(&self, down: &Down) -> bool {
+        self.timeout.ms().is_none() && is_mark(down.proof.from.line.said)
+    }
+
+    /// The time of which everything belongs to the story of an outage.
+    pub(crate) fn window_ms(&self, index: usize) -> (i64, i64) {
+        let episode = &self.episodes[index];
+        let last_ms = self.episodes[..index]
+            .last()
+            .map_or(i64::MIN, |it| it.to_ms + 1);
+        let next_ms = self
+            .episodes
+            .get(index + 1)
+            .map_or(i64::MAX, |it| it.from_ms - 1);
+        (
+            (episode.from_ms - BEFORE_MS).max(last_ms),
+            (episode.to_ms + AFTER_MS).min(next_ms),
+        )
     }
 }

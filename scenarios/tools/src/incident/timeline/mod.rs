@@ -3,11 +3,13 @@
 pub(super) mod analysis;
 pub(super) mod clock_offsets;
 pub(super) mod failover_obstacles;
+pub(super) mod kinds_of_failure;
 pub(super) mod lines_about_nodes;
 mod masters_of_replicas;
+pub(super) mod new_node_ids;
 pub(super) mod node_absences;
 mod node_ids_of_logs;
-mod node_timeout;
+pub(super) mod node_timeout;
 pub(super) mod nodes;
 mod outage_lengths;
 pub(super) mod outages;

@@ -3,7 +3,6 @@
 use super::node_absences::Absence;
 use super::nodes::Nodes;
 use crate::incident::read::knowledge::Knowledge;
-use crate::incident::wording::single_lines::length;
 
 /// Where the node-timeout comes from, with its value in ms.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -57,22 +56,5 @@ impl Timeout {
             Self::Given(ms) => Some(ms),
             _ => None,
         }
-    }
-
-    /// For the list of what was read.
-    pub(crate) fn origin(self) -> Option<String> {
-        Some(match self {
-            Self::Unknown | Self::Given(_) => return None,
-            Self::OfDrill(ms) => format!(
-                "The node-timeout, {}, is that of the drill's cluster.",
-                length(ms)
-            ),
-            Self::Doubtful { ms, after_ms } => format!(
-                "The drill's node-timeout, {}, is not used: a node was marked FAIL only {} after its process had ended. Either \
-                 it hung before, or the real node-timeout is shorter.",
-                length(ms),
-                length(after_ms)
-            ),
-        })
     }
 }

@@ -6,8 +6,8 @@ use redrill_node::{NodeId, SavedNode, ServerVersion};
 use redrill_sim::server_lines::phrases::port;
 use redrill_sim::server_lines::words::{Id, Said};
 
+use super::new_node_ids::{self, NewId};
 use crate::incident::read::{self, Input, Line, Role, Stream, log_names, processes};
-use crate::incident::rules::nodes_conf_lost::{self, NewId};
 
 /// The index of a [`Node`].
 pub(crate) type Who = usize;
@@ -114,7 +114,7 @@ impl Nodes {
         for part in parts {
             let line = previous
                 .filter(|_| is_series)
-                .and_then(|old| nodes_conf_lost::line_of_new_id(&self[old], &part, input));
+                .and_then(|old| new_node_ids::line_of_new_id(&self[old], &part, input));
             let who = self.add_log(part);
             if let (Some(old), Some(line)) = (previous.replace(who), line) {
                 self.new_ids.push(NewId {

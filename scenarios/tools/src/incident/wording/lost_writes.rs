@@ -1,15 +1,10 @@
 //! What was lost. The logs do not contain writes, but they limit what can be missing.
 
-use std::collections::BTreeMap;
-
 use indexmap::IndexMap;
-use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_reports::text::grouped;
 use redrill_sim::server_lines::words::Said;
 
-use super::merged_lines::Statement;
 use crate::incident::read::Line;
-use crate::incident::rules::codes;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::Clue;
 use crate::incident::timeline::node_absences::End;
@@ -53,37 +48,6 @@ impl Analysis {
             [] => String::new(),
             _ => format!(" Likewise for {}.", self.names(others.iter().copied())),
         }
-    }
-
-    /// One diagnostic for each way in which nodes have discarded data.
-    pub(crate) fn discarded_data<'a>(
-        &self,
-        statements: impl Iterator<Item = &'a Statement>,
-    ) -> Vec<Diagnostic> {
-        let mut kinds: BTreeMap<&str, Vec<&Statement>> = BTreeMap::new();
-        for statement in statements.filter(|statement| statement.discards_data()) {
-            kinds
-                .entry(&statement.deed.gist)
-                .or_default()
-                .push(statement);
-        }
-        let diagnostic = |(gist, alike): (&str, Vec<&Statement>)| {
-            let nodes = alike
-                .iter()
-                .flat_map(|statement| &statement.signs)
-                .map(|sign| sign.who);
-            let mut sentences = alike
-                .iter()
-                .map(|statement| self.cited(&self.timed(statement), &statement.signs));
-            self.problem(codes::DATA_DISCARDED, nodes, gist)
-                .cautions(sentences.next())
-                .details(sentences)
-                .next(NextStep::new(
-                    "Copy the remaining snapshots and backups before they are overwritten, and \
-                     check which keys are missing",
-                ))
-        };
-        kinds.into_iter().map(diagnostic).collect()
     }
 
     pub(crate) fn loss(&self, down: &Down) -> Option<Loss> {

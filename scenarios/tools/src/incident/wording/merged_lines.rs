@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_sim::server_lines::remarks::Remark;
 use redrill_sim::server_lines::words::Said;
-use redrill_sim::words::list;
 
 use super::single_lines::{Deed, Weight};
 use crate::incident::timeline::analysis::Analysis;
@@ -30,9 +28,6 @@ const TOGETHER_MS: i64 = 300;
 
 /// A node that says the same within this time, ms, repeats itself.
 const REPEATED_MS: i64 = 60_000;
-
-/// Of more nodes, a statement names only the first.
-const MOST_NAMES: usize = 6;
 
 impl Statement {
     pub(crate) fn new(sign: Sign, deed: Deed) -> Self {
@@ -67,16 +62,6 @@ impl Statement {
         let sign = self.signs[0];
         matches!(sign.line.said, Said::Is { .. })
             || obstacles.iter().any(|obstacle| obstacle.sign == sign)
-    }
-
-    pub(crate) fn discards_data(&self) -> bool {
-        matches!(
-            self.concluded,
-            Some(What::EmptyCopy | What::WinsWithoutData { .. })
-        ) || matches!(
-            self.signs[0].line.said,
-            Said::Remark(Remark::DeletesKeys | Remark::MigrationMayLoseWrites)
-        )
     }
 
     fn last_ms(&self) -> i64 {
@@ -210,17 +195,6 @@ impl Analysis {
                     self.time(last)
                 ),
             },
-        }
-    }
-
-    /// `n0, n1 and n2`
-    pub(crate) fn names(&self, nodes: impl Iterator<Item = Who>) -> String {
-        let mut names: Vec<&str> = nodes.map(|who| self.name(who)).collect();
-        names.sort_by_key(|name| (name.len(), *name));
-        names.dedup();
-        match names.len() {
-            ..=MOST_NAMES => list(&names),
-            count => format!("{}, {} and {} more nodes", names[0], names[1], count - 2),
         }
     }
 }

@@ -2,33 +2,15 @@
 
 use redrill_reports::text::counted;
 
-use super::single_lines::length;
-use crate::incident::read::{Line, Naming, dates};
+use super::names_and_times::length;
+use crate::incident::read::{Naming, dates};
 use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::node_timeout::Timeout;
 
 /// Of more things of one kind, only the first are named.
 pub(crate) const MOST: usize = 3;
 
 impl Analysis {
-    pub(crate) fn day(&self, at_ms: i64) -> String {
-        match self.input.lacks_years {
-            true => dates::day_without_year(at_ms),
-            false => dates::day(at_ms),
-        }
-    }
-
-    /// `n0.log:31`
-    pub(crate) fn place(&self, line: &Line) -> String {
-        format!("{}:{}", self.files[usize::from(line.file)], line.number)
-    }
-
-    /// The times of the first and of the last line.
-    pub(crate) fn span_ms(&self) -> (i64, i64) {
-        let logs = || self.nodes.logged().map(|it| it.1);
-        let first_ms = logs().map(|it| it.first_ms()).min().unwrap_or(0);
-        (first_ms, logs().map(|it| it.last_ms()).max().unwrap_or(0))
-    }
-
     pub(crate) fn span(&self) -> String {
         let (first_ms, last_ms) = self.span_ms();
         let time = |ms| dates::time_of_day(ms)[..8].to_owned();
@@ -51,7 +33,7 @@ impl Analysis {
             let (name, by) = (&node.name, length(node.ahead_ms.abs()));
             read.push(format!("The clock of {name} is {by} {way}, judging by the events that other logs have too. Its times are corrected."));
         }
-        read.extend(self.timeout.origin());
+        read.extend(origin_of_timeout(self.timeout));
         read.extend(self.tables());
         let skipped = &self.input.skipped;
         read.extend(skipped.iter().take(MOST).map(|(file, error)| match error {
@@ -85,4 +67,20 @@ impl Analysis {
             format!("In {}, {how}. --node-field NAME chooses the column.", self.files[*file])
         })
     }
+}
+
+fn origin_of_timeout(timeout: Timeout) -> Option<String> {
+    Some(match timeout {
+        Timeout::Unknown | Timeout::Given(_) => return None,
+        Timeout::OfDrill(ms) => format!(
+            "The node-timeout, {}, is that of the drill's cluster.",
+            length(ms)
+        ),
+        Timeout::Doubtful { ms, after_ms } => format!(
+            "The drill's node-timeout, {}, is not used: a node was marked FAIL only {} after its process had ended. Either \
+             it hung before, or the real node-timeout is shorter.",
+            length(ms),
+            length(after_ms)
+        ),
+    })
 }
