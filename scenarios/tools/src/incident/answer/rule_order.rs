@@ -1,20 +1,14 @@
-//! The headline and the next step for a master that was down, and for a single statement.
+//! Asks the rules about a master that was down, an obstacle or a single statement. The first rule that applies decides.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
-use redrill_sim::server_lines::words::Said;
+use redrill_reports::diagnostics::Diagnostic;
 
-use crate::incident::read::Role;
-use crate::incident::rules::codes;
 use crate::incident::rules::finding::{Depth, Finding};
-use crate::incident::rules::replica_auth_failed::set_masterauth;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::failover_obstacles::{Obstacle, Reason};
 use crate::incident::timeline::kinds_of_failure::Failure;
-use crate::incident::timeline::nodes::Sign;
+use crate::incident::timeline::nodes::Who;
 use crate::incident::timeline::outages::{Down, Episode};
-use crate::incident::timeline::saves_and_syncs::What;
 use crate::incident::wording::merged_lines::Statement;
-use crate::incident::wording::single_lines::Weight;
 
 impl Analysis {
     /// The title names all masters of the episode that failed in the same way.
@@ -30,27 +24,14 @@ impl Analysis {
             .downs
             .iter()
             .filter(|other| Failure::of(other) == failure);
-        let nodes = alike.map(|other| other.absence.who);
-        let gone = |nodes, words| {
-            let step = NextStep::new(
-                "Look for the out-of-memory killer, a reboot or a failed liveness probe on the host",
-            );
-            self.problem(codes::PROCESS_GONE, nodes, words)
-                .next(step.command("journalctl -k    # or: kubectl describe pod POD"))
-        };
-        match failure {
-            Failure::Ended(ending) => {
-                finding.with_cause(Depth::Trigger, self.cause_of_ending(nodes, ending))
-            }
-            Failure::Refused => finding.with_cause(
-                Depth::Trigger,
-                gone(nodes, "refused connections; suspect: the process ended"),
-            ),
-            Failure::Restarted => finding.with_cause(
-                Depth::Trigger,
-                gone(nodes, "restarted, and no line says why"),
-            ),
-            Failure::Silent => finding.with_cause(Depth::Symptom, self.cause_unknown(nodes, down)),
+        let nodes: Vec<Who> = alike.map(|other| other.absence.who).collect();
+        let trigger = self
+            .server_shut_down(&nodes, failure)
+            .or_else(|| self.server_crashed(&nodes, failure))
+            .or_else(|| self.process_gone(&nodes, failure));
+        match trigger {
+            Some(cause) => finding.with_cause(Depth::Trigger, cause),
+            None => finding.with_cause(Depth::Symptom, self.stopped_answering(nodes, down)),
         }
     }
 
@@ -64,26 +45,12 @@ impl Analysis {
     }
 
     fn cause_of_statement(&self, statement: &Statement) -> Diagnostic {
-        let Sign { line, .. } = statement.signs[0];
-        let nodes = statement.signs.iter().map(|sign| sign.who);
-        let words = &statement.deed.gist;
-        match line.said {
-            Said::Ends(ending) if line.role != Role::Child => self.cause_of_ending(nodes, ending),
-            Said::Signalled { .. } => self.problem(codes::SERVER_SHUT_DOWN, nodes, words),
-            Said::CannotAuthenticate => self.problem(codes::AUTH_FAILED, nodes, words).next(set_masterauth()),
-            Said::State { ok: false } => self.problem(codes::STATE_WAS_FAIL, nodes, words),
-            Said::SaveFailed { .. } | Said::CannotSave | Said::AofFails => self
-                .problem(codes::SAVE_FAILED, nodes, words)
-                .cautions(["Do not restart a node whose saves still fail: its files lack the latest writes."])
-                .next(NextStep::new("Check the free disk space, the permissions, and the memory for a fork")),
-            _ => {
-                let is_problem = statement.deed.weight >= Weight::Grave || matches!(statement.concluded, Some(What::Copies(_)));
-                Diagnostic {
-                    severity: if is_problem { Severity::Problem } else { Severity::Warning },
-                    ..self.problem(codes::LOGGED_EVENT, nodes, words)
-                }
-            }
-        }
+        self.logged_shutdown(statement)
+            .or_else(|| self.logged_crash(statement))
+            .or_else(|| self.logged_auth_failure(statement))
+            .or_else(|| self.logged_state_fail(statement))
+            .or_else(|| self.save_failed(statement))
+            .unwrap_or_else(|| self.logged_event(statement))
     }
 
     pub(super) fn finding_of_obstacle(&self, obstacle: Obstacle) -> Finding {
@@ -96,79 +63,21 @@ impl Analysis {
     }
 
     fn cause_of_obstacle(&self, obstacle: Obstacle) -> Diagnostic {
-        let problem = |code, why: &str| {
-            self.problem(
-                code,
-                [obstacle.replica],
-                &format!("could not take over: {why}"),
-            )
-            .nodes(obstacle.master.map(|master| self.name(master)))
-        };
-        let check_bus = NextStep::new(
-            "Check that the replica and all masters reach each other on the cluster bus port",
-        );
-        let setback = self.last_setback(obstacle.sign).map(|sign| sign.line.said);
-        let stale = match (obstacle.reason, setback) {
-            (Reason::TooFewVotes, _) => {
-                return problem(codes::TOO_FEW_VOTES, "it got too few votes").next(check_bus);
-            }
-            (Reason::Refused(_), _) => {
-                return problem(codes::TOO_FEW_VOTES, "a master refused its vote");
-            }
-            (Reason::DataTooOld, Some(Said::CannotAuthenticate)) => {
-                problem(codes::AUTH_FAILED, "masterauth is missing or wrong").next(set_masterauth())
-            }
-            (Reason::DataTooOld, Some(Said::CopyFailed)) => {
-                problem(codes::STALE_REPLICA, "its full resync had failed")
-            }
-            (Reason::DataTooOld, Some(_)) => {
-                problem(codes::STALE_REPLICA, "it had not synced since its start")
-            }
-            (Reason::DataTooOld, None) => problem(codes::STALE_REPLICA, "its data was too old"),
-        };
-        let name = self.name(obstacle.replica);
-        let mut later = self.nodes[obstacle.replica]
-            .within(obstacle.sign.at_ms(), i64::MAX)
-            .iter();
-        let end = later.find(|line| {
-            matches!(
-                line.said,
-                Said::Wins | Said::TakesOver | Said::InSync { .. }
-            )
-        });
-        let caution = match end.map(|line| line.said) {
-            Some(Said::InSync { .. }) => return stale,
-            Some(_) => {
-                format!("{name} took over later without a sync, so it may have old data, or none.")
-            }
-            None => format!(
-                "{name} may have old data, or none. If its master can return with its data, do not force a failover or set \
-                 cluster-replica-validity-factor to 0: that master would then copy {name}."
-            ),
-        };
-        stale.cautions([caution])
+        match obstacle.reason {
+            Reason::DataTooOld => self
+                .replica_auth_failed(obstacle)
+                .unwrap_or_else(|| self.replica_data_too_old(obstacle)),
+            Reason::TooFewVotes => self.too_few_votes(obstacle),
+            Reason::Refused(_) => self.vote_refused(obstacle),
+        }
     }
 
     /// Sentences that begin with the name of a node, so that they can continue another sentence.
     pub(super) fn obstacle_in_words(&self, obstacle: Obstacle) -> String {
-        let replica = self.name(obstacle.replica);
-        let time = self.time(obstacle.sign);
         match obstacle.reason {
-            Reason::DataTooOld => format!(
-                "{replica} could not take over at {time}, because it had been without its master for too long \
-                 (cluster-replica-validity-factor).{}",
-                self.why_not_in_sync(obstacle.sign).unwrap_or_default()
-            ),
-            Reason::TooFewVotes => format!(
-                "{replica} could not take over at {time}, because it did not get enough votes{}.{}",
-                self.counted_votes(obstacle.sign).unwrap_or_default(),
-                self.refused_vote(obstacle.sign).unwrap_or_default()
-            ),
-            Reason::Refused(why) => format!(
-                "{} refused to vote for {replica} at {time}, because {}.",
-                self.name(obstacle.sign.who),
-                why.words()
-            ),
+            Reason::DataTooOld => self.old_data_in_words(obstacle),
+            Reason::TooFewVotes => self.too_few_votes_in_words(obstacle),
+            Reason::Refused(why) => self.vote_refused_in_words(obstacle, why),
         }
     }
 }

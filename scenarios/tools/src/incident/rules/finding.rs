@@ -4,7 +4,9 @@ use redrill_reports::diagnostics::{Code, Diagnostic, Severity};
 use redrill_sim::server_lines::words::Said;
 
 use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::failover_obstacles::Obstacle;
 use crate::incident::timeline::nodes::{Sign, Who};
+use crate::incident::wording::merged_lines::Statement;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Finding {
@@ -97,7 +99,7 @@ impl Finding {
 
 impl Analysis {
     /// The title begins with the names of the nodes, and goes on with `words`.
-    pub(crate) fn problem(
+    pub(super) fn problem(
         &self,
         code: Code,
         nodes: impl IntoIterator<Item = Who>,
@@ -109,5 +111,24 @@ impl Analysis {
         let title = format!("{} {words}", self.names(nodes.iter().copied()));
         Diagnostic::new(Severity::Problem, code, title)
             .nodes(nodes.iter().map(|who| self.name(*who)))
+    }
+
+    /// The title is what the statement says.
+    pub(super) fn stated(&self, code: Code, statement: &Statement) -> Diagnostic {
+        self.problem(code, statement.nodes(), &statement.deed.gist)
+    }
+
+    pub(super) fn could_not_take_over(
+        &self,
+        code: Code,
+        obstacle: Obstacle,
+        why: &str,
+    ) -> Diagnostic {
+        self.problem(
+            code,
+            [obstacle.replica],
+            &format!("could not take over: {why}"),
+        )
+        .nodes(obstacle.master.map(|master| self.name(master)))
     }
 }

@@ -3,19 +3,18 @@ use redrill_sim::server_lines::words::Ending;
 
 use super::codes;
 use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::kinds_of_failure::Failure;
 use crate::incident::timeline::nodes::Who;
+use crate::incident::wording::merged_lines::Statement;
 use crate::incident::wording::single_lines::ending_in_words;
 
 impl Analysis {
-    pub(crate) fn cause_of_ending(
-        &self,
-        nodes: impl Iterator<Item = Who>,
-        ending: Ending,
-    ) -> Diagnostic {
+    pub(crate) fn server_crashed(&self, nodes: &[Who], failure: Failure) -> Option<Diagnostic> {
+        let Failure::Ended(ending) = failure else {
+            return None;
+        };
         let action = match ending {
-            Ending::InOrder => {
-                "Find out who stopped the server. Before a planned stop of a master, run CLUSTER FAILOVER on its replica"
-            }
+            Ending::InOrder => return None,
             Ending::Signal(_) | Ending::Assertion | Ending::Panic => {
                 "Keep the crash report, and search the issues and release notes of the server for its first lines"
             }
@@ -44,13 +43,18 @@ impl Analysis {
             ),
             _ => None,
         };
-        let code = if ending == Ending::InOrder {
-            codes::SERVER_SHUT_DOWN
-        } else {
-            codes::SERVER_CRASHED
-        };
-        self.problem(code, nodes, &ending_in_words(ending))
-            .cautions(caution)
-            .next(NextStep::new(action))
+        let cause = self.problem(
+            codes::SERVER_CRASHED,
+            nodes.iter().copied(),
+            &ending_in_words(ending),
+        );
+        Some(cause.cautions(caution).next(NextStep::new(action)))
+    }
+
+    pub(crate) fn logged_crash(&self, statement: &Statement) -> Option<Diagnostic> {
+        self.server_crashed(
+            &statement.nodes(),
+            Failure::in_line(&statement.signs[0].line)?,
+        )
     }
 }

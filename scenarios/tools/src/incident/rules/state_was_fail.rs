@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use redrill_reports::diagnostics::NextStep;
+use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::Said;
 
 use super::codes;
@@ -13,6 +13,7 @@ use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::is_mark;
 use crate::incident::timeline::nodes::Who;
 use crate::incident::timeline::outages::{self, APART_MS, SHORTEST_MS, Stop};
+use crate::incident::wording::merged_lines::Statement;
 use crate::incident::wording::names_and_times::length;
 
 /// A master that has lost the majority stays in state fail for the node-timeout, but at least for this time, ms.
@@ -151,5 +152,10 @@ impl Analysis {
                 parts.join("; ")
             )
         })
+    }
+
+    pub(crate) fn logged_state_fail(&self, statement: &Statement) -> Option<Diagnostic> {
+        (statement.said() == Said::State { ok: false })
+            .then(|| self.stated(codes::STATE_WAS_FAIL, statement))
     }
 }

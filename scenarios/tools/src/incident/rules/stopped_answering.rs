@@ -17,11 +17,8 @@ use crate::incident::wording::names_and_times::length;
 const TOGETHER_MS: i64 = 10_000;
 
 impl Analysis {
-    pub(crate) fn cause_unknown(
-        &self,
-        nodes: impl Iterator<Item = Who>,
-        down: &Down,
-    ) -> Diagnostic {
+    /// For a master that was down, if no other rule says why.
+    pub(crate) fn stopped_answering(&self, nodes: Vec<Who>, down: &Down) -> Diagnostic {
         let absence = &down.absence;
         let cleared = absence.find(|clue| matches!(clue, Clue::Cleared(_)));
         let marked = cleared.and_then(|cleared| {

@@ -1,7 +1,10 @@
-use redrill_sim::server_lines::words::Said;
+use redrill_reports::diagnostics::{Diagnostic, NextStep};
+use redrill_sim::server_lines::words::{Refusal, Said};
 
+use super::codes;
 use crate::incident::read::Line;
 use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::failover_obstacles::Obstacle;
 use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::APART_MS;
 
@@ -9,8 +12,41 @@ use crate::incident::timeline::outages::APART_MS;
 const ELECTION_MS: i64 = 35_000;
 
 impl Analysis {
+    pub(crate) fn too_few_votes(&self, obstacle: Obstacle) -> Diagnostic {
+        let check_bus = NextStep::new(
+            "Check that the replica and all masters reach each other on the cluster bus port",
+        );
+        self.could_not_take_over(codes::TOO_FEW_VOTES, obstacle, "it got too few votes")
+            .next(check_bus)
+    }
+
+    pub(crate) fn too_few_votes_in_words(&self, obstacle: Obstacle) -> String {
+        format!(
+            "{} could not take over at {}, because it did not get enough votes{}.{}",
+            self.name(obstacle.replica),
+            self.time(obstacle.sign),
+            self.counted_votes(obstacle.sign).unwrap_or_default(),
+            self.refused_vote(obstacle.sign).unwrap_or_default()
+        )
+    }
+
+    /// For an obstacle that only a voter has logged.
+    pub(crate) fn vote_refused(&self, obstacle: Obstacle) -> Diagnostic {
+        self.could_not_take_over(codes::TOO_FEW_VOTES, obstacle, "a master refused its vote")
+    }
+
+    pub(crate) fn vote_refused_in_words(&self, obstacle: Obstacle, why: Refusal) -> String {
+        format!(
+            "{} refused to vote for {} at {}, because {}.",
+            self.name(obstacle.sign.who),
+            self.name(obstacle.replica),
+            self.time(obstacle.sign),
+            why.words()
+        )
+    }
+
     /// The count follows the line that it belongs to.
-    pub(crate) fn counted_votes(&self, sign: Sign) -> Option<String> {
+    fn counted_votes(&self, sign: Sign) -> Option<String> {
         let later = self.nodes[sign.who].within(sign.at_ms(), sign.at_ms() + ELECTION_MS);
         let election = later
             .iter()
@@ -27,7 +63,7 @@ impl Analysis {
         counts.last()
     }
 
-    pub(crate) fn refused_vote(&self, sign: Sign) -> Option<String> {
+    fn refused_vote(&self, sign: Sign) -> Option<String> {
         let candidate = self.nodes[sign.who].id?;
         let is_refusal =
             |line: &Line| matches!(line.said, Said::Refuses { to, .. } if to == candidate);

@@ -5,6 +5,7 @@ use redrill_sim::server_lines::words::{Ending, Said};
 use super::lines_about_nodes::Clue;
 use super::nodes::Sign;
 use super::outages::Down;
+use crate::incident::read::{Line, Role};
 
 /// How a master failed.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -16,6 +17,14 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
+    /// `None` unless the line has the last words of the server. Those of a child process do not count.
+    pub(crate) fn in_line(line: &Line) -> Option<Self> {
+        match line.said {
+            Said::Ends(ending) if line.role != Role::Child => Some(Self::Ended(ending)),
+            _ => None,
+        }
+    }
+
     /// What happened to a process after its FAIL mark is not the reason for that mark.
     pub(crate) fn of(down: &Down) -> Self {
         let absence = &down.absence;

@@ -52,6 +52,14 @@ impl Statement {
         self.signs[0].at_ms()
     }
 
+    pub(crate) fn said(&self) -> Said {
+        self.signs[0].line.said
+    }
+
+    pub(crate) fn nodes(&self) -> Vec<Who> {
+        self.signs.iter().map(|sign| sign.who).collect()
+    }
+
     /// What follows from several lines is true only from the last one on.
     pub(crate) fn is_before(&self, at_ms: i64) -> bool {
         self.at_ms() < at_ms && !(self.concluded.is_some() && self.last_ms() >= at_ms)

@@ -1,0 +1,22 @@
+use redrill_reports::diagnostics::{Diagnostic, NextStep};
+
+use super::codes;
+use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::kinds_of_failure::Failure;
+use crate::incident::timeline::nodes::Who;
+
+impl Analysis {
+    pub(crate) fn process_gone(&self, nodes: &[Who], failure: Failure) -> Option<Diagnostic> {
+        let words = match failure {
+            Failure::Refused => "refused connections; suspect: the process ended",
+            Failure::Restarted => "restarted, and no line says why",
+            Failure::Ended(_) | Failure::Silent => return None,
+        };
+        let step = NextStep::new(
+            "Look for the out-of-memory killer, a reboot or a failed liveness probe on the host",
+        )
+        .command("journalctl -k    # or: kubectl describe pod POD");
+        let cause = self.problem(codes::PROCESS_GONE, nodes.iter().copied(), words);
+        Some(cause.next(step))
+    }
+}

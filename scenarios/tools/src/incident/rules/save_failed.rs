@@ -1,0 +1,23 @@
+use redrill_reports::diagnostics::{Diagnostic, NextStep};
+use redrill_sim::server_lines::words::Said;
+
+use super::codes;
+use crate::incident::timeline::analysis::Analysis;
+use crate::incident::wording::merged_lines::Statement;
+
+impl Analysis {
+    pub(crate) fn save_failed(&self, statement: &Statement) -> Option<Diagnostic> {
+        let has_failed = matches!(
+            statement.said(),
+            Said::SaveFailed { .. } | Said::CannotSave | Said::AofFails
+        );
+        let caution =
+            "Do not restart a node whose saves still fail: its files lack the latest writes.";
+        let action = "Check the free disk space, the permissions, and the memory for a fork";
+        has_failed.then(|| {
+            self.stated(codes::SAVE_FAILED, statement)
+                .cautions([caution])
+                .next(NextStep::new(action))
+        })
+    }
+}
