@@ -1,4 +1,10 @@
-//! Finds `CLUSTER RESET`. It stops a node without a FAIL mark, as a lost quorum does, and most servers do not log it.
+//! ## cluster-reset
+//!
+//! After `CLUSTER RESET`, a node knows no other node and no owner of any slot, and answers CLUSTERDOWN. A replica deletes its
+//! keys and becomes a master. A master accepts the command only without keys, so tools send `FLUSHALL` first.
+//!
+//! Most servers do not log a soft reset. redrill suspects one if a replica becomes master without an election, and its cluster
+//! state becomes fail. Look for a start script or an operator that creates the cluster again.
 
 use redrill_reports::diagnostics::NextStep;
 use redrill_sim::server_lines::remarks::Remark;

@@ -1,3 +1,15 @@
+//! ## data-discarded
+//!
+//! A line shows that keys were discarded, or may have been:
+//!
+//! - A replica replaced its data with a copy of 0 keys. Usually its master had restarted without data.
+//! - A replica took over with replication offset 0, so it may lack the data of its master.
+//! - A node deleted its keys of a slot that it did not own, or warned of lost writes in a slot migration.
+//!
+//! Copy all snapshots and backups at once, because the next save overwrites a snapshot.
+
+// `timeline/saves_and_syncs.rs` finds the first two cases, which need several lines.
+
 use std::collections::BTreeMap;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep};

@@ -1,7 +1,10 @@
-//! Compares the logs of a real rehearsal with the runs of its drill.
+//! ## drill-comparison
 //!
-//! Logs give lower bounds, and may be incomplete. So a row agrees only if its lines could also have contradicted the runs,
-//! and differs only if they contradict all runs. Everything else is unknown.
+//! In JSON, this is the result of `--against`. Each line of the evidence has what the drill predicts, and what the logs show.
+//! It is a warning if they differ.
+
+// Logs give lower bounds, and may be incomplete. So a row agrees only if its lines could also have contradicted the runs,
+// and differs only if they contradict all runs. Everything else is unknown.
 
 use std::collections::BTreeSet;
 

@@ -1,3 +1,9 @@
+//! ## failover-on-request
+//!
+//! A client sent `CLUSTER FAILOVER` to a replica, which then won its election. The old master pauses writes until the replica
+//! has caught up, so this usually takes milliseconds. Besides people, preStop hooks, Kubernetes operators and maintenance scripts
+//! send this command.
+
 use redrill_node::FailoverKind;
 use redrill_reports::diagnostics::{NextStep, Severity};
 use redrill_sim::server_lines::words::Said;

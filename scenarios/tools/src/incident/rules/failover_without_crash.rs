@@ -1,9 +1,24 @@
-//! Finds masters that were replaced although their process lived on, and whether it ran in that time.
+//! ## failover-without-crash
 //!
-//! Both a paused master and one that is cut off log that they were replaced when they are back. The difference is in the
-//! time before: a master that runs without a network notices that after the node-timeout, and logs cluster state fail. A
-//! paused one logs nothing, and then everything at once. A slow process or a partial cut can imitate the other kind, so
-//! the result is only a suspect.
+//! A master was replaced, and later the same process logged that. The other nodes replace a master that does not answer for
+//! the node-timeout, whatever the reason is. Its own log gives a suspect:
+//!
+//! - Its process, if it logged nothing during the failover, and then everything at once. Examples are a slow command, a fork,
+//!   an fsync, swapping, a CPU limit and a paused virtual machine.
+//! - Its network, if it logged cluster state fail while it was out of contact. So it ran, and reached no majority.
+//! - Neither, if the silence was short or lines are missing.
+//!
+//! These commands decide it. The first two forget everything in a restart:
+//!
+//! - `SLOWLOG GET` on the old master shows a slow command, with its time and its client.
+//! - `LATENCY LATEST` also shows forks and fsyncs, but only if `latency-monitor-threshold` was set before.
+//! - A pause of an idle process from outside appears in neither. `redrill record` measures the pauses and the round trips of
+//!   the host, so it shows the next one. Only the metrics of a container show its own CPU limit.
+
+// Both a paused master and one that is cut off log that they were replaced when they are back. The difference is in the
+// time before: a master that runs without a network notices that after the node-timeout, and logs cluster state fail. A
+// paused one logs nothing, and then everything at once. A slow process or a partial cut can imitate the other kind, so
+// the result is only a suspect.
 
 use redrill_reports::diagnostics::NextStep;
 use redrill_sim::server_lines::words::{Refusal, Said};

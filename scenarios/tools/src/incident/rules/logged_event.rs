@@ -1,3 +1,10 @@
+//! ## logged-event
+//!
+//! The logs prove no outage, and this is the most serious thing that they have. Examples are a FAIL mark, a manual failover
+//! that timed out, a new address, and repeated full resyncs. `--details` lists all events, and `--at` chooses another one.
+
+// `answer/events_without_outage.rs` chooses the event, and `wording/single_lines.rs` has the weight of each line.
+
 use redrill_reports::diagnostics::{Diagnostic, Severity};
 
 use super::codes;

@@ -1,4 +1,7 @@
 //! One file for each code of `codes.rs`, named after it.
+//!
+//! Each begins with its section of `docs/reference/log-diagnostics.md`, word for word. A rule does not know whether it becomes
+//! the headline: `answer/headline.rs` decides that by the depth of its cause, see `finding.rs`.
 
 mod cluster_reset;
 pub mod codes;

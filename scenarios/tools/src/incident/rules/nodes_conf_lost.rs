@@ -1,4 +1,9 @@
-//! Follows a server that restarts without its `nodes.conf`. For the cluster it is a new node, and the old one stays down.
+//! ## nodes-conf-lost
+//!
+//! A server started without its `nodes.conf`. It got a new node id, and knows no other node and no slot. For the cluster, the
+//! old node stays down. The usual reason is a container without a persistent volume, so the data files may be gone too.
+//!
+//! Look for the old files before you create the cluster again.
 
 use redrill_reports::diagnostics::NextStep;
 use redrill_sim::server_lines::words::Said;

@@ -1,4 +1,7 @@
-//! What the logs do not show, and which log or option would.
+//! ## not-in-logs
+//!
+//! The logs leave something open. Each question says which log or option would answer it. Servers do not log their
+//! node-timeout, and they log their own node id only at their start.
 
 use redrill_reports::diagnostics::{Diagnostic, Severity};
 use redrill_sim::server_lines::words::Said;

@@ -1,3 +1,10 @@
+//! ## process-gone
+//!
+//! The master refused connections or started again, and no line says why. SIGKILL, the out-of-memory killer and a power loss
+//! leave no line. A firewall that rejects connections looks the same to a replica.
+//!
+//! See `journalctl -k` on the host, or the last state in `kubectl describe pod`.
+
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 
 use super::codes;

@@ -1,7 +1,15 @@
-//! Whether the masters had no quorum.
+//! ## quorum-lost
 //!
-//! Without a quorum, no node is marked FAIL and no replica is elected, so the logs say least about the worst outage. They
-//! have only a cluster state that becomes fail without a mark, or an election that gets too few votes.
+//! A FAIL mark and an election both need a majority of the masters that have slots. If half of them or more are down, no
+//! replica takes over, and the remaining nodes answer CLUSTERDOWN. A node that is cut off sees the same, so the log of one
+//! node gives only a suspect.
+//!
+//! - Bring the masters back with their data. A master that restarts empty also empties its replicas.
+//! - `CLUSTER FAILOVER TAKEOVER` needs no votes. If the old master still serves clients, its writes are lost.
+//! - Afterwards, place the masters so that no host or zone has half of them.
+
+// Without a quorum, no node is marked FAIL and no replica is elected, so the logs say least about the worst outage. They
+// have only a cluster state that becomes fail without a mark, or an election that gets too few votes.
 
 use std::collections::BTreeMap;
 

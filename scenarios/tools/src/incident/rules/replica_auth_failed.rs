@@ -1,3 +1,12 @@
+//! ## replica-auth-failed
+//!
+//! The master asks for a password, and the replica has none or a wrong one. Its log has `NOAUTH` or `Unable to AUTH`. The
+//! cluster bus needs no password, so the cluster looks healthy until a master fails.
+//!
+//! - Set `masterauth`, and `masteruser` for an ACL user, on all nodes. Masters need it after a failover.
+//! - Check that `INFO replication` of each replica has `master_link_status:up`.
+//! - Do not promote a replica that has never synced: it has no keys.
+
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::Said;
 

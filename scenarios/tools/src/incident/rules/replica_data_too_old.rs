@@ -1,3 +1,13 @@
+//! ## replica-data-too-old
+//!
+//! A replica does not start an election if it has been without its master for longer than `cluster-replica-validity-factor`
+//! allows. A replica that has not synced since its start always counts as too old.
+//!
+//! This rule protects the data. If you force the failover, or set the factor to 0, the old master later copies the replica,
+//! even an empty one. So first try to bring the master back with its data.
+
+// Only the replica decides this, and `timeline/failover_obstacles.rs` finds its line. We never compute the age of its data.
+
 use redrill_reports::diagnostics::Diagnostic;
 use redrill_sim::server_lines::words::Said;
 

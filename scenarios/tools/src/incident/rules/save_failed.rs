@@ -1,3 +1,12 @@
+//! ## save-failed
+//!
+//! A server could not write a snapshot or its append-only file. With default settings, a master then refuses writes with
+//! MISCONF. The usual reasons are a full disk, permissions, and too little memory for the fork.
+//!
+//! Do not restart the node before a save has worked: its files lack the latest writes.
+
+// `timeline/saves_and_syncs.rs` finds how long the saves failed, and `wording/save_and_sync_lines.rs` has that sentence.
+
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::Said;
 

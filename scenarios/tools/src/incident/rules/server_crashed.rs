@@ -1,3 +1,12 @@
+//! ## server-crashed
+//!
+//! The process logged why it ended:
+//!
+//! - A signal, a failed assertion or an internal error is a bug of the server or of a module, or a hardware fault. Keep the
+//!   crash report, and search for its first lines.
+//! - If it ran out of memory, leave more room between `maxmemory` and the limit of the host or container.
+//! - If it could not read or write a file, check the disk. Copy a damaged file before you repair it.
+
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::Ending;
 

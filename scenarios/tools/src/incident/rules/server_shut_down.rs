@@ -1,3 +1,10 @@
+//! ## server-shut-down
+//!
+//! The server got SIGTERM, SIGINT or `SHUTDOWN`, for example in a rollout. The other nodes treat that like a crash: they wait
+//! for the node-timeout before a replica takes over.
+//!
+//! Before a planned stop of a master, run `CLUSTER FAILOVER` on its replica, and wait until that is master.
+
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::{Ending, Said};
 

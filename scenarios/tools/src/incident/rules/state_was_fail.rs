@@ -1,4 +1,11 @@
-//! Sentences about the times in which nodes answered CLUSTERDOWN.
+//! ## state-was-fail
+//!
+//! A node answered CLUSTERDOWN, and no line proves why. It does that if a slot has no working master, or if it reaches no
+//! majority of the masters.
+//!
+//! A master that has lost the majority stays in this state for the node-timeout, but for at least 500 ms and at most 5 s after
+//! the majority is back. So repeated stops of half a second point to a very low `cluster-node-timeout`. Its unit is
+//! milliseconds.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,3 +1,10 @@
+//! ## stopped-answering
+//!
+//! Other nodes marked a node FAIL, and the logs do not show whether it was dead, paused or cut off. Give its own log, back to
+//! its start. `uptime_in_seconds` in `INFO server` says whether it has restarted since.
+//!
+//! If several nodes were marked at once, look for what they share, such as a host or a zone.
+
 use std::collections::BTreeSet;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep};

@@ -1,3 +1,13 @@
+//! ## too-few-votes
+//!
+//! A replica asked for votes, and a majority of the masters did not grant them in time. It tries again after four
+//! node-timeouts, and at least 4 s. If a master has logged why it refused, the evidence has that reason.
+//!
+//! Otherwise, check that the replica reaches all masters on the cluster bus port. By default, that is the client port plus
+//! 10000.
+
+// `timeline/failover_obstacles.rs` finds the lines, and leaves out those of an ordinary election.
+
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::{Refusal, Said};
 

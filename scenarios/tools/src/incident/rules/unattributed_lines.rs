@@ -1,4 +1,10 @@
-//! What log lines show although we cannot tell which node wrote them, or when. Nothing is concluded from them.
+//! ## unattributed-lines
+//!
+//! The input has messages of servers, but not which node wrote them, or when. redrill lists what single lines show, and
+//! concludes nothing from their order.
+//!
+//! Give whole lines, with one file for each node or from `kubectl logs --prefix`. For an export, `--node-field` names the
+//! column of the node.
 
 use redrill_node::FailoverObstacle;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};

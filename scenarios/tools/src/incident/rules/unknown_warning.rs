@@ -1,3 +1,8 @@
+//! ## unknown-warning
+//!
+//! A server logged a warning that redrill does not know, for example one of a module. redrill quotes each kind once, and
+//! concludes nothing from it.
+
 use std::collections::BTreeMap;
 
 use redrill_reports::diagnostics::{Diagnostic, Severity};
