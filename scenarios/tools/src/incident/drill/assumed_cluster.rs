@@ -9,6 +9,7 @@ use redrill::internal::even_slots;
 use redrill_node::SlotRange;
 
 use crate::incident::read::Role;
+use crate::incident::rules::quorum_lost::smallest_that_survives;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::node_absences::End;
 use crate::incident::timeline::nodes::Who;
@@ -142,10 +143,8 @@ impl Analysis {
             .iter()
             .filter(|it| it.absence.end.and_then(End::successor).is_some());
         let replaced: BTreeSet<Who> = replaced.map(|it| it.absence.who).collect();
-        shards.resize(
-            shards.len().max(3).max(2 * replaced.len() + 1),
-            vec![None, None],
-        );
+        let enough = smallest_that_survives(replaced.len().max(1));
+        shards.resize(shards.len().max(enough.voters), vec![None, None]);
         let slots = even_slots(shards.len());
         shards
             .into_iter()

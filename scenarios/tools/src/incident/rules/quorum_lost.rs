@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::FailoverObstacle;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
+use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::server_lines::remarks::Remark;
 use redrill_sim::server_lines::words::Said;
 use redrill_sim::words::list;
@@ -50,6 +51,15 @@ const MOST_TRIED: usize = 50;
 const NO_TAKEOVER: &str = "Do not use CLUSTER FAILOVER TAKEOVER while the old master may still \
                            serve clients: its writes would be lost. A master that restarts \
                            without its data also empties its replicas.";
+
+/// The smallest cluster that keeps its quorum when so many masters are down.
+pub(crate) const fn smallest_that_survives(down: usize) -> Quorum {
+    let mut voters = down;
+    while !Quorum::of(voters).without(down).is_met() {
+        voters += 1;
+    }
+    Quorum::of(voters)
+}
 
 impl Analysis {
     pub(crate) fn no_quorum(&self, from_ms: i64, to_ms: i64) -> Option<NoQuorum> {
@@ -120,9 +130,11 @@ impl Analysis {
         });
         let count = Some(gone.len()).filter(|count| *count > 1 && wins.is_empty())?;
         let listed = self.listed.iter().filter(|it| !it.slots.is_empty()).count();
+        let enough = smallest_that_survives(count);
         let (of, is_certain) = match symptom.line.said {
-            Said::Counts { needed, .. } if count < needed.into() => return None,
-            _ if listed > 2 * count => return None,
+            // A cluster that needs so many votes may be large enough.
+            Said::Counts { needed, .. } if enough.needed() <= needed.into() => return None,
+            _ if Quorum::of(listed).without(count).is_met() => return None,
             _ if listed >= count => (format!(" of {listed}"), true),
             Said::Counts { .. } => (String::new(), true),
             _ => (String::new(), self.shows_no_majority(symptom)),
@@ -143,7 +155,7 @@ impl Analysis {
             (
                 format!(
                     "{down}, which leaves no quorum if there are at most {}. Then {so}.",
-                    2 * count
+                    enough.voters - 1
                 ),
                 format!("{count} masters were down; suspect: no quorum"),
             )
