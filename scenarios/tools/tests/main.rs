@@ -9,5 +9,6 @@
 )]
 
 mod incidents;
+mod last_moment;
 mod log_diagnostics;
 mod messages;

@@ -40,3 +40,4 @@ pub use read::knowledge::{Knowledge, nodes};
 pub use read::logs::Logs;
 pub use rules::codes;
 pub use rules::drill_comparison::Prediction;
+pub use timeline::last_moment::{LastFact, NodeFact};

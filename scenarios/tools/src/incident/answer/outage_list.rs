@@ -11,6 +11,7 @@ use crate::incident::read::knowledge::Knowledge;
 use crate::incident::read::logs::{Logs, keep_cluster};
 use crate::incident::rules::unattributed_lines;
 use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::last_moment::NodeFact;
 use crate::incident::timeline::node_absences::End;
 use crate::incident::timeline::nodes::Who;
 use crate::incident::timeline::outages::Episode;
@@ -183,6 +184,13 @@ impl Incidents {
     /// None, since all logs are read only once.
     pub fn explain(&self, index: usize) -> Result<Incident, IncidentError> {
         Ok(self.analysis.explain(Some(index)))
+    }
+
+    /// What is still true of nodes at the end of their own logs. A node may have recovered since then, and a fact that is
+    /// not listed is unknown. Ids and addresses are real, also with [`Knowledge::hides_addresses`].
+    #[must_use]
+    pub fn last_moment(&self) -> Vec<NodeFact> {
+        self.analysis.last_moment()
     }
 
     /// What was read, and what is remarkable outside of all outages. This is the result for logs without an outage.

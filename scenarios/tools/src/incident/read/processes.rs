@@ -27,7 +27,7 @@ pub(crate) const fn is_of_start(said: Said) -> bool {
 }
 
 /// Whether the process of the node itself wrote the line: no child, and not the parent of a daemon.
-fn is_of_server(line: &Line) -> bool {
+pub(crate) fn is_of_server(line: &Line) -> bool {
     let may_be_of_child =
         line.said.is_aside() || matches!(line.said, Said::Saved | Said::CannotSave);
     let is_child = line.role == Role::Child || line.role == Role::Unknown && may_be_of_child;

@@ -19,7 +19,7 @@ pub(crate) struct Analysis {
     pub(crate) input: Input,
     pub(crate) nodes: Nodes,
     /// By replica, and then in the order of time.
-    terms: Vec<Term>,
+    pub(super) terms: Vec<Term>,
     /// Of masters and of all other nodes.
     pub(crate) absences: Vec<Absence>,
     pub(crate) episodes: Vec<Episode>,

@@ -4,6 +4,7 @@ pub(super) mod analysis;
 pub(super) mod clock_offsets;
 pub(super) mod failover_obstacles;
 pub(super) mod kinds_of_failure;
+pub(super) mod last_moment;
 pub(super) mod lines_about_nodes;
 mod masters_of_replicas;
 pub(super) mod new_node_ids;

@@ -1,0 +1,270 @@
+//! What is still true of each node at the end of its log, as facts for the state of a cluster.
+//!
+//! A fact begins with a line, and lasts until a line that ends it or may end it. Each is about the last process of its
+//! node, because a new one can have other settings. A log with only warnings gives no fact: the lines that would end one
+//! are notices.
+
+use std::net::SocketAddr;
+
+use redrill_node::{FailoverObstacle, NodeId};
+use redrill_sim::server_lines::words::{Ending, Said};
+
+use super::analysis::Analysis;
+use super::lines_about_nodes::{AT_ONCE_MS, WRITABLE_DELAY_MS};
+use super::nodes::{Node, Who};
+use super::saves_and_syncs::{Notable, What};
+use crate::incident::read::processes::{is_of_server, is_of_start};
+use crate::incident::read::{Line, Role, Topic};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct NodeFact {
+    pub id: NodeId,
+    /// With the client port: from the node list, or else as other nodes have logged it.
+    pub address: Option<SocketAddr>,
+    /// That of its last process. In a container, the next process usually has the same.
+    pub pid: Option<u32>,
+    pub fact: LastFact,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LastFact {
+    /// As a replica, it does not stand for election because of the age of its data.
+    DataTooOld,
+    /// Its master refuses its password, or asks for one that it lacks.
+    PasswordRefused,
+    /// It is a master that started without keys, although its shard had had data.
+    StartedEmpty,
+    /// Its last snapshot, or its last write to the append-only file, failed.
+    SaveFailed,
+    Ended(Ending),
+}
+
+/// A crash report, with its memory test, is usually complete after this time, ms.
+const REPORT_MS: i64 = 60_000;
+
+/// The log of a node, cut after the last line of its last start.
+struct Log<'a> {
+    earlier: &'a [Line],
+    /// All lines, if the log shows no start.
+    running: &'a [Line],
+    pid: Option<u32>,
+}
+
+impl Analysis {
+    pub(crate) fn last_moment(&self) -> Vec<NodeFact> {
+        let mut all = Vec::new();
+        for (who, node) in self.nodes.logged() {
+            let Some(&id) = node
+                .id
+                .and_then(|id| self.input.known.ids.get_index(id.into()))
+            else {
+                continue;
+            };
+            if node.has_only_warnings || self.may_continue_without_id(node) {
+                continue;
+            }
+            let log = Log::of(node);
+            let facts = [
+                log.has_old_data().then_some(LastFact::DataTooOld),
+                log.is_refused().then_some(LastFact::PasswordRefused),
+                self.started_empty(who, &log)
+                    .then_some(LastFact::StartedEmpty),
+                log.cannot_save().then_some(LastFact::SaveFailed),
+                log.ending()
+                    .filter(|_| !self.is_reached_later(node))
+                    .map(LastFact::Ended),
+            ];
+            all.extend(facts.into_iter().flatten().map(|fact| NodeFact {
+                id,
+                address: self.last_address(who, id),
+                pid: log.pid,
+                fact,
+            }));
+        }
+        all
+    }
+
+    /// A later process whose start is not shown counts as another node, but may be this one.
+    fn may_continue_without_id(&self, node: &Node) -> bool {
+        let file = node.lines.last().map(|line| line.file);
+        self.nodes.logged().any(|(_, next)| {
+            next.id.is_none()
+                && Some(next.lines[0].file) == file
+                && next.first_ms() >= node.last_ms()
+        })
+    }
+
+    /// Whether another node cleared its FAIL mark after the end of its log.
+    fn is_reached_later(&self, node: &Node) -> bool {
+        let clears =
+            |line: &Line| matches!(line.said, Said::Clears { id, .. } if Some(id) == node.id);
+        !self
+            .nodes
+            .within(node.last_ms(), i64::MAX, clears)
+            .is_empty()
+    }
+
+    fn started_empty(&self, who: Who, log: &Log<'_>) -> bool {
+        let Some(start) = log.start_without_keys() else {
+            return false;
+        };
+        let start_ms = log.earlier[start].at_ms;
+        // A replica calls itself a master at first, but does not wait before its cluster state is ok.
+        let serves = |line: &Line| {
+            line.role == Role::Master
+                && line.said == Said::State { ok: true }
+                && line.at_ms - start_ms >= WRITABLE_DELAY_MS * 3 / 4
+        };
+        let is_master = |line: &Line| serves(line) || self.nodes[who].is_master_in(line);
+        let may_follow = |line: &Line| {
+            line.role == Role::Replica
+                || matches!(line.said, Said::Follows(_))
+                || line.may_hide(Topic::Role)
+        };
+        let has_emptied_replica = self.notables.iter().any(|Notable { sign, what, .. }| {
+            *what == What::EmptyCopy
+                && sign.at_ms() >= start_ms
+                && self
+                    .term(sign.who, sign.at_ms())
+                    .is_some_and(|term| term.master == Some(who))
+        });
+        let had_keys = last_loaded_keys(&log.earlier[..start]).is_some_and(|keys| keys > 0);
+        (had_keys || has_emptied_replica)
+            && log.running.iter().any(is_master)
+            && !log.running.iter().any(may_follow)
+    }
+
+    fn last_address(&self, who: Who, id: NodeId) -> Option<SocketAddr> {
+        if let Some(node) = self.listed.iter().find(|node| node.id == id)
+            && let Some(ip) = node.address.ip
+        {
+            return Some(SocketAddr::new(ip, node.address.port));
+        }
+        let terms = self.terms.iter().filter(|term| term.master == Some(who));
+        let connections = terms.filter_map(|term| {
+            let first = self.nodes[term.replica].lines.get(term.lines.start)?;
+            Some((first.at_ms, term.address?))
+        });
+        let text = match connections.max() {
+            Some((_, address)) => self.input.known.texts.get_index(address.into())?,
+            // Valkey writes the address behind each id.
+            None => self.input.known.names.get(&self.nodes[who].id?)?,
+        };
+        let (ip, port) = text.rsplit_once(':')?;
+        Some(SocketAddr::new(ip.parse().ok()?, port.parse().ok()?))
+    }
+}
+
+impl<'a> Log<'a> {
+    fn of(node: &'a Node) -> Self {
+        let start = node.lines.iter().rposition(|line| is_of_start(line.said));
+        let (earlier, running) = node.lines.split_at(start.map_or(0, |index| index + 1));
+        // The kernel writes this line, also about a child process.
+        let is_own =
+            |line: &&Line| is_of_server(line) && line.said != Said::Ends(Ending::KilledForMemory);
+        let pid = node.lines.iter().rfind(is_own).map(|line| line.pid);
+        Self {
+            earlier,
+            running,
+            pid: pid.filter(|pid| *pid != 0),
+        }
+    }
+
+    fn lasts(&self, begins: impl Fn(Said) -> bool, ends: impl Fn(&Line) -> bool) -> bool {
+        let mut lines = self.running.iter();
+        let last =
+            lines.rfind(|line| begins(line.said) || ends(line) || line.may_hide(Topic::Anything));
+        last.is_some_and(|line| begins(line.said))
+    }
+
+    fn has_old_data(&self) -> bool {
+        // For example after an operator has changed the validity factor.
+        let stands = |said| matches!(said, Said::WillAsk { .. } | Said::AsksForVotes { .. });
+        self.lasts(
+            |said| said == Said::Cannot(FailoverObstacle::DataAge),
+            |line| may_be_synced_or_promoted(line) || stands(line.said),
+        )
+    }
+
+    fn is_refused(&self) -> bool {
+        let may_be_accepted = |said| {
+            matches!(
+                said,
+                Said::Copies { .. } | Said::Follows(_) | Said::Migrates(_)
+            )
+        };
+        self.lasts(
+            |said| said == Said::CannotAuthenticate,
+            |line| may_be_synced_or_promoted(line) || may_be_accepted(line.said),
+        )
+    }
+
+    fn cannot_save(&self) -> bool {
+        let snapshot_fails = self.lasts(
+            |said| matches!(said, Said::SaveFailed { .. } | Said::CannotSave),
+            |line| matches!(line.said, Said::Saved | Said::SaveDone),
+        );
+        snapshot_fails
+            || self.lasts(
+                |said| said == Said::AofFails,
+                |line| line.said == Said::AofWorks,
+            )
+    }
+
+    fn ending(&self) -> Option<Ending> {
+        let mut own = self
+            .running
+            .iter()
+            .filter(|line| is_of_server(line) && self.pid.is_none_or(|pid| pid == line.pid));
+        let last_ms = own.clone().next_back()?.at_ms;
+        let last_words = own.rfind(|line| !line.said.is_aside())?;
+        match last_words.said {
+            // A second process ends like this if the first one still runs.
+            Said::Ends(Ending::CannotListen | Ending::CannotReadStateFile) => None,
+            Said::Ends(ending) if last_ms - last_words.at_ms <= REPORT_MS => Some(ending),
+            _ => None,
+        }
+    }
+
+    /// The index at which its last start begins, if the log has all of that start, and it loaded no key.
+    fn start_without_keys(&self) -> Option<usize> {
+        let (last, before) = self.earlier.split_last()?;
+        // A server says that it is ready once for each kind of socket.
+        let ran_before =
+            |line: &Line| line.said == Said::Ready && last.at_ms - line.at_ms > AT_ONCE_MS;
+        let first = before
+            .iter()
+            .rposition(|line| line.said == Said::Starts || ran_before(line))?;
+        let start = &before[first..];
+        let is_whole = start[0].said == Said::Starts
+            && last.said == Said::Ready
+            && start.iter().any(Line::is_routine)
+            && !start.iter().any(Line::is_cut);
+        let loaded = |from_aof| {
+            start
+                .iter()
+                .any(|line| line.said == Said::Loaded { from_aof })
+        };
+        // Of an append-only file, a server counts only the keys in its base.
+        let is_empty =
+            !loaded(true) && last_loaded_keys(start).map_or(!loaded(false), |keys| keys == 0);
+        (is_whole && is_empty).then_some(first)
+    }
+}
+
+/// A replica can lose its link only after a sync.
+fn may_be_synced_or_promoted(line: &Line) -> bool {
+    matches!(
+        line.said,
+        Said::InSync { .. } | Said::LinkLost | Said::Wins | Said::TakesOver
+    ) || line.role == Role::Master
+        || line.may_hide(Topic::Role)
+}
+
+fn last_loaded_keys(lines: &[Line]) -> Option<u64> {
+    lines.iter().rev().find_map(|line| match line.said {
+        Said::LoadedKeys(keys) => Some(keys),
+        _ => None,
+    })
+}
