@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use redrill_sim::server_lines::words::Said;
 
 use crate::incident::read::dates;
-use crate::incident::rules::finding::Finding;
+use crate::incident::rules::rule_result::Finding;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::wording::merged_lines::Statement;
 use crate::incident::wording::single_lines::Weight;

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
 use redrill_sim::server_lines::words::Said;
 
-use crate::incident::rules::finding::{Depth, Finding, MOST_EVIDENCE, Part};
+use crate::incident::rules::rule_result::{Depth, Finding, MOST_EVIDENCE, Part};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::outages::Episode;
 

@@ -2,7 +2,7 @@
 
 use redrill_sim::server_lines::words::Said;
 
-use crate::incident::rules::finding::{Finding, MOST_DOWNS};
+use crate::incident::rules::rule_result::{Finding, MOST_DOWNS};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::failover_obstacles::Obstacle;
 use crate::incident::timeline::node_absences::{End, Rank};

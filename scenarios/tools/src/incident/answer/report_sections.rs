@@ -12,7 +12,7 @@ use redrill_sim::trace::Trace;
 
 use super::events_without_outage;
 use crate::incident::read::dates;
-use crate::incident::rules::finding::Finding;
+use crate::incident::rules::rule_result::Finding;
 use crate::incident::timeline::analysis::{AFTER_MS, Analysis, BEFORE_MS};
 use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::{self, Episode};

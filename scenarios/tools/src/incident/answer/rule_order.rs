@@ -2,7 +2,7 @@
 
 use redrill_reports::diagnostics::Diagnostic;
 
-use crate::incident::rules::finding::{Depth, Finding};
+use crate::incident::rules::rule_result::{Depth, Finding};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::failover_obstacles::{Obstacle, Reason};
 use crate::incident::timeline::kinds_of_failure::Failure;

@@ -15,7 +15,7 @@ pub struct Logs {
 }
 
 impl Logs {
-    /// A folder is read with all its subfolders; `-` is standard input. See [`Knowledge::node_field`].
+    /// A folder is read with all its subfolders; `-` is standard input. See [`super::knowledge::Knowledge::node_field`].
     ///
     /// # Errors
     /// [`IncidentError::Unreadable`]

@@ -9,7 +9,7 @@ use redrill_reports::diagnostics::{NextStep, Severity};
 use redrill_sim::server_lines::words::Said;
 
 use super::codes;
-use super::finding::{Depth, Finding};
+use super::rule_result::{Depth, Finding};
 use crate::incident::read::Line;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::wording::failover_course::MANUAL_MS;

@@ -24,7 +24,7 @@ use redrill_reports::diagnostics::NextStep;
 use redrill_sim::server_lines::words::{Refusal, Said};
 
 use super::codes;
-use super::finding::{Depth, Finding};
+use super::rule_result::{Depth, Finding};
 use crate::incident::read::processes::is_of_start;
 use crate::incident::read::{CONTAINER_PIDS, Hint, Line, Role};
 use crate::incident::timeline::analysis::Analysis;

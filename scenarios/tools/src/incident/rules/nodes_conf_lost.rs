@@ -9,7 +9,7 @@ use redrill_reports::diagnostics::NextStep;
 use redrill_sim::server_lines::words::Said;
 
 use super::codes;
-use super::finding::{Depth, Finding};
+use super::rule_result::{Depth, Finding};
 use crate::incident::read::{Line, Role};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::new_node_ids::NewId;

@@ -21,7 +21,7 @@ use redrill_sim::server_lines::words::Said;
 use redrill_sim::words::list;
 
 use super::codes;
-use super::finding::{Depth, Finding};
+use super::rule_result::{Depth, Finding};
 use crate::incident::read::{Line, Topic};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::{WRITABLE_DELAY_MS, is_mark};

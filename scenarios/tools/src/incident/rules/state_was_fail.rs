@@ -14,7 +14,7 @@ use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::Said;
 
 use super::codes;
-use super::finding::{Depth, Finding, MOST_DOWNS};
+use super::rule_result::{Depth, Finding, MOST_DOWNS};
 use crate::incident::read::{Line, Role};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::is_mark;

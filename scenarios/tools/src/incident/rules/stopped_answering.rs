@@ -12,7 +12,7 @@ use redrill_sim::server_lines::words::{Id, Said};
 
 use super::codes;
 use super::failover_without_crash::SLOWLOG;
-use super::finding::{Depth, Finding};
+use super::rule_result::{Depth, Finding};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::Clue;
 use crate::incident::timeline::nodes::{Sign, Who};

@@ -11,7 +11,7 @@ use redrill_sim::server_lines::remarks::Remark;
 use redrill_sim::server_lines::words::{Ending, Said};
 
 use super::codes;
-use super::finding::MOST_EVIDENCE;
+use super::rule_result::MOST_EVIDENCE;
 use crate::incident::read::processes::is_of_start;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::nodes::Sign;
