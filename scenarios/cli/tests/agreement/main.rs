@@ -1,0 +1,170 @@
+//! `incident`, `check`, `rehearse`, `tune` and their pages agree with each other, and with what then happens.
+//!
+//! We draw a cluster and its damage, run it, and give the commands a part of what its nodes reply. The truth comes from
+//! that run: we write to each shard, wait, kill and restart masters, and count keys. So the test shares no rule with the
+//! diagnosis. With little evidence, an answer may be unknown. With all of it, that is wrong too.
+//!
+//! | variable | effect |
+//! | --- | --- |
+//! | `AGREEMENT_SEEDS=0..1000` | counts the right, unknown and wrong answers for these clusters |
+//! | `AGREEMENT_SEEDS=7..8` | prints this drill, the evidence, the answers and the truth, and keeps the files |
+//! | `AGREEMENT_SERVER=PATH` | this real server gives the replies and the truth |
+//! | `REDRILL=PATH` | the command under test |
+
+#![allow(
+    clippy::expect_used,
+    clippy::panic,
+    clippy::print_stdout,
+    clippy::unwrap_used,
+    clippy::wildcard_enum_match_arm
+)]
+
+mod case;
+mod cluster;
+mod cluster_check;
+mod damage;
+mod design;
+mod evidence;
+mod future;
+mod listeners;
+mod marks;
+mod operator;
+mod present;
+#[allow(dead_code, reason = "the test of imports uses the rest")]
+#[path = "../evidence/rehearsal.rs"]
+mod rehearsal;
+mod replies;
+mod said;
+mod sample;
+#[allow(dead_code, reason = "the other tests of the command use the rest")]
+#[path = "../support/mod.rs"]
+mod support;
+mod truth;
+
+use std::collections::BTreeMap;
+use std::env;
+use std::panic::catch_unwind;
+
+use redrill::sim::in_parallel;
+
+use case::Case;
+use marks::{Grade, Mark};
+use present::Referee;
+use sample::{EXAMPLES, Example};
+use truth::Truth;
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs several loopback addresses")]
+fn the_commands_agree_with_each_other_and_with_what_happens() {
+    let (seeds, examples) = match chosen_seeds() {
+        Some(seeds) => (seeds, &[][..]),
+        None => (
+            EXAMPLES.iter().map(|example| example.seed).collect(),
+            &EXAMPLES[..],
+        ),
+    };
+    assert!(!seeds.is_empty(), "AGREEMENT_SEEDS has no seed");
+    let jobs = std::thread::available_parallelism().map_or(1, usize::from);
+    let is_alone = seeds.len() == 1;
+    // A seed that panics does not keep the others from running.
+    let judged = in_parallel(seeds.len(), jobs, |index| {
+        catch_unwind(|| judge(seeds[index], is_alone)).ok()
+    });
+    let (mut by_seed, mut failures) = (BTreeMap::new(), String::new());
+    for (index, marks) in judged.unwrap().into_iter().enumerate() {
+        let seed = seeds[index];
+        let mistakes = mistakes(marks.as_deref(), examples.get(index));
+        if !mistakes.is_empty() {
+            let case = Case::draw(seed);
+            let head = format!(
+                "{:?}, {:?}, {:?}, {:?}",
+                case.design.build, case.damage, case.moment, case.evidence
+            );
+            failures += &format!(
+                "\n{head}\n  {}\n  {}",
+                mistakes.join("\n  "),
+                repeat_command(seed)
+            );
+        }
+        by_seed.extend(marks.map(|marks| (seed, marks)));
+    }
+    println!("{}", marks::summary(&by_seed));
+    assert!(failures.is_empty(), "{failures}");
+}
+
+fn judge(seed: u64, is_shown: bool) -> Vec<Mark> {
+    let show = |text: &str| {
+        if is_shown {
+            println!("{text}\n");
+        }
+    };
+    let mut files = tempfile::TempDir::with_prefix_in(
+        format!("agreement-{seed}-"),
+        env!("CARGO_TARGET_TMPDIR"),
+    )
+    .unwrap();
+    files.disable_cleanup(is_shown);
+    let folder = files.path();
+    let case = &Case::draw(seed);
+    let drill = cluster::drill(case);
+    std::fs::write(folder.join("drill.toml"), &drill).unwrap();
+    show(&format!("files: {}\n{case:?}\n\n{drill}", folder.display()));
+    let (truth, replies) = &Truth::find(case);
+    show(&evidence::write(case, replies, folder));
+    let answers = &operator::ask(case, replies, truth, folder);
+    show(&format!("{}\n{truth:?}", answers.transcript));
+    let mut marks = Referee {
+        case,
+        truth,
+        replies,
+        answers,
+    }
+    .marks();
+    marks.extend(future::marks(case, truth, replies, answers));
+    marks
+}
+
+fn mistakes(marks: Option<&[Mark]>, example: Option<&Example>) -> Vec<String> {
+    let Some(marks) = marks else {
+        return vec!["the test has panicked".to_owned()];
+    };
+    let mut mistakes: Vec<_> = marks.iter().filter_map(Mark::mistake).collect();
+    mistakes.dedup();
+    if let Some(Example {
+        what,
+        command,
+        question,
+        ..
+    }) = example
+    {
+        let answers = |mark: &Mark| {
+            mark.command == *command && mark.question == *question && mark.grade == Grade::Right
+        };
+        if !marks.iter().any(answers) {
+            mistakes.push(format!(
+                "{question:?}, {command}: no right answer if {what}"
+            ));
+        }
+    }
+    mistakes
+}
+
+fn chosen_seeds() -> Option<Vec<u64>> {
+    let range = env::var("AGREEMENT_SEEDS").ok()?;
+    let (first, end) = range
+        .split_once("..")
+        .expect("AGREEMENT_SEEDS is FIRST..END");
+    Some((first.parse().unwrap()..end.parse().unwrap()).collect())
+}
+
+fn repeat_command(seed: u64) -> String {
+    let assignment = |name| Some(format!("{name}='{}' ", env::var(name).ok()?));
+    let variables: String = ["REDRILL", "AGREEMENT_SERVER"]
+        .into_iter()
+        .filter_map(assignment)
+        .collect();
+    format!(
+        "{variables}AGREEMENT_SEEDS={seed}..{} cargo t --test agreement -- --nocapture",
+        seed + 1
+    )
+}
