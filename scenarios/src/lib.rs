@@ -94,11 +94,12 @@ pub use steer::{Failover, NodeView, PeerView, Reply, ScriptError, StartedStep, S
 #[doc(hidden)]
 pub mod internal {
     pub use crate::advice::rehearsal;
-    pub use crate::advice::repair::examined::Examined;
+    pub use crate::advice::repair::examined::{Diagnosed, Examined};
     pub use crate::advice::repair::of_real_cluster::Repair;
     pub use crate::builder::live::Leader;
     pub use crate::builder::seeds::Depth;
     pub use crate::diagnosis::join::join;
+    pub use crate::diagnosis::of_real_cluster::Diagnosis;
     pub use crate::drill::library::findings::{FINDINGS, Finding};
     pub use crate::drill::stand_ins::replace_passwords;
     pub use crate::drill::text_file::{
@@ -107,7 +108,8 @@ pub mod internal {
     pub use crate::drill::{even_slots, keys, named_files, record, selector_words, tables};
     pub use crate::experiments::trials::Watch;
     pub use crate::experiments::tuning::{Tuner, TuningOptions};
-    pub use crate::import::facts::paste::{Material, Sorted, unread};
+    pub use crate::import::facts::logged::Logged;
+    pub use crate::import::facts::paste::{LeftOut, Material, Sorted};
     pub use crate::run::memory;
     pub use crate::steer::{LiveStep, Session, Transcript};
 }

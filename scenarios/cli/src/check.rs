@@ -126,7 +126,7 @@ fn imported(
     }
     if let Some(bad) = invalid.filter(|_| arguments.set.is_empty()) {
         // The diagnosis says it better than an error in a drill that the user has never seen.
-        if !examined.is_unlike_its_drill && !examined.is_partial {
+        if !examined.diagnosis.is_unlike_its_drill && !examined.diagnosis.is_partial {
             output::invalid_drill(&bad);
         }
         return Err(Exit::InvalidDrill);

@@ -103,7 +103,7 @@ pub(crate) fn rehearse(arguments: &RehearseArguments) -> Result<Exit, Exit> {
 fn import(arguments: &RehearseArguments, file: &Path) -> Result<Import, Exit> {
     let import = Import::read(&arguments.source, "imported")?;
     let text = &import.examined.drill.text;
-    if import.examined.is_unlike_its_drill {
+    if import.examined.diagnosis.is_unlike_its_drill {
         arguments.view.report(&import.screen(&arguments.out));
         let why = "a rehearsal cannot begin from this state: repair the cluster first, as the lines above say";
         return Err(Exit::InvalidDrill.because(why));
@@ -178,10 +178,10 @@ fn run(arguments: &RehearseArguments) -> Result<(Finished, Option<Import>), Exit
         .map(|it| what_if(&cluster, it))
         .collect();
     let found = std::mem::take(&mut finished.rehearsal.diagnostics);
-    let warnings = import
-        .iter()
-        .flat_map(|import| import.examined.warnings_without_login());
-    finished.rehearsal.diagnostics = join(found.into_iter().chain(warnings).collect());
+    finished.rehearsal.diagnostics = match &import {
+        Some(import) => import.examined.diagnosis.with_rehearsed(found),
+        None => join(found),
+    };
     Ok((finished, import))
 }
 

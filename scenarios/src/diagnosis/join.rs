@@ -28,6 +28,14 @@ pub fn join(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
                 && known.code == next.code
                 && known.title == next.title
         };
+        // An import and its drill can show the same outage, and the first has the repairs.
+        if next.severity == Severity::Down
+            && joined
+                .iter()
+                .any(|known| known.code == next.code && known.title == next.title)
+        {
+            continue;
+        }
         if let Some(same) = joined.iter_mut().find(is_same) {
             let sentences = same.consequence.take().into_iter().chain(next.consequence);
             same.consequence = sentences.reduce(|first, second| format!("{first} {second}"));

@@ -20,7 +20,7 @@ fn answer(cluster: &RealCluster) -> String {
     )
 }
 
-fn with(text: &str, node: u8, edit: impl Fn(&str) -> String) -> String {
+pub(super) fn with(text: &str, node: u8, edit: impl Fn(&str) -> String) -> String {
     let lines = text.lines().map(|line| {
         let is_meant = line.starts_with(&id(node));
         (if is_meant {
@@ -33,14 +33,14 @@ fn with(text: &str, node: u8, edit: impl Fn(&str) -> String) -> String {
 }
 
 /// The same list, printed by another node.
-fn seen_by(text: &str, node: u8) -> String {
+pub(super) fn seen_by(text: &str, node: u8) -> String {
     with(&text.replace("myself,", ""), node, |line| {
         line.replacen("@16379 ", "@16379 myself,", 1)
     })
 }
 
 /// The list of m2, which has forgotten the dead m1 and got it back from gossip.
-fn forgotten() -> String {
+pub(super) fn forgotten() -> String {
     seen_by(&list(&[(1, ",fail")]), 2).replace("connected 0-5460", "connected")
 }
 
@@ -48,7 +48,7 @@ fn forgotten() -> String {
 const HIDDEN: Slot = Slot::MAX;
 
 /// Nodes by the last number of their address, each with its list and a slot in which it has keys.
-struct Running(Vec<(u8, String, Option<Slot>)>);
+pub(super) struct Running(pub(super) Vec<(u8, String, Option<Slot>)>);
 
 impl Running {
     fn at(&self, address: &str) -> Option<&(u8, String, Option<Slot>)> {
@@ -88,7 +88,7 @@ impl RunningNodes for Running {
 }
 
 /// All six nodes print this list. `holder` has keys in a slot.
-fn running(text: &str, holder: (u8, Slot)) -> Running {
+pub(super) fn running(text: &str, holder: (u8, Slot)) -> Running {
     let each = (1..=6).map(|node| {
         (
             node,
@@ -395,7 +395,7 @@ fn keys_that_only_the_replica_of_the_heir_has_are_named_before_it_gets_the_slots
 fn codes_with(master: NodeAnswers, replica: NodeAnswers) -> Vec<String> {
     let ids = [1, 4].map(|node| NodeId::from_hex(id(node).as_bytes()).unwrap());
     let known = cluster(&list(&[])).with_answers(ids.into_iter().zip([master, replica]).collect());
-    let warnings = known.examine("made", &[]).unwrap().warnings;
+    let warnings = known.diagnose(&[]).unwrap().diagnosis.warnings;
     warnings
         .iter()
         .map(|found| found.code.to_string())
@@ -448,11 +448,12 @@ fn a_master_that_is_busy_or_refuses_us_is_reported_although_no_list_flags_it() {
 fn a_missing_replica_is_damage_only_if_other_masters_have_one() {
     let troubles = |lines| {
         let text: String = list(&[]).split_inclusive('\n').take(lines).collect();
-        cluster(&text)
-            .examine("made", &[])
+        !cluster(&text)
+            .diagnose(&[])
             .unwrap()
+            .diagnosis
             .unprotected
-            .is_some()
+            .is_empty()
     };
     assert_eq!([6, 5, 3].map(troubles), [false, true, false]);
 }
@@ -477,7 +478,7 @@ fn an_empty_master_is_a_suspect_only_if_it_has_started_later_than_its_replica() 
                 (NodeId::from_hex(id(node).as_bytes()).unwrap(), answers)
             });
         let known = cluster(&list(&[])).with_answers(answers.into());
-        let warnings = known.examine("made", &[]).unwrap().warnings;
+        let warnings = known.diagnose(&[]).unwrap().diagnosis.warnings;
         warnings
             .iter()
             .any(|found| found.title.contains("m1 has restarted"))

@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use redrill_sim::fault::Effect;
+use redrill_sim::judge::cluster_state::{self, Quorum, State};
 use redrill_sim::rng::{Purpose, Streams};
 use redrill_sim::scenario::{Scenario, Selector, Step, StepExpectation, Trigger};
 use redrill_sim::select::Roles;
-use redrill_sim::succession::quorum;
 use redrill_sim::words::list;
 
 use super::diagnostic::Draft;
@@ -49,7 +49,7 @@ pub(crate) fn no_majority_text(voters: usize, lost: usize) -> String {
 /// Whether the layout allows any automatic failover.
 pub(super) fn allows_failovers(scenario: &Scenario) -> bool {
     let voters = scenario.cluster.masters().count();
-    voters > quorum(voters)
+    Quorum::of(voters).allows_failovers()
         && scenario
             .cluster
             .nodes
@@ -81,9 +81,10 @@ pub(super) fn obstacle(scenario: &Scenario) -> Option<Obstacle> {
             (sentence, "no node is suspected before that".to_owned())
         }
         (_, None) => {
+            let state = State::at_start(scenario);
             let each = victims(scenario, step)
                 .into_iter()
-                .map(|lost| of_lost(scenario, &lost));
+                .map(|lost| of_lost(scenario, &state.without(lost)));
             each.collect::<Option<Vec<_>>>()?.into_iter().next()?
         }
     };
@@ -205,50 +206,47 @@ fn id(node: usize) -> redrill_node::NodeId {
 }
 
 /// The sentence and the rule. A majority that is cut off is no obstacle: it is the others who are lost.
-fn of_lost(scenario: &Scenario, lost: &BTreeSet<usize>) -> Option<(String, String)> {
-    let nodes = &scenario.cluster.nodes;
-    let masters = Vec::from_iter(scenario.cluster.masters().filter(|it| lost.contains(it)));
-    let voters = scenario.cluster.masters().count();
+fn of_lost(scenario: &Scenario, state: &State) -> Option<(String, String)> {
     let is_cut = scenario
         .steps
         .iter()
-        .any(|it| matches!(it.action.effect(), Effect::Separates { .. }));
-    if masters.is_empty() || is_cut && masters.len() >= quorum(voters) && voters > 1 {
+        .any(|step| matches!(step.action.effect(), Effect::Separates { .. }));
+    let lost = Quorum::among(state.owners(), |master| state.members[master].is_lost());
+    if is_cut && lost.is_met() && lost.voters > 1 {
         return None;
     }
-    if voters - masters.len() < quorum(voters) {
-        let rule = "a failover needs the votes of more than half of the masters with slots";
-        return Some((no_majority_text(voters, masters.len()), rule.to_owned()));
-    }
-    let sentence = masters.into_iter().find_map(|master| {
-        let replicas =
-            Vec::from_iter((0..nodes.len()).filter(|it| nodes[*it].replica_of == Some(master)));
-        let mut left = replicas.iter().filter(|it| !lost.contains(it)).peekable();
-        let (name, all) = (
-            &nodes[master].name,
-            Vec::from_iter(replicas.iter().map(|it| &nodes[*it].name)),
-        );
-        match (&all[..], left.peek().copied()) {
-            ([], _) => Some(format!("{name} has no replica that could replace it")),
-            ([only], None) => Some(format!(
-                "{name} is lost together with its only replica {only}"
-            )),
-            (_, None) => Some(format!(
-                "{name} is lost together with all its replicas ({})",
-                list(&all)
-            )),
-            (_, Some(first)) => left
-                .all(|it| scenario.config_of(*it).cluster_replica_no_failover)
-                .then(|| {
-                    format!(
-                        "{} cannot replace {name}: cluster-replica-no-failover forbids it",
-                        nodes[*first].name
-                    )
-                }),
+    let (master, obstacle) = state
+        .lost_owners()
+        .find_map(|master| Some((master, state.takeover(master).ok()?.err()?)))?;
+    let name_of = |node: usize| &scenario.cluster.nodes[node].name;
+    let replicas: Vec<_> = state.replicas_of(master).map(name_of).collect();
+    let name = name_of(master);
+    let sentence = match (obstacle, &replicas[..]) {
+        (cluster_state::Obstacle::NoQuorum(_) | cluster_state::Obstacle::VotesRefused, _) => {
+            let rule = "a failover needs the votes of more than half of the masters with slots";
+            return Some((
+                no_majority_text(lost.voters, lost.reachable),
+                rule.to_owned(),
+            ));
         }
-    });
+        (cluster_state::Obstacle::NoReplica, _) => {
+            format!("{name} has no replica that could replace it")
+        }
+        (cluster_state::Obstacle::ReplicasLost, [only]) => {
+            format!("{name} is lost together with its only replica {only}")
+        }
+        (cluster_state::Obstacle::ReplicasLost, all) => format!(
+            "{name} is lost together with all its replicas ({})",
+            list(all)
+        ),
+        // In a healthy cluster, nothing else bars a replica.
+        (cluster_state::Obstacle::ReplicasUnfit(unfit), _) => format!(
+            "{} cannot replace {name}: cluster-replica-no-failover forbids it",
+            name_of(unfit.first()?.0)
+        ),
+    };
     Some((
-        sentence?,
+        sentence,
         "only a replica of a master can take its place".to_owned(),
     ))
 }

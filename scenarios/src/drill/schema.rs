@@ -125,6 +125,8 @@ section! {
         importing: OneOrMany<AnyValue> = "importing",
         address_is_unknown: bool = "address-is-unknown",
         shard_is_unknown: bool = "shard-is-unknown",
+        votes_are_refused: bool = "votes-are-refused",
+        unowned: OneOrMany<AnyValue> = "unowned",
     }
 }
 

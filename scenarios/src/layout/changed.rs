@@ -169,7 +169,8 @@ fn node_keys(
         |ip| std::net::SocketAddr::new(ip, spec.port).to_string(),
     );
     let lacks_shard = trouble.lacks_shard && trouble.condition.is_some();
-    let keys: [(&str, Option<Value>); 14] = [
+    let is_lost_master = trouble.condition.is_some() && !spec.slots.is_empty();
+    let keys: [(&str, Option<Value>); 16] = [
         ("name", Some(spec.name.as_str().into())),
         ("id", spec.id.map(|it| it.to_string().into())),
         ("address", Some(address.into())),
@@ -190,6 +191,14 @@ fn node_keys(
         ("spare", spec.is_spare.then_some(true.into())),
         ("state", trouble.condition.map(|it| it.word().into())),
         ("importing", ranges(&trouble.importing)),
+        (
+            "votes-are-refused",
+            (is_lost_master && trouble.lacks_votes).then_some(true.into()),
+        ),
+        (
+            "unowned",
+            ranges(&trouble.unowned).filter(|_| is_lost_master),
+        ),
     ];
     Value::Table(
         keys.into_iter()

@@ -4,10 +4,14 @@
 //! which gives the same runs.
 
 pub(crate) mod changed;
+pub(crate) mod logins;
+mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use redrill_reports::rehearsal::PlacedNode;
+use redrill_sim::judge::cluster_state::State;
 use redrill_sim::scenario::{NodeSpec, Scenario};
 use toml::Table;
 
@@ -29,6 +33,8 @@ pub(crate) struct Layout {
     pub(crate) troubles: Vec<Trouble>,
     pub(crate) next_start: NextStart,
     pub(crate) unknowns: Vec<Unknown>,
+    /// Most layouts are only simulated, so it is filled when it is first asked.
+    state: OnceLock<State>,
 }
 
 /// A host or a zone.
@@ -76,6 +82,7 @@ impl Layout {
             troubles: parsed.troubles,
             next_start: parsed.next_start,
             unknowns: parsed.unknowns,
+            state: OnceLock::new(),
         })
     }
 
@@ -202,8 +209,9 @@ impl Layout {
         self.all(|it| self.nodes()[it].replica_of == Some(master) && self.is_well(it))
     }
 
+    /// Whether a plan can count on it for a failover.
     pub(crate) fn may_stand(&self, node: usize) -> bool {
-        self.is_well(node) && !self.scenario.config_of(node).cluster_replica_no_failover
+        self.is_well(node) && self.state().may_stand(node)
     }
 
     /// Unless they name one, nodes with the same address share a host. One whose address is invented has a host of its own.

@@ -153,7 +153,11 @@ impl Import {
 
     /// What the import knows without a rehearsal. It writes the scripts of repairs into the folder.
     pub(crate) fn screen(&self, folder: &Path) -> Screen {
-        let found = diagnostics(&self.examined, self.examined.troubles.clone(), folder);
+        let found = diagnostics(
+            &self.examined,
+            self.examined.diagnosis.troubles.clone(),
+            folder,
+        );
         let basis = "No further failure was tried: `redrill rehearse` does that.";
         let mut screen = Screen::new(Answer::new(found, "The cluster was read", basis));
         screen.details.extend(self.pods.clone());
@@ -172,7 +176,7 @@ pub(crate) fn diagnostics(
         outage
             .into_iter()
             .chain(found)
-            .chain(examined.warnings.clone())
+            .chain(examined.diagnosis.warnings.clone())
             .collect(),
     )
 }
@@ -184,7 +188,7 @@ fn imported(
 ) -> Result<Import, Exit> {
     let pods = arguments.kubernetes.read()?;
     let (shown, text, mut cluster) = match (target, &arguments.source, &pods) {
-        (Some(target), ..) => ask(target, &arguments.access)?,
+        (Some(target), ..) => ask(target, &[], &arguments.access)?,
         (None, None, Some(pods)) => (String::new(), String::new(), pods.cluster()?),
         (None, file, _) => read(file.as_deref().unwrap_or(Path::new("-")))?,
     };
@@ -221,9 +225,11 @@ fn running_node(arguments: &SourceArguments) -> Result<Option<Target>, String> {
     Ok(target)
 }
 
-/// Asks a running cluster. Returns the name of the source in messages, the list of nodes, and the cluster.
+/// Asks a running cluster, also at `further` addresses.
+/// Returns the name of the source in messages, the list of nodes, and the cluster.
 pub(crate) fn ask(
     target: &Target,
+    further: &[String],
     arguments: &AccessArguments,
 ) -> Result<(String, String, RealCluster), InvalidDrill> {
     let address = &target.address;
@@ -233,7 +239,10 @@ pub(crate) fn ask(
     let shown = format!("the cluster of {address}");
     let cluster =
         RealCluster::parse(&text, &shown).map_err(|error| error.explain(&shown, &text))?;
-    let cluster = cluster.with_running(address, &mut running::Nodes(&access));
+    let nodes = &mut running::Nodes(&access);
+    let cluster = cluster
+        .with_given(further, nodes)
+        .with_running(address, nodes);
     let cluster = match (&access.password, access.user.as_deref()) {
         (None, _) => cluster,
         (Some(_), None) => cluster.with_login(Login::DefaultUser),

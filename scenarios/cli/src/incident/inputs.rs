@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
 use redrill::import::RealCluster;
-use redrill::internal::{Material, Sorted};
+use redrill::internal::{LeftOut, Material, Sorted};
 use redrill::reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill::sim::limits::TEXT_MB;
 use redrill_tools::incident::{Knowledge, Logs, nodes};
@@ -14,12 +14,15 @@ use crate::exit::OrExit;
 use crate::import::{self, Target};
 use crate::{Exit, output};
 
-const OTHER_NODE: &str = "If that node is down or busy, give the address of another one. Several addresses are tried in turn";
+const OTHER_NODE: &str =
+    "If that node is down or busy, give the address of another one. You can give several";
 
 pub(super) struct Inputs {
     pub(super) logs: Logs,
     pub(super) known: Knowledge,
     pub(super) state: Sorted,
+    /// About the parts of the input that do not count.
+    pub(super) warnings: Vec<Diagnostic>,
     /// Whether there were addresses, and none gave a list.
     pub(super) lacks_answer: bool,
 }
@@ -47,12 +50,13 @@ impl Inputs {
         };
         let lacks_answer = running.is_none() && !targets.is_empty();
         let mut state = material(arguments, &logs, &mut warnings).sort(running);
-        state.warnings.extend(warnings);
+        warnings.splice(..0, state.left_out.iter().map(LeftOut::diagnostic));
         let known = knowledge(arguments, &mut state.cluster)?;
         Ok(Self {
             logs,
             known,
             state,
+            warnings,
             lacks_answer,
         })
     }
@@ -85,7 +89,9 @@ fn first_answer(
 ) -> Result<Option<RealCluster>, InvalidDrill> {
     let mut result = Ok(None);
     for target in targets {
-        match import::ask(target, &arguments.access) {
+        let mut further: Vec<String> = targets.iter().map(|other| other.address.clone()).collect();
+        further.retain(|address| *address != target.address);
+        match import::ask(target, &further, &arguments.access) {
             Ok((_, _, cluster)) => {
                 let is_whole = cluster.has_whole_list();
                 result = Ok(Some(

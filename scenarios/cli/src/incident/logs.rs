@@ -3,9 +3,13 @@
 use std::path::Path;
 
 use redrill::Drill;
+use redrill::internal::Logged;
 use redrill::reports::diagnostics::{Section, WrittenFile};
 use redrill::reports::summary::DrillOutcome;
-use redrill_tools::incident::{Incident, IncidentError, Incidents, Knowledge, Logs, Prediction};
+use redrill_node::NodeId;
+use redrill_tools::incident::{
+    Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Prediction,
+};
 
 use super::result::{Found, Used};
 use super::{IncidentArguments, sections};
@@ -39,6 +43,7 @@ pub(super) fn diagnose(
         found.otherwise = "These logs prove no outage";
         found.is_unknown = true;
     }
+    found.logged = last_moment(&incidents);
     found.diagnostics.clone_from(&incident.diagnostics);
     found.basis.push(incident.basis.clone());
     found.sections.push(sections::outages(
@@ -143,4 +148,18 @@ fn write_drill(
         path: path.display().to_string(),
     });
     Ok(())
+}
+
+fn last_moment(incidents: &Incidents) -> Vec<(NodeId, Logged)> {
+    let each = incidents.last_moment().into_iter().filter_map(|node| {
+        let fact = match node.fact {
+            LastFact::DataTooOld => Logged::DataTooOld,
+            LastFact::PasswordRefused => Logged::PasswordRefused,
+            LastFact::StartedEmpty => Logged::StartedEmpty,
+            LastFact::Ended(_) => Logged::Ended,
+            LastFact::SaveFailed => return None,
+        };
+        Some((node.id, fact))
+    });
+    each.collect()
 }

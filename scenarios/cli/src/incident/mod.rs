@@ -80,7 +80,8 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
     let Inputs {
         logs,
         mut known,
-        state,
+        mut state,
+        warnings,
         lacks_answer,
     } = Inputs::read(arguments)?;
     // The logs are explained even if the drill is invalid.
@@ -97,12 +98,13 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
             let mut sentences = vec![format!(
                 "{error}. It also takes HOST:PORT, and the output of CLUSTER NODES, INFO or CLUSTER INFO."
             )];
-            sentences.extend(state.warnings.iter().map(Diagnostic::paragraph));
+            sentences.extend(warnings.iter().map(Diagnostic::paragraph));
             return Err(Exit::InvalidDrill.because(sentences.join(" ")));
         }
         Err(error) => return Err(Exit::InvalidDrill.because(error)),
     };
-    state::add(arguments, state, &mut found);
+    state.cluster.add_logged(found.logged.drain(..));
+    state::add(arguments, state, warnings, &mut found);
     if lacks_answer {
         found.is_unknown = true;
         found.otherwise = "The node gave no list, so the cluster may be down now";

@@ -1,7 +1,11 @@
 //! Makes one answer of all that was found, and shows it in the terminal, as JSON and on a page.
 
-use redrill::reports::diagnostics::{Answer, Diagnostic, Screen, Section, View, WrittenFile};
+use redrill::internal::Logged;
+use redrill::reports::diagnostics::{
+    Answer, Diagnostic, Screen, Section, View, WrittenFile, codes,
+};
 use redrill::reports::rehearsal::PlacedNode;
+use redrill_node::NodeId;
 use redrill_tools::incident::{Incident, Prediction};
 use serde::Serialize;
 
@@ -29,6 +33,8 @@ pub(super) struct Found {
     /// For the picture of the cluster.
     pub(super) nodes: Vec<PlacedNode>,
     pub(super) prediction: Option<Prediction>,
+    /// What is still true at the end of the logs.
+    pub(super) logged: Vec<(NodeId, Logged)>,
     pub(super) exit: Exit,
 }
 
@@ -61,6 +67,7 @@ impl Found {
             incident: None,
             nodes: Vec::new(),
             prediction: None,
+            logged: Vec::new(),
             exit: Exit::Pass,
         }
     }
@@ -72,7 +79,9 @@ pub(super) fn show(arguments: &IncidentArguments, mut found: Found) -> Exit {
         answer.verdict = "UNKNOWN";
     }
     let prediction = found.prediction.as_ref();
-    if !answer.diagnostics().is_empty() || arguments.out.is_some() || prediction.is_some() {
+    let mut all = answer.diagnostics().iter();
+    let has_findings = all.any(|diagnostic| diagnostic.code != codes::UNKNOWN_FACT);
+    if has_findings || arguments.out.is_some() || prediction.is_some() {
         match page::write(
             arguments,
             &answer,

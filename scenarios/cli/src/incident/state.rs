@@ -1,7 +1,7 @@
 //! Adds what a running cluster, lists and replies show to what the logs show.
 
 use redrill::import::RealCluster;
-use redrill::internal::{Examined, Sorted, join, unread};
+use redrill::internal::{Examined, LeftOut, Sorted, join};
 use redrill::reports::diagnostics::{Diagnostic, Section, Severity, codes};
 use redrill::reports::rehearsal::PlacedNode;
 use redrill::sim::words::list;
@@ -18,18 +18,19 @@ const MOST_NAMED: usize = 6;
 const FOR_THE_PAST: &str =
     "For an earlier outage, add the logs of the nodes. For weaknesses, use `redrill rehearse`.";
 
-pub(super) fn add(arguments: &IncidentArguments, state: Sorted, found: &mut Found) {
+pub(super) fn add(
+    arguments: &IncidentArguments,
+    state: Sorted,
+    mut warnings: Vec<Diagnostic>,
+    found: &mut Found,
+) {
     let has_logs = !found.basis.is_empty();
     add_used(arguments, &state, found);
-    let Sorted {
-        cluster,
-        mut warnings,
-        ..
-    } = state;
+    let cluster = state.cluster;
     let examined = (!cluster.nodes().is_empty()).then(|| cluster.examine("incident", &[]));
     let examined = examined.and_then(|examined| {
         examined
-            .map_err(|error| warnings.push(unread("the list of nodes", &error)))
+            .map_err(|error| warnings.push(LeftOut::Lists(error).diagnostic()))
             .ok()
     });
     let mut present = match &examined {
@@ -40,7 +41,21 @@ pub(super) fn add(arguments: &IncidentArguments, state: Sorted, found: &mut Foun
     let mut present = join(present);
     let is_whole = examined
         .as_ref()
-        .is_some_and(|examined| !examined.is_partial);
+        .is_some_and(|examined| !examined.diagnosis.is_partial);
+    let is_down = present
+        .iter()
+        .any(|diagnostic| diagnostic.severity == Severity::Down);
+    if let Some(examined) = examined
+        .as_ref()
+        .filter(|_| is_whole && !is_down && !has_logs)
+    {
+        let checked = examined.diagnosis.checked.clone();
+        found.basis.extend(checked.sentence);
+        found
+            .basis
+            .extend(checked.gap.iter().map(|gap| format!("{}.", gap.title)));
+        present.extend(checked.gap);
+    }
     if !has_logs {
         found.is_unknown = !is_whole;
         found.otherwise = match cluster.asked() {
@@ -65,7 +80,9 @@ pub(super) fn add(arguments: &IncidentArguments, state: Sorted, found: &mut Foun
     if arguments.hide_addresses {
         hidden::hide(&cluster, &mut present);
     } else {
-        found.nodes = examined.map(|examined| examined.nodes).unwrap_or_default();
+        found.nodes = examined
+            .map(|examined| examined.diagnosis.nodes)
+            .unwrap_or_default();
         found.sections.push(addresses(&found.nodes, &present));
     }
     found.diagnostics.splice(..0, present);
@@ -87,9 +104,9 @@ fn of_nodes(
     }
     let outage = examined.outage(&scripts).into_iter();
     outage
-        .chain(examined.troubles.clone())
-        .chain(examined.unprotected.clone())
-        .chain(examined.warnings_without_login())
+        .chain(examined.diagnosis.troubles.clone())
+        .chain(examined.diagnosis.unprotected.clone())
+        .chain(examined.diagnosis.warnings_without_login())
         .collect()
 }
 

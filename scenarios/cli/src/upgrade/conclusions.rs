@@ -1,4 +1,24 @@
 //! What the simulated upgrades and the rollback mean for the operator.
+//!
+//! ## upgrade-unsafe
+//!
+//! The simulated upgrade lost writes, or nodes did not start or sync, although the replicas came first. See
+//! [upgrades](engines.md#upgrades).
+//!
+//! ## upgrade-order
+//!
+//! The upgrade is safe only with the replicas first. A replica often cannot load the snapshot of a newer master, and a
+//! master that restarts without a failover can lose writes.
+//!
+//! ## no-rollback
+//!
+//! The way back to the old version is not safe, usually because it cannot read the newer files. Keep a backup that the old
+//! version has written.
+//!
+//! ## upgrade-adds-bug
+//!
+//! The new version has [known bugs](../findings/README.md) that the old one lacks. Many need a rare operation or setting.
+//! `redrill explain BUG` shows a run with each.
 
 use redrill::reports::diagnostics::{Code, Diagnostic, NextStep, Section, Severity, codes};
 use redrill::reports::text::{counted, grouped, time};

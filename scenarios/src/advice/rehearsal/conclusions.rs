@@ -3,19 +3,20 @@
 use std::collections::BTreeSet;
 
 use redrill_reports::advice::check_command;
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
 use redrill_reports::rehearsal::limits::Judged;
-use redrill_reports::rehearsal::{Effect, Loss, Rehearsal, Rehearsed, Stop};
+use redrill_reports::rehearsal::{Effect, Rehearsal, Rehearsed};
 
 use super::bench::Tested;
-use super::causes::{Cause, Harm};
 use super::failures::{Fault, Subject};
 use super::plan::{Accepted, Aim};
-use super::problems::{self, Problem};
 use super::{Options, PLAN_SCRIPT, unknowns};
 use crate::advice::repair::as_it_is::AsItIs;
 use crate::advice::trial::NOTICED_MS;
-use crate::diagnosis::troubles::Kind;
+use crate::diagnosis::damaged_nodes::Kind;
+use crate::diagnosis::harm::Harm;
+use crate::diagnosis::of_failures::{self, Cause, Problem};
+use crate::diagnosis::rules::{broken_invariant, cluster_down, not_measured, plan_has_price};
 use crate::layout::Layout;
 
 /// What a rehearsal has found, besides its [`Rehearsal`].
@@ -45,13 +46,16 @@ impl Findings<'_> {
         let mut found = Vec::new();
         found.extend(self.down.map(|down| self.outage(down, &mut steps)));
         let harms = self.harms(rehearsal);
-        for problem in problems::find(self.layout, &harms) {
+        let mut problems = of_failures::find(self.layout, &harms);
+        problems
+            .retain(|problem| self.down.is_none() || problem.diagnostic.severity != Severity::Down);
+        for problem in problems {
             found.push(self.with_steps(problem, rehearsal, &mut steps));
         }
-        found.extend(broken_invariants(rehearsal));
+        found.extend(broken_invariant::find(rehearsal));
         found.extend(rehearsal.limits.iter().filter_map(Judged::diagnostic));
-        found.extend(price(rehearsal));
-        found.extend(not_measured(rehearsal).filter(|_| self.down.is_none()));
+        found.extend(plan_has_price::find(rehearsal));
+        found.extend(not_measured::find(rehearsal).filter(|_| self.down.is_none()));
         found.append(&mut rehearsal.diagnostics);
         found.extend(rehearsal.questions(|fact| {
             unknowns::ask_running_nodes(self.layout, fact).filter(|_| !self.options.has_asked_nodes)
@@ -90,7 +94,8 @@ impl Findings<'_> {
         );
         let may_end = stop != row.result.effect.stop;
         Harm {
-            failure: &tested.failure,
+            name: tested.failure.name(),
+            absences: tested.failure.absences(),
             effect,
             explanation: row.result.explanation.as_deref(),
             stop_by_probe: tested
@@ -103,13 +108,7 @@ impl Findings<'_> {
     }
 
     fn outage(&self, down: &AsItIs, steps: &mut Steps<'_>) -> Diagnostic {
-        let layout = self.layout;
-        let title = down
-            .cause()
-            .unwrap_or("Masters do not answer at their addresses");
-        let mut outage = Diagnostic::new(Severity::Down, codes::CLUSTER_DOWN, title)
-            .nodes(layout.names(&layout.all(|node| !layout.runs(node))))
-            .consequence("The cluster is down now. `redrill incident` gives only the repairs, with their alternatives.");
+        let mut outage = cluster_down::diagnostic(self.layout, down.cause());
         outage.next_steps = steps.matching(|accepted| accepted.aim == Aim::Return);
         outage
     }
@@ -126,18 +125,20 @@ impl Findings<'_> {
             blame,
         } = problem;
         diagnostic.next_steps = steps.matching(|accepted| {
-            let helps = blame.harms().any(|harm| accepted.helps_with(harm.failure));
+            let helps = self.results.iter().any(|Tested { failure, .. }| {
+                blame.harms().any(|harm| harm.name == failure.name())
+                    && accepted.helps_with(failure)
+            });
             aims(cause).contains(&accepted.aim) && (helps || accepted.is_repair())
         });
         let remains = |row: &&Rehearsed| {
-            let is_in =
-                |harms: &[&Harm<'_>]| harms.iter().any(|harm| harm.failure.name() == row.name);
+            let is_in = |harms: &[&Harm<'_>]| harms.iter().any(|harm| harm.name == row.name);
             row.with_plan.as_ref().is_some_and(|after| {
                 is_in(&blame.stops) && after.effect.stop.stays_down()
                     || is_in(&blame.losses) && after.effect.loss.is_grave()
             })
         };
-        let remedy = cause.remedy();
+        let remedy = cause.weakness().remedy;
         let rest = if rehearsal.plan.is_none() {
             Some(NextStep::new(format!(
                 "{remedy}. Without --no-plan, redrill looks for a safe way"
@@ -215,49 +216,4 @@ const fn aims(cause: Cause) -> &'static [Aim] {
         // No plan adds a shard.
         Cause::TooFewMasters => &[],
     }
-}
-
-fn broken_invariants(rehearsal: &Rehearsal) -> Option<Diagnostic> {
-    let rows = rehearsal.failures.iter();
-    let broken = rows.filter_map(|row| Some((row, row.result.broken.as_ref()?)));
-    let (first, _) = broken.clone().next()?;
-    let title = format!("An invariant broke if {}", first.name);
-    let diagnostic = Diagnostic::new(Severity::Problem, codes::BROKEN_INVARIANT, title)
-        .evidence(broken.map(|(row, what)| format!("If {}: {what}", row.name)))
-        .next(NextStep::new("Repeat these runs").command(&first.result.command));
-    Some(diagnostic)
-}
-
-fn price(rehearsal: &Rehearsal) -> Option<Diagnostic> {
-    let price = rehearsal.price();
-    (!price.is_empty()).then(|| {
-        Diagnostic::new(
-            Severity::Warning,
-            codes::PLAN_HAS_PRICE,
-            "The plan makes some failures worse",
-        )
-        .cautions(price)
-    })
-}
-
-fn not_measured(rehearsal: &Rehearsal) -> Option<Diagnostic> {
-    let is_unknown = |row: &&Rehearsed| {
-        let Effect { stop, loss } = row.result.effect;
-        (stop == Stop::Unknown || loss == Loss::Unknown)
-            && row.result.unfinished.is_none()
-            && !stop.stays_down()
-    };
-    let title = if rehearsal.is_interrupted {
-        "Interrupted: runs, failures or the plan are missing".to_owned()
-    } else {
-        format!(
-            "The result is unknown if {}",
-            rehearsal.failures.iter().find(is_unknown)?.name
-        )
-    };
-    Some(Diagnostic::new(
-        Severity::Warning,
-        codes::NOT_MEASURED,
-        title,
-    ))
 }

@@ -3,6 +3,8 @@
 //! Sixty nodes have hundreds of failures, and most differ only in their names. Those that hit nodes with the same roles
 //! and settings are alike, and only the first of them runs. That is a fact of the layout, and predicts nothing.
 
+use std::collections::BTreeSet;
+
 use redrill_node::SlotRange;
 use redrill_reports::rehearsal::{CAREFUL_RESTART, PLAIN_RESTART};
 use redrill_sim::scenario::deployment::{Address, Owner};
@@ -151,6 +153,8 @@ pub(super) fn kind_of_shard(layout: &Layout, master: usize) -> String {
             (
                 layout.scenario.engine_of(node),
                 trouble.condition,
+                !trouble.importing.is_empty(),
+                exports(layout, node),
                 layout
                     .scenario
                     .deployment
@@ -362,4 +366,42 @@ fn of_shard(layout: &Layout, master: usize, fault: Fault) -> Option<Named> {
     };
     let slots = layout.nodes()[master].slots.clone();
     (applies && layout.runs(master)).then_some((name, Subject::Node { fault, node, slots }))
+}
+
+/// The nodes that are away for as long as the failure lasts. After a restart, a node is back without help.
+pub(super) fn absent(subject: &Subject) -> BTreeSet<usize> {
+    if let Subject::Place(place) = subject {
+        return place.nodes.clone();
+    }
+    let restarts = matches!(
+        subject,
+        Subject::Node {
+            fault: Fault::RestartInPlace | Fault::DeletePod | Fault::Resync,
+            ..
+        }
+    );
+    subject.node().filter(|_| !restarts).into_iter().collect()
+}
+
+impl Failure {
+    /// The absent nodes of this failure, and of each that is like it.
+    pub(super) fn absences(&self) -> Vec<BTreeSet<usize>> {
+        self.all
+            .iter()
+            .map(|(_, subject)| absent(subject))
+            .collect()
+    }
+}
+
+/// Whether another master imports one of its slots.
+fn exports(layout: &Layout, node: usize) -> bool {
+    let mut open = layout
+        .troubles
+        .iter()
+        .flat_map(|trouble| &trouble.importing);
+    let own = &layout.nodes()[node].slots;
+    open.any(|open| {
+        own.iter()
+            .any(|own| own.first <= open.last && open.first <= own.last)
+    })
 }

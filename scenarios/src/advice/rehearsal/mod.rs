@@ -1,8 +1,6 @@
 //! `redrill rehearse`: the usual failures of a cluster as it is, a plan that helps, and the failures again.
 
-mod afterwards;
 mod bench;
-mod causes;
 mod conclusions;
 mod drills;
 mod emergencies;
@@ -11,7 +9,7 @@ mod folder;
 mod limits;
 mod not_simulated;
 mod plan;
-mod problems;
+mod roles_drift;
 mod survival;
 mod unknowns;
 mod ways_out;
@@ -27,8 +25,9 @@ use redrill_sim::limits::RUNS;
 use redrill_sim::words::list;
 
 use crate::advice::repair::as_it_is::AsItIs;
-use crate::diagnosis::conflicts::conflicts;
-use crate::diagnosis::troubles;
+use crate::diagnosis::cluster::Cluster;
+use crate::diagnosis::damaged_nodes;
+use crate::diagnosis::of_failures::conflicts;
 use crate::drill::Condition;
 use crate::drill::node_patterns::ZoneRule;
 use crate::drill::units::duration_text;
@@ -90,7 +89,7 @@ pub(crate) fn rehearse(layout: &Layout, options: &Options<'_>) -> Result<Finishe
         progress: options.progress,
         is_built_in: false,
     };
-    let as_it_is = (!troubles::sentences(layout).is_empty())
+    let as_it_is = (!damaged_nodes::sentences(layout).is_empty())
         .then(|| AsItIs::run(layout))
         .transpose()?;
     // More seeds would only repeat that the cluster is down.
@@ -180,7 +179,7 @@ fn without_plan(
         schema_version: SCHEMA_VERSION,
         cluster: in_words(layout),
         assumed: assumed(layout, results),
-        conflicts: conflicts(layout)
+        conflicts: conflicts(&Cluster::of_drill(layout))
             .iter()
             .map(Diagnostic::paragraph)
             .collect(),
@@ -198,7 +197,7 @@ fn without_plan(
         wrong_now: as_it_is
             .and_then(AsItIs::outage)
             .into_iter()
-            .chain(troubles::sentences(layout))
+            .chain(damaged_nodes::sentences(layout))
             .collect(),
         ..Rehearsal::default()
     })

@@ -9,12 +9,12 @@ use redrill_sim::scenario::StepAction;
 use redrill_sim::words::list;
 
 use super::bench::{Bench, effect};
-use super::causes::{Harm, absent};
 use super::drills::drill;
-use super::failures::{Failure, Fault, Subject, usual};
-use super::problems;
+use super::failures::{Failure, Fault, Subject, absent, usual};
 use crate::advice::trial::Trial;
-use crate::diagnosis::troubles::ask_for_plan;
+use crate::diagnosis::harm::Harm;
+use crate::diagnosis::of_failures;
+use crate::diagnosis::phrases::{abridged, ask_for_plan};
 use crate::layout::Layout;
 
 /// A check should answer within seconds.
@@ -75,9 +75,10 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<Survival, String>
 }
 
 /// The runs have no clients, so they show no loss.
-const fn harm<'a>(failure: &'a Failure, stop: Stop, explanation: Option<&'a str>) -> Harm<'a> {
+fn harm<'a>(failure: &'a Failure, stop: Stop, explanation: Option<&'a str>) -> Harm<'a> {
     Harm {
-        failure,
+        name: failure.name(),
+        absences: failure.absences(),
         effect: Effect {
             stop,
             loss: Loss::Unknown,
@@ -89,16 +90,14 @@ const fn harm<'a>(failure: &'a Failure, stop: Stop, explanation: Option<&'a str>
     }
 }
 
-/// It needs no run to see that a failure takes all nodes of a shard.
+/// For a cluster that is too large for runs: the failures after which the state allows no takeover.
 fn expected<'a>(layout: &Layout, failures: &'a [Failure]) -> Vec<Harm<'a>> {
-    let shards = layout.shards();
-    let takes_shard = |failure: &&Failure| {
-        let absent = absent(failure.subject());
-        let left = layout.all(|node| !absent.contains(&node));
-        let mut hit = absent.iter().filter_map(|node| shards[*node]);
-        hit.any(|shard| left.iter().all(|node| shards[*node] != Some(shard)))
-    };
-    let fatal = failures.iter().filter(takes_shard);
+    let fatal = failures.iter().filter(|failure| {
+        let state = layout.state().without(absent(failure.subject()));
+        state
+            .lost_owners()
+            .any(|master| matches!(state.takeover(master), Ok(Err(_))))
+    });
     fatal
         .map(|failure| harm(failure, Stop::UntilItReturns, None))
         .collect()
@@ -110,12 +109,12 @@ fn diagnostics(layout: &Layout, harms: &[Harm<'_>]) -> Vec<Diagnostic> {
         .masters()
         .into_iter()
         .any(|master| !layout.runs(master));
-    let problems = problems::find(layout, if is_down { &[] } else { harms }).into_iter();
+    let problems = of_failures::find(layout, if is_down { &[] } else { harms }).into_iter();
     problems
         .map(|problem| {
             problem
                 .diagnostic
-                .next(ask_for_plan(problem.cause.remedy()))
+                .next(ask_for_plan(problem.cause.weakness().remedy))
         })
         .collect()
 }
@@ -198,7 +197,7 @@ fn label(layout: &Layout, failure: &Failure) -> String {
                 None
             }
         });
-        return names(layout, &Vec::from_iter(nodes));
+        return abridged(&layout.names(&Vec::from_iter(nodes)));
     };
     let alike =
         (failure.all.len() > 1).then(|| format!(" (and {} like it)", failure.all.len() - 1));
@@ -206,7 +205,7 @@ fn label(layout: &Layout, failure: &Failure) -> String {
         "{} {}: {}{}",
         place.kind,
         place.name,
-        names(layout, &Vec::from_iter(place.nodes.iter().copied())),
+        abridged(&layout.names(&Vec::from_iter(place.nodes.iter().copied()))),
         alike.unwrap_or_default()
     )
 }
@@ -245,15 +244,4 @@ fn result(trials: &[Trial]) -> (&'static str, String, String) {
         (true, false) => list(&promoted),
     };
     ("ok", format!("in {}", stops.range()), why)
-}
-
-fn names(layout: &Layout, nodes: &[usize]) -> String {
-    const SHOWN: usize = 8;
-    match nodes.len().saturating_sub(SHOWN) {
-        more @ 2.. => format!(
-            "{} and {more} more",
-            layout.names(&nodes[..SHOWN]).join(", ")
-        ),
-        _ => layout.names(nodes).join(", "),
-    }
 }

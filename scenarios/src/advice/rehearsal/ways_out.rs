@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use redrill_reports::advice::Advice;
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_reports::diagnostics::Severity;
 use redrill_reports::rehearsal::{Emergency, Rehearsal};
 
 use super::bench::Bench;
 use super::folder::Folder;
-use super::{Rehearsals, afterwards, emergencies};
+use super::{Rehearsals, emergencies, roles_drift};
+use crate::diagnosis::rules::all_pods_move;
 
 /// The scripts of a rehearsal besides its plan are `STEM-1.sh` and so on.
 pub const SCRIPT_STEM: &str = "on-the-day";
@@ -36,16 +37,24 @@ pub(super) fn add(
         rehearsal.on_the_day.push(emergency);
         file
     };
-    let all_pods = all_pods.and_then(|found| of_all_pods(add(found.emergency), found.loss));
+    let all_pods = all_pods.and_then(|found| all_pods_move::find(add(found.emergency), found.loss));
     for emergency in emergencies::emergencies(bench, layout, results) {
         add(emergency);
     }
     rehearsal.diagnostics.extend(all_pods);
-    add_risks(rehearsal, folder, afterwards::risks(bench, layout, results));
+    add_risks(
+        rehearsal,
+        folder,
+        roles_drift::risks(bench, layout, results),
+    );
     Ok(())
 }
 
-fn add_risks(rehearsal: &mut Rehearsal, folder: &mut Folder<'_>, risks: Vec<afterwards::Risk<'_>>) {
+fn add_risks(
+    rehearsal: &mut Rehearsal,
+    folder: &mut Folder<'_>,
+    risks: Vec<roles_drift::Risk<'_>>,
+) {
     let has_plan = !rehearsal.changes().is_empty();
     let condition = if has_plan {
         "with the plan applied, "
@@ -76,21 +85,6 @@ fn add_risks(rehearsal: &mut Rehearsal, folder: &mut Folder<'_>, risks: Vec<afte
             }
         }
     }
-}
-
-/// `None` if it needs no repair and loses nothing.
-fn of_all_pods(script: Option<PathBuf>, loss: Option<String>) -> Option<Diagnostic> {
-    let harm = if script.is_some() {
-        "needs an operator"
-    } else {
-        loss.as_ref().map(|_| "loses data")?
-    };
-    let title = format!("A restart of all pods at once {harm}");
-    let mut diagnostic =
-        Diagnostic::new(Severity::Warning, codes::ALL_PODS_MOVE, title).cautions(loss);
-    let step = |file: PathBuf| NextStep::new(format!("Keep {} for that day", file.display()));
-    diagnostic.next_steps.extend(script.map(step));
-    Some(diagnostic)
 }
 
 impl Folder<'_> {

@@ -9,8 +9,7 @@ use super::of_run::Patient;
 use super::unknown_facts::{self, Doubts, gravity};
 use crate::advice::change::durations::gossip_s;
 use crate::advice::change::{Act, Change, Work};
-use crate::advice::rules::promotions::Hints;
-use crate::advice::rules::returns::{bring_back_with, start_and_meet};
+use crate::advice::rules::returns::{bring_back, start_and_meet};
 use crate::advice::trial::Trial;
 use crate::advice::trial::apply::{Application, Applied};
 use crate::advice::trial::unknown_cases::other_cases;
@@ -73,15 +72,10 @@ impl AsItIs {
     /// A master that is down, and has several replicas that can replace it by themselves.
     pub(crate) fn open_election(&self) -> Option<&str> {
         let layout = &self.idle.layout;
-        let candidates = |master| {
-            layout
-                .replicas_of(master)
-                .into_iter()
-                .filter(|it| layout.may_stand(*it))
-        };
-        let mut down = layout.masters().into_iter().filter(|it| !layout.runs(*it));
-        let master = down
-            .find(|it| candidates(*it).count() > 1)
+        let state = layout.state();
+        let master = state
+            .lost_owners()
+            .find(|master| state.candidates(*master).len() > 1)
             .filter(|_| !self.is_down());
         master.map(|it| layout.name(it))
     }
@@ -96,11 +90,7 @@ impl AsItIs {
 
     /// The ways to bring back the nodes that are down. First the one that touches nothing else. If that destroys data
     /// which the other one keeps, it is only a warning.
-    pub(crate) fn remedies(&self) -> Vec<Remedy> {
-        self.remedies_with(&Hints::default())
-    }
-
-    pub(crate) fn remedies_with(&self, hints: &Hints) -> Vec<Remedy> {
+    pub(crate) fn remedies(&self, progress: &dyn Fn(&str)) -> Vec<Remedy> {
         let layout = &self.idle.layout;
         let patient = |after_healing| Patient {
             layout,
@@ -109,9 +99,10 @@ impl AsItIs {
             after_healing,
         };
         let has_stranger = self.has_stranger();
+        progress("repairs without the nodes that are down");
         let mut without = self
             .is_down()
-            .then(|| patient(has_stranger).repair_with(&self.trial, hints))
+            .then(|| patient(has_stranger).repair(&self.trial))
             .flatten();
         if let Some(repair) = without.as_mut().filter(|_| has_stranger) {
             let caution = "Check first that the replica has its keys (INFO keyspace): it may have copied the empty node.";
@@ -123,7 +114,7 @@ impl AsItIs {
                 && (is_master(it) || !layout.masters().iter().any(|it| !layout.runs(*it)))
         })));
         let [with, otherwise] = conditions(layout, &nodes);
-        let mut start = bring_back_with(layout, hints);
+        let mut start = bring_back(layout);
         let has_failed_over =
             !self.is_down() && layout.masters().iter().any(|it| !layout.runs(*it));
         if let Some(start) = start.as_mut().filter(|_| has_failed_over) {
@@ -133,6 +124,7 @@ impl AsItIs {
             (Some(with), start),
             (Some(otherwise), without.map(|it| it.change)),
         ];
+        progress("each repair under load");
         let mut remedies = Vec::from_iter(
             changes
                 .into_iter()
@@ -156,7 +148,7 @@ impl AsItIs {
             .unwrap_or_default();
         let doubts = remedies
             .iter_mut()
-            .map(|remedy| unknown_facts::add_to(remedy, &cases));
+            .map(|remedy| unknown_facts::add_to(remedy, &cases, progress));
         let doubts: Vec<Doubts> = doubts.collect();
         prefer_what_keeps_data(&mut remedies, &doubts, &nodes);
         // After a failover, the old master copies its replica instead.
@@ -273,15 +265,14 @@ pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<
         "{} can be found at a new address",
         list(&layout.names(moved))
     );
-    let mut change = start_and_meet(&layout, &[], moved, &Hints::default())?;
+    let mut change = start_and_meet(&layout, &[], moved)?;
     change
         .remarks
         .push("A replica may take over while the nodes find each other.".to_owned());
     let application = Application::new(&layout, &change).ok()?;
-    // A run starts the nodes that really run already. An election or a bug that this brings says nothing against MEET.
+    // A run starts the nodes that really run already, which can bring an election.
     let applied = (0..MEET_SEEDS).find_map(|seed| {
-        let mut trial = Trial::run(&application.scenario, seed).ok()?;
-        trial.summary.violations.clear();
+        let trial = Trial::run(&application.scenario, seed).ok()?;
         application.result(&[trial]).ok()
     })?;
     Some(Remedy {

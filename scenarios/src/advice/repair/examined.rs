@@ -1,61 +1,88 @@
-//! All that an import concludes. The released [`ImportedDrill`] is filled from it.
+//! An import in two stages: its diagnosis takes milliseconds, and the runs of its repairs can take minutes.
 
 use std::path::PathBuf;
 
-use redrill_node::NodeFlags;
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
-use redrill_reports::rehearsal::PlacedNode;
-use redrill_reports::summary::command_line;
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::of_real_cluster::{self, Repair, Tried};
-use crate::diagnosis::conflicts::conflicts;
-use crate::diagnosis::damage::warning;
-use crate::diagnosis::problems::Cause;
-use crate::diagnosis::signs::{suspected_login, unanswered, without_replica};
-use crate::diagnosis::{health, outage, troubles};
+use crate::diagnosis::of_real_cluster::Diagnosis;
+use crate::diagnosis::rules::incomplete_list::PARTIAL;
 use crate::drill::node_patterns::ZoneRule;
+use crate::import::facts::chosen_settings::ChosenSettings;
 use crate::import::facts::imported::Imported;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::error::ImportError;
-use crate::import::read::{list_doubts, node_line};
-use crate::import::{ImportedDrill, write};
+use crate::import::write;
+use crate::released::import::ImportedDrill;
+
+/// A real cluster before any simulation.
+pub struct Diagnosed<'a> {
+    imported: Imported<'a>,
+    pub diagnosis: Diagnosis,
+}
 
 #[derive(Clone, Debug)]
 pub struct Examined {
+    pub diagnosis: Diagnosis,
     pub drill: ImportedDrill,
-    /// What only the input shows, and the drill does not have.
-    pub warnings: Vec<Diagnostic>,
-    /// What is wrong with the nodes of the drill. A check or a rehearsal of the drill finds that too.
-    pub troubles: Vec<Diagnostic>,
-    /// The masters that have no replica, although others do.
-    pub unprotected: Option<Diagnostic>,
-    /// Why the cluster is down, without the repairs.
-    outage: Option<Diagnostic>,
     pub repairs: Vec<Repair>,
-    /// Whether it is down for a reason that its drill cannot have, so that results of the drill would mislead.
-    pub is_unlike_its_drill: bool,
-    /// Whether the list may be that of a part of the cluster.
-    pub is_partial: bool,
-    /// Empty if the drill is invalid.
-    pub nodes: Vec<PlacedNode>,
+    /// What to do if there are no repairs, or if they are not enough.
+    further: Vec<NextStep>,
 }
 
-impl Examined {
-    /// For the commands that find out whether an unknown password matters: by a run, or by a replica without data.
-    pub fn warnings_without_login(&self) -> impl Iterator<Item = Diagnostic> {
-        self.warnings.iter().cloned().map(|mut warning| {
-            if warning.code == codes::UNKNOWN_LOGIN {
-                warning.severity = Severity::Note;
-            }
-            warning
+#[doc(hidden)]
+impl RealCluster {
+    pub fn diagnose(&self, zones: &[ZoneRule]) -> Result<Diagnosed<'_>, ImportError> {
+        let imported = Imported::new(self, zones)?;
+        let diagnosis = Diagnosis::of(&imported);
+        Ok(Diagnosed {
+            imported,
+            diagnosis,
         })
     }
 
-    /// Why the cluster is down. `scripts` has the file of each repair.
+    /// Both stages at once.
+    pub fn examine(&self, name: &str, zones: &[ZoneRule]) -> Result<Examined, ImportError> {
+        Ok(self.diagnose(zones)?.try_repairs(name, &|_| ()))
+    }
+}
+
+impl Diagnosed<'_> {
+    /// `name` is that of the drill. `progress` gets what is tried next.
+    pub fn try_repairs(self, name: &str, progress: &dyn Fn(&str)) -> Examined {
+        let Self {
+            imported,
+            diagnosis,
+        } = self;
+        // The drill has the notes about pods without a title.
+        let warnings = diagnosis
+            .warnings
+            .iter()
+            .filter(|warning| warning.code != codes::POD_SETUP);
+        let warnings: Vec<String> = warnings.map(Diagnostic::paragraph).collect();
+        let notes = warnings.iter().chain(&diagnosis.summary).cloned().collect();
+        let mut text = write::drill(&ChosenSettings::new(&imported), name, notes);
+        let tried = of_real_cluster::tried(&imported, &diagnosis, &text, progress);
+        text.extend(tried.steps.as_deref());
+        let problems = problem_text(&diagnosis, &tried).into_iter().collect();
+        Examined {
+            diagnosis,
+            drill: ImportedDrill {
+                text,
+                problems,
+                warnings,
+            },
+            repairs: tried.repairs,
+            further: tried.further,
+        }
+    }
+}
+
+impl Examined {
+    /// The ways out of the outage. `scripts` has the file of each repair.
     #[must_use]
-    pub fn outage(&self, scripts: &[PathBuf]) -> Option<Diagnostic> {
-        let mut outage = self.outage.clone()?;
+    pub fn next_steps(&self, scripts: &[PathBuf]) -> Vec<NextStep> {
         let steps = self
             .repairs
             .iter()
@@ -66,88 +93,27 @@ impl Examined {
                     .advice
                     .next_step(scripts.get(index).map(PathBuf::as_path))
             });
-        outage.next_steps.splice(..0, steps);
-        Some(outage)
-    }
-}
-
-impl RealCluster {
-    /// As [`Self::drill`].
-    #[doc(hidden)]
-    pub fn examine(&self, name: &str, zones: &[ZoneRule]) -> Result<Examined, ImportError> {
-        let imported = Imported::new(self, zones)?;
-        let (mut text, mut warnings) = write::drill(&imported, name);
-        let layout = of_real_cluster::layout(&imported, &text);
-        let tried = of_real_cluster::tried(&imported, layout.as_ref());
-        text.extend(tried.steps.as_deref());
-        let drill = ImportedDrill {
-            text,
-            problems: problem_text(&imported, &tried).into_iter().collect(),
-            warnings: warnings.iter().map(Diagnostic::paragraph).collect(),
-        };
-        warnings.extend(crate::diagnosis::missing_keys::find(&imported));
-        warnings.extend(crate::diagnosis::signs::hanging(&imported));
-        warnings.extend(health::of_cluster(&imported));
-        warnings.extend(unanswered(&imported));
-        warnings.extend(suspected_login(&imported));
-        let notes = self.in_pods.iter().flat_map(|pods| &pods.deployed.notes);
-        warnings.extend(
-            notes.map(|note| {
-                warning(codes::POD_SETUP, "Check this about the pods").consequence(note)
-            }),
-        );
-        let whole = layout.iter().filter(|_| !self.is_partial());
-        let troubles = whole
-            .flat_map(|layout| [troubles::without_plan(layout), conflicts(layout)].concat())
-            .collect();
-        Ok(Examined {
-            drill,
-            warnings,
-            troubles,
-            unprotected: without_replica(&imported),
-            outage: outage::diagnostic(&imported).map(|outage| Diagnostic {
-                next_steps: tried.further,
-                ..outage
-            }),
-            repairs: tried.repairs,
-            is_unlike_its_drill: imported
-                .problems
-                .iter()
-                .any(|problem| problem.cause != Cause::NodesAreDown),
-            is_partial: self.is_partial(),
-            nodes: layout.map(|layout| layout.placed()).unwrap_or_default(),
-        })
+        steps.chain(self.further.clone()).collect()
     }
 
-    /// A step whose command lets redrill ask the running cluster.
-    #[doc(hidden)]
+    /// Why the cluster is down, with [`Self::next_steps`].
     #[must_use]
-    pub fn ask_all(&self, action: &str) -> NextStep {
-        let flags = node_line::SILENT.union(NodeFlags::HANDSHAKE);
-        let mut running: Vec<_> = self
-            .nodes
-            .iter()
-            .filter(|node| !node.flags.intersects(flags))
-            .collect();
-        running.sort_by_key(|node| !node.flags.contains(NodeFlags::MYSELF));
-        let listed = || running.into_iter().find_map(node_line::reachable);
-        let address = self
-            .asked
-            .clone()
-            .or_else(listed)
-            .unwrap_or_else(|| "HOST:PORT".to_owned());
-        NextStep::new(action).command(format!("redrill incident {}", command_line(&[address])))
+    pub fn outage(&self, scripts: &[PathBuf]) -> Option<Diagnostic> {
+        Some(Diagnostic {
+            next_steps: self.next_steps(scripts),
+            ..self.diagnosis.outage.clone()?
+        })
     }
 }
 
 /// A program that calls the library has no files of ours, so this text has the commands.
-fn problem_text(imported: &Imported<'_>, tried: &Tried) -> Option<String> {
-    if imported.known.is_partial() {
-        return Some(wrapped(list_doubts::PARTIAL, TERMINAL_WIDTH));
+fn problem_text(diagnosis: &Diagnosis, tried: &Tried) -> Option<String> {
+    if diagnosis.is_partial {
+        return Some(wrapped(PARTIAL, TERMINAL_WIDTH));
     }
-    imported.problems.first()?;
+
     let line = |text: &str| wrapped(text, TERMINAL_WIDTH) + "\n";
-    let mut text = line(&outage::paragraph(&imported.problems));
+    let mut text = line(diagnosis.summary.as_ref()?);
     for Repair { when, advice } in &tried.repairs {
         let label = when.as_ref().map(|when| format!("If {when}: "));
         text += &advice.text(&label.unwrap_or_default());

@@ -1,24 +1,18 @@
 //! Tries the repairs of a cluster that is down now. A list of nodes can fit several causes, and each gets its own.
 
-use indexmap::IndexSet;
-use redrill_node::SlotSet;
 use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::NextStep;
-use redrill_sim::words::list;
 
 use super::as_it_is::{self, AsItIs, Remedy};
 use super::of_run::MOST_NODES;
-use crate::advice::change::step::Fact;
-use crate::advice::change::{Act, Change, meet};
-use crate::advice::rules::promotions::Hints;
+use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
 use crate::advice::rules::unowned_slots;
-use crate::builder::Drill;
-use crate::diagnosis::problems::Cause;
+use crate::diagnosis::of_real_cluster::Diagnosis;
+use crate::diagnosis::rules::{master_hangs, min_replicas};
 use crate::drill::written::NewDrill;
-use crate::import::facts::disagreements::{self, Mistake};
-use crate::import::facts::imported::{Imported, NamedNode};
-use crate::import::facts::lost_nodes;
+use crate::import::facts::imported::Imported;
 use crate::layout::Layout;
+use crate::run::servers::RealServers;
 
 const NONE_FITS: &str = "If no condition fits, bring back the masters that you can, and ask again";
 
@@ -41,12 +35,20 @@ pub(crate) struct Tried {
     pub(crate) steps: Option<String>,
 }
 
-pub(crate) fn tried(imported: &Imported<'_>, layout: Option<&Layout>) -> Tried {
-    if imported.problems.is_empty() {
+pub(crate) fn tried(
+    imported: &Imported<'_>,
+    diagnosis: &Diagnosis,
+    drill: &str,
+    progress: &dyn Fn(&str),
+) -> Tried {
+    if diagnosis.outage.is_none() {
         return Tried::default();
     }
-    let layout = layout.filter(|_| imported.nodes.len() <= MOST_NODES);
-    let remedies = layout.map(|layout| remedies(imported, layout));
+    let layout = (imported.nodes.len() <= MOST_NODES)
+        .then(|| layout(imported, drill))
+        .flatten();
+    let layout = layout.as_ref();
+    let remedies = layout.map(|layout| remedies(imported, diagnosis, layout, progress));
     let remedies = remedies.unwrap_or_default();
     let after = remedies.first().map(|remedy| &remedy.applied.after);
     let of_slots = after.or(layout).map(|after| of_slots(imported, after));
@@ -75,8 +77,9 @@ fn further_steps(
         known.asked.is_none().then_some(step)
     };
     if remedies.is_empty() && !repairs_slots {
-        let way = lost_nodes::of_hanging(&imported.nodes, known)
-            .or_else(|| unowned_slots::obstacle(imported));
+        let way = master_hangs::way_out(imported)
+            .or_else(|| unowned_slots::obstacle(imported))
+            .or_else(|| min_replicas::way_out(&imported.state));
         let way = NextStep::new(
             way.as_deref()
                 .unwrap_or("redrill has found no commands that repair this"),
@@ -107,54 +110,45 @@ fn steps(imported: &Imported<'_>, remedies: &[Remedy]) -> Option<String> {
     ))
 }
 
-pub(crate) fn layout(imported: &Imported<'_>, drill: &str) -> Option<Layout> {
+/// The runs need the cluster as a drill.
+fn layout(imported: &Imported<'_>, drill: &str) -> Option<Layout> {
     // With slots that have no owner, no drill could begin otherwise.
     let has_gaps = !imported.unowned_slots().is_empty();
     let overrides =
         Vec::from_iter(has_gaps.then(|| "config.cluster-require-full-coverage=no".to_owned()));
-    Drill::parse_with(drill, &overrides).ok()?.layout(&[]).ok()
+    let keys = crate::drill::resolved("the imported drill", drill, &overrides);
+    Layout::of(keys, &RealServers::default(), &[]).ok()
 }
 
 /// Those for nodes that are down, or seem to be.
-fn remedies(imported: &Imported<'_>, layout: &Layout) -> Vec<Remedy> {
+fn remedies(
+    imported: &Imported<'_>,
+    diagnosis: &Diagnosis,
+    layout: &Layout,
+    progress: &dyn Fn(&str),
+) -> Vec<Remedy> {
+    progress("the cluster as it is");
     if let Some(remedy) = meet_all(imported, layout) {
         return vec![remedy];
     }
-    let has_dead_nodes = imported
-        .problems
-        .iter()
-        .any(|problem| problem.cause == Cause::NodesAreDown);
-    let Some(Ok(as_it_is)) = has_dead_nodes.then(|| AsItIs::run(layout)) else {
+    // A repair would make a hanging master delete its keys.
+    let may_repair = diagnosis.is_drill_down && master_hangs::way_out(imported).is_none();
+    let Some(Ok(as_it_is)) = may_repair.then(|| AsItIs::run(layout)) else {
         return Vec::new();
     };
-    as_it_is.remedies_with(&Hints {
-        lacks_votes: lost_nodes::lacks_votes(&imported.nodes, imported.known),
-        unowned: unowned_somewhere(imported),
-    })
+    as_it_is.remedies(progress)
 }
 
-/// The slots of lost masters that some node does not list as theirs.
-fn unowned_somewhere(imported: &Imported<'_>) -> SlotSet {
-    let mut unowned = imported.presumed.clone();
-    for master in imported.lost_masters() {
-        let lines = imported.known.views.iter().flat_map(|view| &view.nodes);
-        for line in lines.filter(|line| line.id == master.node.id) {
-            let mut missing = (*master.node.slots).clone();
-            missing.remove_all(&line.slots);
-            unowned.insert_all(&missing);
-        }
-    }
-    unowned
-}
-
-/// If each list shows all other nodes as failing, their addresses may be old. Those at which we were answered are not.
+/// If each list shows all other nodes as failing, their addresses may be old. They are not if we have found the nodes there.
 fn meet_all(imported: &Imported<'_>, layout: &Layout) -> Option<Remedy> {
-    let found = disagreements::find(&imported.nodes, imported.known);
-    let isolated = found
-        .iter()
-        .find(|found| found.isolates_all() && imported.known.asked.is_none())?;
+    let found = &imported.disagreements;
+    let isolated = found.iter().find(|found| {
+        found.isolates_all() && (imported.known.asked.is_none() || !imported.known.given.is_empty())
+    })?;
     let others = isolated.subjects.iter().skip(1);
-    let moved: Option<Vec<usize>> = others.map(|other| layout.find(&other.named.name)).collect();
+    let moved: Option<Vec<usize>> = others
+        .map(|other| layout.find(&imported.nodes[other.node].name))
+        .collect();
     as_it_is::meet_at_new_addresses(layout, &moved?)
 }
 
@@ -176,65 +170,4 @@ fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<Repair> {
         when: remedy.when,
     });
     repairs.collect()
-}
-
-/// Masters, present or future, that others have forgotten. If two nodes claim a slot, one would lose its keys when they meet.
-fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
-    if imported.known.has_two_masters() {
-        return None;
-    }
-    let mut change = Change::default();
-    let mut names = IndexSet::new();
-    let found = disagreements::find(&imported.nodes, imported.known);
-    for found in found
-        .iter()
-        .filter(|found| found.mistake == Mistake::Unknown)
-    {
-        let is_needed = |named: &&NamedNode| {
-            let master = named.node.replica_of.and_then(|id| imported.find(id));
-            named.owns_slots() || master.is_some_and(|master| master.is_lost)
-        };
-        let subjects = found
-            .subjects
-            .iter()
-            .map(|subject| subject.named)
-            .filter(is_needed);
-        // A node that was reset is a master without slots, and a later block may make it a replica.
-        let observers = found.observers.iter().map(|observer| observer.named);
-        let observers: Vec<_> = observers
-            .filter(|named| is_needed(named) || named.master.is_none())
-            .collect();
-        for forgotten in subjects {
-            for observer in observers
-                .iter()
-                .filter(|observer| observer.name != forgotten.name)
-            {
-                let knows = Act::Wait(Fact::Knows(forgotten.name.clone()));
-                change.on(&observer.name, [meet(&forgotten.name), knows]);
-                names.insert(&forgotten.name);
-            }
-        }
-    }
-    change.title = format!(
-        "Let the other nodes meet {} again",
-        list(&Vec::from_iter(names))
-    );
-    (!change.tasks.is_empty()).then_some(change)
-}
-
-/// A master that imports a slot does not learn that the slot has a new owner.
-fn end_of_imports(imported: &Imported<'_>) -> Option<Change> {
-    let mut change = Change::new("Finish the migration of the open slots");
-    let found = disagreements::find(&imported.nodes, imported.known);
-    for found in found.iter().filter(|found| found.mistake == Mistake::Slots) {
-        let slots = found.slots.ranges();
-        for target in found.observers.iter().map(|observer| observer.named) {
-            let owners = found
-                .subjects
-                .iter()
-                .map(|owner| (owner.named.name.as_str(), &slots[..]));
-            change.import((&target.name, true), &target.importing.ranges(), owners);
-        }
-    }
-    (!change.tasks.is_empty()).then_some(change)
 }

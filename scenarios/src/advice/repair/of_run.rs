@@ -13,7 +13,6 @@ use redrill_sim::state::ClusterState;
 
 use crate::advice::change::Change;
 use crate::advice::rules::dead_ends::Situation;
-use crate::advice::rules::promotions::Hints;
 use crate::advice::trial::apply::limit_us;
 use crate::advice::trial::{Seen, Trial};
 use crate::drill::written::NewDrill;
@@ -103,10 +102,6 @@ impl Patient<'_> {
 
     /// `sick` is the run without a repair. `None` if it needs none, or if no commands give all slots a master again.
     pub(crate) fn repair(&self, sick: &Trial) -> Option<Repair> {
-        self.repair_with(sick, &Hints::default())
-    }
-
-    pub(crate) fn repair_with(&self, sick: &Trial, hints: &Hints) -> Option<Repair> {
         let before = sick
             .seen
             .as_ref()
@@ -123,7 +118,6 @@ impl Patient<'_> {
                 state: self.state(seen),
                 infos: &seen.nodes,
                 passwords: logins.passwords(),
-                hints,
             };
             let mut proposals = situation
                 .proposals(self.after_healing)

@@ -20,10 +20,11 @@ pub(crate) fn gravity(loss: Loss) -> u8 {
 }
 
 /// Runs the repair in each case, and gives it a caution for each that differs.
-pub(crate) fn add_to(remedy: &mut Remedy, cases: &[Case]) -> Doubts {
+pub(crate) fn add_to(remedy: &mut Remedy, cases: &[Case], progress: &dyn Fn(&str)) -> Doubts {
     let assumed = gravity(remedy.applied.cost.loss);
     let mut doubts = Doubts::default();
     for Case { when, layout, .. } in cases {
+        progress(&format!("a repair if {when}"));
         let loss = tried(layout, remedy.change.clone(), None).map(|other| other.applied.cost.loss);
         let result = match loss {
             Ok(Loss::Unknown) if remedy.applied.cost.loss != Loss::Unknown => {

@@ -9,7 +9,7 @@ use redrill_sim::words::list;
 
 use super::configure::{set, set_masterauth};
 use super::moves::{self, Mover, Seat};
-use super::promotions::{Failover, Hints, keys_are_on};
+use super::promotions::{Failover, keys_are_on};
 use crate::advice::change::act::{Kept, Setting};
 use crate::advice::change::pod_act::PodAct;
 use crate::advice::change::step::Fact;
@@ -22,7 +22,6 @@ pub(crate) struct Situation<'a> {
     pub(crate) infos: &'a [NodeInfo],
     /// Every `requirepass` of the drill.
     pub(crate) passwords: &'a [Word],
-    pub(crate) hints: &'a Hints,
 }
 
 impl Situation<'_> {

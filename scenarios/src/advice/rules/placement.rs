@@ -4,7 +4,7 @@
 //! search lowers the number of exceptions, with as few moves as it can. It need not find the best placement, and it knows
 //! nothing of what a cluster does by itself. The runs decide.
 
-use redrill_sim::succession::quorum;
+use redrill_sim::judge::cluster_state::Quorum;
 
 use super::moves::{self, Mover, Seat};
 use crate::advice::change::step::Fact;
@@ -206,7 +206,7 @@ impl Search {
             let harm = self.harm_of_shard(members, &mut flaws.stops);
             (flaws.harm, flaws.is_weak[shard]) = (flaws.harm + harm, harm > 0);
         }
-        let most = self.shards - quorum(self.shards).min(self.shards);
+        let most = Quorum::of(self.shards).spare();
         for (seat, node) in seated.iter().filter(|it| it.0.is_master) {
             flaws.is_weak[seat.shard.unwrap_or(0)] |=
                 node.places.iter().any(|it| masters[*it] > most);

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use redrill_node::{NodeId, SlotRange, SlotSet};
 use redrill_sim::checkers::describe_slots;
+use redrill_sim::judge::cluster_state::State;
 use redrill_sim::state::NodeState;
-use redrill_sim::succession::quorum;
 use redrill_sim::words::list;
 
 use super::dead_ends::Situation;
@@ -16,15 +16,6 @@ use crate::advice::change::guard::Guard;
 use crate::advice::change::step::{Action, Check, Fact, Step, Word, words};
 use crate::advice::change::{Act, Change};
 use crate::layout::Layout;
-
-/// What the real cluster has shown, and a drill cannot say.
-#[derive(Clone, Default)]
-pub(crate) struct Hints {
-    /// The other masters would not vote for a replica: they have forgotten its master, or do not agree that it failed.
-    pub(crate) lacks_votes: bool,
-    /// These slots have no owner in some list. The drill gives them to a lost master.
-    pub(crate) unowned: SlotSet,
-}
 
 /// Where the keys of slots without an owner are.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,52 +43,6 @@ struct Succession<'a> {
     heir: u16,
     /// They will copy the heir.
     siblings: Vec<u16>,
-}
-
-impl Hints {
-    fn unowned_among(&self, slots: &[SlotRange]) -> Vec<SlotRange> {
-        let slots = slots.iter().flat_map(|range| range.first..=range.last);
-        slots
-            .filter(|slot| self.unowned.contains(*slot))
-            .collect::<SlotSet>()
-            .ranges()
-    }
-
-    /// That the node reaches no owner of these slots. It may know none at all.
-    fn owner_is_gone(&self, slots: &[SlotRange]) -> Option<Fact> {
-        let first = slots.first()?.first;
-        Some(if self.unowned_among(slots).is_empty() {
-            Fact::OwnerIsGone(first)
-        } else {
-            Fact::Guard(Guard::ReachesNoOwner(first))
-        })
-    }
-
-    /// For a master that has started again. The others may have forgotten it, and it may have given up its slots itself.
-    pub(crate) fn rejoin(&self, layout: &Layout, master: usize) -> Change {
-        let mut change = Change::default();
-        let (name, unowned) = (
-            layout.name(master),
-            self.unowned_among(&layout.nodes()[master].slots),
-        );
-        if self.lacks_votes && !layout.nodes()[master].slots.is_empty() {
-            change.on_each(
-                layout.names(&layout.running()),
-                [crate::advice::change::meet(name)],
-            );
-        }
-        if !unowned.is_empty() {
-            let step = Step::new(name, Action::Try(add_slots(layout, &unowned)));
-            change.on(
-                name,
-                [Act::Repair(step.only_if([
-                    Fact::Answers,
-                    Fact::Guard(Guard::MayHaveKeys(unowned)),
-                ]))],
-            );
-        }
-        change
-    }
 }
 
 impl Situation<'_> {
@@ -147,9 +92,19 @@ impl Situation<'_> {
             .collect()
     }
 
+    /// The voters of our run know each master, so only the drill says whether the real ones refuse.
     fn has_votes(&self) -> bool {
-        let running = self.masters().count();
-        !self.hints.lacks_votes && running >= quorum(running + self.state.lost_masters().len())
+        let mut state = State::of_run(self.state);
+        let lost: Vec<usize> = state.lost_owners().collect();
+        for (id, master) in self.state.lost_masters().into_keys().zip(&lost) {
+            let real = self
+                .down_in_layout(id)
+                .map(|node| &self.layout.state().members[node]);
+            state.members[*master].seen.is_replaceable =
+                real.and_then(|real| real.seen.is_replaceable);
+        }
+        lost.into_iter()
+            .all(|master| state.lack_of_votes(master) == Ok(None))
     }
 
     /// Promotes the replicas that have data.
@@ -239,7 +194,7 @@ impl Situation<'_> {
         }
         for succession in successions {
             let heir = self.name(succession.heir);
-            let unowned = self.hints.unowned_among(succession.slots);
+            let unowned = unowned_among(self.layout, succession.slots);
             change.on(
                 heir,
                 [Act::Repair(self.promotion(succession, how, &unowned))],
@@ -274,7 +229,7 @@ impl Situation<'_> {
             [..] => Guard::MayHaveKeys(slots.to_vec()),
         };
         let mut step = Step::new(heir, Action::Try(words(command)))
-            .only_if(self.hints.owner_is_gone(slots))
+            .only_if(owner_is_gone(self.layout, slots))
             .until([Fact::IsMaster]);
         // Without an election, nothing else would show that the others have forgotten the replica.
         if let Some((master, _)) = self.masters().next().filter(|_| how == Failover::Takeover) {
@@ -369,7 +324,7 @@ impl Situation<'_> {
         );
         let gone = lost
             .iter()
-            .filter_map(|(_, slots)| self.hints.owner_is_gone(slots));
+            .filter_map(|(_, slots)| owner_is_gone(self.layout, slots));
         change.on(name, gone.map(Act::Wait));
         // They come before FORGET, which alone would make it harder to bring the master back.
         for check in have_no_keys(others, &slots.ranges()) {
@@ -510,4 +465,53 @@ fn add_slots(layout: &Layout, slots: &[SlotRange]) -> Vec<Word> {
         .into_iter()
         .map(|number| Word::Text(number.to_string()));
     words(command).into_iter().chain(numbers).collect()
+}
+
+fn unowned_among(layout: &Layout, slots: &[SlotRange]) -> Vec<SlotRange> {
+    let unowned: SlotSet = layout
+        .troubles
+        .iter()
+        .flat_map(|trouble| &trouble.unowned)
+        .collect();
+    let slots = slots.iter().flat_map(|range| range.first..=range.last);
+    slots
+        .filter(|slot| unowned.contains(*slot))
+        .collect::<SlotSet>()
+        .ranges()
+}
+
+/// That the node reaches no owner of these slots. It may know none at all.
+fn owner_is_gone(layout: &Layout, slots: &[SlotRange]) -> Option<Fact> {
+    let first = slots.first()?.first;
+    Some(if unowned_among(layout, slots).is_empty() {
+        Fact::OwnerIsGone(first)
+    } else {
+        Fact::Guard(Guard::ReachesNoOwner(first))
+    })
+}
+
+/// For a master that has started again. The others may have forgotten it, and it may have given up its slots itself.
+pub(crate) fn rejoin(layout: &Layout, master: usize) -> Change {
+    let mut change = Change::default();
+    let (name, unowned) = (
+        layout.name(master),
+        unowned_among(layout, &layout.nodes()[master].slots),
+    );
+    if layout.troubles[master].lacks_votes {
+        change.on_each(
+            layout.names(&layout.running()),
+            [crate::advice::change::meet(name)],
+        );
+    }
+    if !unowned.is_empty() {
+        let step = Step::new(name, Action::Try(add_slots(layout, &unowned)));
+        change.on(
+            name,
+            [Act::Repair(step.only_if([
+                Fact::Answers,
+                Fact::Guard(Guard::MayHaveKeys(unowned)),
+            ]))],
+        );
+    }
+    change
 }

@@ -2,7 +2,8 @@
 
 use redrill_sim::words::list;
 
-use super::promotions::{Hints, keys_are_on};
+use super::promotions::keys_are_on;
+use super::promotions::rejoin;
 use crate::advice::change::durations::gossip_s;
 use crate::advice::change::guard::Guard;
 use crate::advice::change::step::Fact;
@@ -12,25 +13,11 @@ use crate::layout::Layout;
 
 /// Starts the nodes that are down, masters first, and tells the cluster where those are that have moved.
 pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
-    bring_back_with(layout, &Hints::default())
-}
-
-pub(crate) fn bring_back_with(layout: &Layout, hints: &Hints) -> Option<Change> {
     let with = |condition| layout.all(|it| layout.troubles[it].condition == Some(condition));
-    start_and_meet(
-        layout,
-        &with(Condition::Down),
-        &with(Condition::Replaced),
-        hints,
-    )
+    start_and_meet(layout, &with(Condition::Down), &with(Condition::Replaced))
 }
 
-pub(crate) fn start_and_meet(
-    layout: &Layout,
-    down: &[usize],
-    moved: &[usize],
-    hints: &Hints,
-) -> Option<Change> {
+pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -> Option<Change> {
     let titles = [
         (down, "Start"),
         (moved, "Tell the cluster the new address of"),
@@ -50,7 +37,7 @@ pub(crate) fn start_and_meet(
         for &node in down.iter().filter(is_meant) {
             see_keys_of_master(layout, node, &mut change);
             change.on(layout.name(node), [Act::ByHand(Work::Start)]);
-            change.tasks.extend(hints.rejoin(layout, node).tasks);
+            change.tasks.extend(rejoin(layout, node).tasks);
         }
         let found: Vec<usize> = moved.iter().filter(is_meant).copied().collect();
         change.on_each(layout.names(&found), [Act::ByHand(Work::Find)]);

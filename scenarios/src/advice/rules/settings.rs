@@ -6,8 +6,8 @@ use redrill_reports::rehearsal::{Effect, Loss};
 use super::configure::{set, set_masterauth};
 use crate::advice::change::Change;
 use crate::advice::change::act::Setting;
-use crate::drill::Condition;
 use crate::layout::Layout;
+use crate::layout::logins::{locked_out, masters_without_password};
 
 /// A rule gets the cluster and what the failures do to it.
 pub(crate) type Rule = fn(&Layout, &[Effect]) -> Option<Change>;
@@ -84,20 +84,6 @@ fn sync_each_second(layout: &Layout, effects: &[Effect]) -> Option<Change> {
         &lacking(layout, never_syncs)?,
         &Setting::new("appendfsync", "everysec"),
     ))
-}
-
-/// The replicas that lack the password of their master.
-pub(crate) fn locked_out(layout: &Layout) -> Vec<&str> {
-    layout
-        .names(&layout.all(|node| layout.troubles[node].condition == Some(Condition::NoMasterauth)))
-}
-
-/// The masters that could not follow one of their replicas after a failover.
-pub(crate) fn masters_without_password(layout: &Layout) -> Vec<&str> {
-    layout.names(&layout.all(|master| {
-        let mut replicas = layout.replicas_of(master).into_iter();
-        replicas.any(|replica| layout.scenario.lacks_password_of(master, replica))
-    }))
 }
 
 /// Masters need it too, for the day when they become replicas. If the files lack it, `CONFIG REWRITE` is not enough,

@@ -226,7 +226,7 @@ fn before(layout: &Layout, shell: &Shell<'_>) -> String {
         text += "The drill has no addresses, so these are those of a cluster on one machine. Add `--cluster` with a file from `redrill import`.\n\n";
     }
     text.extend(
-        crate::diagnosis::troubles::sentences(layout)
+        crate::diagnosis::damaged_nodes::sentences(layout)
             .iter()
             .map(|it| format!("**{}**\n\n", markdown(it))),
     );

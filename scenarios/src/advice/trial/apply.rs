@@ -15,9 +15,9 @@ use redrill_sim::words::list;
 use super::{NOTICED_MS, Seen, Trial, loaded, pod_keys, preload};
 use crate::advice::change::{Act, Change, Work};
 use crate::advice::rules::next_start::without_differences;
-use crate::advice::rules::settings::locked_out;
 use crate::drill::written::NewDrill;
 use crate::drill::{Condition, Trouble};
+use crate::layout::logins::locked_out;
 use crate::layout::{Layout, Nodes};
 
 /// A change as a drill.

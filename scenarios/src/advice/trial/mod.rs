@@ -11,6 +11,7 @@ use redrill_reports::measures::{Aftermath, Exposure, Measures, exposure, lost_un
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::summary::RunSummary;
 use redrill_sim::checkers::{Findings, LossCause};
+use redrill_sim::judge::cluster_state::Member;
 use redrill_sim::log::supervised::{Happening, Supervised};
 use redrill_sim::scenario::{Scenario, Trigger};
 use redrill_sim::state::ClusterState;
@@ -33,9 +34,6 @@ const MOST_WRITES: f64 = 500_000.0;
 
 /// Planned work should stop writes for less than this.
 pub(crate) const NOTICED_MS: f64 = 1000.0;
-
-/// With `appendfsync no`, Linux writes a file to the disk within this time, ms.
-const WRITEBACK_MS: f64 = 30_000.0;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Trial {
@@ -300,20 +298,21 @@ fn loss(scenario: &Scenario, trace: &Trace, findings: &Findings, measures: &Meas
 
 /// A run is too short to lose all that a restart can lose. The settings say how old the files can be.
 fn unsaved(scenario: &Scenario, node: usize) -> Option<Loss> {
-    let config = scenario.config_of(node);
-    let up_to_ms = match (config.appendonly, config.get("appendfsync").as_deref()) {
-        (true, Some("no")) => WRITEBACK_MS,
-        (true, _) => return None,
-        (false, _) => snapshot_age_ms(scenario, node)?,
-    };
+    let seconds = Member::at_start(scenario, node)
+        .storage
+        .unsaved_s()
+        .ok()??;
     Some(Loss::Unsaved {
-        up_to_ms: Some(up_to_ms),
+        up_to_ms: Some(seconds as f64 * 1000.0),
     })
 }
 
 fn snapshot_age_ms(scenario: &Scenario, node: usize) -> Option<f64> {
-    let points = scenario.config_of(node).save.iter();
-    Some(points.map(|point| point.after_s).max()? as f64 * 1000.0)
+    let seconds = Member::at_start(scenario, node)
+        .storage
+        .snapshot_age_s
+        .ok()??;
+    Some(seconds as f64 * 1000.0)
 }
 
 /// A name that no node has or begins with.

@@ -1,9 +1,9 @@
 //! `[cluster]`: the nodes, their zones and their slots.
 
 use redrill_node::{SLOT_COUNT, SlotRange};
+use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::limits::NODES;
 use redrill_sim::scenario::{Cluster, Formation, NodeSpec};
-use redrill_sim::succession::quorum;
 
 use super::Checker;
 use super::cluster_nodes::listed;
@@ -306,7 +306,7 @@ fn warn_of_weak_zones(
             ));
         }
         let inside = masters.clone().filter(|master| master.zone == zone).count();
-        if voters - inside < quorum(voters) {
+        if !Quorum::of(voters).without(inside).is_met() {
             checker.add(
                 Draft::warning(
                     format!(

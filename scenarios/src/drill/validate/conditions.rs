@@ -77,6 +77,10 @@ pub(crate) struct Trouble {
     pub(crate) lacks_address: bool,
     /// It is a former master that is down, and its master in the drill is only assumed.
     pub(crate) lacks_shard: bool,
+    /// The other masters would not vote for a replica of this dead master.
+    pub(crate) lacks_votes: bool,
+    /// The slots of this dead master that have no owner in the table of some real node.
+    pub(crate) unowned: Vec<SlotRange>,
 }
 
 /// The steps that cause the troubles.
@@ -203,7 +207,13 @@ fn trouble(
         Vec::new()
     });
     let lacks_address = node.address_is_unknown.as_ref().is_some_and(|it| it.value);
+    let unowned = node
+        .unowned
+        .iter()
+        .flat_map(|written| slot_ranges(&written.value, checker));
     Trouble {
+        unowned: unowned.map(|(range, _)| range).collect(),
+        lacks_votes: node.votes_are_refused.as_ref().is_some_and(|key| key.value),
         condition,
         importing,
         lacks_address,

@@ -11,9 +11,9 @@ use redrill_reports::summary::{DrillOutcome, Invocation, Issue, ON_CLUSTER, RunS
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::Experiment;
 use redrill_sim::RunError;
+use redrill_sim::judge::cluster_state::Ending;
 use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::plan::Plan;
-use redrill_sim::scenario::deployment::Volume;
 use redrill_sim::scenario::{Measure, Scenario};
 use redrill_sim::trace::Phase;
 use toml::{Table, Value as Toml};
@@ -101,12 +101,6 @@ impl Drills {
             .collect()
     }
 
-    fn successors(&self, master: usize) -> Vec<usize> {
-        let mut replicas = self.layout.replicas_of(master);
-        replicas.retain(|replica| self.layout.may_stand(*replica));
-        replicas
-    }
-
     fn masters(&self, is_meant: impl Fn(usize) -> bool) -> Vec<String> {
         let masters = self
             .layout
@@ -119,7 +113,7 @@ impl Drills {
     }
 
     pub(super) fn without_successor(&self) -> Vec<String> {
-        self.masters(|master| self.successors(master).is_empty())
+        self.masters(|master| self.layout.state().candidates(master).is_empty())
     }
 
     /// The masters whose host also has all replicas that could take over.
@@ -127,7 +121,7 @@ impl Drills {
         let mut hosts = self.layout.places();
         hosts.retain(|place| place.kind == "host");
         self.masters(|master| {
-            let successors = self.successors(master);
+            let successors = self.layout.state().candidates(master);
             let has_all = |host: &Place| {
                 successors
                     .iter()
@@ -140,17 +134,9 @@ impl Drills {
 
     /// What it means if a probe restarts a master. Unless every node is known to keep its data, it can be a loss.
     fn by_probe(&self) -> Exception {
-        let layout = &self.layout;
-        let keeps_data = |node| {
-            let supervisor = layout.scenario.deployment.supervisor_of(node);
-            layout.scenario.config_of(node).appendonly
-                && layout.is_certain(node, "appendonly")
-                && supervisor.is_none_or(|it| it.template.volume != Volume::None)
-        };
-        let mut changes = layout.next_start.differences.iter();
-        let is_lasting = !layout.has_unknown("next-start.appendonly")
-            && !changes.any(|change| change.directive == "appendonly");
-        if is_lasting && (0..layout.nodes().len()).all(keeps_data) {
+        let state = self.layout.state();
+        let keeps_data = |node| state.after_restart(node, Ending::Process) == Ok(None);
+        if (0..state.members.len()).all(keeps_data) {
             Exception::RestartedWithData
         } else {
             Exception::StoppedByProbe
@@ -211,7 +197,8 @@ impl Drills {
             Experiment::Cut => {
                 // Without a successor, a master loses nothing.
                 let masters = layout.masters().into_iter();
-                let master = masters.min_by_key(|master| self.successors(*master).is_empty());
+                let master =
+                    masters.min_by_key(|master| self.layout.state().candidates(*master).is_empty());
                 let master = layout.name(master.unwrap_or(0));
                 let groups: Vec<Toml> = vec![vec![master, &name].into(), "rest".into()];
                 let keys = [

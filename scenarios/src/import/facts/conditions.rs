@@ -1,38 +1,44 @@
 //! The damage that each node has in the drill.
 
-use redrill_node::{NodeId, Slot};
+use redrill_node::{NodeId, Slot, SlotSet};
 
-use super::disagreements::{self, Mistake};
-use super::imported::NamedNode;
+use super::disagreements::{Disagreement, Mistake};
+use super::imported::{Imported, NamedNode};
 use super::lost_nodes::{has_new_id, is_suspected};
 use super::real_cluster::RealCluster;
 use super::replicas::ReplicaData;
-use crate::drill::Condition;
+use crate::drill::{Condition, Trouble};
 use crate::import::read::answers::NodeAnswers;
 
 /// Gives the nodes the `state` and the open slots that they have in the drill.
-pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster) {
+pub(crate) fn mark_conditions(
+    nodes: &mut [NamedNode],
+    known: &RealCluster,
+    disagreements: &[Disagreement],
+) {
     let lost = Vec::from_iter(nodes.iter().filter(|it| it.is_lost).map(|it| it.node.id));
-    let open = open_slots(nodes);
+    let open = open_slots(nodes, known);
     let behind = behind_a_sibling(nodes, known);
-    let found = disagreements::find(nodes, known).into_iter();
-    let unknown = found.filter(|found| found.mistake == Mistake::Unknown && found.is_unanimous);
-    let forgotten: Vec<NodeId> = unknown
-        .flat_map(|found| found.subjects)
-        .map(|subject| subject.named.node.id)
-        .collect();
+    let unknown = disagreements
+        .iter()
+        .filter(|found| found.mistake == Mistake::Unknown && found.is_unanimous);
+    for subject in unknown.flat_map(|found| &found.subjects) {
+        nodes[subject.node].is_forgotten = true;
+    }
     for named in nodes {
-        let cannot_stand = named.follows.is_some() || forgotten.contains(&named.node.id);
-        named.condition = match named.node.replica_of.filter(|_| named.master.is_some()) {
+        named.data = named.master.is_some().then(|| known.data_of(&named.node));
+        named.condition = match named.node.replica_of.zip(named.data) {
             _ if named.is_added => Some(Condition::Gone),
             _ if has_new_id(named) && named.owns_slots() => Some(Condition::Replaced),
             _ if named.is_lost => Some(Condition::Down),
             Some(_) if is_suspected(named, known) => Some(Condition::Down),
-            Some(master) => match known.data_of(&named.node) {
+            Some((master, data)) => match data {
                 ReplicaData::CannotLogIn => Some(Condition::NoMasterauth),
                 ReplicaData::None => Some(Condition::Empty),
                 _ if behind.contains(&named.node.id) => Some(Condition::OutOfSync),
-                _ if lost.contains(&master) || cannot_stand => Some(Condition::Stuck),
+                _ if lost.contains(&master) || named.is_outside_its_shard() => {
+                    Some(Condition::Stuck)
+                }
                 ReplicaData::Old => Some(Condition::OutOfSync),
                 ReplicaData::InSync | ReplicaData::Unknown => None,
             },
@@ -67,13 +73,16 @@ fn behind_a_sibling(nodes: &[NamedNode], known: &RealCluster) -> Vec<NodeId> {
 }
 
 /// Each slot that moves, with its target. A node lists only its own, so a list of one node can lack some.
-fn open_slots(nodes: &[NamedNode]) -> Vec<(Slot, NodeId)> {
+fn open_slots(nodes: &[NamedNode], known: &RealCluster) -> Vec<(Slot, NodeId)> {
     let open = nodes.iter().map(|it| &it.node).flat_map(|node| {
         let importing = node.importing.iter().map(|it| (it.0, node.id));
+        let checked = known.check.open_on(node).filter(|open| open.is_importing);
+        let checked = checked.flat_map(|open| open.slots.iter().map(|slot| (slot, node.id)));
         node.migrating
             .iter()
             .map(|it| (it.0, it.1))
             .chain(importing)
+            .chain(checked)
     });
     let can_move = |(slot, target): &(Slot, NodeId)| {
         nodes
@@ -81,4 +90,38 @@ fn open_slots(nodes: &[NamedNode]) -> Vec<(Slot, NodeId)> {
             .any(|it| it.owns_slots() && it.node.slots.contains(*slot) && it.node.id != *target)
     };
     open.filter(can_move).collect()
+}
+
+impl Imported<'_> {
+    /// All that the drill says about the damage of a node.
+    pub(crate) fn trouble(&self, node: usize) -> Trouble {
+        let named = &self.nodes[node];
+        Trouble {
+            condition: named.condition,
+            importing: named.importing.ranges(),
+            lacks_address: named.lacks_address,
+            lacks_shard: named.lacks_shard,
+            lacks_votes: self.state.members[node].seen.is_replaceable == Some(false),
+            unowned: self.unowned_somewhere(named).ranges(),
+        }
+    }
+
+    /// The slots of a lost master that some node does not list as its own.
+    fn unowned_somewhere(&self, master: &NamedNode) -> SlotSet {
+        if !master.is_lost || !master.owns_slots() {
+            return SlotSet::new();
+        }
+        let slots = &*master.node.slots;
+        let mut unowned: SlotSet = slots
+            .iter()
+            .filter(|slot| self.presumed.contains(*slot))
+            .collect();
+        let lines = self.known.views.iter().flat_map(|view| &view.nodes);
+        for line in lines.filter(|line| line.id == master.node.id) {
+            let mut missing = slots.clone();
+            missing.remove_all(&line.slots);
+            unowned.insert_all(&missing);
+        }
+        unowned
+    }
 }

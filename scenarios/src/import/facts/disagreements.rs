@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 
 use indexmap::IndexMap;
-use redrill_node::{NodeFlags, SavedNode, SlotSet};
-use redrill_sim::checkers::describe_slots;
+use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
 
 use super::imported::NamedNode;
 use super::real_cluster::RealCluster;
-use crate::diagnosis::troubles::some_of;
 use crate::import::read::node_line::SILENT;
 
 /// What is wrong with the line of a running node in the list of another one.
@@ -25,29 +23,37 @@ pub(crate) enum Mistake {
 
 /// A node that has printed a list.
 #[derive(Clone, Copy)]
-pub(crate) struct Witness<'a> {
-    pub(crate) named: &'a NamedNode,
-    /// Its line in that list. In a split brain, it has slots that `named` lacks.
+pub(crate) struct Witness {
+    /// Its index.
+    pub(crate) node: usize,
+    /// In a split brain, its own list gives it slots that it lacks in the drill.
+    claims_slots: bool,
+}
+
+struct Testimony<'a> {
+    witness: Witness,
+    /// Its line in its own list.
     own: &'a SavedNode,
     list: &'a [SavedNode],
 }
 
 /// All `observers` make the same mistake about all `subjects`. A mistake about slots has one subject.
-pub(crate) struct Disagreement<'a> {
+pub(crate) struct Disagreement {
     pub(crate) mistake: Mistake,
-    pub(crate) subjects: Vec<Witness<'a>>,
+    pub(crate) subjects: Vec<Witness>,
     /// All nodes, if `is_unanimous`.
-    pub(crate) observers: Vec<Witness<'a>>,
+    pub(crate) observers: Vec<Witness>,
     /// Whether each subject is the only node that does not make the mistake about it.
     pub(crate) is_unanimous: bool,
     /// Those of [`Mistake::Slots`].
     pub(crate) slots: SlotSet,
 }
 
-pub(crate) fn find<'a>(nodes: &'a [NamedNode], known: &'a RealCluster) -> Vec<Disagreement<'a>> {
+pub(crate) fn find(nodes: &[NamedNode], known: &RealCluster) -> Vec<Disagreement> {
     let witnesses: Vec<_> = nodes
         .iter()
-        .filter_map(|named| Witness::new(named, known))
+        .enumerate()
+        .filter_map(|(node, named)| Testimony::new(node, named.node.id, known))
         .collect();
     let tables: Vec<BTreeMap<_, _>> = witnesses
         .iter()
@@ -75,10 +81,13 @@ pub(crate) fn find<'a>(nodes: &'a [NamedNode], known: &'a RealCluster) -> Vec<Di
                 mistake,
                 subjects: Vec::new(),
                 is_unanimous,
-                observers: observers.iter().map(|index| witnesses[*index]).collect(),
+                observers: observers
+                    .iter()
+                    .map(|index| witnesses[*index].witness)
+                    .collect(),
                 slots,
             });
-            disagreement.subjects.push(*subject);
+            disagreement.subjects.push(subject.witness);
         }
     }
     found.into_values().collect()
@@ -106,34 +115,31 @@ fn compare(own: &SavedNode, line: Option<&SavedNode>) -> Option<(Mistake, SlotSe
     Some((mistake, missing))
 }
 
-impl<'a> Witness<'a> {
-    fn new(named: &'a NamedNode, known: &'a RealCluster) -> Option<Self> {
-        let id = named.node.id;
+impl<'a> Testimony<'a> {
+    fn new(node: usize, id: NodeId, known: &'a RealCluster) -> Option<Self> {
         let view = known
             .views
             .iter()
             .find(|view| view.observer() == Some(id))?;
+        let own = view.nodes.iter().find(|line| line.id == id)?;
+        let claims_slots = own.replica_of.is_none() && !own.slots.is_empty();
         Some(Self {
-            named,
-            own: view.nodes.iter().find(|line| line.id == id)?,
+            witness: Witness { node, claims_slots },
+            own,
             list: &view.nodes,
         })
     }
-
-    fn claims_slots(&self) -> bool {
-        self.own.replica_of.is_none() && !self.own.slots.is_empty()
-    }
 }
 
-impl Disagreement<'_> {
+impl Disagreement {
     /// Whether a master does not find the owner of some slots, and so refuses clients or sends them elsewhere.
     pub(crate) fn stops_clients(&self) -> bool {
-        let misses = |subject: &Witness<'_>| {
+        let misses = |subject: &Witness| {
             let mut others = self
                 .observers
                 .iter()
-                .filter(|other| other.own.id != subject.own.id);
-            subject.claims_slots() && (self.is_unanimous || others.any(Witness::claims_slots))
+                .filter(|other| other.node != subject.node);
+            subject.claims_slots && (self.is_unanimous || others.any(|other| other.claims_slots))
         };
         !matches!(self.mistake, Mistake::Role | Mistake::Disconnected)
             && self.subjects.iter().any(misses)
@@ -144,41 +150,5 @@ impl Disagreement<'_> {
         self.mistake == Mistake::Unreachable
             && self.is_unanimous
             && self.subjects.len() == self.observers.len()
-    }
-
-    /// Without a full stop.
-    pub(crate) fn sentence(&self) -> String {
-        let [subjects, observers] = [&self.subjects, &self.observers].map(|witnesses| {
-            let names = witnesses.iter().map(|witness| witness.named.name.as_str());
-            some_of(&names.collect::<Vec<_>>())
-        });
-        let observers = if self.is_unanimous {
-            "the other nodes"
-        } else {
-            &observers
-        };
-        let run = if self.subjects.len() == 1 {
-            "runs"
-        } else {
-            "run"
-        };
-        match self.mistake {
-            Mistake::Unreachable => {
-                format!("{subjects} {run}, but cannot be reached by {observers}")
-            }
-            Mistake::Unknown => {
-                format!("{subjects} {run}, but cannot be found in the list of {observers}")
-            }
-            Mistake::Slots => format!(
-                "{subjects} owns {}, but not according to {observers}",
-                describe_slots(&self.slots.ranges())
-            ),
-            Mistake::Disconnected => {
-                format!("{subjects} {run}, but without a link from {observers} (disconnected)")
-            }
-            Mistake::Role => {
-                format!("{subjects} {run} in another role or shard according to {observers}")
-            }
-        }
     }
 }

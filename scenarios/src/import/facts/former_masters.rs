@@ -7,28 +7,13 @@
 use std::cmp::Reverse;
 
 use redrill_node::{NodeFlags, SavedNode};
-use redrill_reports::diagnostics::{Diagnostic, codes};
 
-use crate::diagnosis::damage::warning;
-use crate::import::read::node_line::{self, is_member};
+use crate::import::read::node_line::is_member;
 
 pub(crate) struct FormerMaster<'a> {
     pub(crate) node: &'a SavedNode,
     pub(crate) successor: &'a SavedNode,
     pub(crate) is_assumed: bool,
-}
-
-impl FormerMaster<'_> {
-    pub(crate) fn warning(&self) -> Option<Diagnostic> {
-        let [node, successor] = [self.node, self.successor].map(node_line::shown);
-        let title =
-            format!("{node} is down and has no slots, like a former master after a failover");
-        let assumption = format!(
-            "Its shard is unknown. The drill assumes that it comes back as a replica of {successor}."
-        );
-        self.is_assumed
-            .then(|| warning(codes::NODE_DOWN, title).details([assumption]))
-    }
 }
 
 pub(crate) fn find(nodes: &[SavedNode]) -> Vec<FormerMaster<'_>> {

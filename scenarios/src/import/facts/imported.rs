@@ -1,24 +1,34 @@
 //! The nodes of a real cluster, with all that the evidence says about each.
 
-use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
+use std::collections::BTreeMap;
 
+use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
+use redrill_reports::rehearsal::PlacedNode;
+use redrill_sim::judge::cluster_state::State;
+
+use super::chosen_settings::hostname;
+use super::disagreements::{self, Disagreement};
 use super::names::{self, assign_addresses, names, order};
 use super::real_cluster::RealCluster;
-use super::{conditions, former_masters, lost_nodes, orphans, unowned_slots, zones};
-use crate::diagnosis::outage;
+use super::replicas::ReplicaData;
+use super::settings::Fact;
+use super::{conditions, former_masters, lost_nodes, orphans, state, unowned_slots, zones};
 use crate::drill::Condition;
 use crate::drill::node_patterns::ZoneRule;
 use crate::import::read::error::ImportError;
-use crate::import::write::notes;
+use crate::import::read::node_line;
+use crate::import::read::settings::settings;
 
 /// A real cluster with the names, zones and addresses that its nodes have in the drill.
 pub(crate) struct Imported<'a> {
     pub(crate) known: &'a RealCluster,
     pub(crate) nodes: Vec<NamedNode>,
+    /// It has the nodes in the same order.
+    pub(crate) state: State,
     pub(crate) zones: Vec<String>,
-    pub(crate) notes: Vec<String>,
-    /// Why slots have no master.
-    pub(crate) problems: Vec<crate::diagnosis::problems::Problem>,
+    /// The settings of most nodes.
+    pub(crate) common: BTreeMap<&'static str, Fact<'a>>,
+    pub(crate) disagreements: Vec<Disagreement>,
     /// See [`orphans::Families::presumed`].
     pub(crate) presumed: SlotSet,
 }
@@ -41,6 +51,10 @@ pub(crate) struct NamedNode {
     pub(crate) follows: Option<NodeId>,
     /// Whether we added it as a placeholder for the missing master of some replicas.
     pub(crate) is_added: bool,
+    /// Whether it runs, and no other node lists it.
+    pub(crate) is_forgotten: bool,
+    /// `None` for a master.
+    pub(crate) data: Option<ReplicaData>,
 }
 
 impl<'a> Imported<'a> {
@@ -71,6 +85,8 @@ impl<'a> Imported<'a> {
                     .iter()
                     .any(|former| former.node.id == node.id && former.is_assumed),
                 is_pod: false,
+                is_forgotten: false,
+                data: None,
                 node,
             })
             .collect();
@@ -78,25 +94,23 @@ impl<'a> Imported<'a> {
         names::name_after_pods(&mut nodes, known);
         let zones = zones::assign(&mut nodes, rules)?;
         lost_nodes::mark_lost(&mut nodes, known);
-        conditions::mark_conditions(&mut nodes, known);
-        let problems = crate::diagnosis::problems::diagnose(&nodes, known, &families.presumed);
-        let mut notes =
-            Vec::from_iter((!problems.is_empty()).then(|| outage::paragraph(&problems)));
-        notes.extend(
-            known
-                .in_pods
-                .iter()
-                .flat_map(|it| it.deployed.notes.clone()),
-        );
-        notes.extend(notes::of_nodes(&nodes));
-        notes.extend(notes::of_zone_setting(known).filter(|_| zones.len() == 1));
+        let disagreements = disagreements::find(&nodes, known);
+        conditions::mark_conditions(&mut nodes, known, &disagreements);
+        let common = settings().map(|name| (name, known.running(name))).collect();
+        let state = state::Evidence {
+            known,
+            nodes: &nodes,
+            common: &common,
+        }
+        .state();
         assign_addresses(&mut nodes);
         Ok(Self {
             known,
             nodes,
+            state,
             zones,
-            notes,
-            problems,
+            common,
+            disagreements,
             presumed: families.presumed,
         })
     }
@@ -110,13 +124,6 @@ impl<'a> Imported<'a> {
         unowned_slots::slots(self.nodes.iter().map(|named| &named.node))
     }
 
-    /// The master that the drill kills: the first one with a replica that can replace it. Without
-    /// one, it is the first master.
-    pub(crate) fn victim(&self) -> &NamedNode {
-        let is_replaceable = |named: &&NamedNode| named.owns_slots() && self.has_successor(named);
-        (self.nodes.iter().find(is_replaceable)).unwrap_or(&self.nodes[0])
-    }
-
     pub(crate) fn has_lost_master(&self) -> bool {
         self.lost_masters().next().is_some()
     }
@@ -127,16 +134,73 @@ impl<'a> Imported<'a> {
             .filter(|named| named.owns_slots() && named.is_lost)
     }
 
-    pub(crate) fn has_successor(&self, master: &NamedNode) -> bool {
-        (self.nodes.iter()).any(|named| {
-            named.master.as_ref() == Some(&master.name)
-                && named.condition.is_none()
-                && !named.node.flags.contains(NodeFlags::NOFAILOVER)
-        })
+    /// `None` if no node is meant.
+    pub(crate) fn names_if(&self, is_meant: impl Fn(&NamedNode) -> bool) -> Option<Vec<&str>> {
+        let meant = self.nodes.iter().filter(|named| is_meant(named));
+        let names: Vec<_> = meant.map(|named| named.name.as_str()).collect();
+        (!names.is_empty()).then_some(names)
+    }
+
+    pub(crate) fn names(&self, nodes: impl IntoIterator<Item = usize>) -> Vec<&str> {
+        nodes
+            .into_iter()
+            .map(|node| self.nodes[node].name.as_str())
+            .collect()
+    }
+
+    /// For the picture of the cluster.
+    pub(crate) fn placed(&self) -> Vec<PlacedNode> {
+        let owners: Vec<usize> = self.state.owners().collect();
+        let placed = self.nodes.iter().map(|named| {
+            let SavedNode { id, address, .. } = named.node;
+            let master = named.node.replica_of.unwrap_or(id);
+            let shard = owners
+                .iter()
+                .position(|owner| self.nodes[*owner].node.id == master);
+            let host = self
+                .known
+                .in_pods
+                .as_ref()
+                .and_then(|pods| pods.pod(id)?.host.as_ref());
+            let ip = address.ip.filter(|_| !named.lacks_address);
+            let by_name = hostname(named).map(|name| format!("{name}:{}", address.port));
+            let host = host
+                .map(|host| host.name.clone())
+                .or(ip.map(|ip| ip.to_string()));
+            PlacedNode {
+                name: named.name.clone(),
+                zone: named.zone.clone(),
+                host: host.or_else(|| Some(format!("of {}", named.name))),
+                address: by_name.or(ip.map(|_| node_line::address(&named.node))),
+                shard: shard.map(|index| index + 1),
+                is_master: named.master.is_none(),
+                state: named.condition.map(|condition| condition.word().to_owned()),
+            }
+        });
+        placed.collect()
     }
 }
 
 impl NamedNode {
+    /// Whether it is a replica that no voter knows as one of its master.
+    pub(crate) const fn is_outside_its_shard(&self) -> bool {
+        self.follows.is_some() || self.is_forgotten
+    }
+
+    /// Whether both ports are in the range from which Kubernetes chooses NodePorts.
+    pub(crate) fn has_node_ports(&self) -> bool {
+        let ports = [self.node.address.port, self.node.address.bus_port];
+        ports.iter().all(|it| (30_000..=32_767).contains(it)) && ports[0] != ports[1]
+    }
+
+    pub(crate) fn with_address(&self) -> String {
+        if self.lacks_address {
+            self.name.clone()
+        } else {
+            format!("{} ({})", self.name, node_line::shown(&self.node))
+        }
+    }
+
     pub(crate) fn has(&self, flag: NodeFlags) -> bool {
         self.node.flags.contains(flag)
     }

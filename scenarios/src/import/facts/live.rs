@@ -42,7 +42,62 @@ impl Contact {
     }
 }
 
+/// An address that the user has given, besides the one that gave the first list.
+#[derive(Clone, Debug)]
+pub(crate) struct Given {
+    pub(crate) address: String,
+    pub(crate) found: Occupant,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Occupant {
+    Member(NodeId),
+    /// Its list has no node in common with the first one.
+    Stranger,
+    NoAnswer,
+}
+
 impl RealCluster {
+    /// Adds the lists of the nodes at further addresses, before [`Self::with_running`]. The first list may lack these
+    /// nodes, or have old addresses for them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_given(mut self, addresses: &[String], running: &mut dyn RunningNodes) -> Self {
+        let listed: BTreeSet<NodeId> = self.nodes.iter().map(|node| node.id).collect();
+        for (address, answers) in addresses.iter().zip(running.answers(addresses)) {
+            let nodes = answers
+                .list
+                .and_then(|list| lists::printed_nodes(&list).ok());
+            let view = nodes.and_then(View::new);
+            let found = match view.as_ref().and_then(View::observer).zip(view) {
+                None => Occupant::NoAnswer,
+                Some((id, view)) if view.nodes.iter().any(|node| listed.contains(&node.id)) => {
+                    if !self.has_view_of(id) {
+                        self.views.push(view);
+                    }
+                    Occupant::Member(id)
+                }
+                Some(_) => Occupant::Stranger,
+            };
+            self.given.push(Given {
+                address: address.clone(),
+                found,
+            });
+        }
+        if self.views.len() > 1 {
+            self.nodes = merged::of_running(self.views.clone()).nodes;
+        }
+        self
+    }
+
+    fn given_address(&self, id: NodeId) -> Option<&str> {
+        let mut all = self.given.iter();
+        Some(
+            &all.find(|given| given.found == Occupant::Member(id))?
+                .address,
+        )
+    }
+
     /// Adds the answers of all nodes. `asked` is the address of the node that gave the list.
     #[doc(hidden)]
     #[must_use]
@@ -53,7 +108,9 @@ impl RealCluster {
             let mut addresses: BTreeMap<NodeId, String> = self.addresses().collect();
             // A node does not always know its own address.
             let observers = first.iter().filter_map(View::observer);
-            addresses.extend(observers.map(|id| (id, asked.to_owned())));
+            addresses.extend(
+                observers.map(|id| (id, self.given_address(id).unwrap_or(asked).to_owned())),
+            );
             addresses.retain(|id, address| {
                 let has_answered =
                     |contact: &Contact| contact.view.is_some() && contact.id() == *id;

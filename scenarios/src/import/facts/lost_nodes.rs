@@ -1,16 +1,16 @@
 //! Decides which of the nodes that a list shows as silent are down.
 
 use redrill_node::{NodeFlags, SavedNode};
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
-use redrill_sim::succession::quorum;
-use redrill_sim::words::list;
+use redrill_sim::judge::cluster_state::Quorum;
 
 use super::imported::NamedNode;
+use super::logged::Logged;
 use super::real_cluster::RealCluster;
 use crate::import::read::answers::NodeAnswers;
+use crate::import::read::merged::View;
 
-/// The default of `cluster-node-timeout`, in ms.
-const NODE_TIMEOUT_MS: u64 = 15_000;
+/// Clients have given up on a node that has been silent for so long, ms, whatever the node-timeout is.
+const LONG_SILENCE_MS: u64 = 20_000;
 
 /// Marks the nodes that do not run. Only a majority of the masters turns `fail?` into `fail`, so without one, the suspected
 /// nodes count too, unless they are known to run.
@@ -27,24 +27,35 @@ pub(crate) fn mark_lost(nodes: &mut [NamedNode], known: &RealCluster) {
     let have_failed_since = known.cluster_info.failed_slots > slots_of(&is_flagged)
         && known.cluster_info.failed_slots
             == slots_of(&|named| is_flagged(named) || is_silent(named));
-    let voters = || nodes.iter().filter(|named| named.owns_slots());
-    let reached = voters().filter(|named| !is_flagged(named) && !is_suspected(named, known));
-    let has_majority = reached.count() >= quorum(voters().count());
+    let voters = nodes.iter().filter(|named| named.owns_slots());
+    let has_majority = Quorum::among(voters, |named| {
+        !is_flagged(named) && !is_suspected(named, known)
+    })
+    .is_met();
     for named in nodes {
         let was_tried = known.asked.is_some() && !is_known_to_run(named, known);
+        let has_ended =
+            known.has_logged(named.node.id, Logged::Ended) && !is_known_to_run(named, known);
         named.is_lost = is_flagged(named)
-            || is_silent(named) && (was_tried || have_failed_since && named.owns_slots())
-            || is_suspected(named, known) && (!has_majority || is_overdue(named, known));
+            || is_silent(named)
+                && (was_tried || has_ended || have_failed_since && named.owns_slots())
+            || is_suspected(named, known) && (!has_majority || is_long_silent(named, known));
     }
 }
 
-/// Whether the others have had the time to agree that it has failed.
-pub(crate) fn is_overdue(named: &NamedNode, known: &RealCluster) -> bool {
-    let timeout = known.running("cluster-node-timeout").value();
-    let timeout_ms = timeout
-        .and_then(|value| value.parse().ok())
-        .unwrap_or(NODE_TIMEOUT_MS);
-    silent_ms(named, known).is_some_and(|ms| ms > timeout_ms.saturating_mul(3) / 2)
+/// Whether the others have had the time to agree that it has failed; `None` without the times or the node-timeout.
+fn is_overdue(named: &NamedNode, known: &RealCluster) -> Option<bool> {
+    let silent_ms = silent_ms(named, known)?;
+    let timeout_ms: u64 = known
+        .running("cluster-node-timeout")
+        .value()?
+        .parse()
+        .ok()?;
+    Some(silent_ms > timeout_ms.saturating_mul(3) / 2)
+}
+
+pub(crate) fn is_long_silent(named: &NamedNode, known: &RealCluster) -> bool {
+    is_overdue(named, known).unwrap_or_else(|| silent_ms(named, known) > Some(LONG_SILENCE_MS))
 }
 
 /// For how long a ping to it had no answer when the list was printed, at least.
@@ -59,32 +70,34 @@ pub(crate) fn is_disconnected(named: &NamedNode, known: &RealCluster) -> bool {
     !named.node.link_up && !named.has(NodeFlags::MYSELF) && !known.views.is_empty()
 }
 
-/// Whether the masters would refuse their votes to the replica of a lost master: they do not know it as the owner of its
-/// slots, or they have had the time to mark it as failed and have not.
-pub(crate) fn lacks_votes(nodes: &[NamedNode], known: &RealCluster) -> bool {
+fn views_of_voters<'a>(
+    nodes: &'a [NamedNode],
+    known: &'a RealCluster,
+) -> impl Iterator<Item = &'a View> {
     let is_voter = |id| {
         nodes
             .iter()
             .any(|named| named.node.id == id && named.owns_slots())
     };
-    let of_voters = || {
-        known
-            .views
-            .iter()
-            .filter(|view| view.observer().is_some_and(is_voter))
-    };
-    let mut lost = nodes
+    known
+        .views
         .iter()
-        .filter(|named| named.is_lost && named.owns_slots());
-    lost.any(|named| {
-        let has_slots =
-            |line: &SavedNode| line.id == named.node.id && line.slots == named.node.slots;
-        !known.nodes.iter().any(has_slots)
-            || of_voters().any(|view| !view.nodes.iter().any(|line| line.id == named.node.id))
-            || of_voters().next().is_none()
-                && is_suspected(named, known)
-                && is_overdue(named, known)
-    })
+        .filter(move |view| view.observer().is_some_and(is_voter))
+}
+
+/// Whether some voter does not know a lost master as the owner of its slots.
+pub(crate) fn is_forgotten(master: &NamedNode, nodes: &[NamedNode], known: &RealCluster) -> bool {
+    let is_it = |line: &SavedNode| line.id == master.node.id;
+    let has_slots = |line: &SavedNode| is_it(line) && line.slots == master.node.slots;
+    !known.nodes.iter().any(has_slots)
+        || views_of_voters(nodes, known).any(|view| !view.nodes.iter().any(is_it))
+}
+
+/// Whether the voters have had the time to mark a lost master as failed, and have not.
+pub(crate) fn is_unconfirmed(master: &NamedNode, nodes: &[NamedNode], known: &RealCluster) -> bool {
+    views_of_voters(nodes, known).next().is_none()
+        && is_suspected(master, known)
+        && is_overdue(master, known) == Some(true)
 }
 
 pub(crate) fn is_suspected(named: &NamedNode, known: &RealCluster) -> bool {
@@ -107,55 +120,7 @@ pub(crate) fn is_known_to_run(named: &NamedNode, known: &RealCluster) -> bool {
             .is_some_and(NodeAnswers::runs)
 }
 
-/// A warning about nodes that run, although the list suspects them.
-pub(crate) fn cut_off(nodes: &[NamedNode], known: &RealCluster) -> Option<Diagnostic> {
-    let running = nodes
-        .iter()
-        .filter(|named| named.has(NodeFlags::PFAIL) && is_known_to_run(named, known));
-    let names: Vec<_> = running.map(|named| &named.name).collect();
-    let title = format!(
-        "The node that printed the list cannot reach {} (fail?), although they answer or their pods are ready",
-        list(&names)
-    );
-    (!names.is_empty()).then(|| {
-        crate::diagnosis::damage::warning(codes::NODES_DISAGREE, title)
-            .nodes(names)
-            .next(NextStep::new(
-                "If that lasts, check the network for the cluster bus port",
-            ))
-            .details(["The drill does not have this partition."])
-    })
-}
-
 /// Another node answers at its address. It has moved, or it came back without its `nodes.conf`.
 pub(crate) fn has_new_id(named: &NamedNode) -> bool {
     named.node.flags.contains(NodeFlags::NOADDR)
-}
-
-/// The lost masters whose processes are still there.
-pub(crate) fn hanging<'a>(nodes: &'a [NamedNode], known: &RealCluster) -> Vec<&'a str> {
-    let hangs = |named: &&NamedNode| {
-        known
-            .answers
-            .get(&named.node.id)
-            .is_some_and(|answers| answers.hangs)
-    };
-    let lost = nodes
-        .iter()
-        .filter(|named| named.is_lost && named.owns_slots());
-    lost.filter(hangs)
-        .map(|named| named.name.as_str())
-        .collect()
-}
-
-/// What to do about them. They have their keys, and a repair would make them delete these.
-pub(crate) fn of_hanging(nodes: &[NamedNode], known: &RealCluster) -> Option<String> {
-    let names = hanging(nodes, known);
-    (!names.is_empty()).then(|| {
-        format!(
-            "Look at the process of {} first: it may be stopped (kill -CONT), swap, or wait for its disk. It still has \
-             its keys in memory. If it cannot continue, end it, and ask redrill again",
-            list(&names)
-        )
-    })
 }

@@ -1,10 +1,12 @@
 //! Joins what the readers have collected into one cluster, and names its nodes. It words no result.
 
+pub(crate) mod chosen_settings;
 mod conditions;
 pub(crate) mod disagreements;
 pub(crate) mod former_masters;
 pub(crate) mod imported;
 pub(crate) mod live;
+pub(crate) mod logged;
 pub(crate) mod lost_nodes;
 pub(crate) mod names;
 mod orphans;
@@ -12,7 +14,10 @@ pub(crate) mod paste;
 pub(crate) mod pods;
 pub(crate) mod products;
 pub(crate) mod real_cluster;
+pub(crate) mod refusals;
 pub(crate) mod replicas;
 pub(crate) mod settings;
+mod state;
 pub(crate) mod unowned_slots;
+pub(crate) mod version;
 pub(crate) mod zones;

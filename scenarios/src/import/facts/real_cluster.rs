@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion};
-use redrill_reports::diagnostics::Diagnostic;
 
-use super::former_masters;
+use super::live::Given;
+use super::logged::Logged;
 use super::pods::InPods;
 use super::settings::Inputs;
 use super::unowned_slots::KeyCounts;
 use crate::import::read::answers::NodeAnswers;
+use crate::import::read::cluster_check_warnings::CheckWarnings;
 use crate::import::read::error::ImportError;
 use crate::import::read::list_doubts::Doubt;
 use crate::import::read::node_line::{is_member, reachable};
@@ -56,6 +57,10 @@ pub struct RealCluster {
     /// Saved replies to `INFO` that do not show their sender.
     pub(crate) answers_of_unknown_nodes: Vec<NodeAnswers>,
     pub(crate) in_pods: Option<InPods>,
+    pub(crate) check: CheckWarnings,
+    pub(crate) logged: Vec<(NodeId, Logged)>,
+    /// The further addresses that the user has given.
+    pub(crate) given: Vec<Given>,
 }
 
 impl RealCluster {
@@ -102,6 +107,7 @@ impl RealCluster {
         }
         Ok(Self {
             cluster_info: cluster_info::ClusterInfo::in_text(&text.text()),
+            check: CheckWarnings::in_text(&text.text()),
             zones: lists::zones(&text.text()),
             unreached,
             ..Self::of_list(list, source)
@@ -126,6 +132,9 @@ impl RealCluster {
             answers: BTreeMap::new(),
             answers_of_unknown_nodes: Vec::new(),
             in_pods: None,
+            check: CheckWarnings::default(),
+            logged: Vec::new(),
+            given: Vec::new(),
         }
     }
 
@@ -229,18 +238,6 @@ impl RealCluster {
 }
 
 impl RealCluster {
-    pub(crate) fn list_warnings(&self) -> impl Iterator<Item = Diagnostic> {
-        // A reply that we read from a running node is complete.
-        let doubts = self
-            .doubts
-            .iter()
-            .filter(|doubt| self.asked.is_none() || **doubt != Doubt::MissingSlots);
-        let former = former_masters::find(&self.nodes).into_iter();
-        doubts
-            .map(Doubt::diagnostic)
-            .chain(former.filter_map(|former| former.warning()))
-    }
-
     /// Whether the list may be that of a part of the cluster.
     pub(crate) fn is_partial(&self) -> bool {
         self.doubts.iter().any(Doubt::forbids_repair)

@@ -2,6 +2,7 @@
 
 use redrill_node::SavedNode;
 
+use super::logged::Logged;
 use super::real_cluster::RealCluster;
 use super::settings::Fact;
 
@@ -25,6 +26,8 @@ impl RealCluster {
             .and_then(|master| self.answers.get(&master));
         let link_is_up = answers.and_then(|answers| answers.link_is_up());
         let link_is_up = link_is_up.or_else(|| of_master?.has_online(&replica.address));
+        let is_refused = self.has_logged(replica.id, Logged::PasswordRefused);
+        let link_is_up = link_is_up.or(is_refused.then_some(false));
         let running = |name| self.observed_on(replica.id, name).or(|| self.running(name));
         let has_keys = answers.is_some_and(|answers| answers.lists_keys());
         // If some replica is in sync, a file or the reply of another node does not show what replicas have.

@@ -122,6 +122,23 @@ impl NodeAnswers {
             .map(|status| status == "up")
     }
 
+    /// Whether the last snapshot, or the last write to the append-only file, has failed.
+    pub(crate) fn cannot_save(&self) -> bool {
+        let fields = ["rdb_last_bgsave_status", "aof_last_write_status"];
+        fields
+            .into_iter()
+            .any(|field| self.field(field) == Some("err"))
+    }
+
+    pub(crate) fn is_loading(&self) -> bool {
+        self.field("loading") == Some("1")
+    }
+
+    pub(crate) fn is_paused(&self) -> bool {
+        self.field("paused_actions")
+            .is_some_and(|actions| actions != "none")
+    }
+
     /// A server does so only with `min-replicas-to-write`.
     pub(crate) fn counts_good_replicas(&self) -> bool {
         self.field("min_slaves_good_slaves").is_some()

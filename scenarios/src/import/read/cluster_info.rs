@@ -1,9 +1,5 @@
 //! Reads `CLUSTER INFO`, which people often paste beside a list, or instead of one.
 
-use redrill_node::SLOT_COUNT;
-use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
-use redrill_reports::text::counted;
-
 /// What it says about the health of the cluster. Of several replies, the last one counts.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct ClusterInfo {
@@ -11,9 +7,9 @@ pub(crate) struct ClusterInfo {
     pub(crate) is_failed: Option<bool>,
     /// `cluster_slots_fail`.
     pub(crate) failed_slots: usize,
-    suspected_slots: usize,
-    assigned_slots: Option<usize>,
-    known_nodes: Option<usize>,
+    pub(crate) suspected_slots: usize,
+    pub(crate) assigned_slots: Option<usize>,
+    pub(crate) known_nodes: Option<usize>,
 }
 
 impl ClusterInfo {
@@ -33,46 +29,5 @@ impl ClusterInfo {
             assigned_slots: count("cluster_slots_assigned:"),
             known_nodes: count("cluster_known_nodes:"),
         }
-    }
-
-    /// What its numbers show about the cause; `None` if all slots are served.
-    pub(crate) fn diagnostic(self) -> Option<Diagnostic> {
-        let unowned = SLOT_COUNT.saturating_sub(self.assigned_slots.unwrap_or(SLOT_COUNT));
-        let slots = |count: usize| counted(count as u64, "slot");
-        let (title, sign) = if self.failed_slots > 0 {
-            let count = self.failed_slots;
-            (
-                format!(
-                    "The master of {} has failed, and is not replaced",
-                    slots(count)
-                ),
-                format!("cluster_slots_fail:{count}"),
-            )
-        } else if unowned > 0 && self.known_nodes == Some(1) {
-            (
-                "The node knows no other node, and slots have no owner".to_owned(),
-                "cluster_known_nodes:1".to_owned(),
-            )
-        } else if unowned > 0 {
-            (
-                format!("The node knows no owner for {}", slots(unowned)),
-                format!("cluster_slots_assigned:{}", SLOT_COUNT - unowned),
-            )
-        } else if self.is_failed != Some(true) {
-            return None;
-        } else if self.suspected_slots > 0 {
-            let count = self.suspected_slots;
-            (
-                "The node does not reach a majority of the masters".to_owned(),
-                format!("cluster_state:fail and cluster_slots_pfail:{count}"),
-            )
-        } else {
-            (
-                "The node refuses commands (CLUSTERDOWN)".to_owned(),
-                "cluster_state:fail".to_owned(),
-            )
-        };
-        let found = Diagnostic::new(Severity::Down, codes::CLUSTER_STATE_FAIL, title);
-        Some(found.evidence([format!("CLUSTER INFO in the text says {sign}.")]))
     }
 }

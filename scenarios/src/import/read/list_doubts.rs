@@ -1,14 +1,8 @@
 //! What a list of nodes leaves open. Each doubt becomes a warning.
 
 use redrill_node::{NodeFlags, NodeId, SLOT_COUNT, SavedNode, Slot, SlotSet};
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 
 use super::node_line::is_member;
-use crate::diagnosis::damage::warning;
-
-pub(crate) const PARTIAL: &str = "This list may not be the whole cluster, so redrill proposes no \
-                                  repair. Do not assign the missing slots: other nodes may have \
-                                  their keys.";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Doubt {
@@ -77,75 +71,4 @@ fn cut_range(nodes: &[SavedNode]) -> Option<Slot> {
             .starts_with(&range.last.to_string())
             .then_some(range.last)
     })
-}
-
-impl Doubt {
-    pub(crate) fn diagnostic(&self) -> Diagnostic {
-        let incomplete = |title: &str| warning(codes::INCOMPLETE_LIST, title);
-        let found = match self {
-            Self::SeveralLists(count) => warning(
-                codes::SOURCES_DISAGREE,
-                format!("The text has {count} lists of nodes, and they differ"),
-            )
-            .consequence(
-                "redrill follows the newest one, by epochs and times or else by their order. To \
-                 choose, give only one.",
-            ),
-            Self::TwoMasters([one, other]) => {
-                let title = format!(
-                    "{one} and {other} each say that they are the master of the same slots"
-                );
-                warning(codes::NODES_DISAGREE, title)
-                    .cautions([
-                        "If both lists are from now, both may take writes, and one will lose its \
-                         own when they meet.",
-                    ])
-                    .details(["The drill has only one of them as master."])
-            }
-            Self::OnlyInOlderList(address) => warning(
-                codes::SOURCES_DISAGREE,
-                format!("{address} is only in an older list"),
-            )
-            .details(["If it has left the cluster, remove it from the drill."]),
-            Self::InventedIds(_) => incomplete(
-                "Node ids in the list are shortened or replaced, so the drill does not have them",
-            ),
-            Self::StrayLine(number) => {
-                incomplete(&format!("Line {number} may be the start of a node's line"))
-                    .consequence("If the list is cut there, nodes are missing.")
-            }
-            Self::DamagedLine(number) => incomplete(&format!(
-                "Line {number} is cut or damaged, so a node is missing in the list"
-            ))
-            .next(NextStep::new("Give redrill all that CLUSTER NODES prints")),
-            Self::LoneNode => incomplete(
-                "The list has only one node, which knows no other and does not own all slots",
-            )
-            .consequence(
-                "It is new, or it has lost its nodes.conf and claimed the slots of its keys, or \
-                 lines are missing.",
-            )
-            .next(NextStep::new("Give redrill CLUSTER NODES of another node")),
-            Self::Excerpt => incomplete(
-                "This is only a part of a list: slots are missing, and no node has the flag myself",
-            )
-            .next(NextStep::new("Give redrill all that CLUSTER NODES prints")),
-            Self::CutRange(slot) => incomplete(&format!(
-                "The line that ends with slot {slot} seems to be cut within that number"
-            ))
-            .next(NextStep::new(
-                "Give redrill the whole list; cluster_slots_assigned in CLUSTER INFO says how \
-                 many slots it must have",
-            )),
-            Self::MissingSlots => warning(
-                codes::SLOTS_WITHOUT_OWNER,
-                "Some slots have no owner in the list",
-            )
-            .cautions([
-                "If CLUSTER INFO says cluster_slots_assigned:16384, lines are cut or missing: \
-                 give redrill the whole list, and repair nothing.",
-            ]),
-        };
-        found.cautions(self.forbids_repair().then_some(PARTIAL))
-    }
 }

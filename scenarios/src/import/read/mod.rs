@@ -2,6 +2,7 @@
 
 pub(crate) mod answers;
 mod cluster_check;
+pub(crate) mod cluster_check_warnings;
 pub(crate) mod cluster_info;
 mod cluster_nodes;
 pub(crate) mod config_file;
@@ -13,7 +14,7 @@ pub(crate) mod lists;
 pub(crate) mod merged;
 pub(crate) mod node_line;
 pub(crate) mod password_marks;
-mod passwords;
+pub(crate) mod passwords;
 pub(crate) mod pasted;
 pub(crate) mod settings;
 mod shards;

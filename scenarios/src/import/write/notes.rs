@@ -26,7 +26,7 @@ pub(crate) fn of_nodes(nodes: &[NamedNode]) -> Vec<String> {
     };
     let notes = [
         note(
-            |it| it.node.address.ip.is_none() && !it.is_pod,
+            |it| it.lacks_address && !it.is_pod,
             "no IP address in the list. The drill uses free ones, and commands have a variable for it",
         ),
         note(
@@ -43,7 +43,7 @@ pub(crate) fn of_nodes(nodes: &[NamedNode]) -> Vec<String> {
 
 fn has_other_bus_port(named: &NamedNode) -> bool {
     let address = &named.node.address;
-    address.port > 0
+    address.bus_port > 0
         && !named.has_node_ports()
         && Some(address.bus_port) != address.port.checked_add(Address::BUS_PORT_OFFSET)
 }

@@ -152,7 +152,7 @@ impl<'a> Search<'a> {
 
     /// Returns whether the cluster is up then. A repair needs no failure to justify it.
     fn repair(&mut self, as_it_is: &AsItIs) -> bool {
-        let mut remedies = as_it_is.remedies().into_iter();
+        let mut remedies = as_it_is.remedies(&|_| ()).into_iter();
         match (remedies.next(), as_it_is.settled()) {
             (Some(mut first), _) => {
                 if let Some(when) = &first.when

@@ -215,7 +215,7 @@ fn role(layout: &Layout, node: usize, is_undecided: bool) -> Vec<String> {
     vec![condition]
 }
 
-fn health(layout: &Layout, node: usize) -> Vec<String> {
+pub(crate) fn health(layout: &Layout, node: usize) -> Vec<String> {
     let masters = layout.masters();
     let mut conditions = vec![format!("sees cluster_size:{}", masters.len())];
     if masters.iter().all(|master| layout.runs(*master)) {

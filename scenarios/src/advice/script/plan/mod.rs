@@ -3,7 +3,7 @@
 //! The cluster alone cannot tell how far a plan has come, because a plan may fail over and back. So the script keeps the
 //! number of its step in a file. It does not trust that file: each start checks the facts that belong to the number.
 
-mod facts;
+pub(crate) mod facts;
 mod lines;
 mod meant;
 

@@ -22,7 +22,7 @@ use super::kubectl;
 use crate::advice::change::Change;
 use crate::drill::operations::Operations;
 
-pub(crate) use parts::{OtherWork, Variable};
+pub(crate) use parts::Variable;
 
 /// The terminal has 80 columns, and indents commands by 4.
 pub(crate) const COLUMNS: usize = 76;

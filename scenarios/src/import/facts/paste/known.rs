@@ -1,8 +1,5 @@
 //! What `redrill incident` asks about a cluster of which it may have no list.
 
-use redrill_reports::diagnostics::Diagnostic;
-
-use crate::diagnosis::health;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::lists;
 use crate::import::read::settings::{NodeSettings, settings};
@@ -59,7 +56,12 @@ impl RealCluster {
                 node.hostname.as_ref().map(ToString::to_string),
             ]
         });
-        let others = self.asked.iter().chain(&self.unreached).cloned();
+        let others = self
+            .asked
+            .iter()
+            .chain(&self.unreached)
+            .chain(self.given.iter().map(|given| &given.address))
+            .cloned();
         let hosts: std::collections::BTreeSet<_> = listed.flatten().chain(others).collect();
         hosts.into_iter().collect()
     }
@@ -72,19 +74,5 @@ impl RealCluster {
             .filter_map(|name| Some((name.to_owned(), self.running(name).value()?.to_owned())));
         known.read_reply(&values.collect::<Vec<_>>());
         known
-    }
-
-    /// What `INFO` and `CLUSTER INFO` show by themselves.
-    #[must_use]
-    pub fn examine_replies(&self) -> Vec<Diagnostic> {
-        let ask = self.ask_all("Let redrill ask all nodes, or give it the output of CLUSTER NODES");
-        let mut found = Vec::from_iter(self.cluster_info.diagnostic().map(|down| down.next(ask)));
-        let answers: Vec<_> = self
-            .all_answers()
-            .map(|answers| (health::UNNAMED, answers))
-            .collect();
-        found.extend(health::of_nodes(&answers));
-        found.extend(health::unnamed_without_link(self.all_answers()));
-        found
     }
 }

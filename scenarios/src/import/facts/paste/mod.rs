@@ -7,10 +7,7 @@ mod known;
 #[cfg(test)]
 mod tests;
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
-
 use super::real_cluster::RealCluster;
-use crate::diagnosis::damage::warning;
 use crate::import::read::cluster_info::ClusterInfo;
 use crate::import::read::error::ImportError;
 use crate::import::read::line_kinds::{Kind, Lines};
@@ -88,17 +85,13 @@ impl File {
         }
     }
 
-    fn unused(&self, has_state: bool) -> Option<Diagnostic> {
+    fn unused(&self, has_state: bool) -> Option<LeftOut> {
         let has_reply = self.list.as_ref().is_some_and(|list| !list.is_state_file);
         if self.used(true, has_reply) != self.used(has_state, has_reply) {
-            let title = format!("The lists and replies in {} are not used", self.name);
-            let why =
-                "The running nodes are newer. To add saved settings, give the file to --config.";
-            return Some(warning(codes::UNREAD_INPUT, title).consequence(why));
+            return Some(LeftOut::Outdated(self.name.clone()));
         }
-        let title = format!("The list of nodes in {} is too damaged to read", self.name);
         (self.list.is_none() && self.lines.has(Kind::Node))
-            .then(|| warning(codes::INCOMPLETE_LIST, title))
+            .then(|| LeftOut::DamagedList(self.name.clone()))
     }
 
     fn used(&self, has_state: bool, has_list: bool) -> Option<(String, Vec<Part>)> {
@@ -152,8 +145,7 @@ pub struct Sorted {
     pub cluster: RealCluster,
     /// The parts of each file that count.
     pub used: Vec<(String, Vec<Part>)>,
-    /// About the parts that do not.
-    pub warnings: Vec<Diagnostic>,
+    pub left_out: Vec<LeftOut>,
 }
 
 impl Material {
@@ -181,10 +173,10 @@ impl Material {
     pub fn sort(&self, running: Option<RealCluster>) -> Sorted {
         let has_state = running.is_none();
         let lists = self.lists();
-        let mut warnings = Vec::new();
+        let mut left_out = Vec::new();
         let listed = || {
             let read = joined(&lists)?;
-            read.map_err(|error| warnings.push(unread("the lists of nodes", &error)))
+            read.map_err(|error| left_out.push(LeftOut::Lists(error)))
                 .ok()
         };
         let mut cluster = running
@@ -204,9 +196,9 @@ impl Material {
                 .as_ref()
                 .map(|text| cluster.read_settings(text, &file.name))
             {
-                warnings.push(unread(&file.name, &error));
+                left_out.push(LeftOut::Settings(file.name.clone(), error));
             }
-            warnings.extend(file.unused(has_state));
+            left_out.extend(file.unused(has_state));
         }
         cluster
             .sources
@@ -214,7 +206,7 @@ impl Material {
         Sorted {
             cluster,
             used,
-            warnings,
+            left_out,
         }
     }
 
@@ -288,19 +280,11 @@ fn excerpt(file: &File) -> Option<Source> {
     })
 }
 
-/// The warning for a part of the input that a reader has refused.
-#[must_use]
-pub fn unread(what: &str, error: &ImportError) -> Diagnostic {
-    if let ImportError::MasterMissing { replica, .. } = error {
-        return warning(
-            codes::REPLICA_WITHOUT_MASTER,
-            format!("{replica} follows a master that the list lacks"),
-        )
-        .consequence("Lines are missing, or the other nodes have forgotten that master.")
-        .cautions([
-            "Do not restart or reset this replica: it may have the only copy of its keys.",
-        ]);
-    }
-    warning(codes::UNREAD_INPUT, format!("redrill could not use {what}"))
-        .consequence(format!("The reason: {error}."))
+/// A part of the input that does not count. Most cases have the name of its file.
+pub enum LeftOut {
+    /// The running nodes are newer than its lists and replies.
+    Outdated(String),
+    DamagedList(String),
+    Lists(ImportError),
+    Settings(String, ImportError),
 }

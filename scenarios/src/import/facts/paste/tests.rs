@@ -57,9 +57,9 @@ proptest! {
         line_end in proptest::sample::select(vec!["\n", "\r\n", "\n> ", "\n\n", "**\n**"]),
     ) {
         let text: String = parts.iter().zip(between).map(|(part, prose)| format!("{part}{prose}\n")).collect();
-        let Sorted { cluster, used, warnings } = sorted(&text.replace('\n', line_end));
+        let Sorted { cluster, used, left_out } = sorted(&text.replace('\n', line_end));
         prop_assert_eq!(&used[0].1, &[Part::List, Part::ClusterInfo, Part::Info, Part::Settings]);
-        prop_assert!(warnings.is_empty() && cluster.doubts.is_empty());
+        prop_assert!(left_out.is_empty() && cluster.doubts.is_empty());
         prop_assert_eq!(cluster.nodes.len(), 6);
         prop_assert_eq!(cluster.cluster_info.is_failed, Some(true));
         prop_assert_eq!(cluster.running("cluster-node-timeout").value(), Some("2000"));
@@ -72,8 +72,8 @@ proptest! {
     fn a_list_that_is_cut_within_its_last_line_is_used_but_gets_no_repair(cut in 8..100_usize) {
         let whole = list(&[(1, ",fail")]);
         let examined = sorted(&whole[..whole.len() - cut]).cluster.examine("cut", &[]).unwrap();
-        prop_assert!(examined.is_partial && examined.repairs.is_empty());
-        prop_assert_eq!(examined.warnings[0].severity, redrill_reports::diagnostics::Severity::Down);
+        prop_assert!(examined.diagnosis.is_partial && examined.repairs.is_empty());
+        prop_assert_eq!(examined.diagnosis.warnings[0].severity, redrill_reports::diagnostics::Severity::Down);
     }
 }
 

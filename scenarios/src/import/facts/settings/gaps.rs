@@ -10,7 +10,7 @@ use redrill_sim::scenario::passwords;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::source::SourceKind;
 
-const PLAIN_COMMAND: &str =
+pub(crate) const PLAIN_COMMAND: &str =
     "Give --config only the command line with which the server really starts.";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -84,62 +84,6 @@ impl Gap {
     /// Whether it could delete, move or protect the files of a node.
     pub(crate) fn hides_files(&self) -> bool {
         matches!(self.cause, Cause::OtherCommand | Cause::UnitSetting)
-    }
-
-    pub(crate) fn warning(&self) -> String {
-        let sentences = match &self.cause {
-            Cause::NoDirective => {
-                "This is no directive, so the settings of this file are unknown. \
-                 Give --config the file as the server reads it."
-                    .to_owned()
-            }
-            Cause::Include { path, .. } => format!(
-                "The included file {path} was not read, so the settings that it could override are \
-                 unknown. Give it to another --config, or put its lines in place of the include."
-            ),
-            Cause::NoFile => "INFO or the command line shows that a server reads no config file, \
-                 so the settings of this file are unknown. Give --config the whole command line of \
-                 the server."
-                .to_owned(),
-            Cause::OtherCommand => format!(
-                "redrill reads no other command than that of the server, so the settings and the \
-                 files of the next start are unknown. {PLAIN_COMMAND}"
-            ),
-            Cause::UnitSetting => {
-                "redrill does not know this setting of systemd, so it is unknown \
-                 whether a node keeps its files. If it does, set next-start.files to \"kept\"."
-                    .to_owned()
-            }
-            Cause::OtherArguments => format!(
-                "redrill cannot tell which options the server gets here, so the settings of the \
-                 next start are unknown. {PLAIN_COMMAND}"
-            ),
-            Cause::Variable(directive) => format!(
-                "{directive} comes from a variable, so its value at the next start is unknown. \
-                 {PLAIN_COMMAND}"
-            ),
-            Cause::SeveralCommands => format!(
-                "This command gives the server other settings than an earlier one, so those of the \
-                 next start are unknown. {PLAIN_COMMAND}"
-            ),
-            Cause::Mixed => "This text has both replies and directives or a command, so the \
-                 settings of the next start are unknown. Give each part to a --config of its own."
-                .to_owned(),
-            Cause::Users => {
-                "An aclfile or the line for the default user overrides requirepass, so \
-                 it is unknown whether replicas can log in after a restart. Compare these users \
-                 with masterauth."
-                    .to_owned()
-            }
-            Cause::NoPassword => "The nodes want a password, and these settings have none. So \
-                 requirepass and masterauth of the next start are unknown. Give --config the \
-                 command line of the server too."
-                .to_owned(),
-            Cause::OtherCluster => "These replies name nodes that are not in the list, so the \
-                 running settings are unknown. Save the list and the replies at the same time."
-                .to_owned(),
-        };
-        format!("{}: {sentences}", self.place)
     }
 }
 

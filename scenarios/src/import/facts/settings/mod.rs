@@ -29,12 +29,15 @@ use gaps::{Cause, Gap};
 
 /// A whole `redis.conf` that lacks one of these declares its default. For the others it declares nothing, because their
 /// defaults differ between versions and images, and few of them decide a result.
-const DECLARED_BY_OMISSION: [&str; 10] = [
+const DECLARED_BY_OMISSION: [&str; 13] = [
     "cluster-node-timeout",
     "appendonly",
     "appendfsync",
     "save",
     "min-replicas-to-write",
+    "min-replicas-max-lag",
+    "repl-ping-replica-period",
+    "stop-writes-on-bgsave-error",
     "cluster-replica-no-failover",
     "cluster-replica-validity-factor",
     "cluster-require-full-coverage",
@@ -223,7 +226,7 @@ impl RealCluster {
     fn has_one_witness(&self, name: &str) -> bool {
         let witnesses = self
             .all_answers()
-            .filter(|answers| answers.observed(name) != Fact::Unknown);
+            .filter(|answers| self.observed_by(answers, name) != Fact::Unknown);
         let mut without_sender = self.answers_of_unknown_nodes.iter();
         DECLARED_BY_OMISSION.contains(&name)
             && witnesses.count() == 1
@@ -245,18 +248,35 @@ impl RealCluster {
             .count()
     }
 
+    fn observed_by<'a>(&self, answers: &'a NodeAnswers, name: &str) -> Fact<'a> {
+        if self.is_masked(answers, name) {
+            Fact::Unknown
+        } else {
+            answers.observed(name)
+        }
+    }
+
+    /// With `min-replicas-max-lag 0`, `INFO` looks as if `min-replicas-to-write` were 0.
+    fn is_masked(&self, answers: &NodeAnswers, name: &str) -> bool {
+        let has_no_lag =
+            |source: &Source| source.settings.stated("min-replicas-max-lag") == Some("0");
+        name == "min-replicas-to-write"
+            && answers.settings.stated(name).is_none()
+            && self.sources.iter().any(has_no_lag)
+    }
+
     /// What this node has said itself.
     pub(crate) fn observed_on(&self, node: NodeId, name: &str) -> Fact<'_> {
         self.answers
             .get(&node)
-            .map_or(Fact::Unknown, |answers| answers.observed(name))
+            .map_or(Fact::Unknown, |answers| self.observed_by(answers, name))
     }
 
     fn observed(&self, name: &str) -> Fact<'_> {
         let of_nodes = Vec::from_iter(
             self.answers
                 .values()
-                .filter_map(|answers| answers.observed(name).claims().first().copied()),
+                .filter_map(|answers| self.observed_by(answers, name).claims().first().copied()),
         );
         let saved = self
             .sources_of(SourceKind::ConfigGet)
@@ -264,6 +284,7 @@ impl RealCluster {
         let unplaced = self
             .answers_of_unknown_nodes
             .iter()
+            .filter(|answers| !self.is_masked(answers, name))
             .filter_map(|answers| answers.claim_of_info(name));
         // If all nodes have answered, a reply without a sender can be from the one that differs.
         let have_all_answered = of_nodes.len() >= self.addresses().count();
@@ -336,7 +357,10 @@ impl RealCluster {
             let differs = |claim: &Claim<'_>| {
                 declared.is_some_and(|value| !is_same(name, value, claim.value))
             };
-            let of_nodes = self.answers.values().map(|answers| answers.observed(name));
+            let of_nodes = self
+                .answers
+                .values()
+                .map(|answers| self.observed_by(answers, name));
             of_nodes
                 .chain([self.observed(name)])
                 .any(|fact| fact.claims().iter().any(differs))

@@ -1,4 +1,8 @@
-//! The risk that remains after a failure, because a cluster does not move its masters back.
+//! ## roles-drift
+//!
+//! The cluster survives a failure, but does not move its masters back afterwards. With the new roles, one host or zone has
+//! too many masters, or a whole shard. Rehearse after each failover or drain, or
+//! [every night](../guides/rehearsals.md#every-night).
 
 use std::path::Path;
 

@@ -1,12 +1,14 @@
-//! Where the sources of a cluster disagree.
+//! ## restart-changes-setting
+//!
+//! The nodes run with another value than their file or command line has, usually after a `CONFIG SET`. For `appendonly`,
+//! `save` and passwords, the next restart can lose data. The plan keeps the value that runs.
 
 use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
 use redrill_sim::scenario::passwords;
 use redrill_sim::words::list;
 
+use crate::diagnosis::cluster::Cluster;
 use crate::drill::Difference;
-use crate::drill::unknown::Unknown;
-use crate::layout::Layout;
 
 /// Of the nodes with a difference, more than these are only counted.
 const MOST_NAMED: usize = 6;
@@ -14,40 +16,34 @@ const MOST_NAMED: usize = 6;
 /// If a restart changes one of these, data can be lost.
 const DANGEROUS: [&str; 4] = ["appendonly", "save", "requirepass", "masterauth"];
 
-pub(crate) fn conflicts(layout: &Layout) -> Vec<Diagnostic> {
-    let mut differences = layout.next_start.differences.clone();
-    differences.retain_mut(|difference| {
-        let directive = difference.directive;
-        difference
-            .nodes
-            .retain(|node| layout.is_certain(*node, directive));
-        !difference.nodes.is_empty() && !layout.has_unknown(&format!("next-start.{directive}"))
-    });
-    differences.sort_by_key(|difference| !DANGEROUS.contains(&difference.directive));
-    let disputed = layout.unknowns.iter().filter(|fact| fact.is_conflict);
-    differences
+pub(crate) const REMEDY: &str =
+    "Before a node restarts, put the value that runs into its configuration";
+
+pub(crate) fn find(cluster: &Cluster<'_>) -> Vec<Diagnostic> {
+    let mut found: Vec<_> = cluster
+        .changes
         .iter()
-        .map(|difference| of_restart(layout, difference))
-        .chain(disputed.map(of_sources))
-        .collect()
+        .map(|change| of_restart(cluster, change))
+        .collect();
+    found.sort_by_key(|diagnostic| diagnostic.severity);
+    found
 }
 
-fn of_restart(layout: &Layout, difference: &Difference) -> Diagnostic {
+fn of_restart(cluster: &Cluster<'_>, difference: &Difference) -> Diagnostic {
     let Difference {
         directive,
         running,
         next,
         nodes,
     } = difference;
-    let names = layout.names(nodes);
+    let names = cluster.names_of(nodes);
     let nodes = match nodes.len() {
-        count if count == layout.nodes().len() => "all nodes".to_owned(),
+        count if count == cluster.names.len() => "all nodes".to_owned(),
         count if count > MOST_NAMED => format!("{count} nodes"),
         _ => list(&names),
     };
-    let source = layout
-        .next_start
-        .source
+    let source = cluster
+        .source_of_changes
         .as_deref()
         .unwrap_or("[next-start]");
     let change = match passwords::is_directive(directive) {
@@ -74,13 +70,4 @@ fn of_restart(layout: &Layout, difference: &Difference) -> Diagnostic {
     Diagnostic::new(severity, codes::RESTART_CHANGES_SETTING, change)
         .nodes(names)
         .cautions(for_clients)
-}
-
-fn of_sources(fact: &Unknown) -> Diagnostic {
-    let title = format!(
-        "Two sources disagree about {}: it is \"{}\"",
-        fact.key(),
-        fact.values.join("\" or \"")
-    );
-    Diagnostic::new(Severity::Warning, codes::SOURCES_DISAGREE, title)
 }

@@ -1,0 +1,78 @@
+//! Proposes repairs for running nodes whose lists disagree.
+
+use indexmap::IndexSet;
+use redrill_sim::words::list;
+
+use crate::advice::change::act::Act;
+use crate::advice::change::step::Fact;
+use crate::advice::change::{Change, meet};
+use crate::import::facts::disagreements::Mistake;
+use crate::import::facts::imported::{Imported, NamedNode};
+
+/// Masters, present or future, that others have forgotten. If two nodes claim a slot, one would lose its keys when they meet.
+pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
+    if imported.known.has_two_masters() {
+        return None;
+    }
+    let mut change = Change::default();
+    let mut names = IndexSet::new();
+    let found = &imported.disagreements;
+    for found in found
+        .iter()
+        .filter(|found| found.mistake == Mistake::Unknown)
+    {
+        let is_needed = |named: &&NamedNode| {
+            let master = named.node.replica_of.and_then(|id| imported.find(id));
+            named.owns_slots() || master.is_some_and(|master| master.is_lost)
+        };
+        let subjects = found
+            .subjects
+            .iter()
+            .map(|subject| &imported.nodes[subject.node])
+            .filter(is_needed);
+        // A node that was reset is a master without slots, and a later block may make it a replica.
+        let observers = found
+            .observers
+            .iter()
+            .map(|observer| &imported.nodes[observer.node]);
+        let observers: Vec<_> = observers
+            .filter(|named| is_needed(named) || named.master.is_none())
+            .collect();
+        for forgotten in subjects {
+            for observer in observers
+                .iter()
+                .filter(|observer| observer.name != forgotten.name)
+            {
+                let knows = Act::Wait(Fact::Knows(forgotten.name.clone()));
+                change.on(&observer.name, [meet(&forgotten.name), knows]);
+                names.insert(&forgotten.name);
+            }
+        }
+    }
+    change.title = format!(
+        "Let the other nodes meet {} again",
+        list(&Vec::from_iter(names))
+    );
+    (!change.tasks.is_empty()).then_some(change)
+}
+
+/// A master that imports a slot does not learn that the slot has a new owner.
+pub(crate) fn end_of_imports(imported: &Imported<'_>) -> Option<Change> {
+    let mut change = Change::new("Finish the migration of the open slots");
+    let found = &imported.disagreements;
+    for found in found.iter().filter(|found| found.mistake == Mistake::Slots) {
+        let slots = found.slots.ranges();
+        for target in found
+            .observers
+            .iter()
+            .map(|observer| &imported.nodes[observer.node])
+        {
+            let owners = found
+                .subjects
+                .iter()
+                .map(|owner| (imported.nodes[owner.node].name.as_str(), &slots[..]));
+            change.import((&target.name, true), &target.importing.ranges(), owners);
+        }
+    }
+    (!change.tasks.is_empty()).then_some(change)
+}

@@ -1,0 +1,200 @@
+//! Each kind of evidence reaches the state, and a sentence appears only with its fact.
+
+use redrill_node::NodeId;
+
+use super::of_real_cluster::Diagnosis;
+use super::tests::{forgotten, running, seen_by, with};
+use crate::import::facts::logged::Logged;
+use crate::import::tests::{cluster, id, list, says};
+use crate::import::{NodeAnswers, RealCluster};
+
+const LINK_DOWN: &str = "master_link_status:down\nmaster_link_down_since_seconds";
+
+fn node(number: u8) -> NodeId {
+    NodeId::from_hex(id(number).as_bytes()).unwrap()
+}
+
+/// With a whole `redis.conf`, and the `INFO` of some nodes.
+fn known(text: &str, config: &str, infos: &[(u8, &str)]) -> RealCluster {
+    let answers = infos.iter().map(|(number, info)| {
+        let mut answers = NodeAnswers::default();
+        answers.set_info(info);
+        (node(*number), answers)
+    });
+    let config = format!("cluster-enabled yes\n{config}");
+    cluster(text)
+        .with_config(&config, "redis.conf")
+        .unwrap()
+        .with_answers(answers.collect())
+}
+
+/// All sentences of the diagnosis.
+fn said(known: &RealCluster) -> String {
+    let Diagnosis {
+        outage,
+        warnings,
+        troubles,
+        unprotected,
+        checked,
+        ..
+    } = known.diagnose(&[]).unwrap().diagnosis;
+    let all = outage
+        .into_iter()
+        .chain([warnings, troubles, unprotected].concat())
+        .chain(checked.gap);
+    all.map(|found| found.paragraph())
+        .chain(checked.sentence)
+        .collect()
+}
+
+#[track_caller]
+fn only_first_says(first: &RealCluster, second: &RealCluster, words: &str) {
+    says(&said(first), words);
+    assert!(!said(second).contains(words), "{}", said(second));
+}
+
+/// m2 has had no answer from m1 for 16 s.
+fn without_m1(flag: &str) -> String {
+    let text = seen_by(&list(&[(1, flag)]), 2).replace(" 0 0 ", " 0 100000 ");
+    with(&text, 1, |line| {
+        line.replace(" 0 100000 ", " 84000 1 ")
+            .replace(" connected", " disconnected")
+    })
+}
+
+#[test]
+fn a_replica_without_a_link_stops_writes_unless_the_lag_is_0() {
+    let with_lag = |lag| {
+        let config = format!("min-replicas-to-write 1\nmin-replicas-max-lag {lag}");
+        known(&list(&[]), &config, &[(4, &format!("{LINK_DOWN}:3600"))])
+    };
+    only_first_says(&with_lag(10), &with_lag(0), "m1 refuses writes");
+}
+
+#[test]
+fn waiting_is_advised_only_for_a_replica_with_recent_data() {
+    let [old, recent] = [3600, 16].map(|seconds| {
+        known(
+            &without_m1(",fail"),
+            "",
+            &[(4, &format!("{LINK_DOWN}:{seconds}"))],
+        )
+    });
+    only_first_says(&recent, &old, "may take over by itself");
+    only_first_says(&old, &recent, "The data of r1 are too old");
+    only_first_says(&old, &recent, "its promotion loses up to");
+}
+
+#[test]
+fn the_end_of_a_log_decides_what_a_list_leaves_open() {
+    let both = |flag, number, fact| {
+        let without = cluster(&without_m1(flag));
+        let mut with = without.clone();
+        with.add_logged([(node(number), fact)]);
+        (with, without)
+    };
+    let (with, without) = both(",fail", 4, Logged::DataTooOld);
+    only_first_says(&without, &with, "may take over by itself");
+    let (with, without) = both(",fail?", 1, Logged::Ended);
+    only_first_says(&with, &without, "m1 is out of service");
+    let (with, without) = both("", 5, Logged::PasswordRefused);
+    only_first_says(&with, &without, "r2 is not in sync");
+}
+
+#[test]
+fn gossip_may_bring_back_only_a_forgotten_master() {
+    only_first_says(
+        &cluster(&forgotten()),
+        &cluster(&without_m1(",fail")),
+        "gossip",
+    );
+}
+
+#[test]
+fn the_warnings_of_a_cluster_check_count_unless_a_later_check_lacks_them() {
+    const CHECK: &str = ">>> Performing Cluster Check (using node 10.0.0.1:6379)\n";
+    for (warning, words) in [
+        (
+            "[WARNING] Node 10.0.0.1:6379 has slots in migrating state 7,8.",
+            "slots 7-8 are open on m1",
+        ),
+        (
+            "[WARNING] Node 10.0.0.2:6379 has slots in importing state (7).",
+            "slot 7 to m2",
+        ),
+        (
+            "[ERR] Nodes don't agree about configuration!",
+            "disagree about slots",
+        ),
+    ] {
+        let text = format!("{}{CHECK}{warning}\n", list(&[]));
+        only_first_says(&cluster(&text), &cluster(&format!("{text}{CHECK}")), words);
+    }
+}
+
+#[test]
+fn a_refilling_master_is_a_suspect_only_if_it_loaded_nothing_and_was_not_promoted() {
+    let with_master = |loaded, second_offset| {
+        let info = format!(
+            "uptime_in_seconds:22\naof_enabled:0\nrdb_last_load_keys_loaded:{loaded}\nsecond_repl_offset:{second_offset}\ndb1:keys=112"
+        );
+        known(
+            &list(&[]),
+            "",
+            &[
+                (1, &info),
+                (4, "uptime_in_seconds:74"),
+                (2, "db1:keys=2352"),
+            ],
+        )
+    };
+    only_first_says(
+        &with_master(0, -1),
+        &with_master(100, -1),
+        "m1 has restarted",
+    );
+    only_first_says(
+        &with_master(0, -1),
+        &with_master(0, 900),
+        "m1 has restarted",
+    );
+}
+
+#[test]
+fn a_healthy_cluster_says_what_was_checked_and_what_was_not() {
+    let infos = [1, 2, 3, 4, 5, 6].map(|number| {
+        (
+            number,
+            if number <= 3 {
+                "loading:0\nused_memory:9"
+            } else {
+                "master_link_status:up"
+            },
+        )
+    });
+    let (all, one_list) = (known(&list(&[]), "", &infos), cluster(&list(&[])));
+    only_first_says(&one_list, &all, "Not checked");
+    only_first_says(&all, &one_list, "none shows a reason to refuse writes");
+    only_first_says(&all, &one_list, "each has a replica that can take over");
+}
+
+#[test]
+fn each_given_address_is_asked() {
+    let with_list_at_9 = |text: Option<String>| {
+        let mut nodes = running(&list(&[(5, ",fail")]), (1, 0));
+        nodes.0.remove(4);
+        nodes.0.extend(text.map(|text| (9, text, None)));
+        let first = cluster(&nodes.0[0].1);
+        first
+            .with_given(&["10.0.0.9:6379".to_owned()], &mut nodes)
+            .with_running("10.0.0.1:6379", &mut nodes)
+    };
+    let moved = with_list_at_9(Some(seen_by(&list(&[]), 5)));
+    let alone = with_list_at_9(Some(format!(
+        "{} :6379@16379 myself,master - 0 0 0 connected\n",
+        id(9)
+    )));
+    only_first_says(&moved, &alone, "r2 runs, but cannot be reached");
+    only_first_says(&alone, &moved, "10.0.0.9:6379 is no member");
+    only_first_says(&with_list_at_9(None), &moved, "could not ask 10.0.0.9:6379");
+}

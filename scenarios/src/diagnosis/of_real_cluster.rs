@@ -1,0 +1,167 @@
+//! Asks all rules about a real cluster. Nothing is simulated, and nothing is added afterwards.
+
+use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
+use redrill_reports::rehearsal::PlacedNode;
+
+use super::cluster::Cluster;
+use super::join::join;
+use super::of_failures::{conflicts, unprotected};
+use super::phrases::ask_for_plan;
+use super::replies::{Replies, pairs};
+use super::rules::unknown_fact::{self, Checked};
+use super::rules::{
+    cluster_down, cluster_state_fail, incomplete_list, master_hangs, master_restarted_empty,
+    memory_full, missing_masterauth, node_busy, node_down, node_loading, node_not_joined,
+    node_silent, nodes_disagree, open_slots, pod_setup, replica_has_more_keys, replica_not_in_sync,
+    replica_without_master, save_fails, slots_without_owner, sources_disagree, unknown_login,
+    unknown_server, unread_input, writes_paused,
+};
+use super::{damaged_nodes, outage};
+use crate::import::facts::chosen_settings::ChosenSettings;
+use crate::import::facts::former_masters;
+use crate::import::facts::imported::Imported;
+use crate::import::facts::real_cluster::RealCluster;
+
+#[derive(Clone, Debug)]
+pub struct Diagnosis {
+    /// Why the cluster is down, without the repairs.
+    pub outage: Option<Diagnostic>,
+    /// What only the input shows, and the drill does not have.
+    pub warnings: Vec<Diagnostic>,
+    /// What is wrong with the nodes and their settings. A check or a rehearsal of the drill finds that too.
+    pub troubles: Vec<Diagnostic>,
+    /// The masters that no replica could replace.
+    pub unprotected: Vec<Diagnostic>,
+    pub checked: Checked,
+    /// Whether it is down for a reason that its drill cannot have, so that results of the drill would mislead.
+    pub is_unlike_its_drill: bool,
+    /// Whether the list may be that of a part of the cluster.
+    pub is_partial: bool,
+    pub nodes: Vec<PlacedNode>,
+    /// The outage in a few sentences.
+    pub(crate) summary: Option<String>,
+    pub(crate) is_drill_down: bool,
+}
+
+impl Diagnosis {
+    pub(crate) fn of(imported: &Imported<'_>) -> Self {
+        let settings = ChosenSettings::new(imported);
+        let cluster = Cluster::of_import(&settings);
+        let reasons = outage::reasons(imported, &cluster);
+        let is_partial = imported.known.is_partial();
+        let damage = damaged_nodes::diagnostics(&cluster).into_iter();
+        let damage = damage.map(|(kind, found)| found.next(ask_for_plan(kind.rule().remedy)));
+        let if_whole = |found: Vec<Diagnostic>| if is_partial { Vec::new() } else { found };
+        let mut warnings = warnings(&settings);
+        if reasons.is_empty() {
+            let ask = imported
+                .known
+                .ask_all("The list does not show why. Let redrill ask all nodes");
+            warnings.extend(
+                cluster_state_fail::find(imported.known.cluster_info).map(|found| found.next(ask)),
+            );
+        }
+        Self {
+            outage: outage::diagnostic(imported, &reasons),
+            warnings,
+            troubles: if_whole(damage.chain(conflicts(&cluster)).collect()),
+            unprotected: if_whole(unprotected(&cluster)),
+            checked: unknown_fact::checked(imported),
+            is_unlike_its_drill: reasons.iter().any(|reason| !reason.is_in_drill),
+            is_partial,
+            nodes: imported.placed(),
+            summary: outage::paragraph(&reasons),
+            is_drill_down: reasons.iter().any(|reason| reason.is_in_drill),
+        }
+    }
+
+    /// For the commands that find out whether an unknown password matters: by a run, or by a replica without data.
+    pub fn warnings_without_login(&self) -> impl Iterator<Item = Diagnostic> {
+        self.warnings.iter().cloned().map(|mut warning| {
+            if warning.code == codes::UNKNOWN_LOGIN {
+                warning.severity = Severity::Note;
+            }
+            warning
+        })
+    }
+
+    /// Joins it with what a rehearsal of its drill has found.
+    #[must_use]
+    pub fn with_rehearsed(&self, mut found: Vec<Diagnostic>) -> Vec<Diagnostic> {
+        if let Some(outage) = &self.outage {
+            cluster_down::add_outage(&mut found, outage.clone());
+        }
+        found.extend(self.warnings_without_login());
+        join(found)
+    }
+}
+
+fn warnings(settings: &ChosenSettings<'_>) -> Vec<Diagnostic> {
+    let (imported, known) = (settings.imported, settings.imported.known);
+    let mut all = Vec::new();
+    all.extend(missing_masterauth::in_settings(imported));
+    all.extend(unknown_server::find(settings));
+    all.extend(node_silent::find(imported));
+    all.extend(replica_not_in_sync::without_link(imported));
+    all.extend(replica_without_master::find(imported));
+    all.extend(open_slots::find(imported));
+    all.extend(nodes_disagree::find(imported));
+    all.extend(node_not_joined::find(imported));
+    all.extend(node_not_joined::strangers(known));
+    all.extend(sources_disagree::of_lists(known));
+    all.extend(incomplete_list::find(known));
+    all.extend(slots_without_owner::in_list(known));
+    all.extend(
+        former_masters::find(&known.nodes)
+            .iter()
+            .filter_map(node_down::assumed_shard),
+    );
+    all.extend(missing_masterauth::replicas_without_login(settings));
+    all.extend(unknown_login::find(known));
+    all.extend(unread_input::of_settings(settings));
+    for pair in pairs(imported) {
+        all.extend(
+            replica_has_more_keys::find(&pair)
+                .or_else(|| master_restarted_empty::find(imported, &pair)),
+        );
+    }
+    all.extend(master_hangs::find(imported));
+    all.extend(of_replies(&Replies {
+        known,
+        imported: Some(imported),
+    }));
+    all.extend(unread_input::unanswered(imported));
+    all.extend(unread_input::of_addresses(known));
+    all.extend(missing_masterauth::suspected(imported));
+    all.extend(pod_setup::find(known));
+    all
+}
+
+fn of_replies(replies: &Replies<'_>) -> Vec<Diagnostic> {
+    let all = [
+        save_fails::find(replies),
+        memory_full::find(replies),
+        node_loading::find(replies),
+        writes_paused::find(replies),
+        replica_not_in_sync::unnamed_without_link(replies.unnamed()),
+        node_busy::find(replies),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+impl RealCluster {
+    /// What `INFO` and `CLUSTER INFO` show without a list of nodes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn examine_replies(&self) -> Vec<Diagnostic> {
+        let ask = self.ask_all("Let redrill ask all nodes, or give it the output of CLUSTER NODES");
+        let state = cluster_state_fail::find(self.cluster_info).map(|down| down.next(ask));
+        state
+            .into_iter()
+            .chain(of_replies(&Replies {
+                known: self,
+                imported: None,
+            }))
+            .collect()
+    }
+}

@@ -1,0 +1,62 @@
+//! What the diagnostics of several rules say alike.
+
+use redrill_node::NodeFlags;
+use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Severity};
+use redrill_reports::summary::command_line;
+use redrill_sim::words::list;
+
+use crate::import::facts::real_cluster::RealCluster;
+use crate::import::read::node_line;
+
+/// Of more nodes, the rest is counted.
+pub(crate) const MOST_NAMED: usize = 8;
+
+pub(crate) fn some_of(names: &[&str]) -> String {
+    first_few(names).unwrap_or_else(|| list(names))
+}
+
+/// The same for a table, without "and" before the last name.
+pub(crate) fn abridged(names: &[&str]) -> String {
+    first_few(names).unwrap_or_else(|| names.join(", "))
+}
+
+fn first_few(names: &[&str]) -> Option<String> {
+    let more = names.len().saturating_sub(MOST_NAMED);
+    (more > 1).then(|| format!("{} and {more} more", names[..MOST_NAMED].join(", ")))
+}
+
+pub(crate) fn ask_for_plan(remedy: &str) -> NextStep {
+    NextStep::new(format!("{remedy}. `redrill rehearse` looks for a safe way"))
+}
+
+pub(crate) fn warning(code: Code, title: impl Into<String>) -> Diagnostic {
+    Diagnostic::new(Severity::Warning, code, title)
+}
+
+pub(crate) fn problem(code: Code, title: impl Into<String>) -> Diagnostic {
+    Diagnostic::new(Severity::Problem, code, title)
+}
+
+pub(crate) fn down(code: Code, title: impl Into<String>) -> Diagnostic {
+    Diagnostic::new(Severity::Down, code, title)
+}
+
+impl RealCluster {
+    /// A step whose command lets redrill ask the running cluster.
+    pub(crate) fn ask_all(&self, action: &str) -> NextStep {
+        let flags = node_line::SILENT.union(NodeFlags::HANDSHAKE);
+        let mut running: Vec<_> = self
+            .nodes
+            .iter()
+            .filter(|node| !node.flags.intersects(flags))
+            .collect();
+        running.sort_by_key(|node| !node.flags.contains(NodeFlags::MYSELF));
+        let listed = || running.into_iter().find_map(node_line::reachable);
+        let address = self
+            .asked
+            .clone()
+            .or_else(listed)
+            .unwrap_or_else(|| "HOST:PORT".to_owned());
+        NextStep::new(action).command(format!("redrill incident {}", command_line(&[address])))
+    }
+}

@@ -1,0 +1,62 @@
+//! ## master-hangs
+//!
+//! Connections to a node open, but it does not answer. Its process exists: it is stopped, swaps, waits for its disk, or
+//! runs a slow command. It still has its keys in memory, so look at the process before you promote a replica.
+
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_sim::judge::cluster_state::Process;
+use redrill_sim::words::list;
+
+use crate::diagnosis::outage::{Reason, Unless};
+use crate::diagnosis::phrases::{some_of, warning};
+use crate::import::facts::imported::Imported;
+
+fn hanging_masters<'a>(imported: &'a Imported<'_>) -> Option<Vec<&'a str>> {
+    let state = &imported.state;
+    let names = imported.names(
+        state
+            .owners()
+            .filter(|node| state.members[*node].process == Ok(Process::Hangs)),
+    );
+    (!names.is_empty()).then_some(names)
+}
+
+fn title(names: &[&str]) -> String {
+    format!(
+        "Connections to {} open, but no answer comes",
+        some_of(names)
+    )
+}
+
+pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
+    let title = title(&hanging_masters(imported)?);
+    Some(Reason::new(
+        codes::MASTER_HANGS,
+        title,
+        [Unless::ProcessContinues],
+    ))
+}
+
+/// They have their keys, and a repair would make them delete these.
+pub(crate) fn way_out(imported: &Imported<'_>) -> Option<String> {
+    Some(format!(
+        "Look at the process of {} first: it may be stopped (kill -CONT), swap, or wait for its disk. It still has \
+         its keys in memory. If it cannot continue, end it, and ask redrill again",
+        list(&hanging_masters(imported)?)
+    ))
+}
+
+/// Those that are no outage yet, or no longer.
+pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
+    let hanging = imported.names_if(|named| {
+        let answers = imported.known.answers.get(&named.node.id);
+        answers.is_some_and(|answers| answers.hangs) && !(named.is_lost && named.owns_slots())
+    })?;
+    let title = title(&hanging);
+    let step = "Look at the process: it may be stopped (kill -CONT), swap, or wait for its disk";
+    Some(
+        warning(codes::MASTER_HANGS, title)
+            .nodes(hanging)
+            .next(NextStep::new(step)),
+    )
+}

@@ -1,0 +1,77 @@
+//! ## master-restarted-empty
+//!
+//! A master has started later than its replica, has loaded no key, and has far fewer than other masters. It has probably restarted
+//! without its data before a failover, and its replica has copied that. Its log decides it. Only a backup then has the keys.
+
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::text::counted;
+
+use crate::diagnosis::phrases::warning;
+use crate::diagnosis::replies::Pair;
+use crate::import::facts::imported::{Imported, NamedNode};
+use crate::import::facts::logged::Logged;
+use crate::import::read::answers::NodeAnswers;
+
+/// With fewer keys on other masters, a shard can be empty by chance.
+const MANY_KEYS: u64 = 100;
+
+/// Nodes are not asked at the same moment.
+const UPTIME_NOISE_S: f64 = 5.0;
+
+/// Clients refill an emptied shard. With this share of the keys per slot of the fullest master, it looks like any other.
+const REFILLED: f64 = 0.75;
+
+pub(crate) fn find(imported: &Imported<'_>, pair: &Pair<'_>) -> Option<Diagnostic> {
+    let uptime_s = |answers: &NodeAnswers| answers.number("uptime_in_seconds");
+    let (name, own_s) = (&pair.master.name, uptime_s(pair.of_master)?);
+    let keys = pair.of_master.keys()?;
+    let is_suspect = own_s + UPTIME_NOISE_S < uptime_s(pair.of_replica)?
+        && (keys == 0 || has_loaded_nothing(pair.of_master))
+        && has_few_keys(imported, pair.master, keys);
+    // The logs report it themselves if they prove it.
+    if !is_suspect
+        || imported
+            .known
+            .has_logged(pair.master.node.id, Logged::StartedEmpty)
+    {
+        return None;
+    }
+    let evidence = match keys {
+        0 => format!("It started {own_s} s ago, and has no key. Other nodes have keys."),
+        _ => format!(
+            "It started {own_s} s ago, and loaded no key. It has {} now, far fewer than other masters.",
+            counted(keys, "key")
+        ),
+    };
+    let found = warning(
+        codes::RESTARTED_EMPTY,
+        format!("Suspect: {name} has restarted without its data"),
+    )
+    .nodes([name])
+    .evidence([evidence])
+    .cautions(["Keep your backups from before that start."])
+    .next(NextStep::new("Give `redrill incident` its log too"));
+    Some(found)
+}
+
+/// The count leaves out an append-only file. A former replica has a second offset, and got its keys from its master.
+fn has_loaded_nothing(answers: &NodeAnswers) -> bool {
+    answers.field("rdb_last_load_keys_loaded") == Some("0")
+        && answers.field("aof_enabled") == Some("0")
+        && answers.field("second_repl_offset") == Some("-1")
+}
+
+fn has_few_keys(imported: &Imported<'_>, master: &NamedNode, keys: u64) -> bool {
+    let per_slot = |named: &NamedNode, keys: u64| keys as f64 / named.node.slots.len() as f64;
+    let mut owners = imported.nodes.iter().filter(|named| named.owns_slots());
+    owners.any(|other| {
+        let theirs = imported
+            .known
+            .answers
+            .get(&other.node.id)
+            .and_then(NodeAnswers::keys);
+        theirs.is_some_and(|theirs| {
+            theirs >= MANY_KEYS && per_slot(master, keys) < REFILLED * per_slot(other, theirs)
+        })
+    })
+}

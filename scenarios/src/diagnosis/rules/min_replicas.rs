@@ -1,0 +1,88 @@
+//! ## min-replicas
+//!
+//! A master refuses writes while it has fewer replicas in sync than `min-replicas-to-write`, unless `min-replicas-max-lag`
+//! is 0. After a failover, the new master has
+//! one replica less than the old one. So a shard needs one more replica than this setting. A lower value trades the outage
+//! for more lost writes in a partition.
+
+use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_sim::judge::cluster_state::{State, Stop};
+
+use crate::diagnosis::absence::Absence;
+use crate::diagnosis::cluster::Cluster;
+use crate::diagnosis::harm::{Blamed, Weakness};
+use crate::diagnosis::outage::{Reason, Unless};
+use crate::diagnosis::phrases::{problem, some_of};
+
+pub(crate) const WEAKNESS: Weakness = Weakness {
+    describe,
+    remedy: "Add a replica to each shard, or lower the setting",
+};
+
+pub(crate) fn blamed(absence: &Absence<'_>) -> Vec<usize> {
+    let mut after = absence.state.clone();
+    for master in absence.masters() {
+        if let Some(heir) = absence.state.candidates(master).first() {
+            after.promote(*heir);
+        }
+    }
+    refusing(&after)
+        .into_iter()
+        .flat_map(|master| after.replicas_of(master).chain([master]))
+        .collect()
+}
+
+fn describe(_: &Blamed<'_>) -> Diagnostic {
+    problem(
+        codes::MIN_REPLICAS,
+        "min-replicas-to-write leaves no replica to spare",
+    )
+}
+
+fn refusing(state: &State) -> Vec<usize> {
+    state
+        .owners()
+        .filter(|master| state.is_stopped_by(*master, Stop::TooFewReplicas))
+        .collect()
+}
+
+/// For the masters that refuse writes now.
+pub(crate) fn reason(cluster: &Cluster<'_>) -> Option<Reason> {
+    let (state, masters) = (cluster.state, refusing(cluster.state));
+    let needs = |master: &usize| state.members[*master].settings.min_replicas;
+    let needed = needs(masters.first()?);
+    let value = match needed {
+        Ok(count) if masters.iter().all(|master| needs(master) == needed) => count.to_string(),
+        Ok(_) | Err(_) => "set".to_owned(),
+    };
+    let names = cluster.names_of(&masters);
+    let (refuse, have) = if names.len() == 1 {
+        ("refuses", "it has")
+    } else {
+        ("refuse", "they have")
+    };
+    let sentence = format!(
+        "{} {refuse} writes, because min-replicas-to-write is {value} and {have} fewer replicas in sync",
+        some_of(&names)
+    );
+    let may_sync = masters.iter().all(|master| {
+        let running = state
+            .replicas_of(*master)
+            .filter(|replica| !state.members[*replica].is_lost())
+            .count();
+        running > 0 && !needs(master).is_ok_and(|needed| needed > running as u64)
+    });
+    let mut reason = Reason::new(
+        codes::MIN_REPLICAS,
+        sentence,
+        may_sync.then_some(Unless::Sync),
+    );
+    reason.head = reason.head.nodes(names);
+    Some(reason.in_drill())
+}
+
+/// For an outage without a tried repair.
+pub(crate) fn way_out(state: &State) -> Option<String> {
+    let way = "Get the replicas in sync. Until then, a lower min-replicas-to-write lets writes through, with fewer copies";
+    (!refusing(state).is_empty()).then(|| way.to_owned())
+}

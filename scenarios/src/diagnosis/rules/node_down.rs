@@ -1,0 +1,56 @@
+//! ## node-down
+//!
+//! A node does not run. If it is the only replica of a master, that shard has no failover. A replica that starts overwrites
+//! its files with the data of its master, so the script first checks that the master has keys.
+
+use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_sim::judge::cluster_state::Obstacle;
+
+use crate::diagnosis::cluster::Cluster;
+use crate::diagnosis::damaged_nodes::{Damage, DamageRule, with_condition};
+use crate::diagnosis::phrases::warning;
+use crate::drill::Condition;
+use crate::import::facts::former_masters::FormerMaster;
+use crate::import::read::node_line;
+
+pub(crate) const RULE: DamageRule = DamageRule {
+    code: codes::NODE_DOWN,
+    find: damage,
+    of_several: "are down",
+    remedy: "Bring back what is down",
+};
+
+fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
+    with_condition(
+        cluster,
+        &[
+            (Condition::Down, "is down"),
+            (Condition::Gone, "is down"),
+            (Condition::Replaced, "does not answer at its old address"),
+        ],
+    )
+}
+
+/// That the assumed master lacks a replica is true whichever shard the node had.
+pub(crate) fn former_master(cluster: &Cluster<'_>, node: usize, master: usize) -> String {
+    let down = format!(
+        "{}, probably a former master, is down; its shard is unknown",
+        cluster.names[node]
+    );
+    if cluster.state.lack_of_heirs(master) == Ok(Some(Obstacle::ReplicasLost)) {
+        format!("{} has no replica. {down}", cluster.names[master])
+    } else {
+        down
+    }
+}
+
+pub(crate) fn assumed_shard(former: &FormerMaster<'_>) -> Option<Diagnostic> {
+    let [node, successor] = [former.node, former.successor].map(node_line::shown);
+    let title = format!("{node} is down and has no slots, like a former master after a failover");
+    let assumption = format!(
+        "Its shard is unknown. The drill assumes that it comes back as a replica of {successor}."
+    );
+    former
+        .is_assumed
+        .then(|| warning(codes::NODE_DOWN, title).details([assumption]))
+}

@@ -1,0 +1,164 @@
+//! ## nodes-disagree
+//!
+//! Nodes that run do not reach or know each other, or disagree about slots or roles. That is normal for some seconds after
+//! a change. If it lasts, check that each node reaches the announced address and the cluster bus port of all others. A
+//! forced failover in this state gives slots two masters.
+
+use indexmap::IndexSet;
+use redrill_node::NodeFlags;
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_sim::checkers::describe_slots;
+use redrill_sim::words::list;
+
+use crate::diagnosis::outage::{Reason, Unless};
+use crate::diagnosis::phrases::{MOST_NAMED, some_of, warning};
+use crate::import::facts::disagreements::{Disagreement, Mistake};
+use crate::import::facts::imported::{Imported, NamedNode};
+use crate::import::facts::lost_nodes::is_known_to_run;
+use crate::import::facts::real_cluster::RealCluster;
+use crate::import::read::list_doubts::Doubt;
+
+/// More would only repeat the first ones.
+const MOST_REASONS: usize = 3;
+
+pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
+    let stopping = imported
+        .disagreements
+        .iter()
+        .filter(|found| found.stops_clients());
+    let each = stopping.take(MOST_REASONS).map(|found| {
+        let unless = if found.mistake == Mistake::Unknown {
+            Unless::Gossip
+        } else {
+            Unless::ItPasses
+        };
+        Reason::new(codes::NODES_DISAGREE, sentence(imported, found), [unless])
+    });
+    each.collect()
+}
+
+pub(crate) fn find(imported: &Imported<'_>) -> Vec<Diagnostic> {
+    let known = imported.known;
+    let all = [
+        of_lists(imported),
+        cut_off(&imported.nodes, known),
+        known.doubts.iter().find_map(two_masters),
+        of_check(known),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+fn of_lists(imported: &Imported<'_>) -> Option<Diagnostic> {
+    let found = &imported.disagreements;
+    let (first, others) = found.split_first()?;
+    let subjects = found.iter().flat_map(|disagreement| &disagreement.subjects);
+    let names: IndexSet<_> = subjects
+        .map(|subject| &imported.nodes[subject.node].name)
+        .collect();
+    let mut warning = warning(
+        codes::NODES_DISAGREE,
+        format!("The lists disagree: {}", sentence(imported, first)),
+    )
+    .nodes(names)
+    .evidence(
+        others
+            .iter()
+            .take(MOST_NAMED)
+            .map(|other| sentence(imported, other) + "."),
+    );
+    let has = |mistake| {
+        found
+            .iter()
+            .any(|disagreement| disagreement.mistake == mistake)
+    };
+    if has(Mistake::Unreachable) {
+        let step = "If a node that runs stays unreachable, check the network for the cluster bus port, and force no failover";
+        warning = warning
+            .next(NextStep::new(step))
+            .details(["The drill does not have this partition."]);
+    }
+    if has(Mistake::Unknown) {
+        warning = warning.consequence(
+            "A node that was forgotten returns after a minute if any node still knows it. Otherwise, or after a reset, \
+             it needs CLUSTER MEET.",
+        );
+    }
+    Some(warning)
+}
+
+/// A warning about nodes that run, although the list suspects them.
+fn cut_off(nodes: &[NamedNode], known: &RealCluster) -> Option<Diagnostic> {
+    let running = nodes
+        .iter()
+        .filter(|named| named.has(NodeFlags::PFAIL) && is_known_to_run(named, known));
+    let names: Vec<_> = running.map(|named| &named.name).collect();
+    let title = format!(
+        "The node that printed the list cannot reach {} (fail?), although they answer or their pods are ready",
+        list(&names)
+    );
+    (!names.is_empty()).then(|| {
+        warning(codes::NODES_DISAGREE, title)
+            .nodes(names)
+            .next(NextStep::new(
+                "If that lasts, check the network for the cluster bus port",
+            ))
+            .details(["The drill does not have this partition."])
+    })
+}
+
+fn two_masters(doubt: &Doubt) -> Option<Diagnostic> {
+    let Doubt::TwoMasters([one, other]) = doubt else {
+        return None;
+    };
+    let title = format!("{one} and {other} each say that they are the master of the same slots");
+    let found = warning(codes::NODES_DISAGREE, title)
+        .cautions([
+            "If both lists are from now, both may take writes, and one will lose its \
+                         own when they meet.",
+        ])
+        .details(["The drill has only one of them as master."]);
+    Some(found)
+}
+
+fn of_check(known: &RealCluster) -> Option<Diagnostic> {
+    let title = "redis-cli --cluster check says that the nodes disagree about slots";
+    let step = known.ask_all("Let redrill ask all nodes");
+    known
+        .check
+        .has_disagreement
+        .then(|| warning(codes::NODES_DISAGREE, title).next(step))
+}
+
+/// Without a full stop.
+fn sentence(imported: &Imported<'_>, found: &Disagreement) -> String {
+    let [subjects, observers] = [&found.subjects, &found.observers]
+        .map(|witnesses| some_of(&imported.names(witnesses.iter().map(|witness| witness.node))));
+    let observers = if found.is_unanimous {
+        "the other nodes"
+    } else {
+        &observers
+    };
+    let run = if found.subjects.len() == 1 {
+        "runs"
+    } else {
+        "run"
+    };
+    match found.mistake {
+        Mistake::Unreachable => {
+            format!("{subjects} {run}, but cannot be reached by {observers}")
+        }
+        Mistake::Unknown => {
+            format!("{subjects} {run}, but cannot be found in the list of {observers}")
+        }
+        Mistake::Slots => format!(
+            "{subjects} owns {}, but not according to {observers}",
+            describe_slots(&found.slots.ranges())
+        ),
+        Mistake::Disconnected => {
+            format!("{subjects} {run}, but without a link from {observers} (disconnected)")
+        }
+        Mistake::Role => {
+            format!("{subjects} {run} in another role or shard according to {observers}")
+        }
+    }
+}

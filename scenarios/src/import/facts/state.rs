@@ -1,0 +1,158 @@
+//! Fills the [`State`] from the evidence about a real cluster. What no source shows stays unknown.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_node::{NodeFlags, NodeId};
+use redrill_sim::judge::cluster_state::{
+    Files, Known, Link, Member, Missing, Process, Quorum, Role, Seen, Settings, State, Storage,
+};
+
+use super::imported::NamedNode;
+use super::logged::Logged;
+use super::lost_nodes::{is_disconnected, is_forgotten, is_known_to_run, is_unconfirmed};
+use super::real_cluster::RealCluster;
+use super::refusals::refusals;
+use super::replicas::ReplicaData;
+use super::settings::Fact;
+use super::unowned_slots;
+use crate::import::read::answers::NodeAnswers;
+use crate::import::read::merged::View;
+use crate::import::read::node_line::SILENT;
+
+pub(super) struct Evidence<'a> {
+    pub(super) known: &'a RealCluster,
+    pub(super) nodes: &'a [NamedNode],
+    pub(super) common: &'a BTreeMap<&'static str, Fact<'a>>,
+}
+
+impl Evidence<'_> {
+    pub(super) fn state(&self) -> State {
+        let next_appendonly = self.known.next_start("appendonly").value();
+        // Whether the files of a pod last is read into the keys of its drill.
+        let are_kept = self.known.in_pods.is_none() && self.known.doubt_about_files().is_none();
+        let files = are_kept.then_some(Files::Last).ok_or(Missing::Files);
+        let members = self.nodes.iter().map(|named| {
+            let running = |name| self.setting(named, name).map(str::to_owned);
+            let answers = self.answers(named).ok_or(Missing::Info);
+            Member {
+                role: self.role(named),
+                process: self.process(named),
+                link: self.link(named),
+                settings: Settings::read(running),
+                storage: Storage::read(files, running, next_appendonly.map(str::to_owned)),
+                refusals: answers
+                    .and_then(|answers| refusals(answers, |name| self.setting(named, name))),
+                seen: self.seen(named),
+            }
+        });
+        let unowned = unowned_slots::slots(&self.known.nodes);
+        State {
+            members: members.collect(),
+            has_unowned_slots: if self.known.is_partial() {
+                Err(Missing::Nodes)
+            } else {
+                Ok(!unowned.is_empty())
+            },
+        }
+    }
+
+    fn answers(&self, named: &NamedNode) -> Option<&NodeAnswers> {
+        self.known.answers.get(&named.node.id)
+    }
+
+    fn setting(&self, named: &NamedNode, name: &str) -> Option<&str> {
+        let own = self.known.observed_on(named.node.id, name);
+        let value = own
+            .or(|| self.common.get(name).copied().unwrap_or(Fact::Unknown))
+            .value();
+        match name {
+            "cluster-replica-no-failover" if named.has(NodeFlags::NOFAILOVER) => Some("yes"),
+            // CLUSTER NODES would have the flag.
+            "cluster-replica-no-failover" if !self.known.views.is_empty() => value.or(Some("no")),
+            _ => value,
+        }
+    }
+
+    fn index(&self, id: NodeId) -> Option<usize> {
+        self.nodes.iter().position(|named| named.node.id == id)
+    }
+
+    fn role(&self, named: &NamedNode) -> Role {
+        match named.node.replica_of.and_then(|master| self.index(master)) {
+            Some(master) => Role::ReplicaOf(master),
+            None if named.owns_slots() => Role::Owner,
+            None => Role::Idle,
+        }
+    }
+
+    fn process(&self, named: &NamedNode) -> Known<Process> {
+        let hangs = self.answers(named).is_some_and(|answers| answers.hangs);
+        let is_silent = hangs || named.has(NodeFlags::PFAIL) || is_disconnected(named, self.known);
+        if named.is_lost {
+            Ok(if hangs { Process::Hangs } else { Process::Down })
+        } else if is_silent && !is_known_to_run(named, self.known) {
+            Err(Missing::Process)
+        } else {
+            Ok(Process::Runs)
+        }
+    }
+
+    fn link(&self, named: &NamedNode) -> Known<Link> {
+        let since_s = self
+            .answers(named)
+            .and_then(|answers| answers.number("master_link_down_since_seconds"));
+        match named.data.ok_or(Missing::Link)? {
+            ReplicaData::InSync => Ok(Link::Up),
+            ReplicaData::None | ReplicaData::CannotLogIn => Ok(Link::Never),
+            ReplicaData::Old if since_s.is_some_and(f64::is_sign_negative) => Ok(Link::Never),
+            ReplicaData::Old => Ok(Link::Down {
+                for_us: since_s
+                    .map(|seconds| (seconds * 1e6) as u64)
+                    .ok_or(Missing::Link),
+            }),
+            ReplicaData::Unknown => Err(Missing::Link),
+        }
+    }
+
+    fn seen(&self, named: &NamedNode) -> Seen {
+        let Self { known, nodes, .. } = *self;
+        let id = named.node.id;
+        let view = known.views.iter().find(|view| view.observer() == Some(id));
+        // A node that was reset knows no master but itself.
+        let view = view.filter(|view| view.nodes.len() > 1 && !known.is_partial());
+        let good = self
+            .answers(named)
+            .and_then(|answers| answers.number("min_slaves_good_slaves"));
+        let is_too_old =
+            known.has_logged(id, Logged::DataTooOld) && named.data != Some(ReplicaData::InSync);
+        let is_refused = named.is_lost
+            && named.owns_slots()
+            && (is_forgotten(named, nodes, known) || is_unconfirmed(named, nodes, known));
+        Seen {
+            quorum: view.map(|view| self.quorum_in(view)),
+            has_coverage: view.map(|view| {
+                let alive = view
+                    .nodes
+                    .iter()
+                    .filter(|line| !line.flags.contains(NodeFlags::FAIL));
+                unowned_slots::slots(alive).is_empty()
+            }),
+            good_replicas: good.map(|count| count as usize),
+            stands: (is_too_old || named.is_outside_its_shard()).then_some(false),
+            is_replaceable: is_refused.then_some(false),
+        }
+    }
+
+    /// A list can be some seconds behind what we know about a voter.
+    fn quorum_in(&self, view: &View) -> Quorum {
+        let lines = view
+            .nodes
+            .iter()
+            .filter(|line| !line.flags.intersects(SILENT));
+        let reached: BTreeSet<NodeId> = lines.map(|line| line.id).collect();
+        let voters = self.nodes.iter().filter(|named| named.owns_slots());
+        Quorum::among(voters, |voter| {
+            !voter.is_lost && reached.contains(&voter.node.id)
+        })
+    }
+}

@@ -1,0 +1,69 @@
+//! Reads the lines with `[WARNING]` and `[ERR]` of `redis-cli --cluster check`. It has asked all nodes, so they show
+//! what its list does not.
+
+use redrill_node::{SLOT_COUNT, SavedNode, Slot, SlotSet};
+
+use super::{node_line, pasted};
+
+#[derive(Clone, Default, Debug)]
+pub(crate) struct CheckWarnings {
+    pub(crate) open: Vec<OpenSlots>,
+    /// The nodes do not agree about the owners of slots, or several masters have keys of one.
+    pub(crate) has_disagreement: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct OpenSlots {
+    pub(crate) address: String,
+    pub(crate) is_importing: bool,
+    pub(crate) slots: SlotSet,
+}
+
+impl CheckWarnings {
+    /// Of several checks, the last one counts. `--cluster fix` prints the same warnings, and then closes the slots.
+    pub(crate) fn in_text(text: &str) -> Self {
+        let plain = pasted::plain(text);
+        let last = plain
+            .rsplit("Performing Cluster Check")
+            .next()
+            .unwrap_or_default();
+        let words = last.split_whitespace().collect::<Vec<_>>().join(" ");
+        let is_fixed = words
+            .split_once("Fixing open slot")
+            .is_some_and(|(_, rest)| !rest.contains("ERR"));
+        let warnings = words.split("[WARNING] Node ").skip(1);
+        Self {
+            open: if is_fixed {
+                Vec::new()
+            } else {
+                warnings.filter_map(OpenSlots::parse).collect()
+            },
+            has_disagreement: words.contains("[ERR] Nodes don't agree")
+                || words.contains("[WARNING] Slot "),
+        }
+    }
+
+    pub(crate) fn open_on(&self, node: &SavedNode) -> impl Iterator<Item = &OpenSlots> {
+        let address = node_line::shown(node);
+        self.open.iter().filter(move |open| open.address == address)
+    }
+}
+
+impl OpenSlots {
+    /// `10.0.0.1:6379 has slots in migrating state 7,8.` Older versions put the slots in brackets.
+    fn parse(warning: &str) -> Option<Self> {
+        let (address, rest) = warning.split_once(" has slots in ")?;
+        let (direction, rest) = rest.split_once(" state ")?;
+        let numbers = rest.split('.').next()?.split([',', '(', ')', ' ']);
+        let slots = numbers
+            .filter(|word| !word.is_empty())
+            .map_while(|word| word.parse::<Slot>().ok());
+        Some(Self {
+            address: address.replace("localhost:", "127.0.0.1:"),
+            is_importing: direction == "importing",
+            slots: slots
+                .filter(|slot| usize::from(*slot) < SLOT_COUNT)
+                .collect(),
+        })
+    }
+}

@@ -1,0 +1,67 @@
+//! Fills the [`State`] from a drill with its damage. A value that runs only assume is unknown there.
+
+use redrill_sim::judge::cluster_state::{
+    Files, Link, Member, Missing, Process, Settings, State, Storage,
+};
+
+use super::Layout;
+use crate::drill::Condition;
+
+impl Layout {
+    pub(crate) fn state(&self) -> &State {
+        self.state.get_or_init(|| {
+            let mut state = State::at_start(&self.scenario);
+            for (node, member) in state.members.iter_mut().enumerate() {
+                self.remove_assumptions(node, member);
+                self.add_trouble(node, member);
+            }
+            state
+        })
+    }
+
+    fn remove_assumptions(&self, node: usize, member: &mut Member) {
+        let config = self.scenario.config_of(node);
+        let running = |name| config.get(name).filter(|_| self.is_certain(node, name));
+        let mut differences = self.next_start.differences.iter();
+        let changed = differences
+            .find(|change| change.directive == "appendonly" && change.nodes.contains(&node));
+        let next = changed
+            .map(|change| change.next.clone())
+            .or_else(|| running("appendonly"));
+        let next = next.filter(|_| !self.has_unknown("next-start.appendonly"));
+        let files = match member.storage.files {
+            Ok(Files::Last) if self.may_lose_files() => Err(Missing::Files),
+            files => files,
+        };
+        member.settings = Settings::read(running);
+        member.storage = Storage::read(files, running, next);
+        if self.has_unknown("cluster.replicas-have-data") {
+            member.link = Err(Missing::Link);
+        }
+    }
+
+    fn may_lose_files(&self) -> bool {
+        let volumes = self
+            .unknowns
+            .iter()
+            .filter(|unknown| unknown.fact.key == "supervisor.volume");
+        let mut values = volumes.flat_map(|unknown| &unknown.values);
+        self.has_unknown("next-start.files")
+            || values.any(|value| value == "pod" || value == "none")
+    }
+
+    fn add_trouble(&self, node: usize, member: &mut Member) {
+        let trouble = &self.troubles[node];
+        member.seen.is_replaceable = trouble.lacks_votes.then_some(false);
+        match trouble.condition {
+            None => {}
+            Some(Condition::Stuck) => member.seen.stands = Some(false),
+            Some(Condition::OutOfSync | Condition::Empty | Condition::NoMasterauth) => {
+                member.link = Ok(Link::Never)
+            }
+            Some(Condition::Down | Condition::Gone | Condition::Replaced) => {
+                member.process = Ok(Process::Down)
+            }
+        }
+    }
+}
