@@ -1,4 +1,4 @@
-//! In `sim`, `reports` and `scenarios`, each folder uses only those before it.
+//! In `sim`, `reports`, `scenarios` and `incident`, each folder uses only those before it.
 //!
 //! A path must name its folder: `crate::log::trace`. The short paths of `lib.rs`, such as `crate::trace`, are for
 //! users' programs, and would hide which folder is used. Tests may use all folders, because many run a whole drill.
@@ -12,16 +12,37 @@ const SIM: &str = "scenario log machine client judge director worlds";
 
 const REPORTS: &str = "text diagnostics statistics history results drawing experiments views";
 
-const SCENARIOS: &str = "drill run steer advice builder experiments hunt import";
+const SCENARIOS: &str = "drill run steer layout import::read import::facts import::write diagnosis \
+    advice::change advice::rules advice::trial advice::script advice::repair advice::rehearsal advice::runbook \
+    builder experiments hunt";
+
+const INCIDENT: &str = "incident::read incident::timeline incident::wording incident::rules incident::answer incident::drill";
+
+/// A diagnosis and the rules of advice simulate nothing, and only a drill that is to run is parsed.
+const NEVER: [(&str, &str); 4] = [
+    ("import::read", "layout"),
+    ("import::facts", "layout"),
+    ("diagnosis", "run"),
+    ("advice::rules", "run"),
+];
 
 /// The views of released types belong to all layers.
 const RELEASED: &str = "released";
 
 /// The source of a crate, its layers, and the files beside them.
-const CRATES: [(&str, &str, &str); 3] = [
+const CRATES: [(&str, &str, &str); 4] = [
     ("sim/src", SIM, "lib released"),
     ("reports/src", REPORTS, "damaged_logs lib released sample"),
-    ("scenarios/src", SCENARIOS, "lib old_names"),
+    (
+        "scenarios/src",
+        SCENARIOS,
+        "lib old_names released import::tests import::paste_tests",
+    ),
+    (
+        "scenarios/tools/src",
+        INCIDENT,
+        "lib findings verify incident::truth",
+    ),
 ];
 
 /// The code of a file before its tests, without comments.
@@ -39,8 +60,8 @@ fn forbidden<'a>(code: &'a str, allowed: &[&str], depth: usize) -> Vec<&'a str> 
         let text = statement.replace("(crate)", "").replace("(super)", "");
         let mut paths = text.split("crate::").skip(1);
         let is_earlier = |path: &str| {
-            let mut words = path.split(|it: char| !it.is_alphanumeric() && it != '_');
-            words.next().is_some_and(|first| allowed.contains(&first))
+            let mut rests = allowed.iter().filter_map(|layer| path.strip_prefix(layer));
+            rests.any(|rest| !rest.starts_with(|next: char| next.is_alphanumeric() || next == '_'))
         };
         let reaches_root = text
             .replace(['{', ' ', '\n'], "")
@@ -58,7 +79,7 @@ fn forbidden<'a>(code: &'a str, allowed: &[&str], depth: usize) -> Vec<&'a str> 
 
 /// The files of a module and its children, except those of tests, each with its depth and code.
 fn modules(folder: &Path, name: &str, depth: usize) -> Vec<(PathBuf, usize, String)> {
-    let own = folder.join(name);
+    let own = folder.join(name.replace("::", "/"));
     let file = Some(own.join("mod.rs"))
         .filter(|it| it.exists())
         .unwrap_or(own.with_extension("rs"));
@@ -79,7 +100,8 @@ fn each_folder_uses_only_those_before_it() {
     for (source, layers, _) in CRATES {
         let layers = Vec::from_iter(layers.split(' '));
         for (layer, name) in layers.iter().enumerate() {
-            let allowed = [&layers[..=layer], &[RELEASED]].concat();
+            let mut allowed = [&layers[..=layer], &[RELEASED]].concat();
+            allowed.retain(|earlier| !NEVER.contains(&(name, earlier)));
             for (file, depth, code) in modules(&root().join(source), name, 1) {
                 let statements = forbidden(&code, &allowed, depth);
                 found.extend(
@@ -97,16 +119,26 @@ fn each_folder_uses_only_those_before_it() {
     );
 }
 
+/// `parent` is the path of the folder as a module, such as `import::`.
+fn assert_listed(folder: &Path, parent: &str, listed: &[&str]) {
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        let stem = path.file_stem().unwrap().to_str().unwrap();
+        let name = format!("{parent}{stem}");
+        let as_parent = format!("{name}::");
+        if listed.iter().any(|layer| layer.starts_with(&as_parent)) {
+            assert_listed(&path, &as_parent, listed);
+        } else if !["mod", "snapshots", ".DS_Store"].contains(&stem) {
+            assert!(listed.contains(&name.as_str()), "{}", path.display());
+        }
+    }
+}
+
 #[test]
 fn all_code_is_in_a_layer() {
     for (source, layers, others) in CRATES {
-        let mut listed = Vec::from_iter(layers.split(' ').chain(others.split(' ')));
-        listed.extend(["snapshots", ".DS_Store"]);
-        for entry in fs::read_dir(root().join(source)).unwrap() {
-            let path = entry.unwrap().path();
-            let name = path.file_stem().unwrap().to_str().unwrap();
-            assert!(listed.contains(&name), "{}", path.display());
-        }
+        let listed = Vec::from_iter(layers.split(' ').chain(others.split(' ')));
+        assert_listed(&root().join(source), "", &listed);
     }
 }
 

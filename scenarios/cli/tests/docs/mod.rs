@@ -7,6 +7,7 @@ mod layers;
 mod limits;
 mod names;
 mod pages;
+mod rules;
 mod tutorials;
 
 use std::path::{Path, PathBuf};
