@@ -6,8 +6,8 @@ use redrill_node::{
     Fact, FailoverKind, FailoverObstacle, NodeId, RoleChange, SlotRange, VoteRefusal,
 };
 use redrill_sim::checkers::ClusterModel;
+use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::CrashKind;
-use redrill_sim::succession::quorum;
 use redrill_sim::trace::{ClientNumber, Event, FaultKind, NodeNumber, Record};
 
 use super::time::Changes;
@@ -36,7 +36,7 @@ pub(crate) struct Elections {
     pub(crate) migrations: Vec<Migration>,
     /// When replicas accepted a manual failover, and the step that asked for it.
     pub(crate) manual: ByNode<Option<Fault>>,
-    pub(super) quorums: Changes<Quorum>,
+    pub(super) masters: Changes<Masters>,
     /// The version of the model's connectivity in `quorums`; `None` if they need an update.
     version: Option<u64>,
 }
@@ -128,25 +128,13 @@ pub(crate) enum MasterLink {
     Refused,
 }
 
-/// The masters that can vote.
+/// The masters of one moment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Quorum {
-    /// Masters with slots.
-    pub(crate) voters: usize,
-    /// Those of them that run and are in contact with the others.
-    pub(crate) reachable: usize,
+pub(crate) struct Masters {
+    /// That of the largest side.
+    pub(crate) quorum: Quorum,
     /// Running masters without slots. They have no vote.
     pub(crate) without_slots: usize,
-}
-
-impl Quorum {
-    pub(crate) const fn needed(self) -> usize {
-        quorum(self.voters)
-    }
-
-    pub(crate) const fn is_there(self) -> bool {
-        self.reachable >= self.needed()
-    }
 }
 
 impl Elections {
@@ -270,16 +258,16 @@ impl Elections {
     pub(super) fn update_quorum(&mut self, model: &ClusterModel<'_>) {
         let version = model.connectivity.version();
         if self.version.replace(version) != Some(version) {
-            self.quorums.set(model.now_us(), quorum_now(model));
+            self.masters.set(model.now_us(), masters_now(model));
         }
     }
 
     /// The masters that were left, if they were no quorum for most of a span.
-    pub(crate) fn missing_quorum(&self, span: Span) -> Option<Quorum> {
+    pub(crate) fn missing_quorum(&self, span: Span) -> Option<Masters> {
         let missing = || {
-            self.quorums
+            self.masters
                 .during(span)
-                .filter(|(_, quorum)| !quorum.is_there())
+                .filter(|(_, masters)| !masters.quorum.is_met())
         };
         let total_us: u64 = missing().map(|(part, _)| part.length_us()).sum();
         let (_, longest) = missing().max_by_key(|(part, _)| part.length_us())?;
@@ -287,7 +275,7 @@ impl Elections {
     }
 }
 
-fn quorum_now(model: &ClusterModel<'_>) -> Quorum {
+fn masters_now(model: &ClusterModel<'_>) -> Masters {
     let newest = model
         .running()
         .max_by_key(|(_, now)| (now.view.voters(), now.config_epoch));
@@ -309,9 +297,11 @@ fn quorum_now(model: &ClusterModel<'_>) -> Quorum {
     let without_slots = model.running().filter(|(node, now)| {
         now.replica_of.is_none() && !now.view.slots.owns_any(*node) && !voters.contains(node)
     });
-    Quorum {
-        voters: voters.len(),
-        reachable,
+    Masters {
+        quorum: Quorum {
+            voters: voters.len(),
+            reachable,
+        },
         without_slots: without_slots.count(),
     }
 }

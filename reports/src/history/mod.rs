@@ -24,7 +24,7 @@ use redrill_sim::trace::{NodeNumber, Trace};
 
 pub(crate) use announcements::Announcements;
 pub(crate) use clients::{Clients, Window};
-pub(crate) use elections::{Election, Elections, MasterLink, Quorum};
+pub(crate) use elections::{Election, Elections, MasterLink, Masters};
 pub(crate) use failovers::Failover;
 pub(crate) use faults::Fault;
 pub(crate) use nodes::{Absence, Nodes};

@@ -6,17 +6,18 @@
 
 use std::collections::BTreeSet;
 
-use redrill_sim::succession::Settings;
+use redrill_sim::judge::cluster_state::Quorum;
+use redrill_sim::succession::{Link, Refusal, Settings};
 use redrill_sim::trace::{Evidence, NodeNumber};
 
-use super::{Absence, Election, Failover, History, MasterLink, NOTABLE_US, Quorum, Span};
+use super::{Absence, Election, Failover, History, MasterLink, Masters, NOTABLE_US, Span};
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Obstacle {
     NoReplica,
     /// The last replica had moved to this master.
     Migrated(NodeNumber, NodeNumber),
-    NoQuorum(Quorum),
+    NoQuorum(Masters),
     ReplicasAbsent,
     /// These nodes had removed the master from their tables.
     Forgotten(Vec<NodeNumber>),
@@ -41,6 +42,8 @@ pub(crate) enum Unfit {
     NeverConnected(Settings),
     OldData {
         age_us: u64,
+        /// `None` if these settings allow any age.
+        allowed_us: Option<u64>,
         settings: Settings,
     },
     /// It had asked for votes this long before the master failed.
@@ -68,8 +71,8 @@ impl History<'_> {
             let moved = moved.and_then(|moved| Some(Obstacle::Migrated(moved.replica, moved.to?)));
             return moved.or(Some(Obstacle::NoReplica));
         }
-        if let Some(quorum) = log.missing_quorum(span) {
-            return Some(Obstacle::NoQuorum(quorum));
+        if let Some(masters) = log.missing_quorum(span) {
+            return Some(Obstacle::NoQuorum(masters));
         }
         let replicas = absence.replicas.iter().copied();
         if replicas
@@ -128,8 +131,8 @@ impl History<'_> {
         let asked_us = self.elections.challenges.first_us(master, span)?;
         let mut voters = self.forgetful(master, Span::new(span.from_us, asked_us))?;
         voters.retain(|node| self.slots.count_of(*node, asked_us) > 0);
-        let quorum = self.elections.quorums.at(span.from_us);
-        (!voters.is_empty() && quorum.reachable < quorum.needed() + voters.len()).then_some(voters)
+        let quorum = self.elections.masters.at(span.from_us).quorum;
+        (!voters.is_empty() && !quorum.without(voters.len()).is_met()).then_some(voters)
     }
 
     fn slow_voters(&self, master: NodeNumber, span: Span) -> Option<Obstacle> {
@@ -142,8 +145,8 @@ impl History<'_> {
             .map(|(number, node)| (number, node.settings.at(failed_us).node_timeout_us))
             .filter(|(_, timeout_us)| *timeout_us > usual_us)
             .unzip();
-        let quorum = self.elections.quorums.at(failed_us);
-        let is_needed = quorum.reachable < quorum.needed() + slow.len();
+        let quorum = self.elections.masters.at(failed_us).quorum;
+        let is_needed = !quorum.without(slow.len()).is_met();
         let timeout_us = timeouts.into_iter().min().filter(|_| is_needed)?;
         Some(Obstacle::SlowVoters(quorum, slow, timeout_us))
     }
@@ -154,7 +157,7 @@ impl History<'_> {
             .get(replica)?
             .settings
             .at(span.from_us.midpoint(span.to_us));
-        if !settings.may_stand {
+        if settings.refusal(Link::Up, span.to_us) == Some(Refusal::NotAllowed) {
             return Some(Unfit::NoFailover);
         }
         self.loading(replica, span)
@@ -198,10 +201,14 @@ impl History<'_> {
         .map(last);
         if last(MasterLink::Synced) > emptied.into_iter().max()? {
             let age_us = refused_us? - links[last(MasterLink::Lost)?].0;
-            return Some(Unfit::OldData { age_us, settings });
+            return Some(Unfit::OldData {
+                age_us,
+                allowed_us: longest_disconnect_us(settings),
+                settings,
+            });
         }
         // Servers log this refusal only after a while.
-        let must_refuse = settings.oldest_data_us().is_some()
+        let must_refuse = settings.refusal(Link::Never, span.to_us).is_some()
             && self.trace.header.has(Evidence::Drill)
             && log.requests.during(replica, span).is_empty();
         let is_syncing = last(MasterLink::SyncStarted) > last(MasterLink::Started);
@@ -234,4 +241,15 @@ impl History<'_> {
             retry_us,
         })
     }
+}
+
+/// The rule does not count all of the time without a link. Its answer for the oldest possible data shows how much it
+/// leaves out.
+fn longest_disconnect_us(settings: Settings) -> Option<u64> {
+    let Refusal::DataTooOld { age_us, limit_us } = settings.refusal(Link::LostAt(0), u64::MAX)?
+    else {
+        return None;
+    };
+    let not_counted_us = u64::MAX - age_us;
+    Some(limit_us + not_counted_us)
 }

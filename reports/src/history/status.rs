@@ -2,7 +2,7 @@
 
 use redrill_node::StateReason;
 use redrill_sim::checkers::ClusterModel;
-use redrill_sim::succession::quorum;
+use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::trace::{ClientNumber, Evidence, FaultKind, NodeNumber, PauseKind};
 
 use super::nodes::replicas;
@@ -187,6 +187,5 @@ fn lacks_quorum(
     let voters = model
         .node(node)
         .map_or_else(Vec::new, |now| now.view.voting_masters());
-    let left = voters.iter().filter(|voter| !is_lost(**voter));
-    !voters.is_empty() && left.count() < quorum(voters.len())
+    !voters.is_empty() && !Quorum::among(voters, |voter| !is_lost(voter)).is_met()
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use redrill_node::{
     Engine, Fact, FailoverKind, NodeId, RoleChange, SlotChange, SlotRange, StateReason,
 };
+use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::{CrashKind, StallKind};
 use redrill_sim::trace::{
     ClientInfo, Event, FaultKind, FaultTargets, Header, NodeInfo, Operation, Outcome, PauseKind,
@@ -228,7 +229,7 @@ impl Run {
 
     fn promote(&mut self, at_ms: f64, replica: u16, failed: u16) {
         let (master, epoch) = (id(failed), 100 + u64::from(failed));
-        let needed = self.masters / 2 + 1;
+        let needed = Quorum::of(self.masters.into()).needed() as u16;
         let started = Fact::ElectionStarted {
             epoch,
             master,

@@ -9,6 +9,7 @@ use super::status::Peer;
 use super::unhealthy::NodeNames;
 use super::{Director, Sender, node_infos};
 use crate::director::world::World;
+use crate::judge::cluster_state::Quorum;
 use crate::judge::dead_ends::needs_operator;
 use crate::judge::exam::{Examined, Limits, Task};
 use crate::log::state::ClusterState;
@@ -231,7 +232,7 @@ impl Director<'_> {
             let heirs = members.iter().filter(|it| it.master == Some(master.id));
             heirs.map(|it| it.node).collect()
         };
-        let is_replaced = voters.len() >= 3 && exam.limits.leave_time();
+        let is_replaced = Quorum::of(voters.len()).allows_failovers() && exam.limits.leave_time();
         // A replica that has just migrated to this master may still wait for its data.
         let has_heir = |master: &Member| members.iter().any(|it| it.follows(master));
         let masters = voters.iter().filter(|it| is_replaced && has_heir(it));

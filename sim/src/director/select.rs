@@ -7,6 +7,7 @@ use redrill_node::{NodeId, Slot, SlotSet};
 
 use super::status::Peer;
 use super::world::World;
+use crate::judge::cluster_state::Quorum;
 use crate::log::trace::{ClientNumber, FaultTargets, NodeNumber};
 use crate::machine::rng::{Stream, draw};
 use crate::scenario::{Scenario, Selector};
@@ -348,7 +349,7 @@ fn hosts_with(scenario: &Scenario, fits: impl Fn(&str, usize) -> bool) -> Select
 /// Fewer than half of the masters, and the same share of the replicas.
 fn minority(roles: &Roles, choices: &mut Stream) -> Vec<NodeNumber> {
     let mut masters = roles.masters();
-    let most = masters.len().saturating_sub(1) / 2;
+    let most = Quorum::of(masters.len()).spare();
     if most == 0 {
         return Vec::new();
     }

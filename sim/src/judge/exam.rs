@@ -6,7 +6,7 @@
 
 use redrill_node::Quirk;
 
-use crate::judge::succession::Settings;
+use crate::judge::succession::{Link, Settings};
 pub use crate::log::exam::{Examined, Task};
 use crate::scenario::{Scenario, StepAction};
 
@@ -142,10 +142,9 @@ impl Limits {
     #[must_use]
     pub fn leave_time(&self) -> bool {
         let needed_us = 2 * self.settings.node_timeout_us + self.get(Task::Election);
-        self.settings.may_stand
-            && self
-                .settings
-                .oldest_data_us()
-                .is_none_or(|oldest_us| oldest_us > needed_us)
+        let just_after_us = self.settings.node_timeout_us + needed_us + 1;
+        self.settings
+            .refusal(Link::LostAt(0), just_after_us)
+            .is_none()
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use redrill_node::{Fact, SlotSet};
 use redrill_sim::contact::{BusContact, Pair};
+use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeInfo, NodeNumber, PauseKind, ProcessChange, Trace};
 
@@ -271,8 +272,7 @@ fn isolated_nodes(cuts: &BTreeSet<Pair>, nodes: &[Builder], at_us: u64) -> Vec<O
     let isolated: Vec<bool> = severed
         .iter()
         .map(|lost| {
-            let reachable = masters.difference(lost).count();
-            !lost.is_empty() && reachable * 2 <= masters.len()
+            !lost.is_empty() && !Quorum::among(&masters, |master| !lost.contains(master)).is_met()
         })
         .collect();
     severed

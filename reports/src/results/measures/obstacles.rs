@@ -4,7 +4,7 @@ use redrill_node::VoteRefusal;
 use redrill_sim::checkers::ClusterModel;
 
 use super::stories::time;
-use crate::history::{Election, Obstacle, Quorum, Unfit};
+use crate::history::{Election, Masters, Obstacle, Unfit};
 use crate::text::counted;
 
 /// A clause that can follow "because".
@@ -15,7 +15,7 @@ pub(super) fn words(obstacle: &Obstacle, master: &str, model: &ClusterModel<'_>)
             let [replica, to] = [*replica, *to].map(|node| model.name(node));
             format!("{replica} had migrated to {to}, and {master} had no other replica")
         }
-        Obstacle::NoQuorum(quorum) => majority_words(*quorum),
+        Obstacle::NoQuorum(masters) => majority_words(*masters),
         Obstacle::ReplicasAbsent => "the replicas were down or cut off too".to_owned(),
         Obstacle::Forgotten(nodes) => format!(
             "{} had forgotten {master} (CLUSTER FORGET)",
@@ -55,11 +55,12 @@ fn unfit_words(unfit: &Unfit, master: &str, model: &ClusterModel<'_>) -> String 
              cluster-replica-validity-factor {} forbids a failover with data of unknown age",
             settings.validity_factor
         ),
-        Unfit::OldData { age_us, settings } => {
-            // Upstream subtracts one node-timeout from the age before it compares it.
-            let limit = settings
-                .oldest_data_us()
-                .map(|us| time(us + settings.node_timeout_us));
+        Unfit::OldData {
+            age_us,
+            allowed_us,
+            settings,
+        } => {
+            let limit = allowed_us.map(time);
             format!(
                 "had been disconnected from {master} for {}; cluster-replica-validity-factor {} \
                  allows {}",
@@ -100,7 +101,8 @@ fn answers(election: &Election, model: &ClusterModel<'_>) -> String {
     text
 }
 
-pub(super) fn majority_words(quorum: Quorum) -> String {
+pub(super) fn majority_words(masters: Masters) -> String {
+    let quorum = masters.quorum;
     if quorum.voters == 0 {
         return "no master was left".to_owned();
     }
@@ -117,8 +119,8 @@ pub(super) fn majority_words(quorum: Quorum) -> String {
         "{needed} of the {} with slots must agree, and {left} left",
         counted(quorum.voters as u64, "master")
     );
-    if quorum.without_slots > 0 {
-        let (empty, verb) = (quorum.without_slots as u64, "without slots cannot vote");
+    if masters.without_slots > 0 {
+        let (empty, verb) = (masters.without_slots as u64, "without slots cannot vote");
         text += &format!(" ({} {verb})", counted(empty, "master"));
     }
     text

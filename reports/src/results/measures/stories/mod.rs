@@ -367,7 +367,7 @@ impl Group<'_> {
             Cause::Unreachable => "could not be reached",
             Cause::CutOff => "was cut off from the other masters",
             Cause::NoQuorum => match self.history.elections.missing_quorum(stretch.span) {
-                Some(quorum) => &format!("was healthy, but {}", obstacles::majority_words(quorum)),
+                Some(left) => &format!("was healthy, but {}", obstacles::majority_words(left)),
                 None => "ran, but had no contact with a majority of the masters",
             },
             Cause::NoCoverage => {
