@@ -158,11 +158,6 @@ impl Network {
         }
     }
 
-    #[must_use]
-    pub fn host_count(&self) -> usize {
-        self.zones.len()
-    }
-
     /// Whether segments wait until earlier ones are sent. Without a bandwidth, the time of arrival
     /// does not depend on the size of a segment.
     #[must_use]
