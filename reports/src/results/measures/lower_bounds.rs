@@ -171,7 +171,5 @@ fn of_clients(measure: AnyMeasure, trace: &Trace, findings: &Findings) -> Option
 }
 
 fn expiry_hides_versions(header: &Header) -> bool {
-    header.servers.is_some()
-        && !header.has(Evidence::DataVersions)
-        && header.clients.iter().any(|client| client.keys_expire)
+    !header.has(Evidence::DataVersions) && header.clients.iter().any(|client| client.keys_expire)
 }
