@@ -11,6 +11,7 @@
 //! This folder is no layer: it may use all others, and all may use it.
 
 mod action;
+pub(crate) mod any_outcome;
 mod check;
 mod event;
 mod measure;

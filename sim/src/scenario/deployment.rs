@@ -17,8 +17,8 @@ pub struct Deployment {
     pub budgets: Vec<Budget>,
     /// What a node loses each time that a fault ends its process: `files` and `address` of `[next-start]`.
     pub next_start: NodeChange,
-    /// No part of a deployment; [`super::any_outcome`] says why it is here.
-    pub(super) any_outcome: BTreeSet<super::any_outcome::StepId>,
+    /// No part of a deployment; [`crate::released::any_outcome`] says why it is here.
+    pub(crate) any_outcome: BTreeSet<crate::released::any_outcome::StepId>,
     /// No part of a deployment either: the limits that [`super::Scenario::expectations`] cannot name.
     pub(crate) later_limits: Vec<Expectation<AnyMeasure>>,
 }

@@ -6,7 +6,6 @@
 mod action;
 #[doc(hidden)]
 pub mod addressing;
-mod any_outcome;
 #[doc(hidden)]
 pub mod command_table;
 #[doc(hidden)]

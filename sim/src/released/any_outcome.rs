@@ -3,13 +3,13 @@
 //! [`Step`], [`StepExpectation`] and [`Scenario`] are released types, which must not grow. So such steps are listed in a
 //! hidden part of the scenario, and the event log lists them once for each outcome that they accept.
 //!
-//! [`Step`]: super::Step
+//! [`Step`]: crate::scenario::Step
 
-use super::{Scenario, StepExpectation};
+use crate::scenario::{Scenario, StepExpectation};
 
 /// Unlike an index, this stays the same when redrill adds steps of its own.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct StepId {
+pub(crate) struct StepId {
     line: usize,
     /// The steps of an `each` share a line.
     earlier_on_line: usize,
@@ -40,7 +40,7 @@ impl Scenario {
     }
 
     /// Empty for a step without `expect`.
-    pub(super) fn accepted_outcomes(&self, step: usize) -> &[StepExpectation] {
+    pub(crate) fn accepted_outcomes(&self, step: usize) -> &[StepExpectation] {
         match &self.steps[step].expectation {
             None if self.accepts_any_outcome(step) => {
                 &[StepExpectation::Failover, StepExpectation::NoFailover]
