@@ -9,7 +9,7 @@ use crate::scenario::{Scenario, StepExpectation};
 
 /// Unlike an index, this stays the same when redrill adds steps of its own.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct StepId {
+pub(super) struct StepId {
     line: usize,
     /// The steps of an `each` share a line.
     earlier_on_line: usize,
@@ -28,14 +28,14 @@ impl Scenario {
     #[doc(hidden)]
     pub fn accept_any_outcome(&mut self, step: usize) {
         let id = self.step_id(step);
-        self.deployment.any_outcome.insert(id);
+        self.deployment.annex.any_outcome.insert(id);
     }
 
     /// Whether the step with this index has `expect = "any"`.
     #[doc(hidden)]
     #[must_use]
     pub fn accepts_any_outcome(&self, step: usize) -> bool {
-        let listed = &self.deployment.any_outcome;
+        let listed = &self.deployment.annex.any_outcome;
         !listed.is_empty() && listed.contains(&self.step_id(step))
     }
 

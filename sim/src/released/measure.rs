@@ -80,28 +80,33 @@ impl Scenario {
     #[must_use]
     pub fn all_expectations(&self) -> Vec<Expectation<AnyMeasure>> {
         let released = self.expectations.iter().map(Expectation::open);
-        let later = self.deployment.later_limits.iter().cloned();
+        let later = self.deployment.annex.later_limits.iter().cloned();
         released.chain(later).collect()
     }
 
     /// Replaces all limits.
     pub fn set_expectations(&mut self, limits: &[Expectation<AnyMeasure>]) {
         self.expectations.clear();
-        self.deployment.later_limits.clear();
+        self.deployment.annex.later_limits.clear();
         for limit in limits {
             match limit.measure.released() {
                 Some(measure) => self.expectations.push(limit.about(measure)),
-                None => self.deployment.later_limits.push(limit.clone()),
+                None => self.deployment.annex.later_limits.push(limit.clone()),
             }
         }
     }
 
     /// Puts the limits that the header of a log cannot name before its first record.
     pub(crate) fn add_later_limits(&self, records: &mut Vec<Record>) {
-        let limits = self.deployment.later_limits.iter().map(|limit| Record {
-            at_us: 0,
-            event: HiddenEvent::Limit(limit.clone()).into(),
-        });
+        let limits = self
+            .deployment
+            .annex
+            .later_limits
+            .iter()
+            .map(|limit| Record {
+                at_us: 0,
+                event: HiddenEvent::Limit(limit.clone()).into(),
+            });
         records.splice(..0, limits);
     }
 }

@@ -11,12 +11,14 @@
 //! This folder is no layer: it may use all others, and all may use it.
 
 mod action;
-pub(crate) mod any_outcome;
+mod any_outcome;
 mod check;
 mod event;
 mod measure;
 mod names;
+mod scenario;
 
 pub use action::StepAction;
 pub use check::{Check, FindingsAnnex};
 pub use measure::Measure;
+pub(crate) use scenario::ScenarioAnnex;

@@ -2,9 +2,10 @@
 //!
 //! Kubernetes and systemd differ in their defaults, and in that a pod can be replaced. So one type describes both.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::{AnyMeasure, CrashKind, Expectation, NodeChange, StepAction};
+use super::{CrashKind, NodeChange, StepAction};
+use crate::released::ScenarioAnnex;
 
 const SECOND_US: u64 = 1_000_000;
 
@@ -17,10 +18,8 @@ pub struct Deployment {
     pub budgets: Vec<Budget>,
     /// What a node loses each time that a fault ends its process: `files` and `address` of `[next-start]`.
     pub next_start: NodeChange,
-    /// No part of a deployment; [`crate::released::any_outcome`] says why it is here.
-    pub(crate) any_outcome: BTreeSet<crate::released::any_outcome::StepId>,
-    /// No part of a deployment either: the limits that [`super::Scenario::expectations`] cannot name.
-    pub(crate) later_limits: Vec<Expectation<AnyMeasure>>,
+    /// No part of a deployment. Only `released` can look into it.
+    pub(crate) annex: ScenarioAnnex,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,0 +1,16 @@
+//! What a drill says, and the released [`Scenario`] has no field for. Its hidden field `deployment` carries that.
+//!
+//! [`Scenario`]: crate::scenario::Scenario
+
+use std::collections::BTreeSet;
+
+use super::any_outcome::StepId;
+use crate::scenario::{AnyMeasure, Expectation};
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(crate) struct ScenarioAnnex {
+    /// The steps with `expect = "any"`.
+    pub(super) any_outcome: BTreeSet<StepId>,
+    /// The limits that `Scenario::expectations` cannot name.
+    pub(super) later_limits: Vec<Expectation<AnyMeasure>>,
+}
