@@ -7,7 +7,7 @@ use redrill_node::{
 use super::formation::Command;
 use super::status::Peer;
 use super::unhealthy::NodeNames;
-use super::{Director, Sender, node_infos};
+use super::{Director, OpenStep, Sender, node_infos};
 use crate::director::world::World;
 use crate::judge::cluster_state::Quorum;
 use crate::judge::dead_ends::needs_operator;
@@ -15,10 +15,10 @@ use crate::judge::exam::{Examined, Limits, Task};
 use crate::log::state::ClusterState;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::machine::rng::Purpose;
+use crate::scenario::CrashKind;
 use crate::scenario::commands::is_harmless;
 use crate::scenario::effects::{Effect, Slots};
 use crate::scenario::words::list;
-use crate::scenario::{CrashKind, Step};
 
 /// The source of the one crash in an exam.
 const SOURCE: FaultSource = FaultSource::Weather(u32::MAX);
@@ -90,7 +90,7 @@ impl Director<'_> {
         let is_known = |line: &str| {
             is_harmless(line) || matches!(Effect::of(line), Effect::Writes(Slots::Named(_)))
         };
-        let is_foreign = |step: &Step| !step.action.commands().all(is_known);
+        let is_foreign = |step: &OpenStep| !step.action.commands().into_iter().all(is_known);
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)

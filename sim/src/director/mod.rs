@@ -15,6 +15,7 @@ mod formation;
 mod health;
 mod node_infos;
 pub(crate) mod old_names;
+mod open_step;
 pub mod plan;
 mod processes;
 mod programs;
@@ -55,6 +56,7 @@ use exam::Exam;
 use formation::ClusterCreation;
 pub(crate) use formation::{Command, TIMEOUT_US};
 pub(crate) use node_infos::node_infos;
+use open_step::OpenStep;
 use sequence::Prelude;
 use stage::Reply;
 pub(crate) use stage::{Begun, Ending, Stage};
@@ -92,7 +94,7 @@ pub struct Director<'a> {
     hosts: Hosts,
     recorder: Rc<RefCell<Recorder>>,
     /// By number: the steps of the scenario, and those that were added while it ran.
-    steps: BTreeMap<u16, Step>,
+    steps: BTreeMap<u16, OpenStep>,
     steering: steering::Steering,
     phase: Phase,
     /// When the current phase ends at the latest.
@@ -214,7 +216,9 @@ impl<'a> Director<'a> {
             plan,
             hosts,
             recorder,
-            steps: (0..).zip(scenario.steps.iter().cloned()).collect(),
+            steps: (0..)
+                .zip(scenario.steps.iter().cloned().map(OpenStep::from))
+                .collect(),
             steering: steering::Steering::of(scenario),
             phase: Phase::Form,
             phase_until_us: form_within_us,

@@ -6,7 +6,9 @@
 use redrill_node::SlotRange;
 
 use crate::scenario::hosts::Port;
-use crate::scenario::{AnyAction, CrashKind, Latency, NodeChange, Selector, StallKind, faults};
+use crate::scenario::{
+    ActionName, AnyAction, CrashKind, Latency, NodeChange, Selector, StallKind, faults,
+};
 
 macro_rules! define_view {
     (released: $($file:ident::$name:ident { $($field:ident: $type:ty),* })*; later: $($later:tt)*) => {
@@ -26,6 +28,15 @@ macro_rules! define_view {
                 self.carried().unwrap_or_else(|| match self.clone() {
                     $(Self::$name { $($field),* } => AnyAction::$name { $($field),* },)*
                 })
+            }
+
+            /// Whether it is work that comes to an end, and no fault that lasts. [`crate::scenario::Trigger::Then`] counts
+            /// from the end of a task, and from the start of a fault. It is false for an action that is newer than release 0.5.
+            #[must_use]
+            pub const fn is_task(&self) -> bool {
+                match self {
+                    $(Self::$name { .. } => ActionName::$name.is_task(),)*
+                }
             }
         }
 
@@ -76,14 +87,33 @@ mod tests {
     use super::*;
     use crate::WorldKind;
     use crate::scenario::samples::kill_master;
+    use crate::scenario::{Scenario, Step, Trigger};
 
     #[test]
     fn a_carried_action_runs_like_the_released_one() {
-        let released = kill_master();
+        assert_same_run_if_carried(kill_master());
+    }
+
+    #[test]
+    fn the_next_step_waits_for_a_carried_task() {
+        let mut drill = kill_master();
+        let crash = drill.steps[0].clone();
+        let wait = Step {
+            action: StepAction::Wait {},
+            lasts_us: None,
+            expectation: None,
+            ..crash.clone()
+        };
+        let trigger = Trigger::Then { delay_us: 0 };
+        drill.steps = vec![wait, Step { trigger, ..crash }];
+        assert_same_run_if_carried(drill);
+    }
+
+    fn assert_same_run_if_carried(released: Scenario) {
         let mut carried = released.clone();
         for step in &mut carried.steps {
             step.action = StepAction::carrying(&step.action.open());
-            assert_eq!(step.action.commands().count(), 0);
+            assert_eq!(step.action.session(), None);
         }
         assert_ne!(released.steps, carried.steps);
         let [released, carried] =

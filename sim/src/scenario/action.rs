@@ -51,9 +51,76 @@ macro_rules! define_actions {
         pub enum AnyAction {
             $($($name { $($field: $type),* },)*)*
         }
+
+        /// An action without its fields. The `const` methods of [`StepAction`] cannot open it, but can share a rule by this.
+        #[derive(Clone, Copy)]
+        pub(crate) enum ActionName {
+            $($($name,)*)*
+        }
+
+        impl AnyAction {
+            const fn name(&self) -> ActionName {
+                match self {
+                    $($(Self::$name { .. } => ActionName::$name,)*)*
+                }
+            }
+        }
     };
 }
 faults!(define_actions);
+
+impl ActionName {
+    pub(crate) const fn is_task(self) -> bool {
+        match self {
+            Self::Restart
+            | Self::Resync
+            | Self::Run
+            | Self::Poll
+            | Self::Wait
+            | Self::Preload
+            | Self::MoveSlots
+            | Self::DeletePod
+            | Self::Drain
+            | Self::RollingUpdate
+            | Self::ScaleDown => true,
+            Self::Partition
+            | Self::Isolate
+            | Self::Block
+            | Self::Degrade
+            | Self::Mtu
+            | Self::Stall
+            | Self::Overload
+            | Self::Crash
+            | Self::Clock
+            | Self::SlowDisk
+            | Self::FullDisk
+            | Self::HangDisk
+            | Self::Session
+            | Self::EditConfig
+            | Self::Load => false,
+        }
+    }
+}
+
+impl AnyAction {
+    /// Whether it is work that comes to an end, and no fault that lasts. [`super::Trigger::Then`] counts from the end of a
+    /// task, and from the start of a fault.
+    #[must_use]
+    pub const fn is_task(&self) -> bool {
+        self.name().is_task()
+    }
+
+    /// The lines of a `run` or a `session`.
+    pub(crate) fn commands(&self) -> Vec<&str> {
+        if let Self::Run { command, .. } = self {
+            vec![command]
+        } else if let Self::Session { commands, .. } = self {
+            super::commands::lines(commands).collect()
+        } else {
+            Vec::new()
+        }
+    }
+}
 
 impl StepAction {
     /// How nodes differ after this step, if it restarts any.
@@ -63,31 +130,6 @@ impl StepAction {
             return None;
         };
         Some(*change)
-    }
-
-    /// The lines of a `run` or a `session`.
-    pub(crate) fn commands(&self) -> impl Iterator<Item = &str> {
-        let mut one = None;
-        if let Self::Run { command, .. } = self {
-            one = Some(command.as_str());
-        }
-        let several = self.session().unwrap_or_default();
-        one.into_iter().chain(super::commands::lines(several))
-    }
-
-    /// Whether it is work that comes to an end, and no fault that lasts. [`super::Trigger::Then`] counts from the end of a
-    /// task, and from the start of a fault.
-    #[must_use]
-    pub const fn is_task(&self) -> bool {
-        self.is_waiting()
-            || self.is_about_pods()
-            || matches!(
-                self,
-                Self::Run { .. }
-                    | Self::Restart { .. }
-                    | Self::Resync { .. }
-                    | Self::MoveSlots { .. }
-            )
     }
 
     /// Whether it only waits, for a time that is unknown before the run.

@@ -44,7 +44,7 @@ pub use crate::released::{Measure, StepAction};
 use crate::scenario::weather::Weather;
 #[doc(hidden)]
 pub use action::AnyAction;
-pub(crate) use action::faults;
+pub(crate) use action::{ActionName, faults};
 pub use action::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind};
 
 #[derive(Clone, PartialEq, Debug)]

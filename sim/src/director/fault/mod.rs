@@ -69,9 +69,9 @@ macro_rules! connect_files {
             },
         },)*)*];
 
-        impl StepAction {
+        impl AnyAction {
             pub(crate) fn fault(&self) -> Box<dyn Fault> {
-                match self.open() {
+                match self.clone() {
                     $($(AnyAction::$name { $($field),* } => Box::new($file::$name { $($field),* }),)*)*
                 }
             }
@@ -171,13 +171,13 @@ impl StepAction {
     #[doc(hidden)]
     #[must_use]
     pub fn effect(&self) -> Effect {
-        self.fault().effect()
+        self.open().fault().effect()
     }
 
     /// A sentence such as `the master of slot 0 is killed`. `zones` are those of the cluster.
     #[must_use]
     pub fn words(&self, zones: &[String]) -> String {
-        self.fault().words(&Wording {
+        self.open().fault().words(&Wording {
             zones,
             ..Wording::default()
         })

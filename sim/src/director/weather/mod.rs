@@ -92,7 +92,7 @@ impl Director<'_> {
             .is_none_or(|(node, role)| stage.select(role).is_ok_and(|it| it.nodes.contains(&node)));
         if has_role
             && stage.begin(
-                &*occurrence.action.fault(),
+                &*occurrence.action.open().fault(),
                 has_length.then_some(planned.lasts_us),
             )
         {
