@@ -199,7 +199,7 @@ impl Data {
             kinds: EventKind::ALL.iter().map(|&kind| kind_data(kind)).collect(),
             events,
             strings: strings.texts,
-            moments: Moments::of(trace),
+            moments: Moments::of(model, trace),
             left_out,
         }
     }

@@ -13,6 +13,8 @@ use redrill_sim::contact::BusContact;
 use redrill_sim::trace::{Event, Header, NodeNumber, Phase, Record, Trace};
 use serde::Serialize;
 
+use crate::drawing::model::{Model, Problem};
+
 /// More nodes do not fit into the picture.
 const MOST_NODES: usize = 200;
 
@@ -37,6 +39,8 @@ pub(super) struct Moments {
     beliefs: Vec<(u64, NodeNumber, NodeNumber, Belief)>,
     states: Vec<(u64, NodeNumber, &'static str, bool, bool, u64)>,
     links: Vec<(u64, NodeNumber, NodeNumber, bool)>,
+    #[serde(rename = "cutOff")]
+    cut_off: Vec<(u64, NodeNumber, bool)>,
     elections: Vec<(u64, NodeNumber, u16)>,
     votes: Vec<(u64, NodeNumber, NodeNumber, bool)>,
 }
@@ -62,7 +66,7 @@ struct Collector {
 
 impl Moments {
     /// `None` if there is too much to draw, or if the cluster did not form.
-    pub(super) fn of(trace: &Trace) -> Option<Self> {
+    pub(super) fn of(timeline: &Model, trace: &Trace) -> Option<Self> {
         let header = &trace.header;
         if header.nodes.len() > MOST_NODES {
             return None;
@@ -93,6 +97,7 @@ impl Moments {
         let collector = collector?;
         Some(Self {
             links,
+            cut_off: cut_off(timeline),
             slots: collector.slots.into_iter().collect(),
             ..collector.moments
         })
@@ -225,6 +230,20 @@ impl Collector {
     }
 }
 
+/// When nodes begin and cease to be cut off. These are the spans of the timeline, so that the picture agrees with it.
+fn cut_off(timeline: &Model) -> Vec<(u64, NodeNumber, bool)> {
+    let mut changes = Vec::new();
+    for node in timeline.nodes() {
+        let problems = node.problems.iter();
+        for isolated in problems.filter(|during| during.problem == Problem::Isolated) {
+            changes.push((isolated.span.from_us, node.number, true));
+            changes.push((isolated.span.to_us, node.number, false));
+        }
+    }
+    changes.sort_by_key(|(at_us, ..)| *at_us);
+    changes
+}
+
 /// A replica announces the config epoch of its master.
 fn announced_epoch(model: &ClusterModel<'_>, node: &NodeModel) -> u64 {
     let master = node.replica_of.and_then(|master| model.node(master));
@@ -246,4 +265,80 @@ fn places(header: &Header) -> Vec<Place> {
         host: shows_hosts.then(|| (*host).to_owned()),
     });
     places.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use redrill_sim::checkers;
+    use redrill_sim::contact::{ContactChange, Pair};
+    use redrill_sim::network::Port;
+
+    use super::*;
+    use crate::results::measures::Measures;
+    use crate::sample::large::Incident;
+
+    const CUT_US: u64 = 20_000_000;
+    const HEALED_US: u64 = 22_000_000;
+
+    /// `sides` has the side of each node.
+    fn partition(trace: &mut Trace, sides: &[u8]) {
+        let mut pairs: Vec<Pair> = Vec::new();
+        for (from, own) in (0..).zip(sides) {
+            let others = (0..).zip(sides).filter(|(_, side)| *side != own);
+            pairs.extend(others.map(|(to, _)| (from, to)));
+        }
+        for (at_us, lost, regained) in [
+            (CUT_US, pairs.clone(), Vec::new()),
+            (HEALED_US, Vec::new(), pairs),
+        ] {
+            let port = Port::Bus;
+            let event = Event::Contact(Box::new(ContactChange {
+                port,
+                lost,
+                regained,
+            }));
+            trace.records.push(Record { at_us, event });
+        }
+        trace.records.sort_by_key(|record| record.at_us);
+    }
+
+    /// As `script/moment.js` reads it.
+    fn is_cut_off(moments: &Moments, node: NodeNumber, now_us: u64) -> bool {
+        let past = moments
+            .cut_off
+            .iter()
+            .take_while(|(at_us, ..)| *at_us <= now_us);
+        let last = past.filter(|(_, changed, _)| *changed == node).last();
+        matches!(last, Some((.., true)))
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(48))]
+
+        #[test]
+        fn the_picture_and_the_timeline_cut_off_the_sides_without_most_masters(
+            masters in 3..=6_u16,
+            sides in prop::collection::vec(prop::sample::select(&[0, 0, 0, 1, 1, 2][..]), 12),
+        ) {
+            let incident = Incident { crashes: 0, pauses: 0, ..Incident::of(2 * masters) };
+            let mut trace = incident.trace();
+            partition(&mut trace, &sides[..incident.nodes.into()]);
+            let findings = checkers::check(&trace);
+            let timeline = Model::new(&trace, &findings, &Measures::of(&trace, &findings));
+            let moments = Moments::of(&timeline, &trace).unwrap();
+            let voters = 0..masters;
+            for node in timeline.nodes() {
+                let is_near = |voter: &u16| sides[usize::from(*voter)] == sides[usize::from(node.number)];
+                let (near, far): (Vec<_>, Vec<_>) = voters.clone().partition(is_near);
+                for (at_us, expected) in [(CUT_US - 1, false), (CUT_US, near.len() <= far.len()), (HEALED_US, false)] {
+                    let is_hatched = node.problems.iter().any(|during| {
+                        during.problem == Problem::Isolated && (during.span.from_us..during.span.to_us).contains(&at_us)
+                    });
+                    let shown = [is_cut_off(&moments, node.number, at_us), is_hatched];
+                    prop_assert_eq!(shown, [expected; 2], "{} at {} us", node.name, at_us);
+                }
+            }
+        }
+    }
 }

@@ -9,11 +9,17 @@ config.cluster-node-timeout = 2000
 step = [{ at = "3s", cut = "m1", for = "10s" }]
 `;
 
-const folder = new Folder({ "drill.toml": DRILL });
+const HALVES = `duration = "20s"
+config.cluster-node-timeout = 2000
+step = [{ at = "2s", partition = [["m1", "m2", "r3"], ["m3", "r1", "r2"]], for = "15s" }]
+`;
+
+const folder = new Folder({ "drill.toml": DRILL, "halves.toml": HALVES });
 let browser;
 before(async () => {
   folder.redrill("run", "drill.toml", "--out", "one");
   folder.redrill("run", "drill.toml", "--seeds", "3", "--out", "three");
+  folder.redrill("run", "halves.toml", "--out", "halves");
   browser = await startBrowser();
 });
 after(async () => {
@@ -43,6 +49,19 @@ for (const out of ["one", "three"]) {
     assert.match(await report.card("r1"), /replica of m1.*PFAIL/);
   });
 }
+
+async function cutOffAt(report, seconds) {
+  await report.goTo(seconds);
+  const names = await report.page.locator(".node.cut-off b").allTextContents();
+  return names.sort();
+}
+
+inReport("the half with most of the masters is not cut off, and its FAIL marks show", { out: "halves" }, async (report) => {
+  assert.deepEqual(await cutOffAt(report, 1), []);
+  assert.deepEqual(await cutOffAt(report, 12), ["m3", "r1", "r2"]);
+  assert.match(await report.card("m3"), /cut off.*FAIL on 3/);
+  assert.deepEqual(await cutOffAt(report, 18), []);
+});
 
 inReport("it plays, pauses, and goes from event to event until the election", {}, async (report, page) => {
   const time = async () => Number(await page.locator("#time").inputValue());

@@ -1,4 +1,4 @@
-// Replays the changes of a run up to one time.
+// Replays the changes of a run up to one time. It has no rule about clusters: `moments.rs` sends the answers.
 
 /** An election takes a few milliseconds. We show it for longer, so that it is visible while the run plays. */
 const ELECTION_SHOWN_US = 1_500_000;
@@ -38,23 +38,10 @@ function between(changes, from, to) {
  * @param {number} us
  */
 export function versionAt(moments, us) {
-  const { beliefs, states, links, elections, votes } = moments;
-  const now = [beliefs, states, links, elections, votes].map((changes) => countUntil(changes, Math.max(us, moments.began)));
+  const { beliefs, states, links, cutOff, elections, votes } = moments;
+  const now = [beliefs, states, links, cutOff, elections, votes].map((changes) => countUntil(changes, Math.max(us, moments.began)));
   const past = [elections, votes].map((changes) => countUntil(changes, us - ELECTION_SHOWN_US));
   return [...now, ...past].join();
-}
-
-/**
- * @param {number} count
- * @param {Iterable<[number, number]>} cuts
- */
-function cutOff(count, cuts) {
-  const lost = Array.from({ length: count }, () => new Set());
-  for (const [from, to] of cuts) {
-    lost[from].add(to);
-    lost[to].add(from);
-  }
-  return lost.map((peers) => 2 * peers.size >= count);
 }
 
 /**
@@ -84,6 +71,9 @@ export function momentAt(moments, time) {
     else cuts.delete(from * count + to);
   }
 
+  const isCutOff = moments.nodes.map(() => false);
+  for (const [, node, is] of between(moments.cutOff, -1, us)) isCutOff[node] = is;
+
   const since = us - ELECTION_SHOWN_US;
   return {
     states,
@@ -92,7 +82,7 @@ export function momentAt(moments, time) {
       return { master: master < 0 ? null : master, mark: MARKS[mark], epoch, slots: moments.slots[slots] };
     },
     cuts: [...cuts.values()],
-    isCutOff: cutOff(count, cuts.values()),
+    isCutOff,
     candidates: new Map(between(moments.elections, since, us).map(([, candidate, needed]) => [candidate, needed])),
     votes: between(moments.votes, since, us).map(([, voter, candidate, isGranted]) => ({ voter, candidate, isGranted })),
   };

@@ -15,6 +15,7 @@ interface Moments {
   beliefs: [time: number, observer: number, peer: number, belief: BeliefRow][];
   states: [time: number, node: number, process: Process, isOk: boolean, isInSync: boolean, epoch: number][];
   links: [time: number, from: number, to: number, isCut: boolean][];
+  cutOff: [time: number, node: number, isCutOff: boolean][];
   elections: [time: number, candidate: number, needed: number][];
   votes: [time: number, voter: number, candidate: number, isGranted: boolean][];
 }
@@ -89,7 +90,7 @@ interface Moment {
   belief(observer: number, peer: number): Belief;
   /** Sender and receiver. */
   cuts: [number, number][];
-  /** By node: whether it cannot exchange messages with half of all nodes. */
+  /** By node: whether it cannot exchange messages with a quorum of the masters. */
   isCutOff: boolean[];
   /** The number of votes that each recent candidate needs. */
   candidates: Map<number, number>;
