@@ -3,7 +3,7 @@
 //! We store only the claims, and make the intervals from them and the status of the nodes. A
 //! reshard creates thousands of ranges, and each would otherwise get a copy of every pause.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Fact, SLOT_COUNT, SlotRange, SlotSet};
 use redrill_sim::checkers::{ClusterModel, LossCause, LossLedger};
@@ -92,6 +92,15 @@ impl Slots {
     /// The same for all masters of a shard. A replaced one can stay a master with slots that it has imported.
     pub(crate) fn count_of_shard(&self, shard: NodeNumber, at_us: u64) -> usize {
         self.count(at_us, |claim| claim.shard == shard)
+    }
+
+    /// The masters with slots. One that was replaced is none of them, even if it has not learned that yet.
+    pub(crate) fn owners(&self, at_us: u64) -> BTreeSet<NodeNumber> {
+        let newest = self.claims.values().filter_map(|claims| {
+            let present = claims.iter().filter(|claim| claim.span.contains(at_us));
+            present.max_by_key(|claim| claim.config_epoch)
+        });
+        newest.map(|claim| claim.node).collect()
     }
 
     fn count(&self, at_us: u64, counts: impl Fn(&Claim) -> bool) -> usize {

@@ -95,8 +95,8 @@ impl Model {
         let (faults, weather) = faults::faults(trace, run);
         let origin_us = origin(&faults, &phases);
         let names = NodeLookup::new(&trace.header);
-        let nodes = nodes::nodes(trace, &names, run);
         let history = History::new(trace, findings);
+        let nodes = nodes::nodes(&history, &names, run);
         let slots = slots::coverage(&history);
         let failovers = failovers::failovers(&history, &names, measures);
         let events = events::lines(trace, &names, &faults);

@@ -6,10 +6,10 @@ use redrill_node::{Fact, SlotSet};
 use redrill_sim::contact::{BusContact, Pair};
 use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::CrashKind;
-use redrill_sim::trace::{Event, NodeInfo, NodeNumber, PauseKind, ProcessChange, Trace};
+use redrill_sim::trace::{Event, NodeInfo, NodeNumber, PauseKind, ProcessChange};
 
 use super::{NodeLookup, Span};
-use crate::history::Changes;
+use crate::history::{Changes, History};
 
 /// The history of one node.
 #[derive(Clone, PartialEq, Debug)]
@@ -97,7 +97,8 @@ impl NodeTimeline {
 }
 
 /// Builds the history of every node, in the order of the header.
-pub(super) fn nodes(trace: &Trace, names: &NodeLookup<'_>, run: Span) -> Vec<NodeTimeline> {
+pub(super) fn nodes(history: &History<'_>, names: &NodeLookup<'_>, run: Span) -> Vec<NodeTimeline> {
+    let trace = history.trace;
     let infos = &trace.header.nodes;
     let mut builders: Vec<Builder> = infos
         .iter()
@@ -115,7 +116,7 @@ pub(super) fn nodes(trace: &Trace, names: &NodeLookup<'_>, run: Span) -> Vec<Nod
             builder.process(record.at_us, *change);
         }
     }
-    add_cuts(trace, &mut builders);
+    add_cuts(history, &mut builders);
     builders
         .iter()
         .zip(infos)
@@ -235,7 +236,8 @@ fn master_of(slots: &SlotSet) -> Role {
 }
 
 /// Adds the times in which nodes were isolated.
-fn add_cuts(trace: &Trace, nodes: &mut [Builder]) {
+fn add_cuts(history: &History<'_>, nodes: &mut [Builder]) {
+    let trace = history.trace;
     let mut contact = BusContact::new(&trace.header);
     let mut cuts = BTreeSet::new();
     for record in &trace.records {
@@ -246,7 +248,7 @@ fn add_cuts(trace: &Trace, nodes: &mut [Builder]) {
         for pair in &change.regained {
             cuts.remove(pair);
         }
-        let problems = isolated_nodes(&cuts, nodes, record.at_us);
+        let problems = isolated_nodes(&cuts, nodes.len(), &history.slots.owners(record.at_us));
         for (node, problem) in nodes.iter_mut().zip(problems) {
             node.isolation.set(record.at_us, problem);
         }
@@ -257,22 +259,24 @@ fn add_cuts(trace: &Trace, nodes: &mut [Builder]) {
 /// masters, itself included. A node that has lost only some hosts is partly isolated, but not if
 /// all lost hosts are themselves isolated: then it belongs to the majority, which continues to
 /// work.
-fn isolated_nodes(cuts: &BTreeSet<Pair>, nodes: &[Builder], at_us: u64) -> Vec<Option<Problem>> {
-    let mut severed: Vec<BTreeSet<usize>> = vec![BTreeSet::new(); nodes.len()];
+fn isolated_nodes(
+    cuts: &BTreeSet<Pair>,
+    count: usize,
+    masters: &BTreeSet<NodeNumber>,
+) -> Vec<Option<Problem>> {
+    let mut severed: Vec<BTreeSet<usize>> = vec![BTreeSet::new(); count];
     for &(from, to) in cuts {
         let (from, to) = (usize::from(from), usize::from(to));
-        if from < nodes.len() && to < nodes.len() {
+        if from < count && to < count {
             severed[from].insert(to);
             severed[to].insert(from);
         }
     }
-    let masters: BTreeSet<usize> = (0..nodes.len())
-        .filter(|&index| nodes[index].role.at(at_us) == Role::Master)
-        .collect();
     let isolated: Vec<bool> = severed
         .iter()
         .map(|lost| {
-            !lost.is_empty() && !Quorum::among(&masters, |master| !lost.contains(master)).is_met()
+            let is_reachable = |master: &NodeNumber| !lost.contains(&usize::from(*master));
+            !lost.is_empty() && !Quorum::among(masters, is_reachable).is_met()
         })
         .collect();
     severed

@@ -270,6 +270,7 @@ fn places(header: &Header) -> Vec<Place> {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
+    use redrill_node::SlotChange;
     use redrill_sim::checkers;
     use redrill_sim::contact::{ContactChange, Pair};
     use redrill_sim::network::Port;
@@ -303,6 +304,24 @@ mod tests {
         trace.records.sort_by_key(|record| record.at_us);
     }
 
+    /// The first masters claim their slots, and never learn of a successor.
+    fn claim_slots(trace: &mut Trace) {
+        let nodes = (0..).zip(&trace.header.nodes);
+        for (master, info) in nodes.filter(|(_, info)| info.replica_of.is_none()) {
+            trace.records.retain(
+                |record| !matches!(record.event, Event::Node { node, .. } if node == master),
+            );
+            let fact = Fact::SlotsOwned {
+                owner: Some(info.id),
+                epoch: 1,
+                slots: info.slots.as_slice().into(),
+                why: SlotChange::Restored,
+            };
+            let event = Event::Node { node: master, fact };
+            trace.records.push(Record { at_us: 0, event });
+        }
+    }
+
     /// As `script/moment.js` reads it.
     fn is_cut_off(moments: &Moments, node: NodeNumber, now_us: u64) -> bool {
         let past = moments
@@ -319,15 +338,18 @@ mod tests {
         #[test]
         fn the_picture_and_the_timeline_cut_off_the_sides_without_most_masters(
             masters in 3..=6_u16,
+            crashes in 0..=2_u16,
             sides in prop::collection::vec(prop::sample::select(&[0, 0, 0, 1, 1, 2][..]), 12),
         ) {
-            let incident = Incident { crashes: 0, pauses: 0, ..Incident::of(2 * masters) };
+            let incident = Incident { crashes, pauses: 0, ..Incident::of(2 * masters) };
             let mut trace = incident.trace();
+            claim_slots(&mut trace);
             partition(&mut trace, &sides[..incident.nodes.into()]);
             let findings = checkers::check(&trace);
             let timeline = Model::new(&trace, &findings, &Measures::of(&trace, &findings));
             let moments = Moments::of(&timeline, &trace).unwrap();
-            let voters = 0..masters;
+            // The first replicas have replaced the masters that crashed.
+            let voters = crashes..masters + crashes;
             for node in timeline.nodes() {
                 let is_near = |voter: &u16| sides[usize::from(*voter)] == sides[usize::from(node.number)];
                 let (near, far): (Vec<_>, Vec<_>) = voters.clone().partition(is_near);

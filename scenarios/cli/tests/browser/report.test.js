@@ -14,12 +14,18 @@ config.cluster-node-timeout = 2000
 step = [{ at = "2s", partition = [["m1", "m2", "r3"], ["m3", "r1", "r2"]], for = "15s" }]
 `;
 
-const folder = new Folder({ "drill.toml": DRILL, "halves.toml": HALVES });
+const IN_TURN = `duration = "25s"
+config.cluster-node-timeout = 2000
+step = [{ at = "2s", cut = "m1", for = "20s" }, { at = "10s", cut = "m2", for = "12s" }]
+`;
+
+const folder = new Folder({ "drill.toml": DRILL, "halves.toml": HALVES, "in-turn.toml": IN_TURN });
 let browser;
 before(async () => {
   folder.redrill("run", "drill.toml", "--out", "one");
   folder.redrill("run", "drill.toml", "--seeds", "3", "--out", "three");
   folder.redrill("run", "halves.toml", "--out", "halves");
+  folder.redrill("run", "in-turn.toml", "--out", "in-turn");
   browser = await startBrowser();
 });
 after(async () => {
@@ -61,6 +67,10 @@ inReport("the half with most of the masters is not cut off, and its FAIL marks s
   assert.deepEqual(await cutOffAt(report, 12), ["m3", "r1", "r2"]);
   assert.match(await report.card("m3"), /cut off.*FAIL on 3/);
   assert.deepEqual(await cutOffAt(report, 18), []);
+});
+
+inReport("a master that was replaced does not count for the majority", { out: "in-turn" }, async (report) => {
+  assert.deepEqual(await cutOffAt(report, 12), ["m1", "m2"]);
 });
 
 inReport("it plays, pauses, and goes from event to event until the election", {}, async (report, page) => {
