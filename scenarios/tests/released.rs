@@ -32,6 +32,18 @@ mod d12ffddb {
     include!("released/d12ffddb/types.rs");
 }
 
+/// These need no files, so they run too.
+mod of_52fb1f63 {
+    mod steering {
+        include!("released/52fb1f63/steering.rs");
+    }
+
+    #[cfg(feature = "redis")]
+    mod steering_with_clients {
+        include!("released/52fb1f63/steering_with_clients.rs");
+    }
+}
+
 /// A master dies, and its replica takes over.
 const FAILOVER: &str = r#"
     [config]

@@ -9,8 +9,8 @@ use serde_json::Value;
 use tempfile::TempDir;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-const VERSIONS: [&str; 6] = [
-    "f0006c0", "7bddc28", "43ba541", "d7513af2", "d12ffddb", "5854d890",
+const VERSIONS: [&str; 7] = [
+    "f0006c0", "7bddc28", "43ba541", "d7513af2", "d12ffddb", "5854d890", "52fb1f63",
 ];
 
 /// Their event logs contain neither what the drill expects, nor the versions of the data.
@@ -85,7 +85,7 @@ fn a_finished_sweep_is_shown_completely() {
         let old = json(&folder, "sweep/sweep.json");
         let (sweep, seeds) = match version {
             "d7513af2" => (SWEEP.replace("2000,5000", "1000,4000"), 6),
-            "d12ffddb" | "5854d890" => (SWEEP.to_owned(), 6),
+            "d12ffddb" | "5854d890" | "52fb1f63" => (SWEEP.to_owned(), 6),
             _ => (SWEEP.to_owned(), 4),
         };
         let done = run(&folder, &format!("{sweep} {seeds} --out sweep"));
@@ -141,7 +141,7 @@ fn a_new_sweep_has_a_value_wherever_an_old_one_had_one() {
     });
     for version in VERSIONS {
         let new = match version {
-            "d7513af2" | "d12ffddb" | "5854d890" => &larger,
+            "d7513af2" | "d12ffddb" | "5854d890" | "52fb1f63" => &larger,
             _ => &new,
         };
         assert_same_types(new, &json(&saved_by(version), "sweep/sweep.json"), version);
@@ -153,10 +153,12 @@ fn a_new_sweep_has_a_value_wherever_an_old_one_had_one() {
 
 #[test]
 fn a_record_can_be_replayed() {
-    let folder = saved_by("43ba541");
-    let done = run(&folder, "check both.toml --set weather.records=records");
-    assert_eq!(done.code, 0, "{}", done.err);
-    assert!(done.err.contains("host-1 as m1"), "{}", done.err);
+    for version in ["43ba541", "52fb1f63"] {
+        let folder = saved_by(version);
+        let done = run(&folder, "check both.toml --set weather.records=records");
+        assert_eq!(done.code, 0, "{}", done.err);
+        assert!(done.err.contains("host-1 as m1"), "{}", done.err);
+    }
 }
 
 #[test]
@@ -226,6 +228,7 @@ fn results_can_be_compared_with_those_of_another_release() {
     assert_can_be_compared(["7bddc28", "43ba541"].map(saved_by));
     assert_can_be_compared(["43ba541", "d12ffddb"].map(saved_by));
     assert_can_be_compared(["d12ffddb", "5854d890"].map(saved_by));
+    assert_can_be_compared(["5854d890", "52fb1f63"].map(saved_by));
     // The sweep of 0.4 has other configurations.
     let [old, new] = ["43ba541", "d7513af2"].map(saved_by);
     let path = old.path().join("run.json");
@@ -269,6 +272,10 @@ fn merged_parts_contain_everything_that_they_contained() {
         ("d12ffddb", "hunt", "hunt.json"),
         ("5854d890", "sweep", "sweep.json"),
         ("5854d890", "hunt", "hunt.json"),
+        ("52fb1f63", "sweep", "sweep.json"),
+        ("52fb1f63", "hunt", "hunt.json"),
+        ("52fb1f63", "tuning", "tuning.json"),
+        ("52fb1f63", "search", "search.json"),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("merge {part} --out merged"));
@@ -319,6 +326,8 @@ fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
         ("5854d890", "run", 0),
         ("5854d890", "run-real", 0),
         ("5854d890", "run-client", 0),
+        ("52fb1f63", "run-client", 0),
+        ("52fb1f63", "run-stale", 0),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("replay {saved} --out again"));
@@ -352,9 +361,10 @@ fn the_drills_of_a_rehearsal_are_still_valid() {
 }
 
 #[test]
-fn the_drills_that_0_5_and_0_6_wrote_are_still_valid() {
+fn the_drills_that_releases_since_0_5_wrote_are_still_valid() {
     assert_eq!(valid_drills("d12ffddb", "corpus/built-in-3f5b8bad"), 20);
     assert_eq!(valid_drills("5854d890", "corpus/built-in-3f5b8bad"), 25);
+    assert_eq!(valid_drills("52fb1f63", "corpus/built-in-3f5b8bad"), 27);
 }
 
 fn valid_drills(version: &str, corpus: &str) -> usize {
@@ -376,9 +386,10 @@ fn valid_drills(version: &str, corpus: &str) -> usize {
 }
 
 #[test]
-fn a_rehearsal_and_a_hunt_for_a_program_of_0_5_and_0_6_can_be_read() {
+fn a_rehearsal_and_a_hunt_for_a_program_of_0_5_or_later_can_be_read() {
     assert_rehearsal_and_hunt_can_be_read("d12ffddb", "program-0");
     assert_rehearsal_and_hunt_can_be_read("5854d890", "program-2");
+    assert_rehearsal_and_hunt_can_be_read("52fb1f63", "program-2");
 }
 
 #[test]
@@ -418,6 +429,97 @@ fn a_hunt_repeats_the_regressions_of_an_earlier_release() {
         done.out
     );
     assert_eq!(done.code, 102);
+}
+
+#[test]
+fn a_sweep_keeps_its_rounds_and_its_objective_for_a_later_measure() {
+    let folder = saved_by("52fb1f63");
+    for (part, version) in [("sweep-rounds", 3), ("sweep-stale", 4)] {
+        let old = json(&folder, &format!("{part}/sweep.json"));
+        assert_eq!(old["schema_version"], version);
+        let done = run(&folder, &format!("merge {part} --out {part}-merged"));
+        let objective = old["goals"][0]["text"].as_str().unwrap();
+        assert!(done.out.contains(objective), "{}{}", done.out, done.err);
+        let new = json(&folder, &format!("{part}-merged/sweep.json"));
+        assert_contains(&new, &old, &["statistics", "differences", "advice"]);
+        assert_same_types(&new, &old, part);
+    }
+}
+
+#[test]
+fn a_run_keeps_its_limit_for_a_later_measure() {
+    let folder = saved_by("52fb1f63");
+    run(&folder, "replay run-stale --out again");
+    let [new, old] =
+        ["again", "run-stale"].map(|out| json(&folder, &format!("{out}/summary.json")));
+    assert_eq!(new["expectations"][0]["measure"], "stale-reads");
+    assert_contains(&new["expectations"], &old["expectations"], &[]);
+    let done = run(&folder, "compare run-stale again");
+    assert_eq!(done.code, 0, "{}", done.err);
+    assert!(done.out.contains("stale-reads"), "{}", done.out);
+}
+
+#[test]
+fn a_tuning_and_a_search_get_no_runs_of_another_simulation() {
+    let folder = saved_by("52fb1f63");
+    for (command, limit, out) in [
+        ("tune --pause 3s --resume-within", "12s", "tuning"),
+        (
+            "sweep pause.toml --find step.1.for=1s..30s --slo",
+            "failovers max <= 0",
+            "search",
+        ),
+    ] {
+        let journal = folder.path().join(out).join("runs.ndjson");
+        let before = fs::read(&journal).unwrap();
+        let mut arguments: Vec<_> = command.split(' ').collect();
+        arguments.extend([limit, "--seeds", "3", "--out", out]);
+        let done = redrill(folder.path(), &arguments);
+        assert!(done.err.contains("Choose another --out"), "{}", done.err);
+        assert_eq!(fs::read(&journal).unwrap(), before);
+    }
+}
+
+#[test]
+fn the_commands_in_a_tuning_still_run() {
+    let folder = saved_by("52fb1f63");
+    let tuning = json(&folder, "tuning/tuning.json");
+    for line in 0..3 {
+        let command = tuning["lines"][line]["points"][0]["command"]
+            .as_str()
+            .unwrap();
+        let arguments: Vec<_> = command.split(' ').skip(1).collect();
+        let done = redrill(&folder.path().join("tuning"), &arguments);
+        assert_eq!(done.code, 0, "{command}: {}{}", done.out, done.err);
+    }
+}
+
+/// No command reads this JSON, but programs of users do.
+#[test]
+fn an_incident_has_the_fields_that_it_had() {
+    let folder = saved_by("52fb1f63");
+    let logs =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/tests/incidents/kill-redis-7.4");
+    let [of_list, _] = [
+        ("dead-master.txt", "incident.json"),
+        (logs.to_str().unwrap(), "incident-logs.json"),
+    ]
+    .map(|(input, saved)| {
+        let done = redrill(folder.path(), &["incident", input, "--format", "json"]);
+        let new: Value = serde_json::from_str(&done.out).expect(&done.err);
+        assert_eq!(new["schema_version"], 1);
+        assert!(new["diagnostics"][0]["next_steps"][0].is_object(), "{new}");
+        assert_same_types(&new, &json(&folder, saved), saved);
+        new
+    });
+    let old = json(&folder, "incident.json");
+    assert_contains(&of_list["used"], &old["used"], &[]);
+    for field in ["code", "severity", "nodes"] {
+        assert_eq!(
+            of_list["diagnostics"][0][field],
+            old["diagnostics"][0][field]
+        );
+    }
 }
 
 /// The commands that read saved files, with the file.
