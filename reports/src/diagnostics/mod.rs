@@ -5,6 +5,8 @@
 //! decides whether people see it. The renderer never leaves out `cautions`.
 
 pub mod codes;
+pub mod naming;
+mod real_names;
 mod terminal;
 #[cfg(test)]
 mod tests;
@@ -13,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::text::counted;
 pub use codes::Code;
+pub use real_names::RealNames;
 pub use terminal::{Block, Screen, Section, View, WrittenFile};
 
 /// In the order in which people read them.

@@ -6,6 +6,7 @@ mod effect;
 pub mod limits;
 pub(crate) mod plan;
 mod prometheus;
+mod real_names;
 mod screen;
 mod table;
 #[cfg(test)]
@@ -16,7 +17,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::diagnostics::Diagnostic;
+use crate::diagnostics::{Diagnostic, RealNames};
 use crate::results::advice::Advice;
 use crate::results::summary::DrillOutcome;
 pub use effect::{Effect, Loss, Stop};
@@ -66,6 +67,9 @@ pub struct Rehearsal {
     /// Whether Ctrl-C has ended it, so that runs, failures or the plan are missing.
     #[serde(default)]
     pub is_interrupted: bool,
+    /// For the terminal and the page. All other fields have the names of the drill.
+    #[serde(skip)]
+    pub real_names: RealNames,
 }
 
 /// One failure, with all its seeds.

@@ -158,7 +158,10 @@ impl Rehearsal {
     pub fn script(&self) -> Option<String> {
         let body = self.plan.as_ref()?.script.as_ref()?;
         let mut head = script_comment(&format!("The plan for {}.", self.cluster));
-        head.extend(self.what_if_text().map(|text| script_comment(&text)));
+        head.extend(
+            self.what_if_text()
+                .map(|text| script_comment(&self.real_names.prose(&text))),
+        );
         Some(format!("#!/bin/sh\n{head}{USAGE}\n{body}"))
     }
 

@@ -10,6 +10,10 @@ impl Rehearsal {
     /// With `details`, the whole table and plan replace their short forms.
     #[must_use]
     pub fn screen(&self, details: bool) -> Screen {
+        self.with_real_names().select(details)
+    }
+
+    fn select(&self, details: bool) -> Screen {
         let mut screen = Screen::new(self.answer());
         if details {
             screen.details = self.whole();
@@ -57,7 +61,10 @@ impl Rehearsal {
     fn whole(&self) -> Vec<Section> {
         let summary = [format!("{}.", self.summary())];
         let summary: Vec<_> = summary.into_iter().chain(self.condition()).collect();
-        let failures = table(&self.failures).into_iter().chain(addresses(self));
+        let legend = self.real_names.legend().map(Block::Sentences);
+        let failures = table(&self.failures)
+            .into_iter()
+            .chain(legend.or_else(|| addresses(self)));
         let causes = self.results().filter_map(|(name, runs)| {
             let explanation = runs.explanation.as_ref()?;
             let stays_down = runs.effect.stop.stays_down();

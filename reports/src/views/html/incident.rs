@@ -176,7 +176,7 @@ pub fn incident_page(
 ) -> String {
     let title = logs.map_or("Incident", |(incident, _)| incident.title);
     let details = logs.map(|(_, details)| *details).unwrap_or_default();
-    // The list and the logs have different names for a node, so the picture is that of the headline.
+    // The roles may have changed since an outage in the past, so the picture is that of the headline.
     let is_past = answer
         .problems()
         .next()
@@ -233,7 +233,7 @@ main > .command, .lanes { margin-top: 16px; }
 .follows { color: var(--soft); font-style: italic; }
 .places { font-size: 12px; }
 .places a, .places span { margin-right: 8px; display: inline-block; }
-.lanes { display: grid; grid-template-columns: fit-content(25%) minmax(0, 1fr); gap: 6px 12px; font-size: 13px; overflow-wrap: anywhere; }
+.lanes { display: grid; grid-template-columns: fit-content(45%) minmax(0, 1fr); gap: 6px 12px; font-size: 13px; overflow-wrap: anywhere; }
 .lane { position: relative; height: 22px; background: var(--gone); }
 .lane i { position: absolute; top: 4px; bottom: 4px; min-width: 2px; }
 .times { grid-column: 2; display: flex; justify-content: space-between; color: var(--soft); font-size: 11px; }
@@ -245,6 +245,7 @@ i.line { background: var(--ink); width: 2px; } .lane i.line { top: 0; bottom: 0;
 #log ~ .events td { vertical-align: top; }
 tr:target { background: var(--band); }
 @media (max-width: 700px) {
+  .times > :nth-child(2) { display: none; }
   .statements li { grid-template-columns: 6.4em minmax(0, 1fr); }
   .statements .places { grid-column: 2; }
   .statements .untimed .places { grid-column: 1 / 3; }

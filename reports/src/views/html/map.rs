@@ -91,6 +91,10 @@ fn node(node: &PlacedNode, before: Option<&[PlacedNode]>, is_marked: bool) -> Ma
         (Some(shard), true) => format!("master of shard {shard}"),
         (Some(shard), false) => format!("replica of shard {shard}"),
     };
+    let address = node
+        .address
+        .as_ref()
+        .filter(|address| **address != node.name);
     let colour = node
         .shard
         .map_or_else(String::new, |it| format!("s{}", (it - 1) % COLOURS));
@@ -100,7 +104,7 @@ fn node(node: &PlacedNode, before: Option<&[PlacedNode]>, is_marked: bool) -> Ma
             b { (node.name) } " " span.role { (role) }
             @if let Some(state) = &node.state { " " span.tag.invalid { (state) } }
             @if let Some(change) = change { " " span.tag { (change) } }
-            @if let Some(address) = &node.address { div.address { (address) } }
+            @if let Some(address) = address { div.address { (address) } }
         }
     }
 }

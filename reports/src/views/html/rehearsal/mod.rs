@@ -17,6 +17,7 @@ const MOST_ALIKE: usize = 4;
 /// Creates the page as an HTML document. `command` repeats the rehearsal.
 #[must_use]
 pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> String {
+    let rehearsal = &rehearsal.with_real_names();
     let plan = rehearsal.plan.as_ref().filter(|it| !it.changes.is_empty());
     let emergencies = rehearsal.on_the_day.iter().map(|it| Advice {
         title: format!("If {}: {}", it.when, it.advice.title),
@@ -37,6 +38,7 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
             (all_advice("On the day", emergencies.collect()))
             (list("Assumed", rehearsal.assumed.iter().cloned().chain(rehearsal.facts_without_effect())))
             h2 { "What happened, and how to repeat it" }
+            @if let Some(legend) = rehearsal.real_names.legend() { p.note { (legend) } }
             div.command { code { (command) } }
             @for it in &rehearsal.failures { (details(&it.name, &it.result)) }
             @for (name, runs) in rehearsal.with_plan() { (details(&format!("with the plan: {name}"), runs)) }
