@@ -41,3 +41,4 @@ pub use read::logs::Logs;
 pub use rules::codes;
 pub use rules::drill_comparison::Prediction;
 pub use timeline::last_moment::{LastFact, NodeFact};
+pub use timeline::real_names::Names;

@@ -1,7 +1,9 @@
 //! Lists the outages in the logs, and chooses the one to explain: the worst, or that of `--at`.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use redrill_node::NodeId;
 use redrill_reports::diagnostics::Diagnostic;
 
 use super::report_sections::Incident;
@@ -15,6 +17,7 @@ use crate::incident::timeline::last_moment::NodeFact;
 use crate::incident::timeline::node_absences::End;
 use crate::incident::timeline::nodes::Who;
 use crate::incident::timeline::outages::Episode;
+use crate::incident::timeline::real_names::Names;
 use crate::incident::timeline::saves_and_syncs::{Notable, What};
 
 /// The logs of a cluster, and the outages that they show.
@@ -100,6 +103,24 @@ impl Incidents {
             outages: outages.collect(),
             analysis,
         })
+    }
+
+    /// Chooses the names in all later results. At first they are [`Names::OfLogs`].
+    pub fn use_names(&mut self, names: Names) {
+        self.analysis.shown_names = names;
+        let episodes = self.analysis.episodes.iter();
+        self.outages = episodes
+            .map(|episode| outage(&self.analysis, episode))
+            .collect();
+    }
+
+    /// The names of [`Names::Real`], for the nodes whose id is known.
+    #[must_use]
+    pub fn real_names(&self) -> BTreeMap<NodeId, String> {
+        let nodes = self.analysis.nodes.all.iter().enumerate();
+        nodes
+            .filter_map(|(who, node)| Some((self.analysis.whole_id(who)?, node.real_name.clone())))
+            .collect()
     }
 
     /// All outages in the order of time.

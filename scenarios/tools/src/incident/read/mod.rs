@@ -115,7 +115,7 @@ pub(crate) struct Stream {
     /// Whether it has any line below the level `warning`.
     pub(crate) has_notices: bool,
     /// Whether a collector has named the node.
-    has_label: bool,
+    pub(crate) has_label: bool,
 }
 
 /// Everything that was read.

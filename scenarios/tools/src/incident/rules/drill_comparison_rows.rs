@@ -15,6 +15,7 @@ use crate::incident::timeline::lines_about_nodes::Clue;
 use crate::incident::timeline::node_absences::{Absence, End};
 use crate::incident::timeline::nodes::{Sign, Who};
 use crate::incident::timeline::outages::{Down, Episode, SHORTEST_MS};
+use crate::incident::timeline::real_names::Names;
 use crate::incident::wording::names_and_times::length;
 
 /// A few dozen runs do not show the rarest times, and the clocks of two servers differ.
@@ -182,6 +183,21 @@ impl Sides<'_> {
             || votes.iter().map(epoch).collect::<BTreeSet<_>>().len() > seen && has_open_marks()
     }
 
+    /// A node of the drill.
+    fn shown<'n>(&'n self, name: &'n str) -> &'n str {
+        let node = self
+            .scenario
+            .cluster
+            .nodes
+            .iter()
+            .find(|node| node.name == name);
+        let who = node.and_then(|node| self.analysis.listed_as(node.id?));
+        match (self.analysis.shown_names, who) {
+            (Names::Real, Some(who)) => self.analysis.name(who),
+            (Names::Real, None) | (Names::OfLogs, _) => name,
+        }
+    }
+
     /// Only if the drill has the ids of these nodes.
     fn successor(&self, absence: &Absence) -> Option<Row> {
         let name = |who: Who| {
@@ -205,8 +221,13 @@ impl Sides<'_> {
         let agrees = Some(successors.contains(new)).filter(|is| *is || tries >= ENOUGH_RUNS);
         let predicted = match successors.is_empty() {
             true => "none".to_owned(),
-            false => Vec::from_iter(successors).join(" or "),
+            false => successors
+                .iter()
+                .map(|name| self.shown(name))
+                .collect::<Vec<_>>()
+                .join(" or "),
         };
+        let (old, new) = (self.shown(old), self.shown(new));
         let seen = match self.analysis.name(successor) {
             in_logs if in_logs == new => new.to_owned(),
             in_logs => format!("{new} ({in_logs})"),

@@ -9,6 +9,7 @@ use super::node_absences::{self, Absence};
 use super::node_timeout::Timeout;
 use super::nodes::{Nodes, Who};
 use super::outages::{self, Down, Episode};
+use super::real_names::Names;
 use super::saves_and_syncs::{self, Notable};
 use super::{clock_offsets, node_ids_of_logs};
 use crate::incident::read::knowledge::Knowledge;
@@ -30,6 +31,7 @@ pub(crate) struct Analysis {
     pub(crate) timeout: Timeout,
     /// Whether results may contain only our own words, numbers and times.
     pub(crate) hides: bool,
+    pub(crate) shown_names: Names,
     /// The short names of the files.
     pub(crate) files: Vec<String>,
 }
@@ -75,11 +77,16 @@ impl Analysis {
             terms,
             absences,
             timeout,
+            shown_names: Names::OfLogs,
         }
+        .with_real_names()
     }
 
     pub(crate) fn name(&self, who: Who) -> &str {
-        &self.nodes[who].name
+        match self.shown_names {
+            Names::OfLogs => &self.nodes[who].name,
+            Names::Real => &self.nodes[who].real_name,
+        }
     }
 
     /// The term of a replica at a time.

@@ -77,7 +77,7 @@ impl Analysis {
             ];
             all.extend(facts.into_iter().flatten().map(|fact| NodeFact {
                 id,
-                address: self.last_address(who, id),
+                address: self.last_address(who),
                 pid: log.pid,
                 fact,
             }));
@@ -135,8 +135,9 @@ impl Analysis {
             && !log.running.iter().any(may_follow)
     }
 
-    fn last_address(&self, who: Who, id: NodeId) -> Option<SocketAddr> {
-        if let Some(node) = self.listed.iter().find(|node| node.id == id)
+    pub(super) fn last_address(&self, who: Who) -> Option<SocketAddr> {
+        let id = self.whole_id(who);
+        if let Some(node) = self.listed.iter().find(|node| Some(node.id) == id)
             && let Some(ip) = node.address.ip
         {
             return Some(SocketAddr::new(ip, node.address.port));

@@ -14,4 +14,5 @@ pub(super) mod node_timeout;
 pub(super) mod nodes;
 mod outage_lengths;
 pub(super) mod outages;
+pub(super) mod real_names;
 pub(super) mod saves_and_syncs;

@@ -23,6 +23,10 @@ pub(crate) struct Sign {
 #[derive(Debug, Default)]
 pub(crate) struct Node {
     pub(crate) name: String,
+    /// See [`super::real_names`].
+    pub(crate) real_name: String,
+    /// Whether `name` is what a collector calls it, such as its pod, and not that of a file.
+    pub(crate) is_labelled: bool,
     pub(crate) id: Option<Id>,
     /// Its log in the order of time; may be empty.
     pub(crate) lines: Vec<Line>,
@@ -87,7 +91,9 @@ impl Nodes {
     }
 
     fn add_stream(&mut self, input: &Input, stream: Stream, name: &str) {
+        let is_labelled = stream.has_label && stream.name.split('/').any(|part| part == name);
         let node = |lines: Vec<Line>| Node {
+            is_labelled,
             id: lines.iter().find_map(|line| match line.said {
                 Said::Is { id, .. } => Some(id),
                 _ => None,

@@ -28,9 +28,10 @@ impl Analysis {
             counted(self.input.count, "line"),
             self.span()
         )];
-        for node in self.nodes.all.iter().filter(|it| it.ahead_ms != 0) {
+        read.extend(self.names_of_logs());
+        for (who, node) in self.nodes.logged().filter(|(_, node)| node.ahead_ms != 0) {
             let way = if node.ahead_ms > 0 { "ahead" } else { "behind" };
-            let (name, by) = (&node.name, length(node.ahead_ms.abs()));
+            let (name, by) = (self.name(who), length(node.ahead_ms.abs()));
             read.push(format!("The clock of {name} is {by} {way}, judging by the events that other logs have too. Its times are corrected."));
         }
         read.extend(origin_of_timeout(self.timeout));
@@ -50,6 +51,23 @@ impl Analysis {
             ));
         }
         read
+    }
+
+    /// A drill and JSON call a node after its log.
+    fn names_of_logs(&self) -> Option<String> {
+        let renamed = self
+            .nodes
+            .logged()
+            .filter(|(who, node)| self.name(*who) != node.name);
+        let pairs: Vec<_> = renamed
+            .map(|(who, node)| format!("{} is {}", node.name, self.name(who)))
+            .collect();
+        (!pairs.is_empty()).then(|| {
+            format!(
+                "In the names of the logs, in a drill and in JSON, {}.",
+                pairs.join(", ")
+            )
+        })
     }
 
     /// How the lines of a table were given to nodes, if no title said it.
