@@ -232,5 +232,5 @@ fn screen(drill: &Drill, survival: Survival, imported: Option<&Imported>) -> Scr
         screen.sections = vec![table];
         screen.details = vec![description];
     }
-    screen
+    screen.with_real_names(&survival.real_names)
 }

@@ -474,13 +474,13 @@ impl Drill {
     /// # Errors
     /// A host without a node.
     pub fn survival(&self, hosts: &[ZoneRule]) -> Result<String, String> {
-        Ok(self.examine(hosts)?.text())
+        Ok(rehearsal::survival(&self.layout(hosts)?, self.jobs)?.text())
     }
 
-    /// The same as data.
+    /// The same as data, with the real names of imported nodes in its table.
     #[doc(hidden)]
     pub fn examine(&self, hosts: &[ZoneRule]) -> Result<rehearsal::Survival, String> {
-        rehearsal::survival(&self.layout(hosts)?, self.jobs)
+        rehearsal::survival(&self.layout(hosts)?.with_real_names(), self.jobs)
     }
 
     /// The drill as instructions for people, in Markdown. It runs all seeds, and sends nothing to any real server.
@@ -506,7 +506,7 @@ impl Drill {
         &self,
         options: &rehearsal::Options<'_>,
     ) -> Result<rehearsal::Finished, String> {
-        rehearsal::rehearse(&self.layout(options.hosts)?, options)
+        rehearsal::rehearse(&self.layout(options.hosts)?.with_real_names(), options)
     }
 
     pub(crate) fn layout(&self, hosts: &[ZoneRule]) -> Result<Layout, String> {

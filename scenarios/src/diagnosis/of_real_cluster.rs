@@ -1,6 +1,6 @@
 //! Asks all rules about a real cluster. Nothing is simulated, and nothing is added afterwards.
 
-use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, RealNames, Severity, codes};
 use redrill_reports::rehearsal::PlacedNode;
 
 use super::cluster::Cluster;
@@ -20,6 +20,7 @@ use super::{damaged_nodes, outage};
 use crate::import::facts::chosen_settings::ChosenSettings;
 use crate::import::facts::former_masters;
 use crate::import::facts::imported::Imported;
+use crate::import::facts::names::real_names;
 use crate::import::facts::real_cluster::RealCluster;
 
 #[derive(Clone, Debug)]
@@ -38,6 +39,8 @@ pub struct Diagnosis {
     /// Whether the list may be that of a part of the cluster.
     pub is_partial: bool,
     pub nodes: Vec<PlacedNode>,
+    /// The scripts of repairs have them already. All else has the names of the drill.
+    pub real_names: RealNames,
     /// The outage in a few sentences.
     pub(crate) summary: Option<String>,
     pub(crate) is_drill_down: bool,
@@ -70,6 +73,7 @@ impl Diagnosis {
             is_unlike_its_drill: reasons.iter().any(|reason| !reason.is_in_drill),
             is_partial,
             nodes: imported.placed(),
+            real_names: real_names(&imported.nodes, imported.known),
             summary: outage::paragraph(&reasons),
             is_drill_down: reasons.iter().any(|reason| reason.is_in_drill),
         }

@@ -51,7 +51,7 @@ impl Layout {
         if let Some(Value::Table(operations)) = keys.get_mut("operations") {
             operations.insert("bus-ports".to_owned(), self.bus_ports(&nodes).into());
         }
-        Self::read(keys, self.servers.clone(), self.hosts.clone())
+        self.read_again(keys)
     }
 
     /// # Errors
@@ -59,7 +59,14 @@ impl Layout {
     pub(crate) fn with_keys(&self, change: impl FnOnce(&mut Table)) -> Result<Self, String> {
         let mut keys = self.keys.clone();
         change(&mut keys);
-        Self::read(keys, self.servers.clone(), self.hosts.clone())
+        self.read_again(keys)
+    }
+
+    fn read_again(&self, keys: Table) -> Result<Self, String> {
+        Ok(Self {
+            real_names: self.real_names.clone(),
+            ..Self::read(keys, self.servers.clone(), self.hosts.clone())?
+        })
     }
 
     /// With these nodes on these hosts, and in their zones. The layout lists its nodes.

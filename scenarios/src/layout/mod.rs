@@ -5,11 +5,13 @@
 
 pub(crate) mod changed;
 pub(crate) mod logins;
+mod real_names;
 mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
+use redrill_reports::diagnostics::RealNames;
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_sim::judge::cluster_state::State;
 use redrill_sim::scenario::{NodeSpec, Scenario};
@@ -35,6 +37,8 @@ pub(crate) struct Layout {
     pub(crate) unknowns: Vec<Unknown>,
     /// Most layouts are only simulated, so it is filled when it is first asked.
     state: OnceLock<State>,
+    /// Empty unless the result is for people who know the real nodes.
+    pub(crate) real_names: RealNames,
 }
 
 /// A host or a zone.
@@ -83,6 +87,7 @@ impl Layout {
             next_start: parsed.next_start,
             unknowns: parsed.unknowns,
             state: OnceLock::new(),
+            real_names: RealNames::default(),
         })
     }
 

@@ -158,6 +158,7 @@ impl Import {
             self.examined.diagnosis.troubles.clone(),
             folder,
         );
+        let found = self.examined.diagnosis.real_names.diagnostics(&found);
         let basis = "No further failure was tried: `redrill rehearse` does that.";
         let mut screen = Screen::new(Answer::new(found, "The cluster was read", basis));
         screen.details.extend(self.pods.clone());

@@ -8,7 +8,7 @@ use redrill::reports::diagnostics::{Section, WrittenFile};
 use redrill::reports::summary::DrillOutcome;
 use redrill_node::NodeId;
 use redrill_tools::incident::{
-    Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Prediction,
+    Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Names,
 };
 
 use super::result::{Found, Used};
@@ -25,9 +25,10 @@ pub(super) fn diagnose(
 ) -> Result<Found, IncidentError> {
     let mut found = Found::new("These logs show no outage");
     found.used = used(arguments, &logs);
-    let incidents = match Incidents::of(logs, known) {
+    let mut incidents = match Incidents::of(logs, known) {
         Err(IncidentError::Unattributed(diagnostic)) => {
             found.diagnostics.push(*diagnostic);
+            found.for_json.clone_from(&found.diagnostics);
             found.otherwise = "These lines do not show what was down, or why";
             found
                 .basis
@@ -38,7 +39,10 @@ pub(super) fn diagnose(
         }
         incidents => incidents?,
     };
-    let (incident, chosen) = subject(arguments, &incidents)?;
+    let (for_files, chosen) = subject(arguments, &incidents)?;
+    incidents.use_names(Names::Real);
+    let (mut incident, _) = subject(arguments, &incidents)?;
+    found.names_in_logs = incidents.real_names();
     if !incident.remarks.is_empty() {
         found.otherwise = "These logs prove no outage";
         found.is_unknown = true;
@@ -52,19 +56,18 @@ pub(super) fn diagnose(
         arguments.view.details,
     ));
     found.details = sections::details(&incident);
-    match drill.map(|drill| compare(&drill?, &incidents, arguments.at.as_deref())) {
-        Some(Ok(prediction)) => {
-            found.exit = Exit::of(prediction.outcome());
-            found.prediction = Some(prediction);
-        }
-        Some(Err(exit)) => found.exit = exit,
-        None => {}
+    let at = arguments.at.as_deref();
+    if let Some(Err(exit)) = drill.map(|drill| compare(&drill?, &mut incidents, at, &mut found)) {
+        found.exit = exit;
     }
+    incidents.use_names(Names::OfLogs);
     if let Some(path) = &arguments.drill
-        && let Err(exit) = write_drill(&incidents, chosen.map(|_| &incident), path, &mut found)
+        && let Err(exit) = write_drill(&incidents, chosen.map(|_| &for_files), path, &mut found)
     {
         found.exit = found.exit.max(exit);
     }
+    incident.trace = for_files.trace;
+    found.for_json = for_files.diagnostics;
     found.incident = Some(incident);
     Ok(found)
 }
@@ -100,11 +103,24 @@ fn used(arguments: &IncidentArguments, logs: &Logs) -> Vec<Used> {
         .collect()
 }
 
-fn compare(drill: &Drill, incidents: &Incidents, at: Option<&str>) -> Result<Prediction, Exit> {
+fn compare(
+    drill: &Drill,
+    incidents: &mut Incidents,
+    at: Option<&str>,
+    found: &mut Found,
+) -> Result<(), Exit> {
     let outcome = drill.simulate(&|_| ()).or_exit(Exit::NothingRan)?;
-    incidents
-        .against(drill, &outcome.summary, at)
-        .or_exit(Exit::InvalidDrill)
+    let mut with = |names| {
+        incidents.use_names(names);
+        incidents
+            .against(drill, &outcome.summary, at)
+            .or_exit(Exit::InvalidDrill)
+    };
+    found.comparison_for_json = Some(with(Names::OfLogs)?.diagnostic());
+    let prediction = with(Names::Real)?;
+    found.exit = Exit::of(prediction.outcome());
+    found.prediction = Some(prediction);
+    Ok(())
 }
 
 /// What is explained, and its index if it is an outage.

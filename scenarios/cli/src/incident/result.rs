@@ -1,9 +1,12 @@
 //! Makes one answer of all that was found, and shows it in the terminal, as JSON and on a page.
 
+use std::collections::BTreeMap;
+
 use redrill::internal::Logged;
 use redrill::reports::diagnostics::{
     Answer, Diagnostic, Screen, Section, View, WrittenFile, codes,
 };
+
 use redrill::reports::rehearsal::PlacedNode;
 use redrill_node::NodeId;
 use redrill_tools::incident::{Incident, Prediction};
@@ -16,7 +19,13 @@ const SCHEMA_VERSION: u32 = 1;
 
 /// Each kind of input adds to it.
 pub(super) struct Found {
+    /// With the real names of the nodes.
     pub(super) diagnostics: Vec<Diagnostic>,
+    /// The same, with the names of drills and logs.
+    pub(super) for_json: Vec<Diagnostic>,
+    /// That of `prediction`, with those names too.
+    pub(super) comparison_for_json: Option<Diagnostic>,
+    pub(super) names_in_logs: BTreeMap<NodeId, String>,
     /// The headline if no diagnostic is a problem.
     pub(super) otherwise: &'static str,
     /// Whether the verdict is UNKNOWN then.
@@ -57,6 +66,9 @@ impl Found {
     pub(super) const fn new(otherwise: &'static str) -> Self {
         Self {
             diagnostics: Vec::new(),
+            for_json: Vec::new(),
+            comparison_for_json: None,
+            names_in_logs: BTreeMap::new(),
             otherwise,
             is_unknown: false,
             basis: Vec::new(),
@@ -94,10 +106,14 @@ pub(super) fn show(arguments: &IncidentArguments, mut found: Found) -> Exit {
         }
     }
     if arguments.format != Format::Human {
-        let comparison = prediction.map(Prediction::diagnostic);
+        found.for_json.sort_by_key(|diagnostic| diagnostic.severity);
         let json = Json {
             schema_version: SCHEMA_VERSION,
-            diagnostics: answer.diagnostics().iter().chain(&comparison).collect(),
+            diagnostics: found
+                .for_json
+                .iter()
+                .chain(&found.comparison_for_json)
+                .collect(),
             used: &found.used,
         };
         return found

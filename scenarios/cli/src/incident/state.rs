@@ -2,7 +2,7 @@
 
 use redrill::import::RealCluster;
 use redrill::internal::{Examined, LeftOut, Sorted, join};
-use redrill::reports::diagnostics::{Diagnostic, Section, Severity, codes};
+use redrill::reports::diagnostics::{Diagnostic, Severity};
 use redrill::reports::rehearsal::PlacedNode;
 use redrill::sim::words::list;
 use redrill_tools::incident::{ask_the_cluster, check_the_cluster};
@@ -11,9 +11,8 @@ use super::result::{Found, Used};
 use super::{IncidentArguments, hidden, page};
 use crate::scripts;
 
-/// JSON has all files, and the page all nodes.
+/// JSON has all files.
 const MOST_FILES: usize = 3;
-const MOST_NAMED: usize = 6;
 
 const FOR_THE_PAST: &str =
     "For an earlier outage, add the logs of the nodes. For weaknesses, use `redrill rehearse`.";
@@ -26,7 +25,9 @@ pub(super) fn add(
 ) {
     let has_logs = !found.basis.is_empty();
     add_used(arguments, &state, found);
-    let cluster = state.cluster;
+    let cluster = state
+        .cluster
+        .with_names_in_logs(found.names_in_logs.clone());
     let examined = (!cluster.nodes().is_empty()).then(|| cluster.examine("incident", &[]));
     let examined = examined.and_then(|examined| {
         examined
@@ -74,18 +75,25 @@ pub(super) fn add(
             .basis
             .push(if is_whole { FOR_THE_PAST } else { ask }.to_owned());
     }
-    if is_whole {
-        relate(&cluster, &mut present, found);
-    }
+    let (mut names, nodes) = examined
+        .map(|examined| (examined.diagnosis.real_names, examined.diagnosis.nodes))
+        .unwrap_or_default();
     if arguments.hide_addresses {
         hidden::hide(&cluster, &mut present);
+        // Those of the logs are numbers then.
+        names.retain(|name| found.names_in_logs.values().any(|hidden| hidden == name));
     } else {
-        found.nodes = examined
-            .map(|examined| examined.diagnosis.nodes)
-            .unwrap_or_default();
-        found.sections.push(addresses(&found.nodes, &present));
+        found.nodes = nodes;
+        PlacedNode::rename(&mut found.nodes, &names);
     }
-    found.diagnostics.splice(..0, present);
+    // Before any sentence of the logs is added, because `m1` is the name of a file there.
+    let mut shown = names.diagnostics(&present);
+    if is_whole && is_after_logs(&cluster, &present, found) {
+        relate(&mut shown, &mut found.diagnostics);
+        relate(&mut present, &mut found.for_json);
+    }
+    found.diagnostics.splice(..0, shown);
+    found.for_json.splice(..0, present);
 }
 
 fn of_nodes(
@@ -110,15 +118,15 @@ fn of_nodes(
         .collect()
 }
 
-/// Logs end in the past. The nodes say whether their outage goes on, and have the repair.
-fn relate(cluster: &RealCluster, present: &mut [Diagnostic], found: &mut Found) {
-    let mut outage = present
-        .iter_mut()
-        .find(|diagnostic| diagnostic.severity == Severity::Down);
-    if outage.is_none() {
+/// Whether the nodes show a later moment than the logs. If all is well by then, the result says so.
+fn is_after_logs(cluster: &RealCluster, present: &[Diagnostic], found: &mut Found) -> bool {
+    if present
+        .iter()
+        .all(|diagnostic| diagnostic.severity != Severity::Down)
+    {
         // A healthy list may be from before the outage.
         if cluster.asked().is_none() {
-            return;
+            return false;
         }
         found.is_unknown = false;
         found.basis.extend(
@@ -128,7 +136,15 @@ fn relate(cluster: &RealCluster, present: &mut [Diagnostic], found: &mut Found) 
                 .then(|| "Each slot has a master now.".to_owned()),
         );
     }
-    for past in &mut found.diagnostics {
+    true
+}
+
+/// Logs end in the past. The nodes say whether their outage goes on, and have the repair.
+fn relate(present: &mut [Diagnostic], of_logs: &mut [Diagnostic]) {
+    let mut outage = present
+        .iter_mut()
+        .find(|diagnostic| diagnostic.severity == Severity::Down);
+    for past in of_logs {
         past.next_steps
             .retain(|step| ![ask_the_cluster(), check_the_cluster()].contains(step));
         match (past.severity, &mut outage) {
@@ -184,24 +200,4 @@ fn add_used(arguments: &IncidentArguments, state: &Sorted, found: &mut Found) {
     found
         .basis
         .extend((!parts.is_empty()).then(|| format!("Read {}.", parts.join("; "))));
-}
-
-/// Which real nodes the names stand for: those that a diagnostic is about, and their masters.
-fn addresses(nodes: &[PlacedNode], present: &[Diagnostic]) -> Section {
-    // These have the addresses in their evidence.
-    let with_addresses = [codes::NO_QUORUM, codes::MASTER_DOWN, codes::MASTER_HANGS];
-    let others = present
-        .iter()
-        .filter(|diagnostic| !with_addresses.contains(&diagnostic.code));
-    let names: Vec<_> = others.flat_map(|diagnostic| &diagnostic.nodes).collect();
-    let (meant, rest): (Vec<_>, Vec<_>) =
-        nodes.iter().partition(|node| names.contains(&&node.name));
-    let masters = rest
-        .iter()
-        .filter(|node| node.is_master && meant.iter().any(|other| other.shard == node.shard));
-    let named = meant.iter().chain(masters);
-    let parts =
-        named.filter_map(|node| Some(format!("{} is {}", node.name, node.address.as_ref()?)));
-    let parts: Vec<_> = parts.take(MOST_NAMED).collect();
-    Section::of_sentences("", (!parts.is_empty()).then(|| parts.join(", ") + "."))
 }

@@ -194,6 +194,7 @@ fn without_plan(
             })
             .collect(),
         nodes: layout.placed(),
+        real_names: layout.real_names.clone(),
         wrong_now: as_it_is
             .and_then(AsItIs::outage)
             .into_iter()

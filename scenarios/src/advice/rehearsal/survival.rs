@@ -1,6 +1,6 @@
 //! The table of `redrill check`: what the cluster survives, from short runs without clients.
 
-use redrill_reports::diagnostics::{Block, Diagnostic, Section, View};
+use redrill_reports::diagnostics::{Block, Diagnostic, RealNames, Section, View};
 use redrill_reports::lead::Spread;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 use redrill_reports::table::{Side, Table};
@@ -34,6 +34,8 @@ pub struct Survival {
     pub diagnostics: Vec<Diagnostic>,
     /// Whether the failures have run.
     pub is_tried: bool,
+    /// The table has them already.
+    pub real_names: RealNames,
 }
 
 impl Survival {
@@ -54,6 +56,7 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<Survival, String>
             table: Section::of_sentences(TITLE, [why]),
             diagnostics: diagnostics(layout, &expected(layout, &failures(layout))),
             is_tried: false,
+            real_names: layout.real_names.clone(),
         });
     }
     let failures = failures(layout);
@@ -71,6 +74,7 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<Survival, String>
         table: Section::new(title, [Block::Lines(table(layout, &failures, &trials))]),
         diagnostics: diagnostics(layout, &harms),
         is_tried: true,
+        real_names: layout.real_names.clone(),
     })
 }
 
@@ -165,7 +169,15 @@ fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> String
         let (mark, back, why) = result(trials);
         let [lost, why] =
             [(label(layout, failure), COLUMNS[0]), (why, COLUMNS[1])].map(|(text, width)| {
-                Vec::from_iter(textwrap::wrap(&text, width).into_iter().map(String::from))
+                let text = layout.real_names.prose(&text);
+                let whole_names = textwrap::Options::new(width)
+                    .word_separator(textwrap::WordSeparator::AsciiSpace)
+                    .word_splitter(textwrap::WordSplitter::NoHyphenation);
+                Vec::from_iter(
+                    textwrap::wrap(&text, whole_names)
+                        .into_iter()
+                        .map(String::from),
+                )
             });
         let mut once = [mark.to_owned(), back];
         for line in 0..lost.len().max(why.len()) {

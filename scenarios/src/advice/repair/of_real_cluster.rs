@@ -45,7 +45,7 @@ pub(crate) fn tried(
         return Tried::default();
     }
     let layout = (imported.nodes.len() <= MOST_NODES)
-        .then(|| layout(imported, drill))
+        .then(|| layout(imported, diagnosis, drill))
         .flatten();
     let layout = layout.as_ref();
     let remedies = layout.map(|layout| remedies(imported, diagnosis, layout, progress));
@@ -111,13 +111,15 @@ fn steps(imported: &Imported<'_>, remedies: &[Remedy]) -> Option<String> {
 }
 
 /// The runs need the cluster as a drill.
-fn layout(imported: &Imported<'_>, drill: &str) -> Option<Layout> {
+fn layout(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str) -> Option<Layout> {
     // With slots that have no owner, no drill could begin otherwise.
     let has_gaps = !imported.unowned_slots().is_empty();
     let overrides =
         Vec::from_iter(has_gaps.then(|| "config.cluster-require-full-coverage=no".to_owned()));
     let keys = crate::drill::resolved("the imported drill", drill, &overrides);
-    Layout::of(keys, &RealServers::default(), &[]).ok()
+    let mut layout = Layout::of(keys, &RealServers::default(), &[]).ok()?;
+    layout.real_names.clone_from(&diagnosis.real_names);
+    Some(layout)
 }
 
 /// Those for nodes that are down, or seem to be.

@@ -1,9 +1,11 @@
 //! Names and addresses of the nodes in a drill.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use redrill_node::{Address, NodeId, SavedNode};
+use redrill_reports::diagnostics::RealNames;
+use redrill_reports::diagnostics::naming::Identity;
 
 use super::imported::NamedNode;
 use super::real_cluster::RealCluster;
@@ -99,4 +101,40 @@ pub(crate) fn name_after_pods(nodes: &mut [NamedNode], known: &RealCluster) {
 pub(crate) fn order(name: &str) -> (usize, String) {
     let digits: String = name.chars().filter(char::is_ascii_digit).collect();
     (digits.parse().unwrap_or(usize::MAX), name.to_owned())
+}
+
+/// The names for people. They need no valid drill.
+pub(crate) fn real_names(nodes: &[NamedNode], known: &RealCluster) -> RealNames {
+    let identity = |named: &NamedNode| {
+        let SavedNode {
+            id,
+            address,
+            hostname,
+            ..
+        } = &named.node;
+        let pod = named.is_pod.then_some(&named.name);
+        let ip = if named.lacks_address {
+            None
+        } else {
+            address.ip
+        };
+        Identity {
+            name: named.name.clone(),
+            pod: pod.or_else(|| known.names_in_logs.get(id)).cloned(),
+            host: hostname.as_deref().map(str::to_owned),
+            address: ip.map(|ip| SocketAddr::new(ip, address.port)),
+            id: (!named.lacks_id).then_some(*id),
+        }
+    };
+    RealNames::new(&nodes.iter().map(identity).collect::<Vec<_>>())
+}
+
+impl RealCluster {
+    /// People read these names, so that a node has the same one in all parts of an answer.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_names_in_logs(mut self, names: BTreeMap<NodeId, String>) -> Self {
+        self.names_in_logs = names;
+        self
+    }
 }

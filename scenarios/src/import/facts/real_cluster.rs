@@ -61,6 +61,7 @@ pub struct RealCluster {
     pub(crate) logged: Vec<(NodeId, Logged)>,
     /// The further addresses that the user has given.
     pub(crate) given: Vec<Given>,
+    pub(crate) names_in_logs: BTreeMap<NodeId, String>,
 }
 
 impl RealCluster {
@@ -116,6 +117,7 @@ impl RealCluster {
 
     pub(crate) fn of_list(list: lists::NodeList, source: &str) -> Self {
         Self {
+            names_in_logs: BTreeMap::new(),
             source: source.to_owned(),
             nodes: list.nodes,
             doubts: list.doubts,
