@@ -35,22 +35,28 @@ pub(crate) fn one_line(text: &str) -> String {
 impl Answer {
     pub(crate) fn to(collected: &Collected) -> Self {
         let known = collected.known.as_ref().map_err(Clone::clone);
-        let Examined { drill, repairs, .. } =
-            match known.and_then(|known| known.examine("broken", &[])) {
-                Ok(examined) => examined,
-                Err(error) => {
-                    return Self {
-                        refusal: Some(error.to_string()),
-                        ..Self::default()
-                    };
-                }
-            };
+        let Examined {
+            drill,
+            repairs,
+            real_names,
+            ..
+        } = match known.and_then(|known| known.examine("broken", &[])) {
+            Ok(examined) => examined,
+            Err(error) => {
+                return Self {
+                    refusal: Some(error.to_string()),
+                    ..Self::default()
+                };
+            }
+        };
         let keys: Table = drill.text.parse().unwrap();
         let nodes = keys["cluster"]["node"].as_array().unwrap().iter();
         let ids = nodes.filter_map(|node| {
             let id = NodeId::from_hex(node.get("id")?.as_str()?.as_bytes());
             Some((node["name"].as_str()?.to_owned(), id.ok()?))
         });
+        // Scripts have the real names, except in their variables.
+        let ids = ids.flat_map(|(name, id)| [(real_names.of(&name).to_owned(), id), (name, id)]);
         let problems = drill.problems.join("\n");
         Self {
             refusal: None,

@@ -41,7 +41,7 @@ struct Span {
 }
 
 /// The body of the function `facts`. `names` are the nodes that the script can reach.
-pub(super) fn lines(stages: &[Stage<'_>], names: &[&str]) -> String {
+pub(super) fn lines(layout: &Layout, stages: &[Stage<'_>], names: &[&str]) -> String {
     let mut grouped: IndexMap<(Span, String), Vec<String>> = IndexMap::new();
     for (expected, spans) in spans(stages) {
         for span in spans
@@ -51,7 +51,7 @@ pub(super) fn lines(stages: &[Stage<'_>], names: &[&str]) -> String {
             let nodes = grouped
                 .entry((span, expected.condition.clone()))
                 .or_default();
-            nodes.push(handle(&expected.node));
+            nodes.push(handle(layout, &expected.node));
         }
     }
     grouped.sort_by_key(|(span, _), _| span.first);
@@ -207,9 +207,9 @@ fn role(layout: &Layout, node: usize, is_undecided: bool) -> Vec<String> {
         Some(_) if is_undecided && !layout.is_well(node) => return Vec::new(),
         Some(_) | None if is_undecided => "is_master_or_in_sync".to_owned(),
         Some(master) if layout.is_well(node) => {
-            format!("follows {}, in_sync", handle(layout.name(master)))
+            format!("follows {}, in_sync", handle(layout, layout.name(master)))
         }
-        Some(master) => format!("follows {}", handle(layout.name(master))),
+        Some(master) => format!("follows {}", handle(layout, layout.name(master))),
         None => "is_master".to_owned(),
     };
     vec![condition]
@@ -338,7 +338,11 @@ fn own_files(start: &Layout, stages: &[Stage<'_>]) -> Vec<Expected> {
     let checks = groups.into_iter().filter_map(|mut group| {
         group.retain(|node| start.runs(*node));
         let writer = *group.iter().find(|node| rewritten.contains(node))?;
-        let handles: Vec<_> = start.names(&group).into_iter().map(handle).collect();
+        let handles: Vec<_> = start
+            .names(&group)
+            .into_iter()
+            .map(|name| handle(start, name))
+            .collect();
         (group.len() > 1).then(|| Expected {
             node: start.name(writer).to_owned(),
             condition: format!("has_own_files {}", handles.join(" ")),
@@ -362,7 +366,7 @@ fn logins(start: &Layout, stages: &[Stage<'_>]) -> Vec<Expected> {
             "takes_password".to_owned()
         } else {
             let replica = *start.replicas_of(master).first().filter(|_| fails_over)?;
-            format!("can_log_in_as {}", handle(start.name(replica)))
+            format!("can_log_in_as {}", handle(start, start.name(replica)))
         };
         Some(Expected {
             node: start.name(master).to_owned(),

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::handle;
+use super::{handle, one_word};
 use crate::advice::change::guard::Guard;
 use crate::advice::change::step::{Action, Check, Fact, Step, Word};
 use crate::advice::script::kubectl;
@@ -23,7 +23,10 @@ impl Lines<'_> {
         for (index, step) in steps.iter().enumerate() {
             let label = super::label(number, index, steps.len());
             let limit_s = step.limit_s(&self.layout.scenario);
-            let mut words = vec![format!("step {label} {} {limit_s}", handle(&step.node))];
+            let mut words = vec![format!(
+                "step {label} {} {limit_s}",
+                quoted(&handle(self.layout, &step.node))
+            )];
             for (option, checks) in [("--if", &step.before), ("--until", &step.after)] {
                 let each = checks
                     .iter()
@@ -54,15 +57,15 @@ impl Lines<'_> {
             Fact::InSync => "in_sync".to_owned(),
             Fact::Serves => "sees cluster_state:ok".to_owned(),
             Fact::IsAlone => "sees cluster_known_nodes:1".to_owned(),
-            Fact::Knows(other) => format!("knows {}", handle(other)),
-            Fact::Follows(master) => format!("follows {}", handle(master)),
+            Fact::Knows(other) => format!("knows {}", handle(self.layout, other)),
+            Fact::Follows(master) => format!("follows {}", handle(self.layout, master)),
             Fact::Forgot(id) => format!("forgot {}", self.shell.word(id)?.trim_matches('"')),
-            Fact::Setting { name, value } => format!("setting {name} {}", handle(value)),
+            Fact::Setting { name, value } => format!("setting {name} {}", one_word(value)),
             Fact::AofIsOn => "has aof_enabled:1".to_owned(),
             Fact::AofIsWritten => "aof_is_written".to_owned(),
             Fact::Guard(guard) => self.guard(&check.node, guard)?,
-            Fact::CopiedBy(holder) => format!("copied_by {}", handle(holder)),
-            Fact::KeysAreOn(holder) => format!("keys_are_on {}", handle(holder)),
+            Fact::CopiedBy(holder) => format!("copied_by {}", handle(self.layout, holder)),
+            Fact::KeysAreOn(holder) => format!("keys_are_on {}", handle(self.layout, holder)),
             Fact::OwnerIsGone(slot) => format!("owner_is_gone {slot}"),
             Fact::NoOpenSlots => "no_open_slots".to_owned(),
             Fact::PodIsReady => {
@@ -78,7 +81,7 @@ impl Lines<'_> {
         Ok(if check.node == own_node {
             call
         } else {
-            format!("on {} {call}", handle(&check.node))
+            format!("on {} {call}", handle(self.layout, &check.node))
         })
     }
 
@@ -97,12 +100,12 @@ impl Lines<'_> {
         let name = format!("guard_{}", earlier + 1);
         let test = guard.test(node, |asked| {
             self.shell.index(asked)?;
-            Ok(format!("cli {}", handle(asked)))
+            Ok(format!("cli {}", quoted(&handle(self.layout, asked))))
         })?;
         let _ = writeln!(
             self.functions,
             "{name}() {{\n  reply={}\n  {}\n}}",
-            quoted(&guard.problem(node)),
+            quoted(&self.layout.real_names.prose(&guard.problem(node))),
             test.join(" ")
         );
         Ok(name)
@@ -112,8 +115,10 @@ impl Lines<'_> {
         let mut words = vec![function.to_owned()];
         for word in command {
             match word {
-                Word::Id(name) => words.push(format!("id:{}", handle(name))),
-                Word::Address(name) => words.push(format!("address:{}", handle(name))),
+                Word::Id(name) => words.push(format!("id:{}", quoted(&handle(self.layout, name)))),
+                Word::Address(name) => {
+                    words.push(format!("address:{}", quoted(&handle(self.layout, name))))
+                }
                 Word::Password(_) => "send_password".clone_into(&mut words[0]),
                 Word::Config => words.push("CONFIG".to_owned()),
                 Word::Text(_) | Word::OldId { .. } => words.push(self.shell.word(word)?),
@@ -147,7 +152,7 @@ impl Lines<'_> {
         let mut commands: Vec<_> = work
             .sentence
             .iter()
-            .map(|sentence| format!("{tell} {}", quoted(sentence)))
+            .map(|sentence| format!("{tell} {}", quoted(&self.layout.real_names.prose(sentence))))
             .collect();
         if let Some((edit, (set, _))) = work.edit.zip(self.shell.pod(self.shell.index(&step.node)?))
         {

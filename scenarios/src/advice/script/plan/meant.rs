@@ -7,6 +7,7 @@ use std::fmt::Write;
 use super::{Stage, handle};
 use crate::advice::change::act::{Act, Kept, MIGRATION, Work};
 use crate::advice::change::pod_act::PodAct;
+use crate::advice::script::shell::quoted;
 use crate::layout::Layout;
 
 /// The last step in which an effect is expected.
@@ -95,10 +96,10 @@ fn sets_migration(act: &Act, value: &str) -> bool {
     matches!(act, Act::Set { setting, kept: Kept::No } if setting.name == MIGRATION && setting.value == value)
 }
 
-fn of_node(node: &str, kinds: &[&str]) -> Vec<String> {
+fn of_node(handle: &str, kinds: &[&str]) -> Vec<String> {
     kinds
         .iter()
-        .map(|kind| format!("{kind}:{}", handle(node)))
+        .map(|kind| format!("{kind}:{}", quoted(handle)))
         .collect()
 }
 
@@ -110,7 +111,7 @@ fn of_all(kinds: &[&str]) -> Vec<String> {
 /// A node that copies a master is silent while it deletes its old keys. One that returns may at first claim the slots
 /// that it once had, with old keys.
 fn effects(layout: &Layout, node: &str, act: &Act) -> Option<Effects> {
-    let own = |kinds| of_node(node, kinds);
+    let own = |kinds| of_node(&handle(layout, node), kinds);
     let (words, until) = match act {
         Act::BeginMove {
             is_barred: true, ..
@@ -118,7 +119,7 @@ fn effects(layout: &Layout, node: &str, act: &Act) -> Option<Effects> {
         Act::BeginMove { .. } => (own(&["role", "state", "silence"]), Until::Moved),
         Act::Set { .. } if sets_migration(act, "no") => (own(&["pinned"]), Until::Unpinned),
         Act::FailOver { master } => {
-            let of_master = of_node(master, &["role", "state", "silence"]);
+            let of_master = of_node(&handle(layout, master), &["role", "state", "silence"]);
             ([own(&["role"]), of_master].concat(), Until::Waited)
         }
         Act::Join { .. } | Act::LogIn { .. } => (own(&["state", "silence"]), Until::Waited),
@@ -167,6 +168,11 @@ fn of_leaving_set(layout: &Layout, name: &str) -> Vec<String> {
         .filter(|set| set.name == name)
         .flat_map(|set| &set.nodes);
     nodes
-        .flat_map(|node| of_node(layout.name(*node), &["restart", "role", "state"]))
+        .flat_map(|node| {
+            of_node(
+                &handle(layout, layout.name(*node)),
+                &["restart", "role", "state"],
+            )
+        })
         .collect()
 }

@@ -11,7 +11,7 @@ use std::fmt::Write;
 
 use redrill_reports::rehearsal::script_comment;
 
-use super::shell::{COMPARE, Shell, UnknownNode, Variable, quoted};
+use super::shell::{COMPARE, UnknownNode, Variable, quoted};
 use crate::advice::change::Change;
 use crate::advice::change::act::{Act, Work};
 use crate::advice::change::durations::gossip_s;
@@ -41,10 +41,16 @@ pub(crate) struct Stage<'a> {
     pub(crate) after: &'a Layout,
 }
 
-/// The name of a node in the script. Conditions are split into words, so it has only harmless characters.
-fn handle(name: &str) -> String {
-    let escaped = name.bytes().map(|byte| {
-        if byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte) {
+/// The name of a node in the script, and in all that it prints.
+fn handle(layout: &Layout, name: &str) -> String {
+    one_word(layout.real_names.of(name))
+}
+
+/// Conditions are split into words, so these have only harmless characters. The script turns file patterns off, so
+/// that includes the brackets of an IPv6 address.
+fn one_word(text: &str) -> String {
+    let escaped = text.bytes().map(|byte| {
+        if byte.is_ascii_alphanumeric() || b"-_.:/[]".contains(&byte) {
             char::from(byte).to_string()
         } else {
             format!("%{byte:02x}")
@@ -65,14 +71,14 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
             &format!(
                 "  back {} {index} {}\n",
                 number + 1,
-                quoted(&way_back(stage))
+                quoted(&layout.real_names.prose(&way_back(stage)))
             ),
         );
         lines += "\n";
         lines += &script_comment(&format!(
             "{index}. {}. {}",
-            stage.change.title,
-            stage.notes.join(" ")
+            layout.real_names.prose(&stage.change.title),
+            layout.real_names.prose(&stage.notes.join(" "))
         ));
         let mut writer = Lines {
             layout: stage.prepared,
@@ -90,13 +96,12 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
         .flat_map(|stage| stage.change.all_steps())
         .collect();
     let names = used_nodes(layout, &steps);
-    let shell = layout.shell();
     let cluster = variables(layout, &names, &steps)?
         + &facts::unchecked(stages)
-        + &nodes(&shell, &names, &steps)?;
+        + &nodes(layout, &names, &steps)?;
     let watch = watch(layout);
     let meant = meant::lines(stages);
-    let facts = facts::lines(stages, &names);
+    let facts = facts::lines(layout, stages, &names);
     let plan = xxhash_rust::xxh3::xxh3_64(format!("{cluster}{facts}{functions}{lines}").as_bytes());
     Ok(format!(
         "{FUNCTIONS}\n{COMPARE}\n# ---- Your cluster ----\n\nplan={plan:016x} steps={number}\n{watch}\n{cluster}{functions}\n\
@@ -136,14 +141,16 @@ fn variables(layout: &Layout, names: &[&str], steps: &[Step]) -> Result<String, 
     }
     let mut text = String::new();
     for Variable { name, meaning } in variables {
+        let meaning = layout.real_names.prose(&meaning);
         let _ = writeln!(text, "needs {name} \"${{{name}-}}\" {}", quoted(&meaning));
     }
     Ok(format!("{text}config={}\n", shell.config()))
 }
 
 /// Defines `$nodes`, `cli NODE ARGUMENTS...` and `address NODE`.
-fn nodes(shell: &Shell<'_>, names: &[&str], steps: &[Step]) -> Result<String, UnknownNode> {
-    let handles: Vec<_> = names.iter().copied().map(handle).collect();
+fn nodes(layout: &Layout, names: &[&str], steps: &[Step]) -> Result<String, UnknownNode> {
+    let shell = layout.shell();
+    let handles: Vec<_> = names.iter().map(|name| handle(layout, name)).collect();
     let mut clients = String::new();
     let mut addresses = String::new();
     for (name, handle) in names.iter().zip(&handles) {

@@ -189,6 +189,14 @@ impl Lines<'_> {
         Ok(lines)
     }
 
+    /// JSON and released results have the pasted form, so it keeps the names of the drill.
+    fn message(&self, text: &str) -> String {
+        match self.form {
+            Form::Pasted => text.to_owned(),
+            Form::File => self.shell.real_names.prose(text),
+        }
+    }
+
     fn cli(&self, node: &str) -> Result<String, UnknownNode> {
         if node == self.node {
             Ok(self.cli.clone())
@@ -265,7 +273,7 @@ impl Lines<'_> {
     fn guard(&self, node: &str, guard: &Guard) -> Result<Vec<String>, UnknownNode> {
         let mut test = guard.test(node, |asked| self.cli(asked))?;
         test.push("|| {".to_owned());
-        let problem = format!("STOPPED: {}", guard.problem(node));
+        let problem = format!("STOPPED: {}", self.message(&guard.problem(node)));
         let problem = redrill_reports::text::wrapped(&problem, self.columns - 10);
         let mut lines = folded(test, self.columns);
         lines.extend(
@@ -295,6 +303,7 @@ impl Lines<'_> {
             Action::Pod(_) | Action::ByHand(_) => {
                 let work = self.shell.work(step)?;
                 let notes = work.sentence.iter().flat_map(|sentence| {
+                    let sentence = &self.message(sentence);
                     if step.after.is_empty() {
                         confirmation(sentence)
                     } else if self.form == Form::File {

@@ -4,6 +4,7 @@
 //! it first checks that the same nodes answer.
 
 use indexmap::IndexSet;
+use redrill_reports::diagnostics::RealNames;
 use redrill_reports::rehearsal::script_comment;
 
 use super::block::{Form, said};
@@ -82,9 +83,9 @@ impl Shell<'_> {
         let steps = change.all_steps();
         let preconditions = Preconditions::of(&steps);
         let mut lines = vec![USAGE.to_owned()];
-        lines.extend(said(&format!("{}.", change.title)));
+        lines.extend(said(&format!("{}.", self.real_names.prose(&change.title))));
         for variable in self.variables(&steps)? {
-            let (name, meaning) = (variable.name, variable.meaning);
+            let (name, meaning) = (variable.name, self.real_names.prose(&variable.meaning));
             let advice = quoted(&format!("STOPPED: export {name} with {meaning}."));
             lines.push(format!(
                 "[ -n \"${{{name}-}}\" ] || {{ echo {advice}; exit 2; }}"
@@ -113,7 +114,11 @@ impl Shell<'_> {
             lines.extend(self.task(task, Form::File)?);
         }
         lines.extend(said(DONE));
-        Ok(format!("{}{}\n", head(change), lines.join("\n")))
+        Ok(format!(
+            "{}{}\n",
+            head(change, &self.real_names),
+            lines.join("\n")
+        ))
     }
 
     fn identity(&self, node: usize) -> Vec<String> {
@@ -123,12 +128,12 @@ impl Shell<'_> {
     }
 }
 
-fn head(change: &Change) -> String {
+fn head(change: &Change, names: &RealNames) -> String {
     let mut text = format!(
         "#!/bin/sh\n{}",
-        script_comment(&format!("{}.", change.title))
+        script_comment(&format!("{}.", names.prose(&change.title)))
     );
     let notes = change.cautions.iter().chain(&change.remarks);
-    text.extend(notes.map(|note| script_comment(note)));
+    text.extend(notes.map(|note| script_comment(&names.prose(note))));
     text
 }

@@ -13,6 +13,7 @@ pub(crate) mod parts;
 use std::collections::BTreeSet;
 
 use redrill_reports::advice::Advice;
+use redrill_reports::diagnostics::RealNames;
 use redrill_reports::summary::command_line;
 use redrill_sim::operator::{self, Placeholder};
 use redrill_sim::scenario::deployment::{Names, Supervisor};
@@ -59,6 +60,8 @@ pub(crate) struct Shell<'a> {
     pub(crate) lack_port: BTreeSet<String>,
     /// Nodes that have another id than at the start.
     pub(crate) have_new_id: BTreeSet<String>,
+    /// For the comments and messages of a file.
+    real_names: RealNames,
 }
 
 pub(crate) fn quoted(word: &str) -> String {
@@ -79,13 +82,14 @@ fn required(variable: &str) -> String {
 }
 
 impl<'a> Shell<'a> {
-    pub(crate) const fn new(scenario: &'a Scenario, operations: &'a Operations) -> Self {
+    pub(crate) fn new(scenario: &'a Scenario, operations: &'a Operations) -> Self {
         Self {
             scenario,
             operations,
             lack_address: BTreeSet::new(),
             lack_port: BTreeSet::new(),
             have_new_id: BTreeSet::new(),
+            real_names: RealNames::default(),
         }
     }
 

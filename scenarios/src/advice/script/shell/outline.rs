@@ -1,4 +1,4 @@
-//! What a change sends to the nodes, for people to read. The lines have names instead of addresses, so that they cannot
+//! What a change sends to the nodes, for people to read. The lines have prompts and placeholders, so that they cannot
 //! be pasted without the checks of the script.
 
 use crate::advice::change::Change;
