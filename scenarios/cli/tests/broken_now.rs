@@ -54,10 +54,10 @@ fn two_dead_masters_get_cause_and_repair_on_one_screen_and_no_script_outlives_th
     let out = incident(&folder, &paste("master,fail?"), &[]);
     for part in [
         "Read a list of nodes and settings in paste.txt.",
-        "down[no-quorum]: m2 and m3",
-        "! Do not restart or reset r2 and r3",
-        "! Do not start m2 and m3",
-        "r2> CLUSTER FAILOVER TAKEOVER",
+        "down[no-quorum]: 10.9.8.2:6379 and 10.9.8.3:6379",
+        "! Do not restart or reset 10.9.8.5:6379 and 10.9.8.6:6379",
+        "! Do not start 10.9.8.2:6379 and 10.9.8.3:6379",
+        "10.9.8.5:6379> CLUSTER FAILOVER TAKEOVER",
         SCRIPT,
     ] {
         assert!(out.contains(part), "{part}: {out}");
@@ -135,7 +135,11 @@ fn the_script_for_a_running_cluster_changes_nothing_with_check_and_repairs_it_wi
             .env("ACCEPT_EMPTY", "yes");
         script.output().unwrap().status.success()
     };
-    assert!(says("next: Promote r2 and r3"), "{}", ask());
+    let promotion = format!(
+        "next: Promote {} and {}",
+        cluster.nodes[4], cluster.nodes[5]
+    );
+    assert!(says(&promotion), "{}", ask());
     assert!(!passes(&["--chek"]));
     assert!(passes(&["--check"]));
     assert!(ask().starts_with("DOWN"));

@@ -373,7 +373,9 @@ fn a_node_with_slots_needs_no_address() {
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let done = import(&text, &[]);
     assert!(
-        done.err.replace('\n', " ").contains("of m2 (noaddr)"),
+        done.err
+            .replace("\n    ", " ")
+            .contains("of e9d71f5e (noaddr)"),
         "{}",
         done.err
     );
@@ -665,26 +667,29 @@ fn check_shows_what_the_cluster_survives() {
     };
     let found = rows(&[]);
     for row in [
-        "r1, r2, r3 ok at once no slots are affected",
-        "host 10.1.0.1: m1, r1 NO not by itself m1 does not run, and no",
-        "Host 10.1.0.1 has m1 and r1.",
+        "redis-c-0 redis-a-0",
+        "redis-b-1, redis-c-1, ok at once no slots are affected",
+        "redis-a-1",
+        "host 10.1.0.1: redis-a-0, NO not by itself redis-a-0 does not run, and",
+        "redis-b-1 no replica of it is left",
+        "Host 10.1.0.1 has redis-a-0 and redis-b-1.",
     ] {
         assert!(found.iter().any(|it| it == row), "{row}: {found:#?}");
     }
     let masters = found
         .iter()
-        .find_map(|it| it.strip_prefix("m1, m2, m3 ok in "))
+        .find_map(|it| it.strip_prefix("redis-a-0, redis-b-0, ok in "))
         .unwrap();
     let seconds: f64 = masters.split(' ').next().unwrap().parse().unwrap();
     assert!(
-        (4.5..9.0).contains(&seconds) && masters.ends_with("r1 took over from m1"),
+        (4.5..9.0).contains(&seconds) && masters.ends_with("redis-b-1 took over from"),
         "{masters}"
     );
     let found = rows(&["--host", "rack=m2,redis-c-0", "--host", "other=r1"]);
     assert!(
-        found
-            .iter()
-            .any(|row| row.starts_with("host rack: m2, m3 NO not by itself m2 and m3 do not run")),
+        found.join("\n").contains(
+            "host rack: redis-b-0, NO not by itself redis-b-0 and redis-c-0 do\nredis-c-0 not run"
+        ),
         "{found:#?}"
     );
     assert_eq!(run(&["check", "mine.toml", "--host", "rack=m9"]).code, 2);
@@ -721,7 +726,7 @@ fn commands_ask_for_the_port_of_a_node_without_address_if_the_ports_differ() {
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let text = text.replacen(":6379@16379", ":7000@17000", 1);
     let commands = import(&text, &[]).err;
-    let is_asked = commands.contains("export PORT_OF_m2 with the port of m2.");
+    let is_asked = commands.contains("export PORT_OF_m2 with the port of e9d71f5e.");
     assert!(
         is_asked && commands.contains("-p \"${PORT_OF_m2:?}\""),
         "{commands}"
@@ -739,7 +744,7 @@ fn a_broken_cluster_gets_the_steps_that_lead_there_and_out() {
     let said: Vec<&str> = done.err.split_whitespace().collect();
     let places = [
         "CLUSTER MEET",
-        "If m2 came back without its nodes.conf",
+        "If e9d71f5e came back without its nodes.conf",
         "CLUSTER FAILOVER FORCE",
     ]
     .map(|words| said.join(" ").find(words));

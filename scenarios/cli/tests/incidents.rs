@@ -123,10 +123,25 @@ fn another_successor_is_a_difference_only_after_enough_runs() {
         (0..6).map(node).collect::<String>()
     );
     fs::write(logs.path().join("mine.toml"), drill).unwrap();
-    assert_against(&logs, "mine.toml", 0, &["successor of n1 n4 n4 ok"]);
+    assert_against(
+        &logs,
+        "mine.toml",
+        0,
+        &["successor of 10.0.0.2:7001 10.0.0.5:7004 10.0.0.5:7004 ok"],
+    );
     let other = "mine.toml --set step.1.crash=n0 --seeds";
-    assert_against(&logs, &format!("{other} 7"), 0, &["none n4 unknown"]);
-    assert_against(&logs, &format!("{other} 8"), 100, &["none n4 DIFFERS"]);
+    assert_against(
+        &logs,
+        &format!("{other} 7"),
+        0,
+        &["none 10.0.0.5:7004 unknown"],
+    );
+    assert_against(
+        &logs,
+        &format!("{other} 8"),
+        100,
+        &["none 10.0.0.5:7004 DIFFERS"],
+    );
 }
 
 #[test]
@@ -243,7 +258,8 @@ fn a_replica_that_migrates_has_not_lost_its_new_master() {
 fn refusals_in_the_last_second_of_the_logs_are_an_open_question() {
     let asks = |folder: TempDir| {
         let done = redrill(folder.path(), &["incident", "logs"]);
-        done.out.contains("whether another outage began: n0 and n2")
+        done.out
+            .contains("whether another outage began: 10.0.0.1:7000 and 10.0.0.3:7002")
     };
     let earlier = |log: String| {
         let lines = log.split_inclusive('\n');
@@ -270,8 +286,8 @@ fn the_cause_leads_the_screen_the_page_and_json() {
     );
     assert!(!short.contains("voted for") && printed(&["--details"]).contains("voted for"));
     let page = fs::read_to_string(logs.path().join("out/report.html")).unwrap();
-    let places =
-        ["n1 was silent", "lane marked", "<article"].map(|part| page.find(part).expect(part));
+    let places = ["10.0.0.2:7001 was silent", "lane marked", "<article"]
+        .map(|part| page.find(part).expect(part));
     assert!(places.is_sorted());
     let line = printed(&["--format", "ndjson", "--hide-addresses"]);
     assert!(!line.contains("n1") && !line.contains("10.0.0"), "{line}");

@@ -25,6 +25,7 @@ mod passwords;
 mod pastes;
 mod plans;
 mod pod_plans;
+mod real_names;
 mod real_servers;
 mod rehearsals;
 mod released;

@@ -32,11 +32,14 @@ fn check_takes_a_list_of_nodes() {
     let folder = folder_with(AFTER_A_FAILOVER);
     let done = redrill(
         folder.path(),
-        &["check", "nodes.txt", "--config", "redis.conf"],
+        &["check", "nodes.txt", "--config", "redis.conf", "--details"],
     );
     assert_eq!(done.code, 0, "{}", done.err);
+    // The details list the names in the drill, where the old master must be a replica.
     assert!(
-        done.out.contains("m1 has no replica") && !done.out.contains("m4"),
+        done.out.contains("10.0.0.4:6379 has no replica")
+            && done.out.contains("m1 is 10.0.0.4:6379")
+            && !done.out.contains("m4"),
         "{}",
         done.out
     );

@@ -170,13 +170,13 @@ fn a_repair_says_on_which_unknown_facts_it_depends() {
     let says = [
         unless,
         "never synced, this loses a whole shard",
-        "never synced: Start m1",
+        "never synced: Start 10.0.0.1:6379",
     ];
     assert_says(&imported(&[]), 0, &says, &[]);
     assert_says(
         &imported(&["--config", "redis.conf"]),
         0,
-        &["Do not start m1 before this:"],
+        &["Do not start 10.0.0.1:6379 before this:"],
         &[unless],
     );
 }
