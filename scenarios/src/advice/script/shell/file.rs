@@ -98,16 +98,21 @@ impl Shell<'_> {
         }
         lines.push("\nif [ \"$*\" = --check ]; then".to_owned());
         let mut checks = Vec::new();
+        let mut functions: IndexSet<&str> = IndexSet::new();
         for check in preconditions.checks {
             // The guard is the same condition without a wait, and says in words what is wrong.
             let fact = if let Fact::OwnerIsGone(slot) = check.fact {
-                Fact::Guard(Guard::ReachesNoOwner(slot))
+                let guard = Guard::ReachesNoOwner(slot);
+                functions.extend(guard.functions().iter().copied());
+                Fact::Guard(guard)
             } else {
                 check.fact.clone()
             };
             checks.extend(self.check_now(&fact.on(&check.node))?);
         }
         checks.extend(said(CHECKED));
+        let definitions = functions.into_iter().flat_map(str::lines);
+        checks.splice(..0, definitions.map(str::to_owned));
         lines.extend(checks.iter().map(|line| format!("  {line}")));
         lines.push("  exit 0\nfi\n\n# The steps.".to_owned());
         for task in &change.tasks {
