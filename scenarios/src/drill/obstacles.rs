@@ -157,7 +157,7 @@ fn first_step(scenario: &Scenario) -> Option<(usize, &Step)> {
     let (_, index, step) = timed.min_by_key(|it| (it.0, it.1))?;
     let is_helped = scenario
         .actions()
-        .any(|it| it.is_task() && !it.is_waiting())
+        .any(|it| it.open().is_task() && !it.is_waiting())
         || !scenario.deployment.supervisors.is_empty();
     let is_damaged = steps().any(|it| it.1.trigger == Trigger::Before && !it.1.action.is_waiting());
     (!is_helped && !is_damaged).then_some((index, step))
