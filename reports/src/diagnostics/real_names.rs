@@ -105,10 +105,10 @@ impl RealNames {
     #[must_use]
     pub fn diagnostics(&self, all: &[Diagnostic]) -> Vec<Diagnostic> {
         let mut all = all.to_vec();
-        // These name files and quote them.
+        // Without nodes, these name files and quote them.
         for found in all
             .iter_mut()
-            .filter(|found| found.code != codes::UNREAD_INPUT)
+            .filter(|found| found.code != codes::UNREAD_INPUT || !found.nodes.is_empty())
         {
             self.rename(found.consequence.iter_mut().chain([&mut found.title]));
             self.rename(found.nodes.iter_mut().chain(&mut found.evidence));

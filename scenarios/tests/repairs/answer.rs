@@ -38,7 +38,7 @@ impl Answer {
         let Examined {
             drill,
             repairs,
-            real_names,
+            diagnosis,
             ..
         } = match known.and_then(|known| known.examine("broken", &[])) {
             Ok(examined) => examined,
@@ -56,7 +56,8 @@ impl Answer {
             Some((node["name"].as_str()?.to_owned(), id.ok()?))
         });
         // Scripts have the real names, except in their variables.
-        let ids = ids.flat_map(|(name, id)| [(real_names.of(&name).to_owned(), id), (name, id)]);
+        let ids = ids
+            .flat_map(|(name, id)| [(diagnosis.real_names.of(&name).to_owned(), id), (name, id)]);
         let problems = drill.problems.join("\n");
         Self {
             refusal: None,
