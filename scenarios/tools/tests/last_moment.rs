@@ -65,23 +65,6 @@ fn a_password_is_refused_until_the_master_sends_its_data() {
 }
 
 #[test]
-fn a_save_has_failed_until_the_same_file_is_written() {
-    let saved = "20 M Background saving terminated with success";
-    let aof_fails = "10 M # Error writing to the AOF file: No space left on device";
-    assert_lasts_until(
-        "10 M # Background saving error",
-        LastFact::SaveFailed,
-        &[saved],
-    );
-    assert_lasts_until(
-        aof_fails,
-        LastFact::SaveFailed,
-        &["20 M AOF write error looks solved"],
-    );
-    assert_eq!(facts(&[aof_fails, saved]), [LastFact::SaveFailed]);
-}
-
-#[test]
 fn a_process_has_ended_until_any_log_shows_that_the_node_runs() {
     assert_lasts_until(
         CRASHES,

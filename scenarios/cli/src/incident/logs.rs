@@ -167,15 +167,14 @@ fn write_drill(
 }
 
 fn last_moment(incidents: &Incidents) -> Vec<(NodeId, Logged)> {
-    let each = incidents.last_moment().into_iter().filter_map(|node| {
+    let each = incidents.last_moment().into_iter().map(|node| {
         let fact = match node.fact {
             LastFact::DataTooOld => Logged::DataTooOld,
             LastFact::PasswordRefused => Logged::PasswordRefused,
             LastFact::StartedEmpty => Logged::StartedEmpty,
             LastFact::Ended(_) => Logged::Ended,
-            LastFact::SaveFailed => return None,
         };
-        Some((node.id, fact))
+        (node.id, fact)
     });
     each.collect()
 }

@@ -35,8 +35,6 @@ pub enum LastFact {
     PasswordRefused,
     /// It is a master that started without keys, although its shard had had data.
     StartedEmpty,
-    /// Its last snapshot, or its last write to the append-only file, failed.
-    SaveFailed,
     Ended(Ending),
 }
 
@@ -70,7 +68,6 @@ impl Analysis {
                 log.is_refused().then_some(LastFact::PasswordRefused),
                 self.started_empty(who, &log)
                     .then_some(LastFact::StartedEmpty),
-                log.cannot_save().then_some(LastFact::SaveFailed),
                 log.ending()
                     .filter(|_| !self.is_reached_later(node))
                     .map(LastFact::Ended),
@@ -199,18 +196,6 @@ impl<'a> Log<'a> {
             |said| said == Said::CannotAuthenticate,
             |line| may_be_synced_or_promoted(line) || may_be_accepted(line.said),
         )
-    }
-
-    fn cannot_save(&self) -> bool {
-        let snapshot_fails = self.lasts(
-            |said| matches!(said, Said::SaveFailed { .. } | Said::CannotSave),
-            |line| matches!(line.said, Said::Saved | Said::SaveDone),
-        );
-        snapshot_fails
-            || self.lasts(
-                |said| said == Said::AofFails,
-                |line| line.said == Said::AofWorks,
-            )
     }
 
     fn ending(&self) -> Option<Ending> {
