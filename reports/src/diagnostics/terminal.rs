@@ -101,6 +101,12 @@ impl Screen {
 
     #[must_use]
     pub fn text(&self, view: View) -> String {
+        self.opening(view) + &self.rest(view)
+    }
+
+    /// The verdict and the problems. A command can print them before it has the [rest](Self::rest).
+    #[must_use]
+    pub fn opening(&self, view: View) -> String {
         let mut out = Writer::new(view);
         out.verdict(&self.answer);
         let all = self.answer.diagnostics().iter();
@@ -108,6 +114,12 @@ impl Screen {
         for (index, diagnostic) in proved.enumerate() {
             out.diagnostic(diagnostic, index < MOST_WITH_EVIDENCE);
         }
+        out.text
+    }
+
+    #[must_use]
+    pub fn rest(&self, view: View) -> String {
+        let mut out = Writer::new(view);
         for section in &self.sections {
             out.section(section);
         }
@@ -121,6 +133,9 @@ impl Screen {
             out.section(section);
         }
         out.footer(self);
+        if !out.text.is_empty() {
+            out.text.insert(0, '\n');
+        }
         out.text
     }
 }

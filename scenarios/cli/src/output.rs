@@ -62,7 +62,11 @@ pub(crate) struct ViewArguments {
 
 impl ViewArguments {
     pub(crate) fn print(self, screen: &Screen) {
-        Styled::new(|style| screen.text(self.view(style))).print();
+        self.print_part(screen, Screen::text);
+    }
+
+    pub(crate) fn print_part(self, screen: &Screen, part: fn(&Screen, View) -> String) {
+        Styled::new(|style| part(screen, self.view(style))).print();
     }
 
     /// To standard error, for a command whose result is something else.

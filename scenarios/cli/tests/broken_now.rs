@@ -219,3 +219,38 @@ fn a_cause_from_a_log_needs_its_line() {
         assert!(has_title(&lines) && !has_title(&lines[1..]), "{title}");
     }
 }
+
+#[test]
+fn the_diagnosis_of_a_large_cluster_is_printed_before_any_repair_is_tried() {
+    use std::io::{BufRead, BufReader};
+
+    let folder = tempfile::tempdir().unwrap();
+    let lines = (1..)
+        .zip(redrill::internal::even_slots(64))
+        .map(|(node, slots)| {
+            let flags = match node {
+                1 => "master,fail",
+                2 => "myself,master",
+                _ => "master",
+            };
+            format!(
+                "{node:040x} 192.0.2.{node}:6379@16379 {flags} - 0 0 {node} connected {slots}\n"
+            )
+        });
+    std::fs::write(folder.path().join("nodes.txt"), lines.collect::<String>()).unwrap();
+    let (reader, writer) = std::io::pipe().unwrap();
+    let mut incident = std::process::Command::new(env!("CARGO_BIN_EXE_redrill"))
+        .args(["incident", "nodes.txt"])
+        .current_dir(&folder)
+        .stdout(writer.try_clone().unwrap())
+        .stderr(writer)
+        .spawn()
+        .unwrap();
+    let mut printed = BufReader::new(reader).lines().map(Result::unwrap);
+    let is_in_order = ["down[master-down]", "trying the cluster as it is"]
+        .into_iter()
+        .all(|words| printed.any(|line| line.contains(words)));
+    incident.kill().unwrap();
+    incident.wait().unwrap();
+    assert!(is_in_order);
+}

@@ -2,6 +2,7 @@
 
 mod access;
 mod connection;
+pub(crate) mod progress;
 mod running;
 mod target;
 mod tls;
@@ -10,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
 use redrill::import::{Login, RealCluster, ZoneRule};
-use redrill::internal::{Examined, decode_text, join, read_file, read_stream};
+use redrill::internal::{Diagnosis, Examined, decode_text, join, read_file, read_stream};
 use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
 use redrill::sim::limits::TEXT_MB;
 use redrill_node::ServerVersion;
@@ -206,10 +207,18 @@ fn imported(
     if let Some(version) = arguments.engine {
         cluster = cluster.with_version(version);
     }
-    let examined = cluster.examine(name, &arguments.zone);
+    let diagnosed = cluster
+        .diagnose(&arguments.zone)
+        .map_err(|error| error.explain(&shown, &text))?;
+    let Diagnosis {
+        outage, real_names, ..
+    } = &diagnosed.diagnosis;
+    let headline = outage
+        .as_ref()
+        .map(|outage| real_names.prose(&outage.title));
     let summary = cluster.kubernetes_summary();
     Ok(Import {
-        examined: examined.map_err(|error| error.explain(&shown, &text))?,
+        examined: progress::try_repairs(diagnosed, name, headline),
         has_asked_nodes: target.is_some(),
         pods: summary.map(|lines| Section::new("", [Block::Lines(lines)])),
     })

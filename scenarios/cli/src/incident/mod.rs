@@ -4,6 +4,7 @@ mod hidden;
 mod inputs;
 mod logs;
 mod page;
+mod repairs;
 mod result;
 mod sections;
 mod state;
@@ -104,10 +105,13 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
         Err(error) => return Err(Exit::InvalidDrill.because(error)),
     };
     state.cluster.add_logged(found.logged.drain(..));
-    state::add(arguments, state, warnings, &mut found);
+    state.cluster = state
+        .cluster
+        .with_names_in_logs(found.names_in_logs.clone());
+    let untried = state::add(arguments, &state, warnings, &mut found);
     if lacks_answer {
         found.is_unknown = true;
         found.otherwise = "The node gave no list, so the cluster may be down now";
     }
-    Ok(result::show(arguments, found))
+    Ok(result::show(arguments, found, untried))
 }

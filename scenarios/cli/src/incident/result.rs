@@ -12,6 +12,7 @@ use redrill_node::NodeId;
 use redrill_tools::incident::{Incident, Prediction};
 use serde::Serialize;
 
+use super::repairs::Untried;
 use super::{IncidentArguments, page};
 use crate::{Exit, Format, output};
 
@@ -85,11 +86,44 @@ impl Found {
     }
 }
 
-pub(super) fn show(arguments: &IncidentArguments, mut found: Found) -> Exit {
-    let mut answer = Answer::new(found.diagnostics, found.otherwise, found.basis.join(" "));
+fn answer(found: &Found, diagnostics: Vec<Diagnostic>) -> Answer {
+    let mut answer = Answer::new(diagnostics, found.otherwise, found.basis.join(" "));
     if found.is_unknown && answer.problems().next().is_none() {
         answer.verdict = "UNKNOWN";
     }
+    answer
+}
+
+/// The steps of an outage follow when its repairs have been tried.
+fn print_diagnosis(arguments: &IncidentArguments, found: &Found, is_down: bool) {
+    // With `--against`, the comparison is what the user has asked for, and decides the exit code.
+    if let Some(prediction) = &found.prediction {
+        output::result(&(prediction.section().text(View::default()) + "\n"));
+    }
+    let mut diagnostics = found.diagnostics.clone();
+    if is_down {
+        diagnostics[0].next_steps.clear();
+    }
+    arguments
+        .view
+        .print_part(&Screen::new(answer(found, diagnostics)), Screen::opening);
+}
+
+pub(super) fn show(
+    arguments: &IncidentArguments,
+    mut found: Found,
+    untried: Option<Untried<'_>>,
+) -> Exit {
+    if arguments.format == Format::Human {
+        print_diagnosis(
+            arguments,
+            &found,
+            untried.as_ref().is_some_and(Untried::is_down),
+        );
+    }
+    let steps = untried.and_then(|untried| untried.add_to(&mut found, arguments));
+    found.sections.splice(..0, steps);
+    let answer = answer(&found, found.diagnostics.clone());
     let prediction = found.prediction.as_ref();
     let mut all = answer.diagnostics().iter();
     let has_findings = all.any(|diagnostic| diagnostic.code != codes::UNKNOWN_FACT);
@@ -120,15 +154,12 @@ pub(super) fn show(arguments: &IncidentArguments, mut found: Found) -> Exit {
             .exit
             .max(output::print_as(arguments.format, &json, String::new));
     }
-    // With `--against`, the comparison is what the user has asked for, and decides the exit code.
-    if let Some(prediction) = prediction {
-        output::result(&(prediction.section().text(View::default()) + "\n"));
-    }
-    arguments.view.print(&Screen {
+    let screen = Screen {
         answer,
         sections: found.sections,
         details: found.details,
         files: found.files,
-    });
+    };
+    arguments.view.print_part(&screen, Screen::rest);
     found.exit
 }

@@ -1,15 +1,15 @@
 //! Adds what a running cluster, lists and replies show to what the logs show.
 
 use redrill::import::RealCluster;
-use redrill::internal::{Examined, LeftOut, Sorted, join};
+use redrill::internal::{Diagnosis, LeftOut, Sorted, join};
 use redrill::reports::diagnostics::{Diagnostic, Severity};
 use redrill::reports::rehearsal::PlacedNode;
 use redrill::sim::words::list;
 use redrill_tools::incident::{ask_the_cluster, check_the_cluster};
 
+use super::repairs::Untried;
 use super::result::{Found, Used};
-use super::{IncidentArguments, hidden, page};
-use crate::scripts;
+use super::{IncidentArguments, hidden};
 
 /// JSON has all files.
 const MOST_FILES: usize = 3;
@@ -17,105 +17,100 @@ const MOST_FILES: usize = 3;
 const FOR_THE_PAST: &str =
     "For an earlier outage, add the logs of the nodes. For weaknesses, use `redrill rehearse`.";
 
-pub(super) fn add(
+pub(super) fn add<'a>(
     arguments: &IncidentArguments,
-    state: Sorted,
+    state: &'a Sorted,
     mut warnings: Vec<Diagnostic>,
     found: &mut Found,
-) {
+) -> Option<Untried<'a>> {
     let has_logs = !found.basis.is_empty();
-    add_used(arguments, &state, found);
-    let cluster = state
-        .cluster
-        .with_names_in_logs(found.names_in_logs.clone());
-    let examined = (!cluster.nodes().is_empty()).then(|| cluster.examine("incident", &[]));
-    let examined = examined.and_then(|examined| {
-        examined
-            .map_err(|error| warnings.push(LeftOut::Lists(error).diagnostic()))
-            .ok()
+    add_used(arguments, state, found);
+    let cluster = &state.cluster;
+    let diagnosed = (!cluster.nodes().is_empty())
+        .then(|| cluster.diagnose(&[]))
+        .transpose();
+    let diagnosed = diagnosed.unwrap_or_else(|error| {
+        warnings.push(LeftOut::Lists(error).diagnostic());
+        None
     });
-    let mut present = match &examined {
-        Some(examined) => of_nodes(arguments, examined, found),
-        None => cluster.examine_replies(),
-    };
-    present.extend(warnings);
-    let mut present = join(present);
-    let is_whole = examined
-        .as_ref()
-        .is_some_and(|examined| !examined.diagnosis.is_partial);
-    let is_down = present
-        .iter()
-        .any(|diagnostic| diagnostic.severity == Severity::Down);
-    if let Some(examined) = examined
-        .as_ref()
-        .filter(|_| is_whole && !is_down && !has_logs)
-    {
-        let checked = examined.diagnosis.checked.clone();
-        found.basis.extend(checked.sentence);
-        found
-            .basis
-            .extend(checked.gap.iter().map(|gap| format!("{}.", gap.title)));
-        present.extend(checked.gap);
-    }
+    let diagnosis = diagnosed.as_ref().map(|diagnosed| &diagnosed.diagnosis);
+    let present = diagnosis.map_or_else(|| cluster.examine_replies(), of_nodes);
+    let mut present = join([present, warnings].concat());
+    let whole = diagnosis.filter(|diagnosis| !diagnosis.is_partial);
+    add_checked(whole, &mut present, found);
     if !has_logs {
-        found.is_unknown = !is_whole;
-        found.otherwise = match cluster.asked() {
-            _ if !is_whole => "The input is too little to tell whether the cluster is up",
-            Some(_) => "Each slot has a master now",
-            None => "In this list, each slot has a master",
-        };
+        add_headline(cluster, whole.is_some(), &present, found);
     }
-    if !has_logs
-        && !present
-            .iter()
-            .any(|diagnostic| diagnostic.severity.is_problem())
-    {
-        let ask = "Give it HOST:PORT, all that CLUSTER NODES prints, or logs.";
-        found
-            .basis
-            .push(if is_whole { FOR_THE_PAST } else { ask }.to_owned());
-    }
-    let (mut names, nodes) = examined
-        .map(|examined| (examined.diagnosis.real_names, examined.diagnosis.nodes))
+    let (mut names, nodes) = diagnosis
+        .map(|diagnosis| (diagnosis.real_names.clone(), diagnosis.nodes.clone()))
         .unwrap_or_default();
     if arguments.hide_addresses {
-        hidden::hide(&cluster, &mut present);
+        hidden::hide(cluster, &mut present);
         // Those of the logs are numbers then.
         names.retain(|name| found.names_in_logs.values().any(|hidden| hidden == name));
     } else {
         found.nodes = nodes;
         PlacedNode::rename(&mut found.nodes, &names);
     }
+    let earlier_steps = present.first().map_or(0, |first| first.next_steps.len());
     // Before any sentence of the logs is added, because `m1` is the name of a file there.
     let mut shown = names.diagnostics(&present);
-    if is_whole && is_after_logs(&cluster, &present, found) {
+    if whole.is_some() && is_after_logs(cluster, &present, found) {
         relate(&mut shown, &mut found.diagnostics);
         relate(&mut present, &mut found.for_json);
     }
     found.diagnostics.splice(..0, shown);
     found.for_json.splice(..0, present);
+    Some(Untried {
+        cluster,
+        diagnosed: diagnosed?,
+        names,
+        earlier_steps,
+    })
 }
 
-fn of_nodes(
-    arguments: &IncidentArguments,
-    examined: &Examined,
-    found: &mut Found,
-) -> Vec<Diagnostic> {
-    let mut scripts = Vec::new();
-    if !arguments.hide_addresses {
-        scripts =
-            scripts::write_repairs(examined, &page::folder(arguments, found.incident.as_ref()));
-    } else if !examined.repairs.is_empty() {
+fn of_nodes(diagnosis: &Diagnosis) -> Vec<Diagnostic> {
+    let problems = diagnosis
+        .outage
+        .iter()
+        .chain(&diagnosis.troubles)
+        .chain(&diagnosis.unprotected);
+    problems
+        .cloned()
+        .chain(diagnosis.warnings_without_login())
+        .collect()
+}
+
+/// An answer without any outage must not seem to promise more than the input shows.
+fn add_checked(whole: Option<&Diagnosis>, present: &mut Vec<Diagnostic>, found: &mut Found) {
+    let mut all = present.iter().chain(&found.diagnostics);
+    if all.all(|diagnostic| diagnostic.severity > Severity::Outage)
+        && let Some(Diagnosis { checked, .. }) = whole
+    {
+        found.basis.extend(checked.sentence.clone());
         found
             .basis
-            .push("For the scripts of the repairs, leave out --hide-addresses.".to_owned());
+            .extend(checked.gap.iter().map(|gap| format!("{}.", gap.title)));
+        present.extend(checked.gap.clone());
     }
-    let outage = examined.outage(&scripts).into_iter();
-    outage
-        .chain(examined.diagnosis.troubles.clone())
-        .chain(examined.diagnosis.unprotected.clone())
-        .chain(examined.diagnosis.warnings_without_login())
-        .collect()
+}
+
+fn add_headline(cluster: &RealCluster, is_whole: bool, present: &[Diagnostic], found: &mut Found) {
+    found.is_unknown = !is_whole;
+    found.otherwise = match cluster.asked() {
+        _ if !is_whole => "The input is too little to tell whether the cluster is up",
+        Some(_) => "Each slot has a master now",
+        None => "In this list, each slot has a master",
+    };
+    if !present
+        .iter()
+        .any(|diagnostic| diagnostic.severity.is_problem())
+    {
+        let ask = "Give it HOST:PORT, all that CLUSTER NODES prints, or logs.";
+        found
+            .basis
+            .push(if is_whole { FOR_THE_PAST } else { ask }.to_owned());
+    }
 }
 
 /// Whether the nodes show a later moment than the logs. If all is well by then, the result says so.
