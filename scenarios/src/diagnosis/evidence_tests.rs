@@ -198,3 +198,13 @@ fn each_given_address_is_asked() {
     only_first_says(&alone, &moved, "10.0.0.9:6379 is no member");
     only_first_says(&with_list_at_9(None), &moved, "could not ask 10.0.0.9:6379");
 }
+
+#[test]
+fn an_address_that_only_a_warning_has_can_be_hidden() {
+    let text = list(&[]) + "[WARNING] Node secret.example:6379 has slots in importing state 5.\n";
+    assert!(
+        cluster(&text)
+            .hosts()
+            .contains(&"secret.example:6379".to_owned())
+    );
+}

@@ -60,6 +60,7 @@ impl RealCluster {
             .asked
             .iter()
             .chain(&self.unreached)
+            .chain(self.check.open.iter().map(|open| &open.address))
             .chain(self.given.iter().map(|given| &given.address))
             .cloned();
         let hosts: std::collections::BTreeSet<_> = listed.flatten().chain(others).collect();
