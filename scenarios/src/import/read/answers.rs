@@ -185,8 +185,20 @@ impl NodeAnswers {
         match keys {
             Some((own, more)) if is_clearly_less(own, more) => true,
             Some((more, fewer)) if is_clearly_less(fewer, more) => false,
-            Some(_) | None => has_same_history && offsets.is_some_and(|(own, other)| own < other),
+            Some(_) | None => match offsets {
+                Some((own, other)) if has_same_history => own < other,
+                Some(_) | None => self.lost_link_before(other),
+            },
         }
+    }
+
+    /// By more than the time that people need to ask two nodes. A replica that has restarted does not say when it did.
+    fn lost_link_before(&self, other: &Self) -> bool {
+        const APART_S: f64 = 300.0;
+        let [own, other] =
+            [self, other].map(|answers| answers.number("master_link_down_since_seconds"));
+        own.zip(other)
+            .is_some_and(|(own, other)| other >= 0.0 && own > other + APART_S)
     }
 
     /// Whether it has no key, and its link has not been up since its start.

@@ -96,6 +96,9 @@ impl RealCluster {
             Some(node) => vec![node],
             None => self.replies_to_myid(part),
         };
+        if senders.is_empty() {
+            senders = self.nodes_in_prompts(part).unwrap_or_default();
+        }
         if senders.len() != replies.len() {
             senders.clear();
         }
@@ -105,6 +108,19 @@ impl RealCluster {
                 .add_gap(Gap::in_source(name, Cause::OtherCluster));
         }
         true
+    }
+
+    /// The nodes in lines such as `10.0.0.1:6379> INFO`; `None` if one is not in the list.
+    fn nodes_in_prompts(&self, part: &Part<'_>) -> Option<Vec<NodeId>> {
+        let mut nodes = Vec::new();
+        for (prompt, command) in part.lines.iter().filter_map(|line| line.split_once("> ")) {
+            if command.to_ascii_uppercase().starts_with("INFO") {
+                let (host, port) = prompt.rsplit_once(':')?;
+                nodes.push(self.node_at(host, port.parse().ok()?)?.id);
+            }
+        }
+        nodes.dedup();
+        Some(nodes)
     }
 
     /// A loop can print `CLUSTER MYID` before or after each `INFO`. The order of the nodes is the same either way.
