@@ -30,9 +30,9 @@ pub fn join(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
         };
         // An import and its drill can show the same outage, and the first has the repairs.
         if next.severity == Severity::Down
-            && joined
-                .iter()
-                .any(|known| known.code == next.code && known.title == next.title)
+            && joined.iter().any(|known| {
+                known.code == next.code && (known.title == next.title || next.nodes.is_empty())
+            })
         {
             continue;
         }

@@ -11,10 +11,10 @@ use super::replies::{Replies, pairs};
 use super::rules::unknown_fact::{self, Checked};
 use super::rules::{
     cluster_down, cluster_state_fail, incomplete_list, master_hangs, master_restarted_empty,
-    memory_full, missing_masterauth, node_busy, node_down, node_loading, node_not_joined,
-    node_silent, nodes_disagree, open_slots, pod_setup, replica_has_more_keys, replica_not_in_sync,
-    replica_without_master, save_fails, slots_without_owner, sources_disagree, unknown_login,
-    unknown_server, unread_input, writes_paused,
+    memory_full, min_replicas, missing_masterauth, node_busy, node_down, node_loading,
+    node_not_joined, node_silent, nodes_disagree, open_slots, pod_setup, replica_has_more_keys,
+    replica_not_in_sync, replica_without_master, save_fails, slots_without_owner, sources_disagree,
+    unknown_login, unknown_server, unread_input, writes_paused,
 };
 use super::{damaged_nodes, outage};
 use crate::import::facts::chosen_settings::ChosenSettings;
@@ -149,6 +149,7 @@ fn of_replies(replies: &Replies<'_>) -> Vec<Diagnostic> {
         writes_paused::find(replies),
         replica_not_in_sync::unnamed_without_link(replies.unnamed()),
         node_busy::find(replies),
+        min_replicas::unnamed(replies),
     ];
     all.into_iter().flatten().collect()
 }

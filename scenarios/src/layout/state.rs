@@ -64,4 +64,11 @@ impl Layout {
             }
         }
     }
+
+    /// With the settings that its runs assume.
+    pub(crate) fn needed_replicas(&self, master: usize) -> usize {
+        let settings = Settings::read(|name| self.scenario.config_of(master).get(name));
+        // A drill has each setting.
+        settings.needed_replicas().unwrap_or_default()
+    }
 }

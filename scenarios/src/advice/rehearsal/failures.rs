@@ -242,7 +242,7 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
             .find(|it| Some(it.0) == only_replica && layout.runs(it.0))
         {
             Some((master, kind))
-                if layout.scenario.config_of(*master).min_replicas_to_write == 0
+                if layout.needed_replicas(*master) == 0
                     && layout.scenario.deployment.supervisors.is_empty() =>
             {
                 format!("{:?} {kind}", Fault::KillReplica)

@@ -196,7 +196,7 @@ impl Situation<'_> {
         let needs = |shard: usize| match masters[shard].1.lacks {
             Some(Shortage::Replicas(needed)) => usize::from(needed),
             Some(Shortage::Memory | Shortage::EndOfScript) | None => {
-                self.layout.scenario.config.min_replicas_to_write.into()
+                self.layout.needed_replicas(masters[shard].0.into())
             }
         };
         for _ in 0..movers.len() {

@@ -148,16 +148,14 @@ impl Search {
             is_usable: layout.is_well(node),
             may_stand: layout.may_stand(node),
         });
-        let configs = (0..seats.len()).map(|it| layout.scenario.config_of(it));
-        let needs = configs
-            .filter(|it| it.min_replicas_max_lag_s > 0)
-            .map(|it| it.min_replicas_to_write)
+        let needs = (0..seats.len())
+            .map(|node| layout.needed_replicas(node))
             .max();
         Self {
             nodes: nodes.collect(),
             shards: layout.masters().len(),
             places: places.len(),
-            needs: needs.unwrap_or(0).into(),
+            needs: needs.unwrap_or(0),
             keeps_shards: false,
             begins_with_replicas: false,
             seats,

@@ -5,14 +5,18 @@
 //! one replica less than the old one. So a shard needs one more replica than this setting. A lower value trades the outage
 //! for more lost writes in a partition.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
-use redrill_sim::judge::cluster_state::{State, Stop};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_sim::judge::cluster_state::{Role, Settings, State, Stop};
 
 use crate::diagnosis::absence::Absence;
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::harm::{Blamed, Weakness};
 use crate::diagnosis::outage::{Reason, Unless};
-use crate::diagnosis::phrases::{problem, some_of};
+use crate::diagnosis::phrases::{down, problem, some_of};
+use crate::diagnosis::replies::Replies;
+use crate::import::read::answers::NodeAnswers;
+
+const WAY_OUT: &str = "Get the replicas in sync. Until then, a lower min-replicas-to-write lets writes through, with fewer copies";
 
 pub(crate) const WEAKNESS: Weakness = Weakness {
     describe,
@@ -83,6 +87,29 @@ pub(crate) fn reason(cluster: &Cluster<'_>) -> Option<Reason> {
 
 /// For an outage without a tried repair.
 pub(crate) fn way_out(state: &State) -> Option<String> {
-    let way = "Get the replicas in sync. Until then, a lower min-replicas-to-write lets writes through, with fewer copies";
-    (!refusing(state).is_empty()).then(|| way.to_owned())
+    (!refusing(state).is_empty()).then(|| WAY_OUT.to_owned())
+}
+
+/// For a master that the input does not name.
+pub(crate) fn unnamed(replies: &Replies<'_>) -> Option<Diagnostic> {
+    // A master without slots counts its replicas too, and has no writes to refuse.
+    let mut members = replies
+        .imported
+        .iter()
+        .flat_map(|imported| &imported.state.members);
+    if members.any(|member| member.role == Role::Idle) {
+        return None;
+    }
+    let settings = Settings::read(|name| Some(replies.known.running(name).value()?.to_owned()));
+    let masters = replies.unnamed().filter(|answers| answers.is_master());
+    let good = masters
+        .filter_map(NodeAnswers::good_replicas)
+        .find(|good| settings.are_too_few(*good) == Ok(true))?;
+    let title =
+        "A master refuses writes, because it has too few replicas for min-replicas-to-write";
+    Some(
+        down(codes::MIN_REPLICAS, title)
+            .evidence([format!("INFO has min_slaves_good_slaves:{good}.")])
+            .next(NextStep::new(WAY_OUT)),
+    )
 }

@@ -120,9 +120,6 @@ impl Evidence<'_> {
         let view = known.views.iter().find(|view| view.observer() == Some(id));
         // A node that was reset knows no master but itself.
         let view = view.filter(|view| view.nodes.len() > 1 && !known.is_partial());
-        let good = self
-            .answers(named)
-            .and_then(|answers| answers.number("min_slaves_good_slaves"));
         let is_too_old =
             known.has_logged(id, Logged::DataTooOld) && named.data != Some(ReplicaData::InSync);
         let is_refused = named.is_lost
@@ -137,7 +134,7 @@ impl Evidence<'_> {
                     .filter(|line| !line.flags.contains(NodeFlags::FAIL));
                 unowned_slots::slots(alive).is_empty()
             }),
-            good_replicas: good.map(|count| count as usize),
+            good_replicas: self.answers(named).and_then(NodeAnswers::good_replicas),
             stands: (is_too_old || named.is_outside_its_shard()).then_some(false),
             is_replaceable: is_refused.then_some(false),
         }

@@ -139,6 +139,10 @@ impl NodeAnswers {
             .is_some_and(|actions| actions != "none")
     }
 
+    pub(crate) fn good_replicas(&self) -> Option<usize> {
+        self.field("min_slaves_good_slaves")?.parse().ok()
+    }
+
     /// A server does so only with `min-replicas-to-write`.
     pub(crate) fn counts_good_replicas(&self) -> bool {
         self.field("min_slaves_good_slaves").is_some()

@@ -11,7 +11,7 @@
 //! that needs a missing fact names that fact. The state has no sentences and no clock: how long a failover takes is for a
 //! run to show.
 //!
-//! The node, the checkers and the audit keep their own rules, because they are the witnesses against these.
+//! The node and the audit keep their own rules, as witnesses. The checkers compare nodes with the formulas here.
 
 mod known;
 mod of_drill;

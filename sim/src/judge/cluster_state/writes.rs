@@ -6,7 +6,7 @@
 use std::ops::Not;
 
 use super::known::{both, first_reason};
-use super::{Known, Link, Missing, Process, Quorum, State};
+use super::{Known, Link, Missing, Process, Quorum, Settings, State};
 
 /// Why a shard takes no writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,6 +28,21 @@ pub enum Refusal {
     FullMemory,
     FailedSave,
     Pause,
+}
+
+impl Settings {
+    /// The replicas in sync without which a master refuses writes.
+    pub fn needed_replicas(&self) -> Known<usize> {
+        if self.min_replicas == Ok(0) || self.max_lag_s? == 0 {
+            return Ok(0);
+        }
+        Ok(self.min_replicas? as usize)
+    }
+
+    /// For the count of [`super::Seen::good_replicas`].
+    pub fn are_too_few(&self, good: usize) -> Known<bool> {
+        Ok(good == 0 || (good as u64) < self.min_replicas?)
+    }
 }
 
 impl State {
@@ -72,7 +87,7 @@ impl State {
         let member = &self.members[master];
         let needed = member.settings.min_replicas.map(|count| count as usize);
         if let Some(good) = member.seen.good_replicas {
-            return Ok(good == 0 || good < needed?);
+            return member.settings.are_too_few(good);
         }
         let are_too_few = needed.and_then(|needed| self.has_fewer_replicas(master, needed));
         both(are_too_few, member.settings.max_lag_s.map(|lag| lag > 0))

@@ -130,6 +130,11 @@ fn replies_without_a_list_show_why_commands_are_refused_and_healthy_ones_show_no
             ["keys=5,expires=0,avg_ttl=0", "keys=5,expires=5,avg_ttl=9"],
             "maxmemory is reached",
         ),
+        (
+            "role:master\nmin_slaves_good_slaves",
+            ["0", "1"],
+            "A master refuses writes",
+        ),
         (MEMORY, ["1000", "900"], "maxmemory is reached"),
     ] {
         assert!(
