@@ -223,3 +223,18 @@ fn of_two_replicas_the_one_that_lost_its_link_last_is_promoted() {
         );
     }
 }
+
+#[test]
+fn nothing_counts_as_checked_that_a_sign_puts_in_doubt() {
+    let healthy = list(&[]);
+    let cut = healthy
+        .replace(" connected 5461", " disconnected 5461")
+        .replace(" connected 10923", " disconnected 10923");
+    only_first_says(&cluster(&healthy), &cluster(&cut), "have a quorum");
+    let [roomy, tight] = [500, 999].map(|used| {
+        let info =
+            format!("loading:0\nmaxmemory:1000\nmaxmemory_policy:noeviction\nused_memory:{used}");
+        known(&healthy, "", &[(1, &info), (2, &info), (3, &info)])
+    });
+    only_first_says(&roomy, &tight, "none shows a reason");
+}

@@ -55,7 +55,12 @@ impl Diagnosis {
         let damage = damaged_nodes::diagnostics(&cluster).into_iter();
         let damage = damage.map(|(kind, found)| found.next(ask_for_plan(kind.rule().remedy)));
         let if_whole = |found: Vec<Diagnostic>| if is_partial { Vec::new() } else { found };
-        let mut warnings = warnings(&settings);
+        let signs = of_replies(&Replies {
+            known: imported.known,
+            imported: Some(imported),
+        });
+        let checked = unknown_fact::checked(imported, !signs.is_empty());
+        let mut warnings = warnings(&settings, signs);
         if reasons.is_empty() {
             let ask = imported
                 .known
@@ -69,7 +74,7 @@ impl Diagnosis {
             warnings,
             troubles: if_whole(damage.chain(conflicts(&cluster)).collect()),
             unprotected: if_whole(unprotected(&cluster)),
-            checked: unknown_fact::checked(imported),
+            checked,
             is_unlike_its_drill: reasons.iter().any(|reason| !reason.is_in_drill),
             is_partial,
             nodes: imported.placed(),
@@ -100,7 +105,7 @@ impl Diagnosis {
     }
 }
 
-fn warnings(settings: &ChosenSettings<'_>) -> Vec<Diagnostic> {
+fn warnings(settings: &ChosenSettings<'_>, signs: Vec<Diagnostic>) -> Vec<Diagnostic> {
     let (imported, known) = (settings.imported, settings.imported.known);
     let mut all = Vec::new();
     all.extend(missing_masterauth::in_settings(imported));
@@ -130,10 +135,7 @@ fn warnings(settings: &ChosenSettings<'_>) -> Vec<Diagnostic> {
         );
     }
     all.extend(master_hangs::find(imported));
-    all.extend(of_replies(&Replies {
-        known,
-        imported: Some(imported),
-    }));
+    all.extend(signs);
     all.extend(unread_input::unanswered(imported));
     all.extend(unread_input::of_addresses(known));
     all.extend(missing_masterauth::suspected(imported));

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
-use redrill_sim::judge::cluster_state::{Missing, Obstacle, Quorum};
+use redrill_sim::judge::cluster_state::{Link, Missing, Obstacle, Quorum};
 
 use crate::import::facts::imported::Imported;
 
@@ -22,18 +22,23 @@ pub struct Checked {
     pub gap: Option<Diagnostic>,
 }
 
-pub(crate) fn checked(imported: &Imported<'_>) -> Checked {
+/// `has_signs` says that some reply warns of refusals.
+pub(crate) fn checked(imported: &Imported<'_>, has_signs: bool) -> Checked {
     let state = &imported.state;
     let owners = || state.owners();
+    // Without a link, the data of a replica are soon too old.
+    let is_heir = |replica: usize| {
+        state.unfit(replica) == Ok(None) && state.members[replica].link == Ok(Link::Up)
+    };
     let has_heirs = Quorum::of(owners().count()).allows_failovers()
-        && owners().all(|master| state.lack_of_heirs(master) == Ok(None));
+        && owners().all(|master| state.replicas_of(master).any(is_heir));
     let facts = [
         (
             state.quorum().is_ok_and(Quorum::is_met),
             "the masters have a quorum",
         ),
         (
-            owners().all(|master| state.writes(master) == Ok(Ok(()))),
+            !has_signs && owners().all(|master| state.writes(master) == Ok(Ok(()))),
             "none shows a reason to refuse writes",
         ),
         (has_heirs, "each has a replica that can take over"),
@@ -74,7 +79,7 @@ const fn subject(missing: Missing) -> &'static str {
     match missing {
         Missing::Process => "whether the silent nodes run",
         Missing::Nodes => "the nodes that the list lacks",
-        Missing::Info => "memory, disks and keys of the masters",
+        Missing::Info => "memory and disks of the masters",
         Missing::Link => "the links of the replicas",
         Missing::Setting(name) => name,
         Missing::NextStart => "the settings of the next start",

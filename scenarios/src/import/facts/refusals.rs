@@ -39,6 +39,7 @@ fn stops_for_disk<'a>(
     let value = |name| setting(name).ok_or(Missing::Setting(name));
     Ok(answers.field("aof_last_write_status") == Some("err")
         || answers.cannot_save()
+            && value("stop-writes-on-bgsave-error") != Ok("no")
             && !value("save")?.is_empty()
             && value("stop-writes-on-bgsave-error")? == "yes")
 }

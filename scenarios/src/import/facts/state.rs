@@ -126,7 +126,7 @@ impl Evidence<'_> {
             && named.owns_slots()
             && (is_forgotten(named, nodes, known) || is_unconfirmed(named, nodes, known));
         Seen {
-            quorum: view.map(|view| self.quorum_in(view)),
+            quorum: view.and_then(|view| self.quorum_in(view)),
             has_coverage: view.map(|view| {
                 let alive = view
                     .nodes
@@ -140,16 +140,17 @@ impl Evidence<'_> {
         }
     }
 
-    /// A list can be some seconds behind what we know about a voter.
-    fn quorum_in(&self, view: &View) -> Quorum {
+    /// A list can be some seconds behind what we know about a voter. `None` if that could decide.
+    fn quorum_in(&self, view: &View) -> Option<Quorum> {
         let lines = view
             .nodes
             .iter()
             .filter(|line| !line.flags.intersects(SILENT));
         let reached: BTreeSet<NodeId> = lines.map(|line| line.id).collect();
         let voters = self.nodes.iter().filter(|named| named.owns_slots());
-        Quorum::among(voters, |voter| {
-            !voter.is_lost && reached.contains(&voter.node.id)
-        })
+        let is_reached = |voter: &NamedNode| !voter.is_lost && reached.contains(&voter.node.id);
+        let quorum = Quorum::among(voters.clone(), is_reached);
+        let doubtful = voters.filter(|voter| is_reached(voter) && self.process(voter).is_err());
+        (quorum.is_met() == quorum.without(doubtful.count()).is_met()).then_some(quorum)
     }
 }
