@@ -116,8 +116,8 @@ impl Imported<'_> {
             .iter()
             .filter(|slot| self.presumed.contains(*slot))
             .collect();
-        let lines = self.known.views.iter().flat_map(|view| &view.nodes);
-        for line in lines.filter(|line| line.id == master.node.id) {
+        let views = self.known.views.iter();
+        for line in views.filter_map(|view| view.line(master.node.id)) {
             let mut missing = slots.clone();
             missing.remove_all(&line.slots);
             unowned.insert_all(&missing);

@@ -1,5 +1,7 @@
 //! Decides which of the nodes that a list shows as silent are down.
 
+use std::collections::BTreeSet;
+
 use redrill_node::{NodeFlags, SavedNode};
 use redrill_sim::judge::cluster_state::Quorum;
 
@@ -74,23 +76,19 @@ fn views_of_voters<'a>(
     nodes: &'a [NamedNode],
     known: &'a RealCluster,
 ) -> impl Iterator<Item = &'a View> {
-    let is_voter = |id| {
-        nodes
-            .iter()
-            .any(|named| named.node.id == id && named.owns_slots())
-    };
+    let owners = nodes.iter().filter(|named| named.owns_slots());
+    let voters: BTreeSet<_> = owners.map(|named| named.node.id).collect();
     known
         .views
         .iter()
-        .filter(move |view| view.observer().is_some_and(is_voter))
+        .filter(move |view| view.observer().is_some_and(|id| voters.contains(&id)))
 }
 
 /// Whether some voter does not know a lost master as the owner of its slots.
 pub(crate) fn is_forgotten(master: &NamedNode, nodes: &[NamedNode], known: &RealCluster) -> bool {
-    let is_it = |line: &SavedNode| line.id == master.node.id;
-    let has_slots = |line: &SavedNode| is_it(line) && line.slots == master.node.slots;
+    let has_slots = |line: &SavedNode| line.id == master.node.id && line.slots == master.node.slots;
     !known.nodes.iter().any(has_slots)
-        || views_of_voters(nodes, known).any(|view| !view.nodes.iter().any(is_it))
+        || views_of_voters(nodes, known).any(|view| view.line(master.node.id).is_none())
 }
 
 /// Whether the voters have had the time to mark a lost master as failed, and have not.

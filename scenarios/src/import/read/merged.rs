@@ -18,6 +18,8 @@ const TOGETHER_MS: u64 = 10_000;
 #[derive(Clone, Debug)]
 pub(crate) struct View {
     pub(crate) nodes: Vec<SavedNode>,
+    /// The indices of `nodes`, in the order of their ids.
+    by_id: Vec<usize>,
     myself: Option<NodeId>,
     /// The highest config epoch of a master with slots. Each failover raises it, whatever the clocks say.
     epoch: u64,
@@ -28,6 +30,13 @@ impl View {
     /// The node that has printed it.
     pub(crate) const fn observer(&self) -> Option<NodeId> {
         self.myself
+    }
+
+    pub(crate) fn line(&self, id: NodeId) -> Option<&SavedNode> {
+        let found = self
+            .by_id
+            .binary_search_by_key(&id, |index| self.nodes[*index].id);
+        Some(&self.nodes[self.by_id[found.ok()?]])
     }
 
     /// Whether it has missed a failover. A node that it has forgotten says nothing about its age.
@@ -47,7 +56,10 @@ impl View {
 
     /// `None` without nodes.
     pub(crate) fn new(nodes: Vec<SavedNode>) -> Option<Self> {
+        let mut by_id: Vec<usize> = (0..nodes.len()).collect();
+        by_id.sort_by_key(|index| nodes[*index].id);
         Some(Self {
+            by_id,
             myself: nodes
                 .iter()
                 .find(|node| is_myself(node))
