@@ -179,7 +179,7 @@ impl Screen {
                 Block::Paragraph(text) | Block::Sentences(text) | Block::Item { text, .. } => {
                     names.rename([text])
                 }
-                Block::Step(step) => names.rename_step(step),
+                Block::Step(step) | Block::Next(step) => names.rename_step(step),
                 Block::Lines(_) => {}
             }
         }

@@ -55,6 +55,8 @@ pub enum Block {
         text: String,
     },
     Step(NextStep),
+    /// With the label that the steps of a diagnostic have.
+    Next(NextStep),
     /// Lines that have their indentation and line ends, such as a table.
     Lines(String),
 }
@@ -239,8 +241,12 @@ impl Writer {
         self.details("  ", &diagnostic.details);
         self.cautions("  ", &diagnostic.cautions);
         for step in &diagnostic.next_steps {
-            self.step(&format!("  {} ", self.paint(BOLD, "next:")), step);
+            self.next(step);
         }
+    }
+
+    fn next(&mut self, step: &NextStep) {
+        self.step(&format!("  {} ", self.paint(BOLD, "next:")), step);
     }
 
     /// Cautions come before the commands, and a command stays in one line so that it can be copied.
@@ -268,6 +274,7 @@ impl Writer {
                 Block::Sentences(text) => self.hanging("  ", text),
                 Block::Item { label, text } => self.hanging(&format!("  {label} "), text),
                 Block::Step(step) => self.step("  ", step),
+                Block::Next(step) => self.next(step),
                 Block::Lines(lines) => self.text += lines,
             }
         }

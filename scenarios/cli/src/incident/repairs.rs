@@ -53,7 +53,7 @@ impl Untried<'_> {
             .next_steps
             .splice(place, outage[0].next_steps.clone());
         let mut section =
-            Section::new("To end the outage:", shown.iter().cloned().map(Block::Step));
+            Section::new("To end the outage:", shown.iter().cloned().map(Block::Next));
         if arguments.hide_addresses && !examined.repairs.is_empty() {
             section
                 .blocks
