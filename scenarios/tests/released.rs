@@ -34,6 +34,7 @@ mod d12ffddb {
 
 /// These need no files, so they run too.
 mod of_52fb1f63 {
+    #[allow(clippy::cmp_owned, reason = "it tests that comparison")]
     mod steering {
         include!("released/52fb1f63/steering.rs");
     }

@@ -19,7 +19,8 @@ use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind};
 
-use crate::advice::{rehearsal, runbook};
+use crate::advice::rehearsal;
+use crate::advice::runbook;
 use crate::drill::node_patterns::ZoneRule;
 use crate::drill::unknown::Unknown;
 use crate::drill::written::NewDrill;

@@ -217,10 +217,13 @@ fn draw_settings(dice: &mut Dice) -> Vec<(&'static str, &'static str)> {
         ("save", 3, &["", "", "3600 1"]),
         ("maxmemory", 6, &["8mb"]),
     ];
-    let drawn = choices.into_iter().filter_map(|(name, rarity, values)| {
-        dice.one_in(rarity).then(|| (name, dice.pick(values)))
-    });
-    drawn.collect()
+    let mut drawn = Vec::new();
+    for (name, rarity, values) in choices {
+        if dice.one_in(rarity) {
+            drawn.push((name, dice.pick(values)));
+        }
+    }
+    drawn
 }
 
 fn shards(replica_counts: &[usize]) -> Vec<Shard> {

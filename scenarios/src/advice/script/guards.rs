@@ -129,7 +129,7 @@ fn ranges(slots: &[SlotRange]) -> String {
     quoted(&each.join(","))
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
 mod tests {
     use std::process::Command;
 
