@@ -238,3 +238,12 @@ fn nothing_counts_as_checked_that_a_sign_puts_in_doubt() {
     });
     only_first_says(&roomy, &tight, "none shows a reason");
 }
+
+#[test]
+fn only_a_spare_replica_may_migrate_to_a_master_that_refuses_writes() {
+    let lopsided = with(&list(&[]), 6, |line| line.replace(&id(3), &id(1)));
+    let [spare, none] =
+        [lopsided, list(&[(6, ",fail")])].map(|text| known(&text, "min-replicas-to-write 1", &[]));
+    says(&said(&none), "m3 refuses writes");
+    only_first_says(&spare, &none, "unless a spare replica migrates");
+}

@@ -33,6 +33,7 @@ pub(crate) enum Unless {
     ProcessContinues,
     Gossip,
     Sync,
+    Migration,
     ItPasses,
 }
 
@@ -44,6 +45,7 @@ impl Unless {
             Self::ProcessContinues => "a paused process continues",
             Self::Gossip => "gossip brings a forgotten node back, which takes a minute",
             Self::Sync => "a replica gets in sync again",
+            Self::Migration => "a spare replica migrates from another master",
             Self::ItPasses => "this lasts only a moment",
         }
     }

@@ -69,20 +69,28 @@ pub(crate) fn reason(cluster: &Cluster<'_>) -> Option<Reason> {
         "{} {refuse} writes, because min-replicas-to-write is {value} and {have} fewer replicas in sync",
         some_of(&names)
     );
-    let may_sync = masters.iter().all(|master| {
-        let running = state
-            .replicas_of(*master)
-            .filter(|replica| !state.members[*replica].is_lost())
-            .count();
-        running > 0 && !needs(master).is_ok_and(|needed| needed > running as u64)
-    });
-    let mut reason = Reason::new(
-        codes::MIN_REPLICAS,
-        sentence,
-        may_sync.then_some(Unless::Sync),
-    );
+    let each = masters.iter().map(|master| exception(state, *master));
+    let unless: Option<Vec<_>> = each.collect();
+    let mut reason = Reason::new(codes::MIN_REPLICAS, sentence, unless.unwrap_or_default());
     reason.head = reason.head.nodes(names);
     Some(reason.in_drill())
+}
+
+/// How a master can get enough replicas by itself. No reply shows whether it is a target for migrations.
+fn exception(state: &State, master: usize) -> Option<Unless> {
+    let running = |master| {
+        state
+            .replicas_of(master)
+            .filter(|replica| !state.members[*replica].is_lost())
+            .count()
+    };
+    let settings = &state.members[master].settings;
+    let may_do = |replicas| settings.are_too_few(replicas) != Ok(true);
+    match running(master) {
+        0 => (may_do(1) && state.owners().any(|other| running(other) > 1))
+            .then_some(Unless::Migration),
+        own => may_do(own).then_some(Unless::Sync),
+    }
 }
 
 /// For an outage without a tried repair.
