@@ -1,4 +1,4 @@
-//! Loopback sockets that answer with the saved replies. The cluster thus stands still while several commands ask it.
+//! Loopback sockets that answer with the saved replies. So all commands see the same moment of the cluster.
 //!
 //! redrill connects to each address in a list. So we hold a socket for each node, also for a dead one, and serve no list
 //! that has another address.

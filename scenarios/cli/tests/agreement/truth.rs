@@ -17,7 +17,7 @@ pub(crate) struct Truth {
     pub(crate) writes: Writes,
     /// Whether the first shard still has its master, and that has lost its keys.
     pub(crate) is_emptied: bool,
-    /// Whether all shards take writes in the end, if nobody helps.
+    /// Whether all shards take writes in the end, without an operator.
     pub(crate) recovers: bool,
     /// Whether a replica becomes a master meanwhile.
     pub(crate) has_takeover: bool,
