@@ -3,6 +3,7 @@
 use redrill_sim::judge::cluster_state::{
     Files, Link, Member, Missing, Process, Settings, State, Storage,
 };
+use redrill_sim::scenario::deployment::Volume;
 
 use super::Layout;
 use crate::drill::Condition;
@@ -45,9 +46,11 @@ impl Layout {
             .unknowns
             .iter()
             .filter(|unknown| unknown.fact.key == "supervisor.volume");
-        let mut values = volumes.flat_map(|unknown| &unknown.values);
+        let values = volumes.flat_map(|unknown| &unknown.values);
+        let mut possible =
+            values.filter_map(|word| Volume::ALL.into_iter().find(|volume| volume.word() == word));
         self.has_unknown("next-start.files")
-            || values.any(|value| value == "pod" || value == "none")
+            || possible.any(|volume| Files::on(volume) != Files::Last)
     }
 
     fn add_trouble(&self, node: usize, member: &mut Member) {

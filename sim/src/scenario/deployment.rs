@@ -391,12 +391,6 @@ impl Template {
             startup: None,
         }
     }
-
-    /// Whether the next pod has the files of the last one.
-    #[must_use]
-    pub const fn keeps_files(&self) -> bool {
-        !matches!(self.volume, Volume::Pod | Volume::None)
-    }
 }
 
 impl Probe {

@@ -1,6 +1,7 @@
 //! Names, for each failure, the parts of a deployment that can change its result and that the simulation lacks.
 
-use redrill_sim::scenario::deployment::{Deployment, NotSimulated, Restart, Supervisor, Volume};
+use redrill_sim::judge::cluster_state::{Ending, Files};
+use redrill_sim::scenario::deployment::{Deployment, NotSimulated, Restart, Supervisor};
 
 use super::failures::{Fault, Subject};
 
@@ -61,7 +62,11 @@ fn is_over_at_once(set: &Supervisor, subject: &Subject) -> bool {
             ..
         }
     );
-    is_kill && set.template.restart != Restart::Never && set.template.volume != Volume::None
+    is_kill && set.template.restart != Restart::Never && restarts_with_files(set)
+}
+
+fn restarts_with_files(set: &Supervisor) -> bool {
+    Files::on(set.template.volume).survive(Ending::Process)
 }
 
 fn affects(part: NotSimulated, set: &Supervisor, subject: &Subject) -> bool {
@@ -70,7 +75,7 @@ fn affects(part: NotSimulated, set: &Supervisor, subject: &Subject) -> bool {
         NotSimulated::Operator | NotSimulated::Sidecar => !is_over_at_once(set, subject),
         NotSimulated::StartScript => reach >= Reach::Restart,
         NotSimulated::DataKept | NotSimulated::IdKept => {
-            reach == Reach::NewPod || reach >= Reach::Restart && set.template.volume == Volume::None
+            reach == Reach::NewPod || reach >= Reach::Restart && !restarts_with_files(set)
         }
         NotSimulated::HookScript => reach >= Reach::Stop,
         NotSimulated::SidecarProxy | NotSimulated::HostPath => reach == Reach::NewPod,

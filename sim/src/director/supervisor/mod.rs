@@ -282,7 +282,7 @@ impl<'a> Director<'a> {
             } else {
                 Ending::Process
             };
-            let loses_files = !Files::of_template(template).survive(ended);
+            let loses_files = !Files::on(template.volume).survive(ended);
             let moves = unpowered_us.is_some() && template.address == Address::New;
             director.change_next_start(node, moves, loses_files);
             pod.is_new = false;

@@ -20,11 +20,11 @@ pub enum Ending {
     Host,
 }
 
-/// How long the data files and `nodes.conf` last.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// How long the data files and `nodes.conf` last, the shortest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Files {
-    Last,
     EndWith(Ending),
+    Last,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -51,24 +51,21 @@ pub enum Loss {
 }
 
 impl Files {
-    /// What the supervisor of a node does to them.
     #[must_use]
-    pub const fn of_template(template: &Template) -> Self {
-        if template.keeps_files() {
-            Self::Last
-        } else if matches!(template.volume, Volume::Pod) {
-            Self::EndWith(Ending::Pod)
-        } else {
-            Self::EndWith(Ending::Process)
+    pub const fn on(volume: Volume) -> Self {
+        match volume {
+            Volume::None => Self::EndWith(Ending::Process),
+            Volume::Pod => Self::EndWith(Ending::Pod),
+            Volume::Local | Volume::Zonal | Volume::Network => Self::Last,
         }
     }
 
-    /// The same, and what `[next-start]` says.
+    /// By the supervisor of a node, and by `[next-start]`.
     #[must_use]
     pub const fn of(deployment: &Deployment, template: Option<&Template>) -> Self {
         match template {
             _ if deployment.next_start.empty_disk => Self::EndWith(Ending::Process),
-            Some(template) => Self::of_template(template),
+            Some(template) => Self::on(template.volume),
             None => Self::Last,
         }
     }

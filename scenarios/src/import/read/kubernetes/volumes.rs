@@ -1,5 +1,6 @@
 //! Where a pod has the files of its server: we compare `dir` and `cluster-config-file` with its mounts.
 
+use redrill_sim::judge::cluster_state::Files as Lifetime;
 use redrill_sim::scenario::deployment::{NotSimulated, Volume};
 use serde_json::Value;
 
@@ -42,23 +43,8 @@ impl Storage {
             other
                 .kinds
                 .iter()
-                .all(|theirs| lifetime(*own) > lifetime(*theirs))
+                .all(|theirs| Lifetime::on(*own) > Lifetime::on(*theirs))
         })
-    }
-}
-
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Lifetime {
-    Process,
-    Pod,
-    Longer,
-}
-
-const fn lifetime(volume: Volume) -> Lifetime {
-    match volume {
-        Volume::None => Lifetime::Process,
-        Volume::Pod => Lifetime::Pod,
-        Volume::Local | Volume::Zonal | Volume::Network => Lifetime::Longer,
     }
 }
 
@@ -135,7 +121,7 @@ impl Files {
     pub(super) fn may_outlive_pod(&self) -> bool {
         self.kinds()
             .into_iter()
-            .any(|kind| lifetime(kind) == Lifetime::Longer)
+            .any(|kind| Lifetime::on(kind) == Lifetime::Last)
     }
 
     pub(super) fn not_simulated(&self) -> Option<NotSimulated> {
