@@ -203,7 +203,7 @@ impl History<'_> {
             let age_us = refused_us? - links[last(MasterLink::Lost)?].0;
             return Some(Unfit::OldData {
                 age_us,
-                allowed_us: longest_disconnect_us(settings),
+                allowed_us: settings.longest_disconnect_us(),
                 settings,
             });
         }
@@ -241,15 +241,4 @@ impl History<'_> {
             retry_us,
         })
     }
-}
-
-/// The rule does not count all of the time without a link. Its answer for the oldest possible data shows how much it
-/// leaves out.
-fn longest_disconnect_us(settings: Settings) -> Option<u64> {
-    let Refusal::DataTooOld { age_us, limit_us } = settings.refusal(Link::LostAt(0), u64::MAX)?
-    else {
-        return None;
-    };
-    let not_counted_us = u64::MAX - age_us;
-    Some(limit_us + not_counted_us)
 }

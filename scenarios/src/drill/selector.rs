@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use redrill_node::key_slot;
+use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::deployment::Deployment;
 use redrill_sim::scenario::{ClientSpec, Cluster, NodeSpec, Selector};
 
@@ -563,10 +564,12 @@ impl Reader<'_> {
             Selector::Clients if self.names.clients.is_empty() => {
                 nothing("the drill has no clients".to_owned())
             }
-            Selector::Minority if self.names.masters() < 3 => nothing(format!(
-                "the drill has {} masters, but a minority needs at least 3",
-                self.names.masters()
-            )),
+            Selector::Minority if Quorum::of(self.names.masters()).spare() == 0 => {
+                nothing(format!(
+                    "the drill has {} masters, but a minority needs at least 3",
+                    self.names.masters()
+                ))
+            }
             Selector::ReplicaOf(of) => {
                 if self.names.replicas() == 0 {
                     return nothing("the drill has no replicas".to_owned());

@@ -96,6 +96,16 @@ impl Settings {
         }
     }
 
+    /// For how long a replica may have had no link when it asks for votes. `None`: any time.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn longest_disconnect_us(&self) -> Option<u64> {
+        Some(cluster_state::longest_disconnect_us(
+            self.oldest_data_us()?,
+            self.node_timeout_us,
+        ))
+    }
+
     /// How long a replica waits after an election before it asks for votes again (`auth_retry_time`).
     #[must_use]
     pub fn retry_us(&self) -> u64 {

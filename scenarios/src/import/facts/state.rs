@@ -148,9 +148,9 @@ impl Evidence<'_> {
             .filter(|line| !line.flags.intersects(SILENT));
         let reached: BTreeSet<NodeId> = lines.map(|line| line.id).collect();
         let voters = self.nodes.iter().filter(|named| named.owns_slots());
-        let is_reached = |voter: &NamedNode| !voter.is_lost && reached.contains(&voter.node.id);
-        let quorum = Quorum::among(voters.clone(), is_reached);
-        let doubtful = voters.filter(|voter| is_reached(voter) && self.process(voter).is_err());
-        (quorum.is_met() == quorum.without(doubtful.count()).is_met()).then_some(quorum)
+        let is_reached = |voter: &NamedNode| {
+            Ok(reached.contains(&voter.node.id) && self.process(voter)? == Process::Runs)
+        };
+        Quorum::if_certain(voters.map(is_reached)).ok()
     }
 }

@@ -28,8 +28,8 @@ pub use known::{Known, Missing};
 pub use quorum::Quorum;
 pub use restart::{Ending, Files, Loss, Storage};
 pub use settings::Settings;
-pub(crate) use takeover::oldest_data_us;
 pub use takeover::{Obstacle, Unfit};
+pub(crate) use takeover::{longest_disconnect_us, oldest_data_us};
 pub use writes::{Refusal, Stop};
 
 /// A node is an index into `members`.
@@ -110,10 +110,14 @@ impl Member {
         }
     }
 
+    fn runs(&self) -> Known<bool> {
+        Ok(self.process? == Process::Runs)
+    }
+
     /// Whether it is known not to answer.
     #[must_use]
     pub fn is_lost(&self) -> bool {
-        self.process.is_ok_and(|process| process != Process::Runs)
+        self.runs() == Ok(false)
     }
 }
 

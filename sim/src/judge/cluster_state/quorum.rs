@@ -3,7 +3,7 @@
 //! A FAIL mark, an election and `cluster_state:ok` each need more than half of the masters with slots. Dead masters
 //! count too, until a replica has replaced them.
 
-use super::{Known, Missing, Process, State};
+use super::{Known, Missing, State};
 
 /// The masters with slots, as one side of the cluster sees them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -29,6 +29,15 @@ impl Quorum {
             quorum.reachable += usize::from(is_reachable(voter));
         }
         quorum
+    }
+
+    /// From whether each voter is reachable. An unknown one counts as reachable, unless that decides.
+    pub fn if_certain(voters: impl Iterator<Item = Known<bool>> + Clone) -> Known<Self> {
+        let most = Self::among(voters.clone(), |is_reachable| is_reachable != Ok(false));
+        let least = Self::among(voters, |is_reachable| is_reachable == Ok(true));
+        (most.is_met() == least.is_met())
+            .then_some(most)
+            .ok_or(Missing::Process)
     }
 
     /// `needed_quorum` in `cluster.c`.
@@ -79,13 +88,6 @@ impl State {
     }
 
     fn quorum_of_running(&self) -> Known<Quorum> {
-        let voters = self.owners().map(|node| &self.members[node]);
-        let most = Quorum::among(voters.clone(), |voter| !voter.is_lost());
-        let least = Quorum::among(voters, |voter| voter.process == Ok(Process::Runs));
-        if most.is_met() == least.is_met() {
-            Ok(most)
-        } else {
-            Err(Missing::Process)
-        }
+        Quorum::if_certain(self.owners().map(|node| self.members[node].runs()))
     }
 }

@@ -34,6 +34,11 @@ pub(crate) const fn oldest_data_us(ping_period_us: u64, timeout_us: u64, factor:
     ping_period_us.saturating_add(timeout_us.saturating_mul(factor))
 }
 
+/// The time in which the failure of the master is detected does not count.
+pub(crate) const fn longest_disconnect_us(oldest_data_us: u64, timeout_us: u64) -> u64 {
+    oldest_data_us.saturating_add(timeout_us)
+}
+
 impl Member {
     /// Why it does not ask for votes if its master fails now.
     pub fn unfit(&self) -> Known<Option<Unfit>> {
@@ -53,13 +58,13 @@ impl Member {
         first_reason([forbidden, self.old_data()])
     }
 
-    /// `clusterHandleSlaveFailover`. The time in which the failure of the master is detected does not count.
+    /// `clusterHandleSlaveFailover`.
     fn old_data(&self) -> Known<Option<Refusal>> {
         let settings = &self.settings;
         if settings.validity_factor == Ok(0) {
             return Ok(None);
         }
-        let mut age_us = match self.link? {
+        let down_us = match self.link? {
             Link::Up => return Ok(None),
             Link::Never => {
                 return settings
@@ -71,10 +76,11 @@ impl Member {
         let factor = settings.validity_factor?;
         let timeout_us = settings.node_timeout_us?;
         let limit_us = oldest_data_us(settings.ping_period_us?, timeout_us, factor);
-        if age_us > timeout_us {
-            age_us -= timeout_us;
-        }
-        Ok((age_us > limit_us).then_some(Refusal::DataTooOld { age_us, limit_us }))
+        let is_too_old = down_us > longest_disconnect_us(limit_us, timeout_us);
+        Ok(is_too_old.then(|| Refusal::DataTooOld {
+            age_us: down_us - timeout_us,
+            limit_us,
+        }))
     }
 }
 

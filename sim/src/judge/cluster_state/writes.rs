@@ -6,7 +6,7 @@
 use std::ops::Not;
 
 use super::known::{both, first_reason};
-use super::{Known, Link, Missing, Process, Quorum, Settings, State};
+use super::{Known, Link, Missing, Quorum, Settings, State};
 
 /// Why a shard takes no writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -96,10 +96,7 @@ impl State {
     fn has_fewer_replicas(&self, master: usize, needed: usize) -> Known<bool> {
         let are_good = self.replicas_of(master).map(|replica| {
             let replica = &self.members[replica];
-            both(
-                replica.process.map(|process| process == Process::Runs),
-                replica.link.map(|link| link == Link::Up),
-            )
+            both(replica.runs(), replica.link.map(|link| link == Link::Up))
         });
         let certain = are_good.clone().filter(|good| *good == Ok(true)).count();
         let unknown: Vec<Missing> = are_good.filter_map(Result::err).collect();
@@ -109,9 +106,10 @@ impl State {
         }
     }
 
+    /// A master that is lost leaves a gap, also if this one has not marked it yet.
     fn lacks_coverage(&self, master: usize) -> Known<bool> {
         let member = &self.members[master];
-        let runs = |owner: usize| Ok(self.members[owner].process? == Process::Runs);
+        let runs = |owner: usize| self.members[owner].runs();
         let unowned = self.has_unowned_slots;
         let are_owned = member.seen.has_coverage.map_or(unowned.map(Not::not), Ok);
         let has_gap = self.owners().map(runs).fold(are_owned, both).map(Not::not);
