@@ -247,3 +247,35 @@ fn only_a_spare_replica_may_migrate_to_a_master_that_refuses_writes() {
     says(&said(&none), "m3 refuses writes");
     only_first_says(&spare, &none, "unless a spare replica migrates");
 }
+
+/// The lists of all nodes, in which these nodes suspect those.
+fn with_suspicions(suspicions: &[(u8, &[u8])]) -> RealCluster {
+    let each = (1..=6).map(|node| {
+        let own = suspicions.iter().filter(|(observer, _)| *observer == node);
+        let flags: Vec<_> = own
+            .flat_map(|(_, silent)| *silent)
+            .map(|silent| (*silent, ",fail?"))
+            .collect();
+        seen_by(&list(&flags), node)
+    });
+    cluster(&each.collect::<String>())
+}
+
+#[test]
+fn a_partition_is_an_outage_only_if_a_master_lacks_its_quorum() {
+    let apart = with_suspicions(&[(1, &[2]), (2, &[1])]);
+    only_first_says(&with_suspicions(&[(1, &[2, 3])]), &apart, "cannot recover");
+}
+
+#[test]
+fn only_a_replica_in_a_minority_cannot_take_over() {
+    let (cut_off, apart) = (
+        with_suspicions(&[(4, &[1, 2, 3])]),
+        with_suspicions(&[(4, &[2])]),
+    );
+    only_first_says(&cut_off, &apart, "r1 cannot reach a majority");
+    says(
+        &cut_off.drill("made", &[]).unwrap().text,
+        "state = \"stuck\"",
+    );
+}

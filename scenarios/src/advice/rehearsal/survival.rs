@@ -94,13 +94,17 @@ fn harm<'a>(failure: &'a Failure, stop: Stop, explanation: Option<&'a str>) -> H
     }
 }
 
-/// For a cluster that is too large for runs: the failures after which the state allows no takeover.
+/// For a cluster that is too large for runs: the failures after which the state allows no takeover, or no writes.
 fn expected<'a>(layout: &Layout, failures: &'a [Failure]) -> Vec<Harm<'a>> {
     let fatal = failures.iter().filter(|failure| {
         let state = layout.state().without(absent(failure.subject()));
+        let after = state.with_heirs();
         state
             .lost_owners()
             .any(|master| matches!(state.takeover(master), Ok(Err(_))))
+            || after
+                .owners()
+                .any(|master| matches!(after.writes(master), Ok(Err(_))))
     });
     fatal
         .map(|failure| harm(failure, Stop::UntilItReturns, None))

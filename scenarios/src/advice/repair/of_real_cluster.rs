@@ -149,7 +149,7 @@ fn meet_all(imported: &Imported<'_>, layout: &Layout) -> Option<Remedy> {
     })?;
     let others = isolated.subjects.iter().skip(1);
     let moved: Option<Vec<usize>> = others
-        .map(|other| layout.find(&imported.nodes[other.node].name))
+        .map(|other| layout.find(&imported.nodes[*other].name))
         .collect();
     as_it_is::meet_at_new_addresses(layout, &moved?)
 }

@@ -28,13 +28,13 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
         let subjects = found
             .subjects
             .iter()
-            .map(|subject| &imported.nodes[subject.node])
+            .map(|subject| &imported.nodes[*subject])
             .filter(is_needed);
         // A node that was reset is a master without slots, and a later block may make it a replica.
         let observers = found
             .observers
             .iter()
-            .map(|observer| &imported.nodes[observer.node]);
+            .map(|observer| &imported.nodes[*observer]);
         let observers: Vec<_> = observers
             .filter(|named| is_needed(named) || named.master.is_none())
             .collect();
@@ -65,12 +65,12 @@ pub(crate) fn end_of_imports(imported: &Imported<'_>) -> Option<Change> {
         for target in found
             .observers
             .iter()
-            .map(|observer| &imported.nodes[observer.node])
+            .map(|observer| &imported.nodes[*observer])
         {
             let owners = found
                 .subjects
                 .iter()
-                .map(|owner| (imported.nodes[owner.node].name.as_str(), &slots[..]));
+                .map(|owner| (imported.nodes[*owner].name.as_str(), &slots[..]));
             change.import((&target.name, true), &target.importing.ranges(), owners);
         }
     }

@@ -24,12 +24,7 @@ pub(crate) const WEAKNESS: Weakness = Weakness {
 };
 
 pub(crate) fn blamed(absence: &Absence<'_>) -> Vec<usize> {
-    let mut after = absence.state.clone();
-    for master in absence.masters() {
-        if let Some(heir) = absence.state.candidates(master).first() {
-            after.promote(*heir);
-        }
-    }
+    let after = absence.state.with_heirs();
     refusing(&after)
         .into_iter()
         .flat_map(|master| after.replicas_of(master).chain([master]))

@@ -8,10 +8,11 @@ use indexmap::IndexSet;
 use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 use redrill_sim::checkers::describe_slots;
+use redrill_sim::judge::cluster_state::{Role, State, Stop, Unfit};
 use redrill_sim::words::list;
 
 use crate::diagnosis::outage::{Reason, Unless};
-use crate::diagnosis::phrases::{MOST_NAMED, some_of, warning};
+use crate::diagnosis::phrases::{MOST_NAMED, problem, some_of, warning};
 use crate::import::facts::disagreements::{Disagreement, Mistake};
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::lost_nodes::is_known_to_run;
@@ -21,11 +22,13 @@ use crate::import::read::list_doubts::Doubt;
 /// More would only repeat the first ones.
 const MOST_REASONS: usize = 3;
 
+const PARTITION: &str = "The drill does not have this partition, so a further failure may do more harm than its runs show.";
+
 pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
     let stopping = imported
         .disagreements
         .iter()
-        .filter(|found| found.stops_clients());
+        .filter(|found| explains_stop(&imported.state, found));
     let each = stopping.take(MOST_REASONS).map(|found| {
         let unless = if found.mistake == Mistake::Unknown {
             Unless::Gossip
@@ -37,12 +40,28 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
     each.collect()
 }
 
+/// Whether the state has a master that takes no writes because of it.
+fn explains_stop(state: &State, found: &Disagreement) -> bool {
+    let is_owner = |node: &&usize| state.members[**node].role == Role::Owner;
+    let lacks_quorum = |node: &usize| state.quorum_of(*node).is_ok_and(|quorum| !quorum.is_met());
+    let mut masters = found.subjects.iter().filter(is_owner);
+    !matches!(found.mistake, Mistake::Role | Mistake::Disconnected)
+        && masters.any(|master| {
+            state.is_stopped_by(*master, Stop::NotAccepted)
+                || found.observers.iter().filter(is_owner).any(lacks_quorum)
+        })
+}
+
 pub(crate) fn find(imported: &Imported<'_>) -> Vec<Diagnostic> {
     let known = imported.known;
     let all = [
         of_lists(imported),
         cut_off(&imported.nodes, known),
-        known.doubts.iter().find_map(two_masters),
+        known
+            .doubts
+            .iter()
+            .find_map(|doubt| two_masters(known, doubt)),
+        without_votes(imported),
         of_check(known),
     ];
     all.into_iter().flatten().collect()
@@ -53,7 +72,7 @@ fn of_lists(imported: &Imported<'_>) -> Option<Diagnostic> {
     let (first, others) = found.split_first()?;
     let subjects = found.iter().flat_map(|disagreement| &disagreement.subjects);
     let names: IndexSet<_> = subjects
-        .map(|subject| &imported.nodes[subject.node].name)
+        .map(|subject| &imported.nodes[*subject].name)
         .collect();
     let mut warning = warning(
         codes::NODES_DISAGREE,
@@ -73,9 +92,7 @@ fn of_lists(imported: &Imported<'_>) -> Option<Diagnostic> {
     };
     if has(Mistake::Unreachable) {
         let step = "If a node that runs stays unreachable, check the network for the cluster bus port, and force no failover";
-        warning = warning
-            .next(NextStep::new(step))
-            .details(["The drill does not have this partition."]);
+        warning = warning.next(NextStep::new(step)).consequence(PARTITION);
     }
     if has(Mistake::Unknown) {
         warning = warning.consequence(
@@ -102,22 +119,45 @@ fn cut_off(nodes: &[NamedNode], known: &RealCluster) -> Option<Diagnostic> {
             .next(NextStep::new(
                 "If that lasts, check the network for the cluster bus port",
             ))
-            .details(["The drill does not have this partition."])
+            .consequence(PARTITION)
     })
 }
 
-fn two_masters(doubt: &Doubt) -> Option<Diagnostic> {
+/// The replicas in a minority, while their masters run.
+fn without_votes(imported: &Imported<'_>) -> Option<Diagnostic> {
+    let state = &imported.state;
+    let masters = state
+        .owners()
+        .filter(|master| !state.members[*master].is_lost());
+    let replicas = masters.flat_map(|master| state.replicas_of(master));
+    let names =
+        imported.names(replicas.filter(|replica| state.unfit(*replica) == Ok(Some(Unfit::CutOff))));
+    let title = format!(
+        "{} cannot reach a majority of the masters, and so cannot take over",
+        some_of(&names)
+    );
+    (!names.is_empty()).then(|| problem(codes::NODES_DISAGREE, title).nodes(names))
+}
+
+/// Saved lists can be from before and after a failover.
+fn two_masters(known: &RealCluster, doubt: &Doubt) -> Option<Diagnostic> {
     let Doubt::TwoMasters([one, other]) = doubt else {
         return None;
     };
     let title = format!("{one} and {other} each say that they are the master of the same slots");
-    let found = warning(codes::NODES_DISAGREE, title)
-        .cautions([
-            "If both lists are from now, both may take writes, and one will lose its \
-                         own when they meet.",
-        ])
-        .details(["The drill has only one of them as master."]);
-    Some(found)
+    let (found, start) = match known.asked {
+        Some(_) => (problem(codes::NODES_DISAGREE, title), "Both"),
+        None => (
+            warning(codes::NODES_DISAGREE, title),
+            "If both lists are from now, both",
+        ),
+    };
+    let caution = format!("{start} may take writes, and one will lose its own when they meet.");
+    Some(
+        found
+            .cautions([caution])
+            .details(["The drill has only one of them as master."]),
+    )
 }
 
 fn of_check(known: &RealCluster) -> Option<Diagnostic> {
@@ -132,7 +172,7 @@ fn of_check(known: &RealCluster) -> Option<Diagnostic> {
 /// Without a full stop.
 fn sentence(imported: &Imported<'_>, found: &Disagreement) -> String {
     let [subjects, observers] = [&found.subjects, &found.observers]
-        .map(|witnesses| some_of(&imported.names(witnesses.iter().map(|witness| witness.node))));
+        .map(|witnesses| some_of(&imported.names(witnesses.iter().copied())));
     let observers = if found.is_unanimous {
         "the other nodes"
     } else {

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
-use redrill_sim::judge::cluster_state::{Link, Missing, Obstacle, Quorum};
+use redrill_sim::judge::cluster_state::{Missing, Obstacle, Quorum};
 
 use crate::import::facts::imported::Imported;
 
@@ -26,12 +26,7 @@ pub struct Checked {
 pub(crate) fn checked(imported: &Imported<'_>, has_signs: bool) -> Checked {
     let state = &imported.state;
     let owners = || state.owners();
-    // Without a link, the data of a replica are soon too old.
-    let is_heir = |replica: usize| {
-        state.unfit(replica) == Ok(None) && state.members[replica].link == Ok(Link::Up)
-    };
-    let has_heirs = Quorum::of(owners().count()).allows_failovers()
-        && owners().all(|master| state.replicas_of(master).any(is_heir));
+    let has_heirs = owners().all(|master| state.is_protected(master));
     let facts = [
         (
             state.quorum().is_ok_and(Quorum::is_met),
@@ -75,12 +70,13 @@ fn gap(imported: &Imported<'_>) -> Option<Diagnostic> {
         .then(|| Diagnostic::new(Severity::Note, codes::UNKNOWN_FACT, title).next(step))
 }
 
-const fn subject(missing: Missing) -> &'static str {
+fn subject(missing: Missing) -> &'static str {
     match missing {
         Missing::Process => "whether the silent nodes run",
         Missing::Nodes => "the nodes that the list lacks",
         Missing::Info => "memory and disks of the masters",
         Missing::Link => "the links of the replicas",
+        Missing::Setting("save") => "the save points",
         Missing::Setting(name) => name,
         Missing::NextStart => "the settings of the next start",
         Missing::Files => "whether files survive a restart",

@@ -1,8 +1,9 @@
 //! The damage that each node has in the drill.
 
 use redrill_node::{NodeId, Slot, SlotSet};
+use redrill_sim::judge::cluster_state::{State, Unfit};
 
-use super::disagreements::{Disagreement, Mistake};
+use super::disagreements::{Disagreement, Mistake, missing_slots};
 use super::imported::{Imported, NamedNode};
 use super::lost_nodes::{has_new_id, is_suspected};
 use super::real_cluster::RealCluster;
@@ -10,23 +11,29 @@ use super::replicas::ReplicaData;
 use crate::drill::{Condition, Trouble};
 use crate::import::read::answers::NodeAnswers;
 
-/// Gives the nodes the `state` and the open slots that they have in the drill.
-pub(crate) fn mark_conditions(
+/// Gives the replicas the facts that the state needs.
+pub(crate) fn mark_replicas(
     nodes: &mut [NamedNode],
     known: &RealCluster,
     disagreements: &[Disagreement],
 ) {
-    let lost = Vec::from_iter(nodes.iter().filter(|it| it.is_lost).map(|it| it.node.id));
-    let open = open_slots(nodes, known);
-    let behind = behind_a_sibling(nodes, known);
     let unknown = disagreements
         .iter()
         .filter(|found| found.mistake == Mistake::Unknown && found.is_unanimous);
     for subject in unknown.flat_map(|found| &found.subjects) {
-        nodes[subject.node].is_forgotten = true;
+        nodes[*subject].is_forgotten = true;
     }
     for named in nodes {
         named.data = named.master.is_some().then(|| known.data_of(&named.node));
+    }
+}
+
+/// Gives the nodes the `state` and the open slots that they have in the drill.
+pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster, state: &State) {
+    let lost = Vec::from_iter(nodes.iter().filter(|it| it.is_lost).map(|it| it.node.id));
+    let open = open_slots(nodes, known);
+    let behind = behind_a_sibling(nodes, known);
+    for (node, named) in nodes.iter_mut().enumerate() {
         named.condition = match named.node.replica_of.zip(named.data) {
             _ if named.is_added => Some(Condition::Gone),
             _ if has_new_id(named) && named.owns_slots() => Some(Condition::Replaced),
@@ -40,6 +47,7 @@ pub(crate) fn mark_conditions(
                     Some(Condition::Stuck)
                 }
                 ReplicaData::Old => Some(Condition::OutOfSync),
+                _ if state.unfit(node) == Ok(Some(Unfit::CutOff)) => Some(Condition::Stuck),
                 ReplicaData::InSync | ReplicaData::Unknown => None,
             },
             None => None,
@@ -118,9 +126,7 @@ impl Imported<'_> {
             .collect();
         let views = self.known.views.iter();
         for line in views.filter_map(|view| view.line(master.node.id)) {
-            let mut missing = slots.clone();
-            missing.remove_all(&line.slots);
-            unowned.insert_all(&missing);
+            unowned.insert_all(&missing_slots(&master.node, line));
         }
         unowned
     }

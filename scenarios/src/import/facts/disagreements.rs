@@ -1,12 +1,11 @@
 //! Compares the lists of nodes that run. Each node knows itself best, so a list that says otherwise is wrong or cut off.
 
-use std::collections::BTreeMap;
-
 use indexmap::IndexMap;
 use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
 
 use super::imported::NamedNode;
 use super::real_cluster::RealCluster;
+use crate::import::read::merged::View;
 use crate::import::read::node_line::SILENT;
 
 /// What is wrong with the line of a running node in the list of another one.
@@ -21,28 +20,20 @@ pub(crate) enum Mistake {
     Disconnected,
 }
 
-/// A node that has printed a list.
-#[derive(Clone, Copy)]
-pub(crate) struct Witness {
-    /// Its index.
-    pub(crate) node: usize,
-    /// In a split brain, its own list gives it slots that it lacks in the drill.
-    claims_slots: bool,
-}
-
+/// The list of a node.
 struct Testimony<'a> {
-    witness: Witness,
+    node: usize,
     /// Its line in its own list.
     own: &'a SavedNode,
-    list: &'a [SavedNode],
+    view: &'a View,
 }
 
 /// All `observers` make the same mistake about all `subjects`. A mistake about slots has one subject.
 pub(crate) struct Disagreement {
     pub(crate) mistake: Mistake,
-    pub(crate) subjects: Vec<Witness>,
+    pub(crate) subjects: Vec<usize>,
     /// All nodes, if `is_unanimous`.
-    pub(crate) observers: Vec<Witness>,
+    pub(crate) observers: Vec<usize>,
     /// Whether each subject is the only node that does not make the mistake about it.
     pub(crate) is_unanimous: bool,
     /// Those of [`Mistake::Slots`].
@@ -55,15 +46,11 @@ pub(crate) fn find(nodes: &[NamedNode], known: &RealCluster) -> Vec<Disagreement
         .enumerate()
         .filter_map(|(node, named)| Testimony::new(node, named.node.id, known))
         .collect();
-    let tables: Vec<BTreeMap<_, _>> = witnesses
-        .iter()
-        .map(|witness| witness.list.iter().map(|line| (line.id, line)).collect())
-        .collect();
     let mut found = IndexMap::new();
     for subject in &witnesses {
         let mut by_mistake: IndexMap<Mistake, (Vec<usize>, SlotSet)> = IndexMap::new();
-        for (observer, table) in tables.iter().enumerate() {
-            let line = table.get(&subject.own.id).copied();
+        for (observer, witness) in witnesses.iter().enumerate() {
+            let line = witness.view.line(subject.own.id);
             if let Some((mistake, missing)) = compare(subject.own, line) {
                 let (observers, slots) = by_mistake.entry(mistake).or_default();
                 observers.push(observer);
@@ -83,25 +70,31 @@ pub(crate) fn find(nodes: &[NamedNode], known: &RealCluster) -> Vec<Disagreement
                 is_unanimous,
                 observers: observers
                     .iter()
-                    .map(|index| witnesses[*index].witness)
+                    .map(|index| witnesses[*index].node)
                     .collect(),
                 slots,
             });
-            disagreement.subjects.push(subject.witness);
+            disagreement.subjects.push(subject.node);
         }
     }
     found.into_values().collect()
+}
+
+/// The slots of a node that this line for it lacks.
+pub(super) fn missing_slots(own: &SavedNode, line: &SavedNode) -> SlotSet {
+    let mut missing = SlotSet::new();
+    if line.slots != own.slots {
+        missing.insert_all(&own.slots);
+        missing.remove_all(&line.slots);
+    }
+    missing
 }
 
 fn compare(own: &SavedNode, line: Option<&SavedNode>) -> Option<(Mistake, SlotSet)> {
     let Some(line) = line else {
         return Some((Mistake::Unknown, SlotSet::new()));
     };
-    let mut missing = SlotSet::new();
-    if line.slots != own.slots {
-        missing.insert_all(&own.slots);
-        missing.remove_all(&line.slots);
-    }
+    let missing = missing_slots(own, line);
     let mistake = if line.flags.intersects(SILENT) {
         Mistake::Unreachable
     } else if !missing.is_empty() {
@@ -117,34 +110,16 @@ fn compare(own: &SavedNode, line: Option<&SavedNode>) -> Option<(Mistake, SlotSe
 
 impl<'a> Testimony<'a> {
     fn new(node: usize, id: NodeId, known: &'a RealCluster) -> Option<Self> {
-        let view = known
-            .views
-            .iter()
-            .find(|view| view.observer() == Some(id))?;
-        let own = view.nodes.iter().find(|line| line.id == id)?;
-        let claims_slots = own.replica_of.is_none() && !own.slots.is_empty();
+        let view = known.view_of(id)?;
         Some(Self {
-            witness: Witness { node, claims_slots },
-            own,
-            list: &view.nodes,
+            node,
+            own: view.line(id)?,
+            view,
         })
     }
 }
 
 impl Disagreement {
-    /// Whether a master does not find the owner of some slots, and so refuses clients or sends them elsewhere.
-    pub(crate) fn stops_clients(&self) -> bool {
-        let misses = |subject: &Witness| {
-            let mut others = self
-                .observers
-                .iter()
-                .filter(|other| other.node != subject.node);
-            subject.claims_slots && (self.is_unanimous || others.any(|other| other.claims_slots))
-        };
-        !matches!(self.mistake, Mistake::Role | Mistake::Disconnected)
-            && self.subjects.iter().any(misses)
-    }
-
     /// Whether no node reaches any other one.
     pub(crate) fn isolates_all(&self) -> bool {
         self.mistake == Mistake::Unreachable

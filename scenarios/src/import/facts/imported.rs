@@ -95,7 +95,7 @@ impl<'a> Imported<'a> {
         let zones = zones::assign(&mut nodes, rules)?;
         lost_nodes::mark_lost(&mut nodes, known);
         let disagreements = disagreements::find(&nodes, known);
-        conditions::mark_conditions(&mut nodes, known, &disagreements);
+        conditions::mark_replicas(&mut nodes, known, &disagreements);
         let common = settings().map(|name| (name, known.running(name))).collect();
         let state = state::Evidence {
             known,
@@ -103,6 +103,7 @@ impl<'a> Imported<'a> {
             common: &common,
         }
         .state();
+        conditions::mark_conditions(&mut nodes, known, &state);
         assign_addresses(&mut nodes);
         Ok(Self {
             known,

@@ -204,7 +204,11 @@ impl RealCluster {
 
     /// Whether a node has printed one of the lists, and so runs.
     pub(crate) fn has_view_of(&self, node: NodeId) -> bool {
-        self.views.iter().any(|view| view.observer() == Some(node))
+        self.view_of(node).is_some()
+    }
+
+    pub(crate) fn view_of(&self, node: NodeId) -> Option<&merged::View> {
+        self.views.iter().find(|view| view.observer() == Some(node))
     }
 
     /// The zone of a node's host, or its `availability-zone`.

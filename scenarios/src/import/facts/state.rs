@@ -7,6 +7,7 @@ use redrill_sim::judge::cluster_state::{
     Files, Known, Link, Member, Missing, Process, Quorum, Role, Seen, Settings, State, Storage,
 };
 
+use super::disagreements::missing_slots;
 use super::imported::NamedNode;
 use super::logged::Logged;
 use super::lost_nodes::{is_disconnected, is_forgotten, is_known_to_run, is_unconfirmed};
@@ -117,7 +118,7 @@ impl Evidence<'_> {
     fn seen(&self, named: &NamedNode) -> Seen {
         let Self { known, nodes, .. } = *self;
         let id = named.node.id;
-        let view = known.views.iter().find(|view| view.observer() == Some(id));
+        let view = known.view_of(id);
         // A node that was reset knows no master but itself.
         let view = view.filter(|view| view.nodes.len() > 1 && !known.is_partial());
         let is_too_old =
@@ -134,10 +135,36 @@ impl Evidence<'_> {
                     .filter(|line| !line.flags.contains(NodeFlags::FAIL));
                 unowned_slots::slots(alive).is_empty()
             }),
+            is_accepted: self.is_accepted(named),
             good_replicas: self.answers(named).and_then(NodeAnswers::good_replicas),
             stands: (is_too_old || named.is_outside_its_shard()).then_some(false),
             is_replaceable: is_refused.then_some(false),
         }
+    }
+
+    /// One master that says no is enough. A replica can be out of date by itself, so it counts only if all lists agree.
+    fn is_accepted(&self, master: &NamedNode) -> Option<bool> {
+        let id = master.node.id;
+        if !master.owns_slots() || !self.known.has_view_of(id) {
+            return None;
+        }
+        let mut is_listed = None;
+        for other in self.nodes.iter().filter(|other| other.node.id != id) {
+            let Some(view) = self.known.view_of(other.node.id) else {
+                continue;
+            };
+            let ignores_failures =
+                self.setting(other, "cluster-require-full-coverage") == Some("no");
+            let accepts = view.line(id).is_some_and(|line| {
+                missing_slots(&master.node, line).is_empty()
+                    && (ignores_failures || !line.flags.contains(NodeFlags::FAIL))
+            });
+            if !accepts && other.owns_slots() {
+                return Some(false);
+            }
+            is_listed = is_listed.max(Some(accepts));
+        }
+        is_listed
     }
 
     /// A list can be some seconds behind what we know about a voter. `None` if that could decide.

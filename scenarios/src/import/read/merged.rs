@@ -41,15 +41,9 @@ impl View {
 
     /// Whether it has missed a failover. A node that it has forgotten says nothing about its age.
     fn is_behind(&self, newest: &Self) -> bool {
-        let epochs: BTreeMap<_, _> = self
-            .nodes
-            .iter()
-            .map(|node| (node.id, node.config_epoch))
-            .collect();
         let is_newer = |node: &SavedNode| {
-            epochs
-                .get(&node.id)
-                .is_some_and(|own| *own < epoch_as_owner(node))
+            self.line(node.id)
+                .is_some_and(|own| own.config_epoch < epoch_as_owner(node))
         };
         newest.nodes.iter().any(is_newer)
     }

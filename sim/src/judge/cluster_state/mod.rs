@@ -86,6 +86,8 @@ pub struct Seen {
     pub quorum: Option<Quorum>,
     /// Whether each slot in its table has an owner that is not marked as failed.
     pub has_coverage: Option<bool>,
+    /// Whether the other nodes send clients to this master for its slots.
+    pub is_accepted: Option<bool>,
     /// The replicas that a master counts for `min-replicas-to-write`. It counts only while that setting is in force.
     pub good_replicas: Option<usize>,
     /// Whether a replica asks for votes if its master fails.

@@ -143,8 +143,29 @@ impl State {
         replicas.filter(|node| self.may_stand(*node)).collect()
     }
 
-    /// Makes a replica the master of its shard.
-    pub fn promote(&mut self, heir: usize) {
+    /// The state after a candidate has replaced each lost master that has one. It does not ask for their votes.
+    #[must_use]
+    pub fn with_heirs(&self) -> Self {
+        let mut after = self.clone();
+        for master in self.lost_owners() {
+            if let Some(heir) = self.candidates(master).first() {
+                after.promote(*heir);
+            }
+        }
+        after
+    }
+
+    /// Whether a replica has the present data of this master, and can replace it.
+    #[must_use]
+    pub fn is_protected(&self, master: usize) -> bool {
+        let is_heir = |replica: usize| {
+            self.unfit(replica) == Ok(None) && self.members[replica].link == Ok(Link::Up)
+        };
+        Quorum::of(self.owners().count()).allows_failovers()
+            && self.replicas_of(master).any(is_heir)
+    }
+
+    fn promote(&mut self, heir: usize) {
         let role @ Role::ReplicaOf(old) = self.members[heir].role else {
             return;
         };

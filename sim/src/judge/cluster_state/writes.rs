@@ -18,6 +18,8 @@ pub enum Stop {
     NoQuorum(Quorum),
     /// Other slots have no master, with `cluster-require-full-coverage`.
     NoCoverage,
+    /// See [`super::Seen::is_accepted`].
+    NotAccepted,
 }
 
 /// What a running node can have that no other node sees, so that no failover follows.
@@ -78,6 +80,10 @@ impl State {
             when(self.lacks_replicas(master), Stop::TooFewReplicas),
             quorum.map(|quorum| (!quorum.is_met()).then_some(Stop::NoQuorum(quorum))),
             when(self.lacks_coverage(master), Stop::NoCoverage),
+            when(
+                Ok(member.seen.is_accepted == Some(false)),
+                Stop::NotAccepted,
+            ),
         ]);
         reasons
     }
