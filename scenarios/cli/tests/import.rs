@@ -27,7 +27,10 @@ fn import(text: &str, options: &[&str]) -> Done {
 #[track_caller]
 fn imported(text: &str, options: &[&str]) -> Scenario {
     let done = import(text, options);
-    assert_eq!((done.code, done.err.as_str()), (0, ""), "{text}");
+    // Some of these clusters are too small for a failover.
+    let is_read =
+        done.err.is_empty() || done.err.starts_with("AT RISK") && !done.err.contains("warning");
+    assert!(done.code == 0 && is_read, "{text}{}", done.err);
     redrill::parse("made.toml", "made", &done.out, &[])
         .unwrap()
         .scenario

@@ -279,3 +279,15 @@ fn only_a_replica_in_a_minority_cannot_take_over() {
         "state = \"stuck\"",
     );
 }
+
+#[test]
+fn a_master_that_refuses_writes_for_its_memory_cannot_be_rehearsed() {
+    for (used, is_refused) in [(999, false), (1001, true)] {
+        let info = format!("maxmemory:1000\nmaxmemory_policy:noeviction\nused_memory:{used}");
+        let known = known(&list(&[]), "", &[(1, &info)]);
+        assert_eq!(
+            known.diagnose(&[]).unwrap().diagnosis.is_unlike_its_drill,
+            is_refused
+        );
+    }
+}

@@ -69,19 +69,28 @@ impl Diagnosis {
                 cluster_state_fail::find(imported.known.cluster_info).map(|found| found.next(ask)),
             );
         }
+        let is_unlike_its_drill = reasons.iter().any(|reason| !reason.is_in_drill)
+            || warnings
+                .iter()
+                .any(|found| found.severity == Severity::Down);
         Self {
             outage: outage::diagnostic(imported, &reasons),
             warnings,
             troubles: if_whole(damage.chain(conflicts(&cluster)).collect()),
             unprotected: if_whole(unprotected(&cluster)),
             checked,
-            is_unlike_its_drill: reasons.iter().any(|reason| !reason.is_in_drill),
+            is_unlike_its_drill,
             is_partial,
             nodes: imported.placed(),
             real_names: real_names(&imported.nodes, imported.known),
             summary: outage::paragraph(&reasons),
             is_drill_down: reasons.iter().any(|reason| reason.is_in_drill),
         }
+    }
+
+    /// What a check of the drill would find too, as far as that needs no run.
+    pub fn problems(&self) -> impl Iterator<Item = Diagnostic> {
+        self.troubles.iter().chain(&self.unprotected).cloned()
     }
 
     /// For the commands that find out whether an unknown password matters: by a run, or by a replica without data.

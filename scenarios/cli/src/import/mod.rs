@@ -154,13 +154,14 @@ impl Import {
 
     /// What the import knows without a rehearsal. It writes the scripts of repairs into the folder.
     pub(crate) fn screen(&self, folder: &Path) -> Screen {
-        let found = diagnostics(
-            &self.examined,
-            self.examined.diagnosis.troubles.clone(),
-            folder,
-        );
-        let found = self.examined.diagnosis.real_names.diagnostics(&found);
-        let basis = "No further failure was tried: `redrill rehearse` does that.";
+        let diagnosis = &self.examined.diagnosis;
+        let found = diagnostics(&self.examined, diagnosis.problems().collect(), folder);
+        let found = diagnosis.real_names.diagnostics(&found);
+        let basis = if diagnosis.is_unlike_its_drill {
+            "No drill can have this outage. Import the cluster again after its repair."
+        } else {
+            "No further failure was tried: `redrill rehearse` does that."
+        };
         let mut screen = Screen::new(Answer::new(found, "The cluster was read", basis));
         screen.details.extend(self.pods.clone());
         screen

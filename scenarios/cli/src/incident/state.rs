@@ -70,13 +70,11 @@ pub(super) fn add<'a>(
 }
 
 fn of_nodes(diagnosis: &Diagnosis) -> Vec<Diagnostic> {
-    let problems = diagnosis
+    diagnosis
         .outage
         .iter()
-        .chain(&diagnosis.troubles)
-        .chain(&diagnosis.unprotected);
-    problems
         .cloned()
+        .chain(diagnosis.problems())
         .chain(diagnosis.warnings_without_login())
         .collect()
 }

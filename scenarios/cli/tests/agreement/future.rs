@@ -10,7 +10,7 @@ use crate::operator::Answers;
 use crate::rehearsal::{Harm, Measure, Outcome, Rehearsal};
 use crate::replies::Replies;
 use crate::said::{Said, kill_of, restart_of};
-use crate::truth::Truth;
+use crate::truth::{Truth, Writes};
 
 /// Any crash can lose the writes of its last moment. Our newest key is older.
 const IN_FLIGHT: Harm = Harm::Ms(250.0);
@@ -30,6 +30,17 @@ pub(crate) fn marks(case: &Case, truth: &Truth, replies: &Replies, answers: &Ans
         let warns = answers.incident.said.has("no-replica");
         let of_incident = warns.then(|| Grade::of(Some(false), survives));
         add(Question::Kill, "incident", of_incident);
+    }
+    if let Some(rehearsal) = &answers.rehearsal
+        && matches!(truth.writes, Writes::Refused(_))
+        && !truth.recovers
+        && answers.incident.said.is_down()
+    {
+        let grade = Grade::right_if(
+            rehearsal.limits[0].outcome != Outcome::Met,
+            "met while down",
+        );
+        add(Question::Writes, "rehearse --require", Some(grade));
     }
     if let Some(tuning) = &answers.tuning {
         add(Question::Kill, "tune", tuned_kill(case, truth, tuning));

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::case::{Case, SUPERVISOR};
+use crate::damage::Damage;
 use crate::design;
 use crate::evidence::{Evidence, NODES, REDIS_CONF};
 use crate::listeners::Listeners;
@@ -72,7 +73,8 @@ pub(crate) fn ask(case: &Case, replies: &Replies, truth: &Truth, folder: &Path) 
     let (incident, check) = (operator.incident(), operator.check());
     let is_up = !truth.masters.is_empty();
     let needs_plan = !incident.said.promotions().is_empty();
-    let rehearses = case.always_rehearses || is_live && is_up;
+    let rehearses =
+        case.always_rehearses || is_live && (is_up || case.damage == Damage::FullMemory);
     let (rehearse, rehearsal) = rehearses.then(|| operator.rehearse(needs_plan)).unzip();
     Answers {
         incident,
