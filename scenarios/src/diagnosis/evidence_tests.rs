@@ -291,3 +291,19 @@ fn a_master_that_refuses_writes_for_its_memory_cannot_be_rehearsed() {
         );
     }
 }
+
+#[test]
+fn a_suspected_replica_only_threatens_the_writes_of_its_master() {
+    let [suspected, failed] =
+        [",fail?", ",fail"].map(|flag| known(&list(&[(4, flag)]), "min-replicas-to-write 1", &[]));
+    only_first_says(&suspected, &failed, "will stop the writes of m1");
+    only_first_says(&failed, &suspected, "m1 refuses writes");
+}
+
+#[test]
+fn a_master_that_counts_its_replicas_does_not_have_the_setting_of_the_others() {
+    const PLAIN: &str = "master_replid:1";
+    let [counting, plain] = ["min_slaves_good_slaves:1", PLAIN]
+        .map(|info| known(&list(&[]), "", &[(1, info), (2, PLAIN), (3, PLAIN)]));
+    only_first_says(&counting, &plain, "min-replicas-to-write");
+}

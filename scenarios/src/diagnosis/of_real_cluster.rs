@@ -44,6 +44,8 @@ pub struct Diagnosis {
     /// The outage in a few sentences.
     pub(crate) summary: Option<String>,
     pub(crate) is_drill_down: bool,
+    /// Whether a master of the drill refuses writes that the real one may still take.
+    is_drill_ahead: bool,
 }
 
 impl Diagnosis {
@@ -61,6 +63,8 @@ impl Diagnosis {
         });
         let checked = unknown_fact::checked(imported, !signs.is_empty());
         let mut warnings = warnings(&settings, signs);
+        let refusal_soon = min_replicas::soon(&cluster).filter(|_| !is_partial);
+        warnings.extend(refusal_soon.clone());
         if reasons.is_empty() {
             let ask = imported
                 .known
@@ -83,6 +87,7 @@ impl Diagnosis {
             is_partial,
             nodes: imported.placed(),
             real_names: real_names(&imported.nodes, imported.known),
+            is_drill_ahead: refusal_soon.is_some() && reasons.is_empty(),
             summary: outage::paragraph(&reasons),
             is_drill_down: reasons.iter().any(|reason| reason.is_in_drill),
         }
@@ -103,9 +108,17 @@ impl Diagnosis {
         })
     }
 
+    /// Leaves out an outage that only the drill has yet.
+    #[must_use]
+    pub fn true_now(&self, mut of_drill: Vec<Diagnostic>) -> Vec<Diagnostic> {
+        of_drill.retain(|found| found.severity != Severity::Down || !self.is_drill_ahead);
+        of_drill
+    }
+
     /// Joins it with what a rehearsal of its drill has found.
     #[must_use]
-    pub fn with_rehearsed(&self, mut found: Vec<Diagnostic>) -> Vec<Diagnostic> {
+    pub fn with_rehearsed(&self, found: Vec<Diagnostic>) -> Vec<Diagnostic> {
+        let mut found = self.true_now(found);
         if let Some(outage) = &self.outage {
             cluster_down::add_outage(&mut found, outage.clone());
         }

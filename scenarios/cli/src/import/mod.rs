@@ -178,7 +178,7 @@ pub(crate) fn diagnostics(
     join(
         outage
             .into_iter()
-            .chain(found)
+            .chain(examined.diagnosis.true_now(found))
             .chain(examined.diagnosis.warnings.clone())
             .collect(),
     )

@@ -5,15 +5,16 @@
 //! one replica less than the old one. So a shard needs one more replica than this setting. A lower value trades the outage
 //! for more lost writes in a partition.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill_sim::judge::cluster_state::{Role, Settings, State, Stop};
 
 use crate::diagnosis::absence::Absence;
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::harm::{Blamed, Weakness};
 use crate::diagnosis::outage::{Reason, Unless};
-use crate::diagnosis::phrases::{down, problem, some_of};
+use crate::diagnosis::phrases::{problem, some_of};
 use crate::diagnosis::replies::Replies;
+use crate::drill::Condition;
 use crate::import::read::answers::NodeAnswers;
 
 const WAY_OUT: &str = "Get the replicas in sync. Until then, a lower min-replicas-to-write lets writes through, with fewer copies";
@@ -71,6 +72,29 @@ pub(crate) fn reason(cluster: &Cluster<'_>) -> Option<Reason> {
     Some(reason.in_drill())
 }
 
+/// For the masters that still count a replica which is silent or has lost its link. In the drill, that lasts.
+pub(crate) fn soon(cluster: &Cluster<'_>) -> Option<Diagnostic> {
+    let is_away = |node: &usize| {
+        cluster.troubles[*node]
+            .condition
+            .is_some_and(|condition| condition != Condition::Stuck)
+    };
+    let later = cluster
+        .state
+        .without((0..cluster.names.len()).filter(is_away));
+    let names = cluster.names_of(&refusing(&later));
+    let title = format!(
+        "If no replica returns, min-replicas-to-write will stop the writes of {}",
+        some_of(&names)
+    );
+    let is_new = !names.is_empty() && refusing(cluster.state).is_empty();
+    is_new.then(|| {
+        problem(codes::MIN_REPLICAS, title)
+            .nodes(names)
+            .next(NextStep::new(WAY_OUT))
+    })
+}
+
 /// How a master can get enough replicas by itself. No reply shows whether it is a target for migrations.
 fn exception(state: &State, master: usize) -> Option<Unless> {
     let running = |master| {
@@ -100,9 +124,14 @@ pub(crate) fn unnamed(replies: &Replies<'_>) -> Option<Diagnostic> {
         .imported
         .iter()
         .flat_map(|imported| &imported.state.members);
-    if members.any(|member| member.role == Role::Idle) {
-        return None;
-    }
+    let (severity, doubt) = if members.any(|member| member.role == Role::Idle) {
+        (
+            Severity::Problem,
+            Some("That does no harm if the reply is from a master without slots."),
+        )
+    } else {
+        (Severity::Down, None)
+    };
     let settings = Settings::read(|name| Some(replies.known.running(name).value()?.to_owned()));
     let masters = replies.unnamed().filter(|answers| answers.is_master());
     let good = masters
@@ -111,8 +140,9 @@ pub(crate) fn unnamed(replies: &Replies<'_>) -> Option<Diagnostic> {
     let title =
         "A master refuses writes, because it has too few replicas for min-replicas-to-write";
     Some(
-        down(codes::MIN_REPLICAS, title)
+        Diagnostic::new(severity, codes::MIN_REPLICAS, title)
             .evidence([format!("INFO has min_slaves_good_slaves:{good}.")])
+            .evidence(doubt)
             .next(NextStep::new(WAY_OUT)),
     )
 }

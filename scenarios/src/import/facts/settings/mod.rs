@@ -209,7 +209,9 @@ impl RealCluster {
                 Fact::Doubtful(claim)
             }
             (Fact::Unknown, declared) => declared,
-            (Fact::Observed(seen), _) if self.inputs.has_gap(&Cause::OtherCluster) => {
+            (Fact::Observed(seen), _)
+                if self.inputs.has_gap(&Cause::OtherCluster) || self.is_refuted(name, seen) =>
+            {
                 Fact::Doubtful(seen)
             }
             (Fact::Observed(seen), Fact::Declared(declared))
@@ -219,6 +221,14 @@ impl RealCluster {
             }
             (observed, _) => observed,
         }
+    }
+
+    /// Whether a node that has not told its value is seen to have another one.
+    fn is_refuted(&self, name: &str, usual: Claim<'_>) -> bool {
+        let differs = |answers: &NodeAnswers| {
+            answers.counts_good_replicas() && answers.settings.stated(name).is_none()
+        };
+        name == "min-replicas-to-write" && usual.value == "0" && self.all_answers().any(differs)
     }
 
     /// Whether only one node has shown this important setting. A reply without a sender speaks for all nodes, unless its
