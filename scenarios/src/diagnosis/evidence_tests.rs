@@ -166,7 +166,7 @@ fn a_healthy_cluster_says_what_was_checked_and_what_was_not() {
         (
             number,
             if number <= 3 {
-                "loading:0\nused_memory:9"
+                "loading:0\nused_memory:9\nmaxmemory:0"
             } else {
                 "master_link_status:up"
             },
@@ -306,4 +306,27 @@ fn a_master_that_counts_its_replicas_does_not_have_the_setting_of_the_others() {
     let [counting, plain] = ["min_slaves_good_slaves:1", PLAIN]
         .map(|info| known(&list(&[]), "", &[(1, info), (2, PLAIN), (3, PLAIN)]));
     only_first_says(&counting, &plain, "min-replicas-to-write");
+}
+
+#[test]
+fn the_flags_of_a_list_say_which_replica_is_barred() {
+    let known = known(
+        &list(&[(4, ",nofailover")]),
+        "cluster-replica-no-failover yes",
+        &[],
+    );
+    assert_eq!(
+        known.diagnose(&[]).unwrap().diagnosis.unprotected[0].nodes,
+        ["r1"]
+    );
+}
+
+#[test]
+fn a_full_memory_with_unseen_keys_is_not_checked() {
+    let [cut, whole] = ["", "db0:keys=9,expires=9,"].map(|keys| {
+        let info =
+            format!("loading:0\nmaxmemory:9\nused_memory:9\nmaxmemory_policy:volatile-lru\n{keys}");
+        known(&list(&[]), "", &[(1, &info), (2, &info), (3, &info)])
+    });
+    only_first_says(&whole, &cut, "none shows a reason");
 }

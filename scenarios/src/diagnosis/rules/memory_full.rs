@@ -18,7 +18,7 @@ pub(crate) fn find(replies: &Replies<'_>) -> Option<Diagnostic> {
         codes::MEMORY_FULL,
         "maxmemory is reached on",
         Refusal::FullMemory,
-        |answers| uses_memory(answers, FULL),
+        |answers| uses_memory(answers, FULL) == Ok(true),
     )?;
     Some(
         found

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::{Config, Engine, NodeFlags, ServerVersion};
+use redrill_node::{Config, Engine, ServerVersion};
 
-use super::imported::{Imported, NamedNode};
+use super::imported::{Imported, NO_FAILOVER, NamedNode};
 use super::settings::logins::LoginTroubles;
 use super::settings::{Claim, Fact, is_same};
 use super::version::VersionFrom;
@@ -92,8 +92,16 @@ impl<'a> ChosenSettings<'a> {
                 source: "the list of nodes",
             })
         };
-        if named.node.flags.contains(NodeFlags::NOFAILOVER) {
-            own.insert("cluster-replica-no-failover", listed("yes"));
+        let mut usual = self
+            .imported
+            .common
+            .get(NO_FAILOVER)
+            .into_iter()
+            .flat_map(Fact::claims);
+        if let Some(value) = named.no_failover(self.imported.known)
+            && (value == "yes" || usual.any(|claim| claim.value != value))
+        {
+            own.insert(NO_FAILOVER, listed(value));
         }
         own.extend(hostname(named).map(|name| (HOSTNAME, listed(name))));
         // A simulated cluster does not form if a replica cannot log in.

@@ -19,6 +19,8 @@ use crate::import::read::error::ImportError;
 use crate::import::read::node_line;
 use crate::import::read::settings::settings;
 
+pub(super) const NO_FAILOVER: &str = "cluster-replica-no-failover";
+
 /// A real cluster with the names, zones and addresses that its nodes have in the drill.
 pub(crate) struct Imported<'a> {
     pub(crate) known: &'a RealCluster,
@@ -186,6 +188,15 @@ impl NamedNode {
     /// Whether it is a replica that no voter knows as one of its master.
     pub(crate) const fn is_outside_its_shard(&self) -> bool {
         self.follows.is_some() || self.is_forgotten
+    }
+
+    /// Its value of [`NO_FAILOVER`], if the list shows it. Only `CLUSTER NODES` always has the flag.
+    pub(super) fn no_failover(&self, known: &RealCluster) -> Option<&'static str> {
+        if self.has(NodeFlags::NOFAILOVER) {
+            return Some("yes");
+        }
+        let has_told = known.observed_on(self.node.id, NO_FAILOVER) != Fact::Unknown;
+        (!known.views.is_empty() && !has_told).then_some("no")
     }
 
     /// Whether both ports are in the range from which Kubernetes chooses NodePorts.

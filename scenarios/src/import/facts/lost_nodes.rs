@@ -8,7 +8,6 @@ use redrill_sim::judge::cluster_state::Quorum;
 use super::imported::NamedNode;
 use super::logged::Logged;
 use super::real_cluster::RealCluster;
-use crate::import::read::answers::NodeAnswers;
 use crate::import::read::merged::View;
 
 /// Clients have given up on a node that has been silent for so long, ms, whatever the node-timeout is.
@@ -115,7 +114,7 @@ pub(crate) fn is_known_to_run(named: &NamedNode, known: &RealCluster) -> bool {
         || known
             .answers
             .get(&named.node.id)
-            .is_some_and(NodeAnswers::runs)
+            .is_some_and(|answers| answers.runs() || answers.is_busy)
 }
 
 /// Another node answers at its address. It has moved, or it came back without its `nodes.conf`.

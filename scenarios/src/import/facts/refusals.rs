@@ -10,10 +10,11 @@ pub(crate) fn refusals<'a>(
     setting: impl Fn(&'static str) -> Option<&'a str>,
 ) -> Known<Vec<Refusal>> {
     let stops_for_disk = stops_for_disk(answers, setting);
+    let is_full = uses_memory(answers, 1.0);
     let each = [
         (answers.is_busy, Refusal::BusyScript),
         (answers.is_loading(), Refusal::Loading),
-        (uses_memory(answers, 1.0), Refusal::FullMemory),
+        (is_full == Ok(true), Refusal::FullMemory),
         (stops_for_disk == Ok(true), Refusal::FailedSave),
         (answers.is_paused(), Refusal::Pause),
     ];
@@ -23,10 +24,8 @@ pub(crate) fn refusals<'a>(
         .collect();
     if found.is_empty() {
         // People paste single sections.
-        answers
-            .field("loading")
-            .and(answers.field("used_memory"))
-            .ok_or(Missing::Info)?;
+        answers.field("loading").ok_or(Missing::Info)?;
+        is_full?;
         stops_for_disk?;
     }
     Ok(found)
@@ -45,21 +44,24 @@ fn stops_for_disk<'a>(
 }
 
 /// Whether it uses this share of `maxmemory`, and evicts nothing.
-pub(crate) fn uses_memory(answers: &NodeAnswers, share: f64) -> bool {
+pub(crate) fn uses_memory(answers: &NodeAnswers, share: f64) -> Known<bool> {
     let not_counted = answers
         .number("mem_not_counted_for_evict")
         .unwrap_or_default();
-    let has_no_ttl = answers.lists_keys()
-        && answers
-            .databases()
-            .all(|(_, keys)| keys.contains(",expires=0,"));
-    let cannot_evict = answers.field("maxmemory_policy").is_some_and(|policy| {
-        policy == "noeviction" || policy.starts_with("volatile") && has_no_ttl
-    });
-    let sizes = answers
-        .number("used_memory")
-        .zip(answers.number("maxmemory"));
-    answers.field("role") != Some("slave")
-        && cannot_evict
-        && sizes.is_some_and(|(used, most)| most > 0.0 && used - not_counted >= share * most)
+    let used = answers.number("used_memory").ok_or(Missing::Info)? - not_counted;
+    let most = answers.number("maxmemory").ok_or(Missing::Info)?;
+    if answers.field("role") == Some("slave") || most == 0.0 || used < share * most {
+        return Ok(false);
+    }
+    let policy = answers.field("maxmemory_policy").ok_or(Missing::Info)?;
+    if !policy.starts_with("volatile") {
+        return Ok(policy == "noeviction");
+    }
+    // A paste can end before the keys.
+    if !answers.lists_keys() {
+        return Err(Missing::Info);
+    }
+    Ok(answers
+        .databases()
+        .all(|(_, keys)| keys.contains(",expires=0,")))
 }

@@ -8,7 +8,7 @@ use redrill_sim::judge::cluster_state::{
 };
 
 use super::disagreements::missing_slots;
-use super::imported::NamedNode;
+use super::imported::{NO_FAILOVER, NamedNode};
 use super::logged::Logged;
 use super::lost_nodes::{is_disconnected, is_forgotten, is_known_to_run, is_unconfirmed};
 use super::real_cluster::RealCluster;
@@ -63,15 +63,12 @@ impl Evidence<'_> {
 
     fn setting(&self, named: &NamedNode, name: &str) -> Option<&str> {
         let own = self.known.observed_on(named.node.id, name);
-        let value = own
+        let listed = named
+            .no_failover(self.known)
+            .filter(|_| name == NO_FAILOVER);
+        listed.or(own
             .or(|| self.common.get(name).copied().unwrap_or(Fact::Unknown))
-            .value();
-        match name {
-            "cluster-replica-no-failover" if named.has(NodeFlags::NOFAILOVER) => Some("yes"),
-            // CLUSTER NODES would have the flag.
-            "cluster-replica-no-failover" if !self.known.views.is_empty() => value.or(Some("no")),
-            _ => value,
-        }
+            .value())
     }
 
     fn index(&self, id: NodeId) -> Option<usize> {
