@@ -330,3 +330,9 @@ fn a_full_memory_with_unseen_keys_is_not_checked() {
     });
     only_first_says(&whole, &cut, "none shows a reason");
 }
+
+#[test]
+fn a_reused_address_does_not_hide_the_loss_of_the_quorum() {
+    let [two, one] = [",fail", ""].map(|flag| cluster(&list(&[(2, ",fail,noaddr"), (3, flag)])));
+    only_first_says(&two, &one, "m2 and m3 do not vote");
+}

@@ -76,10 +76,13 @@ pub(crate) fn reasons(imported: &Imported<'_>, cluster: &Cluster<'_>) -> Vec<Rea
     if imported.known.is_partial() {
         return Vec::new();
     }
-    let of_all_lost = master_hangs::reason(imported)
-        .or_else(|| address_reused::reason(imported))
-        .or_else(|| no_quorum::reason(imported));
-    let mut all = of_all_lost.map_or_else(|| master_down::reasons(imported), |reason| vec![reason]);
+    let mut all = Vec::new();
+    all.extend(master_hangs::reason(imported));
+    all.extend(address_reused::reason(imported));
+    all.extend(
+        no_quorum::reason(imported)
+            .map_or_else(|| master_down::reasons(imported), |reason| vec![reason]),
+    );
     all.extend(min_replicas::reason(cluster));
     all.extend(slots_without_owner::reason(imported));
     all.extend(nodes_disagree::reasons(imported));

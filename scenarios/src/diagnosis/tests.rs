@@ -124,10 +124,7 @@ fn each_sign_of_damage_is_reported() {
     );
     for (text, words) in [
         (list(&[(5, ",fail")]), "r2: marked as failed"),
-        (
-            list(&[(2, ",fail?")]),
-            "If m2 stays silent, its slots are down",
-        ),
+        (list(&[(2, ",fail?")]), "Otherwise the slots of m2 are down"),
         (
             healthy.replace("2 connected 5461", "2 disconnected 5461"),
             "m2: no link on the cluster bus",

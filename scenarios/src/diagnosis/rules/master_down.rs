@@ -10,11 +10,12 @@ use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::codes;
 use redrill_reports::text::rough_time;
 use redrill_sim::dead_ends::no_takeover;
-use redrill_sim::judge::cluster_state::{Link, Quorum, Role, State, Unfit};
+use redrill_sim::judge::cluster_state::{Link, Process, Quorum, Role, State, Unfit};
 use redrill_sim::succession::Refusal;
 
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::some_of;
+use crate::drill::Condition;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
 use crate::import::facts::lost_nodes::{is_forgotten, is_long_silent, silent_ms};
@@ -32,7 +33,10 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
         may_be_replaced(state, master) && !is_long_silent(&imported.nodes[master], imported.known)
     });
     let subject = lost_masters_are(imported);
-    let each = state.lost_owners().map(|master| {
+    let dead = state
+        .lost_owners()
+        .filter(|master| seems_dead(imported, *master));
+    let each = dead.map(|master| {
         let name = |node: usize| imported.nodes[node].name.clone();
         let why = match state.lack_of_heirs(master) {
             Ok(Some(obstacle)) => no_takeover(&obstacle, name),
@@ -49,6 +53,12 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
         reason.in_drill()
     });
     each.collect()
+}
+
+/// A lost master that hangs, or whose address another node has, is the subject of another rule.
+pub(super) fn seems_dead(imported: &Imported<'_>, master: usize) -> bool {
+    imported.state.members[master].process == Ok(Process::Down)
+        && imported.nodes[master].condition != Some(Condition::Replaced)
 }
 
 fn may_be_replaced(state: &State, master: usize) -> bool {
@@ -78,6 +88,12 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
             Unless::OneView,
         ),
         (may_be_replaced(state, master), Unless::Election),
+        (
+            state
+                .owners()
+                .any(|node| state.members[node].process == Ok(Process::Hangs)),
+            Unless::ProcessContinues,
+        ),
         (
             may_return && state.quorum().is_ok_and(Quorum::is_met),
             Unless::Gossip,

@@ -24,10 +24,15 @@ pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
     };
     let lost = imported.names(imported.state.lost_owners());
     let verb = if lost.len() == 1 { "does" } else { "do" };
+    let are_dead = imported
+        .state
+        .lost_owners()
+        .all(|master| master_down::seems_dead(imported, master));
+    let act = if are_dead { "run" } else { "vote" };
     let why = no_takeover(&obstacle, |node| imported.nodes[node].name.clone());
     Some(Reason {
         head: head(imported, quorum),
-        sentence: format!("{} {verb} not run, and {why}", list(&lost)),
+        sentence: format!("{} {verb} not {act}, and {why}", list(&lost)),
         unless: master_down::exceptions(imported, master),
         is_in_drill: true,
     })

@@ -93,8 +93,8 @@ pub(crate) fn find(imported: &Imported<'_>) -> Vec<Diagnostic> {
         });
         if !doubtful.is_empty() {
             let consequence = format!(
-                "The results assume that this passes. If {doubtful} stays silent, its slots are down until a replica \
-                 takes over, and there is one vote less for other failovers."
+                "The results assume that this passes. Otherwise the slots of {doubtful} are down until a replica \
+                 takes over, and other failovers have fewer votes."
             );
             silent = silent
                 .consequence(consequence)
