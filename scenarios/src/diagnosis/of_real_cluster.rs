@@ -69,9 +69,7 @@ impl Diagnosis {
             let ask = imported
                 .known
                 .ask_all("The list does not show why. Let redrill ask all nodes");
-            warnings.extend(
-                cluster_state_fail::find(imported.known.cluster_info).map(|found| found.next(ask)),
-            );
+            warnings.extend(unexplained_outage(imported.known).map(|found| found.next(ask)));
         }
         let is_unlike_its_drill = reasons.iter().any(|reason| !reason.is_in_drill)
             || warnings
@@ -165,6 +163,10 @@ fn warnings(settings: &ChosenSettings<'_>, signs: Vec<Diagnostic>) -> Vec<Diagno
     all
 }
 
+fn unexplained_outage(known: &RealCluster) -> Option<Diagnostic> {
+    cluster_state_fail::find(known.cluster_info).or_else(|| slots_without_owner::in_check(known))
+}
+
 fn of_replies(replies: &Replies<'_>) -> Vec<Diagnostic> {
     let all = [
         save_fails::find(replies),
@@ -184,7 +186,7 @@ impl RealCluster {
     #[must_use]
     pub fn examine_replies(&self) -> Vec<Diagnostic> {
         let ask = self.ask_all("Let redrill ask all nodes, or give it the output of CLUSTER NODES");
-        let state = cluster_state_fail::find(self.cluster_info).map(|down| down.next(ask));
+        let state = unexplained_outage(self).map(|down| down.next(ask));
         state
             .into_iter()
             .chain(of_replies(&Replies {

@@ -113,6 +113,9 @@ impl Referee<'_> {
     }
 
     fn same_verdict(&self, answer: &Answer) -> Option<Grade> {
+        if answer.said.refuses_list() {
+            return Some(Grade::Unknown);
+        }
         let is_same = self.counterpart(answer)?.is_down() == answer.said.is_down();
         Some(Grade::right_if(is_same, "incident disagrees"))
     }

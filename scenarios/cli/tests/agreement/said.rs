@@ -71,17 +71,21 @@ impl Said {
 
     /// Whether it says that it lacks a fact. The terminal shows questions without their labels.
     pub(crate) fn admits_gap(&self) -> bool {
-        let sentences = [
-            "Not checked:",
-            "The input does not show",
-            "the list is not complete",
-        ];
-        self.has("unknown-fact")
+        let sentences = ["Not checked:", "The input does not show"];
+        self.refuses_list()
+            || self.has("unknown-fact")
             || self.has("incomplete-list")
             || self.assumes_values()
             || sentences
                 .iter()
                 .any(|sentence| self.text.contains(sentence))
+    }
+
+    /// A command that needs a drill cannot use a list without a master.
+    pub(crate) fn refuses_list(&self) -> bool {
+        ["the list is not complete", "use the complete output"]
+            .iter()
+            .any(|sentence| self.text.contains(sentence))
     }
 
     pub(crate) fn assumes_values(&self) -> bool {

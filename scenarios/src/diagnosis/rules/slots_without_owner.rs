@@ -10,7 +10,7 @@ use redrill_reports::diagnostics::{Diagnostic, codes};
 use redrill_sim::dead_ends::unowned;
 
 use crate::diagnosis::outage::{Reason, Unless};
-use crate::diagnosis::phrases::warning;
+use crate::diagnosis::phrases::{down, warning};
 use crate::import::facts::imported::Imported;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::facts::unowned_slots::KeyCounts;
@@ -45,6 +45,16 @@ pub(crate) fn in_list(known: &RealCluster) -> Option<Diagnostic> {
         .cautions([
             "If CLUSTER INFO says cluster_slots_assigned:16384, lines are cut or missing: \
                  give redrill the whole list, and repair nothing.",
+        ])
+    })
+}
+
+/// `redis-cli` leaves out the nodes that it does not reach, so its list cannot show the cause.
+pub(crate) fn in_check(known: &RealCluster) -> Option<Diagnostic> {
+    let title = "redis-cli --cluster check has reached no master for some slots";
+    known.check.lacks_coverage.then(|| {
+        down(codes::SLOTS_WITHOUT_OWNER, title).cautions([
+            "Do not run --cluster fix yet: a replica or a dead master may have their keys.",
         ])
     })
 }

@@ -66,6 +66,25 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
     Ok(Some(nodes).filter(|nodes| !nodes.is_empty()))
 }
 
+/// Replaces its lines with node ids by spaces, for a text that also has `CLUSTER NODES`. That list shows more.
+pub(super) fn without_ids(text: &str) -> String {
+    let mut plain = pasted::plain(text);
+    let has_id = |line: &Vec<Word<'_>>| {
+        head(line).is_some() || line.iter().any(|word| word.text == "replicates")
+    };
+    let own = lines(&plain)
+        .filter(has_id)
+        .filter(|line| !line.iter().any(|word| pasted::is_link_state(word.text)));
+    let spans: Vec<_> = own
+        .flatten()
+        .map(|word| word.start..word.start + word.text.len())
+        .collect();
+    for span in spans {
+        plain.replace_range(span.clone(), &" ".repeat(span.len()));
+    }
+    plain
+}
+
 fn check_complete(unfinished: Option<Word<'_>>) -> Result<(), NodesConfError> {
     match unfinished {
         Some(role) => Err(NodesConfError {

@@ -10,6 +10,8 @@ pub(crate) struct CheckWarnings {
     pub(crate) open: Vec<OpenSlots>,
     /// The nodes do not agree about the owners of slots, or several masters have keys of one.
     pub(crate) has_disagreement: bool,
+    /// It has reached no master for some slots.
+    pub(crate) lacks_coverage: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -28,16 +30,26 @@ impl CheckWarnings {
             .next()
             .unwrap_or_default();
         let words = last.split_whitespace().collect::<Vec<_>>().join(" ");
-        let is_fixed = words
-            .split_once("Fixing open slot")
-            .is_some_and(|(_, rest)| !rest.contains("ERR"));
-        let warnings = words.split("[WARNING] Node ").skip(1);
+        let fixes = words
+            .split("Fixing open slot ")
+            .skip(1)
+            .filter(|fix| !fix.contains("ERR"));
+        let fixed: SlotSet = fixes
+            .filter_map(|fix| slot(fix.split(' ').next()?))
+            .collect();
+        let mut open: Vec<_> = words
+            .split("[WARNING] Node ")
+            .skip(1)
+            .filter_map(OpenSlots::parse)
+            .collect();
+        for warning in &mut open {
+            warning.slots.remove_all(&fixed);
+        }
+        open.retain(|warning| !warning.slots.is_empty());
         Self {
-            open: if is_fixed {
-                Vec::new()
-            } else {
-                warnings.filter_map(OpenSlots::parse).collect()
-            },
+            open,
+            lacks_coverage: words.contains("[ERR] Not all 16384 slots")
+                && !words.contains("Covering slot"),
             has_disagreement: words.contains("[ERR] Nodes don't agree")
                 || words.contains("[WARNING] Slot "),
         }
@@ -55,15 +67,17 @@ impl OpenSlots {
         let (address, rest) = warning.split_once(" has slots in ")?;
         let (direction, rest) = rest.split_once(" state ")?;
         let numbers = rest.split('.').next()?.split([',', '(', ')', ' ']);
-        let slots = numbers
-            .filter(|word| !word.is_empty())
-            .map_while(|word| word.parse::<Slot>().ok());
+        let slots = numbers.filter(|word| !word.is_empty()).map_while(slot);
         Some(Self {
             address: address.replace("localhost:", "127.0.0.1:"),
             is_importing: direction == "importing",
-            slots: slots
-                .filter(|slot| usize::from(*slot) < SLOT_COUNT)
-                .collect(),
+            slots: slots.collect(),
         })
     }
+}
+
+fn slot(word: &str) -> Option<Slot> {
+    word.parse()
+        .ok()
+        .filter(|slot| usize::from(*slot) < SLOT_COUNT)
 }

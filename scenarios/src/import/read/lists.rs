@@ -127,7 +127,7 @@ fn printed_list(text: &str) -> Result<NodeList, ImportError> {
 }
 
 fn unwrapped_nodes(text: &str) -> Result<NodeList, ImportError> {
-    let nodes = pasted::only_nodes(text);
+    let nodes = pasted::only_nodes(&cluster_check::without_ids(text));
     if nodes.contains("connected") {
         let mut list = cluster_nodes::parse(&nodes)?;
         list.doubts

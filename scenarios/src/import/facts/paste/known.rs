@@ -19,6 +19,7 @@ impl RealCluster {
     #[must_use]
     pub fn shows_state(&self) -> bool {
         !self.nodes.is_empty()
+            || self.check.lacks_coverage
             || self.cluster_info.is_failed.is_some()
             || self.all_answers().next().is_some()
     }

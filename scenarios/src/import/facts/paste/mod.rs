@@ -8,6 +8,7 @@ mod known;
 mod tests;
 
 use super::real_cluster::RealCluster;
+use crate::import::read::cluster_check_warnings::CheckWarnings;
 use crate::import::read::cluster_info::ClusterInfo;
 use crate::import::read::error::ImportError;
 use crate::import::read::line_kinds::{Kind, Lines};
@@ -182,6 +183,14 @@ impl Material {
         let mut cluster = running
             .or_else(listed)
             .unwrap_or_else(RealCluster::without_nodes);
+        if has_state {
+            let prose: String = self
+                .files
+                .iter()
+                .map(|file| file.lines.only(&[Kind::Other]))
+                .collect();
+            cluster.check = CheckWarnings::in_text(&prose);
+        }
         let mut used = Vec::new();
         for file in &self.files {
             let has_list =

@@ -144,3 +144,40 @@ fn replies_without_a_list_show_why_commands_are_refused_and_healthy_ones_show_no
         assert!(titles(&format!("{start}:{good}\n")).is_empty(), "{title}");
     }
 }
+
+/// The start of a check that has reached only the replica of m1.
+fn check(verdict: &str) -> String {
+    format!(
+        ">>> Performing Cluster Check\nS: {} 10.0.0.4:6379\n   slots: (0 slots) slave\n   replicates {}\n{verdict}\n",
+        id(4),
+        id(1)
+    )
+}
+
+#[test]
+fn a_list_and_a_cluster_check_count_together() {
+    let (list, check) = (
+        list(&[]),
+        check(
+            "[WARNING] Node 10.0.0.1:6379 has slots in migrating state 7,8.\n>>> Fixing open slot 7",
+        ),
+    );
+    for text in [format!("{list}{check}"), format!("{check}{list}")] {
+        for known in [
+            sorted(&text).cluster,
+            RealCluster::parse(&text, "paste").unwrap(),
+        ] {
+            assert_eq!(known.nodes.len(), 6);
+            assert_eq!(known.check.open[0].slots.iter().collect::<Vec<_>>(), [8]);
+        }
+    }
+}
+
+#[test]
+fn a_check_without_a_master_is_an_outage_only_if_it_says_so() {
+    assert!(
+        titles(&check("[ERR] Not all 16384 slots are covered by nodes."))[0]
+            .contains("no master for some slots")
+    );
+    assert!(titles(&check("")).is_empty());
+}
