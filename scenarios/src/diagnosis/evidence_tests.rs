@@ -99,6 +99,9 @@ fn the_end_of_a_log_decides_what_a_list_leaves_open() {
     only_first_says(&with, &without, "m1 is out of service");
     let (with, without) = both("", 5, Logged::PasswordRefused);
     only_first_says(&with, &without, "r2 is not in sync");
+    only_first_says(&with, &without, "refuses its masterauth");
+    let (with, without) = both("", 3, Logged::SaveFails);
+    only_first_says(&with, &without, "disk failed on m3");
 }
 
 #[test]
@@ -335,4 +338,24 @@ fn a_full_memory_with_unseen_keys_is_not_checked() {
 fn a_reused_address_does_not_hide_the_loss_of_the_quorum() {
     let [two, one] = [",fail", ""].map(|flag| cluster(&list(&[(2, ",fail,noaddr"), (3, flag)])));
     only_first_says(&two, &one, "m2 and m3 do not vote");
+}
+
+#[test]
+fn a_replica_without_a_link_can_take_over_only_at_first() {
+    let [old, recent] =
+        [3600, 2].map(|seconds| known(&list(&[]), "", &[(4, &format!("{LINK_DOWN}:{seconds}"))]));
+    only_first_says(&recent, &old, "r1 may still take over");
+}
+
+#[test]
+fn a_failed_save_stops_writes_only_with_its_setting() {
+    const INFO: &str = "loading:0\nused_memory:9\nmaxmemory:0\nrdb_last_bgsave_status:err";
+    let [off, on] = ["no", "yes"].map(|value| {
+        known(
+            &list(&[]),
+            &format!("stop-writes-on-bgsave-error {value}"),
+            &[(1, INFO), (2, INFO), (3, INFO)],
+        )
+    });
+    only_first_says(&off, &on, "No master refuses writes");
 }

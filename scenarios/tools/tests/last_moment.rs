@@ -121,7 +121,7 @@ fn a_master_started_empty_if_it_had_keys_and_loaded_none() {
 }
 
 #[test]
-fn an_emptied_replica_shows_that_the_shard_had_data_and_where_its_master_is() {
+fn an_emptied_replica_shows_that_the_shard_had_data() {
     let master = log(&[
         &start(20, &[]),
         "21 M Replication backlog created, my new replication IDs are 'ID3' and '0'",
@@ -136,8 +136,6 @@ fn an_emptied_replica_shows_that_the_shard_had_data_and_where_its_master_is() {
         .unwrap();
     assert_eq!(found.fact, LastFact::StartedEmpty);
     assert_eq!(found.id.to_string(), "1".repeat(40));
-    assert_eq!(found.address, Some("10.0.0.1:6379".parse().unwrap()));
-    assert_eq!(found.pid, Some(1));
     let new_replica = replica.replace(":746", ":1");
     assert_eq!(of_nodes(&[&master, &new_replica]).last_moment(), []);
 }
@@ -149,4 +147,13 @@ fn a_log_without_an_id_or_without_notices_gives_no_fact() {
         .replace(" M ", " M # ")
         .replace(" S ", " S # ");
     assert_eq!(of_nodes(&[&warnings]).last_moment(), []);
+}
+
+#[test]
+fn saves_fail_until_one_works() {
+    assert_lasts_until(
+        "10 M # Background saving error",
+        LastFact::SaveFails,
+        &["20 M DB saved on disk"],
+    );
 }

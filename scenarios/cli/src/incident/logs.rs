@@ -172,6 +172,7 @@ fn last_moment(incidents: &Incidents) -> Vec<(NodeId, Logged)> {
             LastFact::DataTooOld => Logged::DataTooOld,
             LastFact::PasswordRefused => Logged::PasswordRefused,
             LastFact::StartedEmpty => Logged::StartedEmpty,
+            LastFact::SaveFails => Logged::SaveFails,
             LastFact::Ended(_) => Logged::Ended,
         };
         (node.id, fact)

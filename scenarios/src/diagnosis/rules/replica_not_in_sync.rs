@@ -4,12 +4,14 @@
 //! Its log has the reason, such as a refused password or a copy that fails again and again.
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_sim::judge::cluster_state::Link;
 
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule, with_condition};
 use crate::diagnosis::phrases::{some_of, warning};
 use crate::drill::Condition;
 use crate::import::facts::imported::{Imported, NamedNode};
+use crate::import::facts::logged::Logged;
 use crate::import::read::answers::NodeAnswers;
 
 pub(crate) const RULE: DamageRule = DamageRule {
@@ -29,15 +31,39 @@ fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
     )
 }
 
+/// What the evidence shows beyond the `state` in the drill.
 pub(crate) fn without_link(imported: &Imported<'_>) -> Option<Diagnostic> {
-    let is_cut = |named: &&NamedNode| {
-        let answers = imported.known.answers.get(&named.node.id);
-        answers.and_then(NodeAnswers::link_is_up) == Some(false)
+    let known = imported.known;
+    let link_is_up = |named: &NamedNode| known.answers.get(&named.node.id)?.link_is_up();
+    let is_refused = |named: &NamedNode| {
+        named.condition.is_some_and(Condition::lacks_link)
+            && known.has_logged(named.node.id, Logged::PasswordRefused)
     };
-    let cut = imported.nodes.iter().filter(is_cut);
-    let names: Vec<&str> = cut.map(|named| named.name.as_str()).collect();
+    let names = imported.names_if(|named| link_is_up(named) == Some(false) || is_refused(named))?;
     let title = format!("No connection to the master: {}", some_of(&names));
-    (!names.is_empty()).then(|| warning(codes::REPLICA_NOT_IN_SYNC, title).nodes(names))
+    let mut found = warning(codes::REPLICA_NOT_IN_SYNC, title)
+        .nodes(names)
+        .cautions(early_takeover(imported));
+    found.consequence = imported.names_if(is_refused).map(|refused| {
+        format!(
+            "The log of {} shows that the master refuses its masterauth.",
+            some_of(&refused)
+        )
+    });
+    Some(found)
+}
+
+/// A drill has the lasting state, in which the data of such a replica are too old for an election.
+fn early_takeover(imported: &Imported<'_>) -> Option<String> {
+    let state = &imported.state;
+    let running = state
+        .owners()
+        .filter(|master| !state.members[*master].is_lost());
+    let stale = running
+        .flat_map(|master| state.candidates(master))
+        .filter(|replica| matches!(state.members[*replica].link, Ok(Link::Down { .. })));
+    let names = imported.names(stale);
+    (!names.is_empty()).then(|| format!("While cluster-replica-validity-factor allows it, {} may still take over, and lose all writes since the link broke. Runs show only the time after that.", some_of(&names)))
 }
 
 /// A replica that the list names gets its state in the drill instead.

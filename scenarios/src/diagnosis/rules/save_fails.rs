@@ -7,23 +7,58 @@
 use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 use redrill_sim::judge::cluster_state::Refusal;
 
+use crate::diagnosis::phrases::{problem, some_of};
 use crate::diagnosis::replies::Replies;
+use crate::import::facts::imported::Imported;
+use crate::import::facts::logged::Logged;
 use crate::import::read::answers::NodeAnswers;
 
+const TITLE: &str = "The last write to the disk failed on";
+
 pub(crate) fn find(replies: &Replies<'_>) -> Option<Diagnostic> {
-    let found = replies.with_sign(
+    let in_info = replies.with_sign(
         codes::SAVE_FAILS,
-        "The last write to the disk failed on",
+        TITLE,
         Refusal::FailedSave,
         NodeAnswers::cannot_save,
-    )?;
+    );
+    let found = match in_info {
+        Some(found) => {
+            found.evidence(["INFO has rdb_last_bgsave_status:err or aof_last_write_status:err."])
+        }
+        None => in_logs(replies.imported?)?,
+    };
+    let takes_writes = replies.imported.is_some_and(|Imported { state, .. }| {
+        state
+            .owners()
+            .all(|master| state.writes(master) == Ok(Ok(())))
+    });
+    let consequence = if takes_writes {
+        "No master refuses writes because of this."
+    } else {
+        "By default, a master then refuses writes (MISCONF)."
+    };
     Some(
         found
-            .evidence(["INFO has rdb_last_bgsave_status:err or aof_last_write_status:err."])
-            .consequence("By default, a master then refuses writes (MISCONF).")
+            .consequence(consequence)
             .cautions(["Do not restart such a node: its files lack the latest writes."])
             .next(NextStep::new(
                 "Read the error in its log, and check its disk and free memory",
             )),
+    )
+}
+
+fn in_logs(imported: &Imported<'_>) -> Option<Diagnostic> {
+    let known = imported.known;
+    let names = imported.names_if(|named| {
+        let answers = known.answers.get(&named.node.id);
+        let status = answers.and_then(|answers| answers.field("rdb_last_bgsave_status"));
+        known.has_logged(named.node.id, Logged::SaveFails) && !named.is_lost && status.is_none()
+    })?;
+    let found = problem(codes::SAVE_FAILS, format!("{TITLE} {}", some_of(&names)));
+    Some(
+        found
+            .nodes(names)
+            .evidence(["Its log has no later one that worked."]),
     )
 }

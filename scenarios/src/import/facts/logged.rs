@@ -11,6 +11,7 @@ pub enum Logged {
     DataTooOld,
     PasswordRefused,
     StartedEmpty,
+    SaveFails,
     Ended,
 }
 

@@ -20,10 +20,6 @@ use crate::incident::read::{Line, Role, Topic};
 #[non_exhaustive]
 pub struct NodeFact {
     pub id: NodeId,
-    /// With the client port: from the node list, or else as other nodes have logged it.
-    pub address: Option<SocketAddr>,
-    /// That of its last process. In a container, the next process usually has the same.
-    pub pid: Option<u32>,
     pub fact: LastFact,
 }
 
@@ -35,6 +31,8 @@ pub enum LastFact {
     PasswordRefused,
     /// It is a master that started without keys, although its shard had had data.
     StartedEmpty,
+    /// Its last snapshot, or its last write to the append-only file, has failed.
+    SaveFails,
     Ended(Ending),
 }
 
@@ -65,6 +63,7 @@ impl Analysis {
             let log = Log::of(node);
             let facts = [
                 log.has_old_data().then_some(LastFact::DataTooOld),
+                log.cannot_save().then_some(LastFact::SaveFails),
                 log.is_refused().then_some(LastFact::PasswordRefused),
                 self.started_empty(who, &log)
                     .then_some(LastFact::StartedEmpty),
@@ -72,12 +71,12 @@ impl Analysis {
                     .filter(|_| !self.is_reached_later(node))
                     .map(LastFact::Ended),
             ];
-            all.extend(facts.into_iter().flatten().map(|fact| NodeFact {
-                id,
-                address: self.last_address(who),
-                pid: log.pid,
-                fact,
-            }));
+            all.extend(
+                facts
+                    .into_iter()
+                    .flatten()
+                    .map(|fact| NodeFact { id, fact }),
+            );
         }
         all
     }
@@ -195,6 +194,16 @@ impl<'a> Log<'a> {
         self.lasts(
             |said| said == Said::CannotAuthenticate,
             |line| may_be_synced_or_promoted(line) || may_be_accepted(line.said),
+        )
+    }
+
+    fn cannot_save(&self) -> bool {
+        self.lasts(
+            |said| matches!(said, Said::SaveFailed { .. }),
+            |line| matches!(line.said, Said::Saved | Said::SaveDone),
+        ) || self.lasts(
+            |said| said == Said::AofFails,
+            |line| line.said == Said::AofWorks,
         )
     }
 
