@@ -198,8 +198,11 @@ fn blame<'a>(
                     harm.absences[0].clone(),
                 )
             };
-            let (cause, nodes) = of_restarts(cluster.state)
-                .pop_first()
+            let absent = &harm.absences[0];
+            let causes = of_restarts(cluster.state).into_iter();
+            // The nodes that have failed come before others with a worse flaw.
+            let (cause, nodes) = causes
+                .min_by_key(|(_, nodes)| nodes.is_disjoint(absent))
                 .unwrap_or_else(unexplained);
             let blame = all.entry(cause).or_default();
             blame.nodes.extend(nodes);

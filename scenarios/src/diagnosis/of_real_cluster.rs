@@ -13,8 +13,9 @@ use super::rules::{
     cluster_down, cluster_state_fail, incomplete_list, master_hangs, master_restarted_empty,
     memory_full, min_replicas, missing_masterauth, node_busy, node_down, node_loading,
     node_not_joined, node_silent, nodes_disagree, open_slots, pod_setup, replica_has_more_keys,
-    replica_not_in_sync, replica_without_master, save_fails, slots_without_owner, sources_disagree,
-    unknown_login, unknown_server, unread_input, writes_paused,
+    replica_not_in_sync, replica_without_master, restart_changes_setting, save_fails,
+    slots_without_owner, sources_disagree, unknown_login, unknown_server, unread_input,
+    writes_paused,
 };
 use super::{damaged_nodes, outage};
 use crate::import::facts::chosen_settings::ChosenSettings;
@@ -56,6 +57,9 @@ impl Diagnosis {
         let is_partial = imported.known.is_partial();
         let damage = damaged_nodes::diagnostics(&cluster).into_iter();
         let damage = damage.map(|(kind, found)| found.next(ask_for_plan(kind.rule().remedy)));
+        let conflicts = conflicts(&cluster)
+            .into_iter()
+            .map(|found| found.next(ask_for_plan(restart_changes_setting::REMEDY)));
         let if_whole = |found: Vec<Diagnostic>| if is_partial { Vec::new() } else { found };
         let signs = of_replies(&Replies {
             known: imported.known,
@@ -78,7 +82,7 @@ impl Diagnosis {
         Self {
             outage: outage::diagnostic(imported, &reasons),
             warnings,
-            troubles: if_whole(damage.chain(conflicts(&cluster)).collect()),
+            troubles: if_whole(damage.chain(conflicts).collect()),
             unprotected: if_whole(unprotected(&cluster)),
             checked,
             is_unlike_its_drill,
@@ -154,6 +158,8 @@ fn warnings(settings: &ChosenSettings<'_>, signs: Vec<Diagnostic>) -> Vec<Diagno
                 .or_else(|| master_restarted_empty::find(imported, &pair)),
         );
     }
+    // A master can have several replicas.
+    all.dedup();
     all.extend(master_hangs::find(imported));
     all.extend(signs);
     all.extend(unread_input::unanswered(imported));

@@ -7,7 +7,7 @@ use redrill::reports::diagnostics::{Block, RealNames, Section};
 use super::result::Found;
 use super::{IncidentArguments, hidden, page};
 use crate::import::progress;
-use crate::{Format, scripts};
+use crate::{Format, files, scripts};
 
 const WITHOUT_SCRIPTS: &str = "For the scripts of the repairs, leave out --hide-addresses.";
 
@@ -41,6 +41,7 @@ impl Untried<'_> {
             hidden::hide(self.cluster, &mut outage);
         } else {
             let folder = page::folder(arguments, found.incident.as_ref());
+            let _lock = (!examined.repairs.is_empty()).then(|| files::lock_folder(&folder));
             outage = [examined.outage(&scripts::write_repairs(&examined, &folder))?];
         }
         let place = self.earlier_steps..self.earlier_steps;

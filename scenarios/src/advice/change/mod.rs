@@ -46,6 +46,15 @@ pub(crate) fn first_step(any_running: &str) -> NewStep {
 }
 
 impl Change {
+    /// [`Self::import`] adds its steps.
+    pub(crate) fn finishing_migration() -> Self {
+        let mut change = Self::new("Finish the migration of the open slots");
+        change
+            .cautions
+            .push("Make sure first that no resharding runs.".to_owned());
+        change
+    }
+
     pub(crate) fn new(title: impl Into<String>) -> Self {
         Self {
             title: title.into(),

@@ -359,13 +359,11 @@ pub(crate) fn reconnect(layout: &Layout) -> Option<Change> {
 }
 
 pub(crate) fn close_slots(layout: &Layout) -> Option<Change> {
-    let mut change = Change::new("Finish the migration of the open slots");
-    change.cautions.push(
+    let mut change = Change::finishing_migration();
+    change.cautions.insert(
+        0,
         "redis-cli --cluster fix may move the keys back to their old master instead.".to_owned(),
     );
-    change
-        .cautions
-        .push("Make sure first that no resharding runs.".to_owned());
     let troubles = layout.troubles.iter().enumerate();
     for (target, trouble) in troubles.filter(|it| !it.1.importing.is_empty()) {
         let nodes = layout.scenario.cluster.nodes.iter();

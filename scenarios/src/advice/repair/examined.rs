@@ -81,8 +81,7 @@ impl Diagnosed<'_> {
 
 impl Examined {
     /// The ways out of the outage. `scripts` has the file of each repair.
-    #[must_use]
-    pub fn next_steps(&self, scripts: &[PathBuf]) -> Vec<NextStep> {
+    fn next_steps(&self, scripts: &[PathBuf]) -> Vec<NextStep> {
         let steps = self
             .repairs
             .iter()
@@ -96,7 +95,7 @@ impl Examined {
         steps.chain(self.further.clone()).collect()
     }
 
-    /// Why the cluster is down, with [`Self::next_steps`].
+    /// Why the cluster is down, with the ways out.
     #[must_use]
     pub fn outage(&self, scripts: &[PathBuf]) -> Option<Diagnostic> {
         Some(Diagnostic {

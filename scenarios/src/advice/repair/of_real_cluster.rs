@@ -79,7 +79,11 @@ fn further_steps(
     if remedies.is_empty() && !repairs_slots {
         let way = master_hangs::way_out(imported)
             .or_else(|| unowned_slots::obstacle(imported))
-            .or_else(|| min_replicas::way_out(&imported.state));
+            .or_else(|| min_replicas::way_out(&imported.state))
+            .or_else(|| {
+                (imported.nodes.len() > MOST_NODES)
+                    .then(|| format!("redrill tries no repairs for more than {MOST_NODES} nodes"))
+            });
         let way = NextStep::new(
             way.as_deref()
                 .unwrap_or("redrill has found no commands that repair this"),
@@ -92,6 +96,9 @@ fn further_steps(
     let steps = [
         may_not_fit.then(|| NextStep::new(NONE_FITS)),
         are_slots_left.then(|| NextStep::new(SLOTS_ARE_LEFT)),
+        min_replicas::way_out(&imported.state)
+            .filter(|_| remedies.is_empty())
+            .map(NextStep::new),
         ask_all("If you are unsure, or it stays down"),
     ];
     steps.into_iter().flatten().collect()

@@ -154,7 +154,7 @@ impl Situation<'_> {
     }
 
     fn close_slots(&self) -> Option<Change> {
-        let mut change = Change::new("Finish the migration of the open slots");
+        let mut change = Change::finishing_migration();
         for (target, node) in self.masters().filter(|it| !it.1.importing.is_empty()) {
             let others = self.masters().filter(|it| it.0 != target);
             let owners = others.map(|(source, it)| (self.name(source), &it.slots[..]));

@@ -58,7 +58,7 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
 
 /// A master that imports a slot does not learn that the slot has a new owner.
 pub(crate) fn end_of_imports(imported: &Imported<'_>) -> Option<Change> {
-    let mut change = Change::new("Finish the migration of the open slots");
+    let mut change = Change::finishing_migration();
     let found = &imported.disagreements;
     for found in found.iter().filter(|found| found.mistake == Mistake::Slots) {
         let slots = found.slots.ranges();

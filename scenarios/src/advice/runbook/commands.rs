@@ -276,7 +276,9 @@ impl Nodes<'_> {
     }
 
     fn look_at_data(&self) -> String {
-        let lines = self.all().flat_map(|node| self.shell.run(node, "DBSIZE"));
+        let lines = self
+            .all()
+            .flat_map(|node| self.shell.run(node, "INFO keyspace"));
         format!(
             "This promotes a replica whatever data it has. Go on only if it has about as many keys as its shard:\n\n{}\nThen:\n\n",
             code(&self.shell.explained(lines.collect()))

@@ -19,14 +19,14 @@ const DANGEROUS: [&str; 4] = ["appendonly", "save", "requirepass", "masterauth"]
 pub(crate) const REMEDY: &str =
     "Before a node restarts, put the value that runs into its configuration";
 
+/// The most dangerous comes first, and so gets the blame for lost data.
 pub(crate) fn find(cluster: &Cluster<'_>) -> Vec<Diagnostic> {
-    let mut found: Vec<_> = cluster
-        .changes
-        .iter()
+    let mut changes: Vec<_> = cluster.changes.iter().collect();
+    changes.sort_by_key(|change| DANGEROUS.map(|directive| directive != change.directive));
+    changes
+        .into_iter()
         .map(|change| of_restart(cluster, change))
-        .collect();
-    found.sort_by_key(|diagnostic| diagnostic.severity);
-    found
+        .collect()
 }
 
 fn of_restart(cluster: &Cluster<'_>, difference: &Difference) -> Diagnostic {
