@@ -8,6 +8,7 @@ use redrill::Shard;
 use redrill::internal::{Watch, file_name};
 use redrill::reports::brief::Brief;
 use redrill::reports::charts::Charted;
+use redrill::reports::diagnostics::RealNames;
 use redrill::reports::html::brief_report;
 use redrill::reports::summary::DrillOutcome;
 use redrill::reports::theme::Theme;
@@ -26,6 +27,7 @@ pub(crate) struct View<'a> {
     pub(crate) details: bool,
     /// It reproduces the result.
     pub(crate) command: String,
+    pub(crate) real_names: RealNames,
 }
 
 /// The same command finds the same folder again, and so continues. `kind` is `search` or `tuning`.
@@ -66,7 +68,11 @@ pub(crate) fn run<T>(
 pub(crate) fn report(result: Charted<'_>, view: &View<'_>) -> Exit {
     let (brief, file, json) = match result {
         Charted::Search(found) => (found.brief(), SEARCH_FILE, serde_json::to_value(found)),
-        Charted::Tuning(tuned) => (tuned.brief(), TUNING_FILE, serde_json::to_value(tuned)),
+        Charted::Tuning(tuned) => (
+            tuned.with_real_names(&view.real_names).brief(),
+            TUNING_FILE,
+            serde_json::to_value(tuned),
+        ),
     };
     let json = match json {
         Ok(json) => json,

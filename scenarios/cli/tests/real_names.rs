@@ -212,6 +212,18 @@ fn an_imported_drill_is_rehearsed_with_real_names_and_a_written_one_with_its_own
     );
 }
 
+#[test]
+fn a_tuning_calls_a_master_without_a_successor_by_its_address() {
+    let folder = Folder::with_list(&list(1, ["master", "slave,nofailover"], 4));
+    folder.run("import nodes.txt --out mine.toml");
+    let tuned = redrill(
+        folder.0.path(),
+        &["tune", "mine.toml", "--seeds", "1", "--out", "out"],
+    );
+    assert_real(&tuned.out, &["10.0.0.2:7001 has no replica"]);
+    assert_has(&folder.read("out/tuning.json"), &["\"m2\""]);
+}
+
 fn node(name: &str, host: Option<&str>, address: &str) -> Identity {
     Identity {
         name: name.to_owned(),

@@ -40,7 +40,7 @@ const SHORTEST_PAUSE_US: u64 = 10_000;
 #[derive(Debug)]
 pub(super) struct Drills {
     /// All its nodes have the same node-timeout, also after a restart.
-    layout: Layout,
+    pub(super) layout: Layout,
     /// Reading a drill takes a good part of the time of a run.
     read: Mutex<BTreeMap<(&'static str, u64), Scenario>>,
 }
@@ -75,7 +75,7 @@ impl Drills {
         if let Some(down) = masters.iter().find(|master| !layout.runs(**master)) {
             return Err(format!(
                 "master {} is down, so the cluster cannot be tuned. `redrill check` says how to repair it",
-                layout.name(*down)
+                layout.real_names.of(layout.name(*down))
             ));
         }
         let drills = Self {

@@ -7,6 +7,7 @@ mod early_end;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use redrill_reports::diagnostics::RealNames;
 use redrill_reports::search::{Line, Point, Trial};
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::{
@@ -96,7 +97,7 @@ impl Tuner {
             .saturating_mul(USUAL_TRIALS);
         RUNS.check(trials).map_err(|error| error.to_string())?;
         Ok(Self {
-            drills: Drills::new(&drill.layout(&[])?)?,
+            drills: Drills::new(&drill.layout(&[])?.with_real_names())?,
             needs: options.needs,
             cluster: options.cluster,
             current_ms,
@@ -109,6 +110,12 @@ impl Tuner {
     #[must_use]
     pub fn digest(&self) -> String {
         trials::digest(&self.drills.identity())
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn real_names(&self) -> &RealNames {
+        &self.drills.layout.real_names
     }
 
     /// The names and texts of the drills that the commands in the result need.
