@@ -156,11 +156,7 @@ fn a_refilling_master_is_a_suspect_only_if_it_loaded_nothing_and_was_not_promote
         &with_master(100, -1),
         "m1 has restarted",
     );
-    only_first_says(
-        &with_master(0, -1),
-        &with_master(0, 900),
-        "m1 has restarted",
-    );
+    only_first_says(&with_master(0, 1), &with_master(0, 900), "m1 has restarted");
 }
 
 #[test]

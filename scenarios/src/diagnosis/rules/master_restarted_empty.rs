@@ -15,6 +15,9 @@ use crate::import::read::answers::NodeAnswers;
 /// With fewer keys on other masters, a shard can be empty by chance.
 const MANY_KEYS: u64 = 100;
 
+/// A shorter replication stream has pings, and too few writes to matter.
+const NO_WRITES_BYTES: f64 = 500.0;
+
 /// Nodes are not asked at the same moment.
 const UPTIME_NOISE_S: f64 = 5.0;
 
@@ -54,11 +57,13 @@ pub(crate) fn find(imported: &Imported<'_>, pair: &Pair<'_>) -> Option<Diagnosti
     Some(found)
 }
 
-/// The count leaves out an append-only file. A former replica has a second offset, and got its keys from its master.
+/// The count leaves out an append-only file. A former replica may have got keys from its master, up to its second offset.
 fn has_loaded_nothing(answers: &NodeAnswers) -> bool {
     answers.field("rdb_last_load_keys_loaded") == Some("0")
         && answers.field("aof_enabled") == Some("0")
-        && answers.field("second_repl_offset") == Some("-1")
+        && answers
+            .number("second_repl_offset")
+            .is_some_and(|bytes| bytes < NO_WRITES_BYTES)
 }
 
 fn has_few_keys(imported: &Imported<'_>, master: &NamedNode, keys: u64) -> bool {
