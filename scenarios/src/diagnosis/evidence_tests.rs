@@ -355,3 +355,10 @@ fn a_failed_save_stops_writes_only_with_its_setting() {
     });
     only_first_says(&off, &on, "No master refuses writes");
 }
+
+#[test]
+fn no_election_runs_for_a_master_that_lost_its_address_and_got_no_fail_mark() {
+    let [marked, unmarked] = [",fail,noaddr", ",fail?,noaddr"]
+        .map(|flags| known(&without_m1(flags), "cluster-node-timeout 1000", &[]));
+    only_first_says(&marked, &unmarked, "an election is still running");
+}

@@ -97,6 +97,11 @@ pub(crate) fn is_unconfirmed(master: &NamedNode, nodes: &[NamedNode], known: &Re
         && is_overdue(master, known) == Some(true)
 }
 
+/// Redis does not gossip about a node without an address. So it may never get the FAIL mark for which its replicas wait.
+pub(crate) fn stays_unmarked(master: &NamedNode, known: &RealCluster) -> bool {
+    has_new_id(master) && !master.has(NodeFlags::FAIL) && is_overdue(master, known) == Some(true)
+}
+
 pub(crate) fn is_suspected(named: &NamedNode, known: &RealCluster) -> bool {
     named.has(NodeFlags::PFAIL) && !is_known_to_run(named, known)
 }

@@ -10,7 +10,9 @@ use redrill_sim::judge::cluster_state::{
 use super::disagreements::missing_slots;
 use super::imported::{NO_FAILOVER, NamedNode};
 use super::logged::Logged;
-use super::lost_nodes::{is_disconnected, is_forgotten, is_known_to_run, is_unconfirmed};
+use super::lost_nodes::{
+    is_disconnected, is_forgotten, is_known_to_run, is_unconfirmed, stays_unmarked,
+};
 use super::real_cluster::RealCluster;
 use super::refusals::refusals;
 use super::replicas::ReplicaData;
@@ -120,6 +122,8 @@ impl Evidence<'_> {
         let view = view.filter(|view| view.nodes.len() > 1 && !known.is_partial());
         let is_too_old =
             known.has_logged(id, Logged::DataTooOld) && named.data != Some(ReplicaData::InSync);
+        let master = named.node.replica_of.and_then(|master| self.index(master));
+        let waits_in_vain = master.is_some_and(|master| stays_unmarked(&nodes[master], known));
         let is_refused = named.is_lost
             && named.owns_slots()
             && (is_forgotten(named, nodes, known) || is_unconfirmed(named, nodes, known));
@@ -134,7 +138,7 @@ impl Evidence<'_> {
             }),
             is_accepted: self.is_accepted(named),
             good_replicas: self.answers(named).and_then(NodeAnswers::good_replicas),
-            stands: (is_too_old || named.is_outside_its_shard()).then_some(false),
+            stands: (is_too_old || waits_in_vain || named.is_outside_its_shard()).then_some(false),
             is_replaceable: is_refused.then_some(false),
         }
     }
