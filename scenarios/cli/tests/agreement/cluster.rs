@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use redrill::sim::live::{Controls, Progress, Setup, run_steered};
-use redrill::sim::scenario::{Selector, Step, StepAction, Trigger};
+use redrill::sim::scenario::{NodeSpec, Selector, Step, StepAction, Trigger};
 use redrill::{Drill, RealServers};
 use redrill_node::Reply;
 
@@ -21,6 +21,8 @@ pub(crate) struct Cluster<'c, 'a> {
     case: &'c Case,
     controls: Controls<'a>,
     start_us: u64,
+    /// In the order of the run, which has masters without slots before the replicas.
+    nodes: &'c [NodeSpec],
 }
 
 pub(crate) fn drill(case: &Case) -> String {
@@ -55,6 +57,7 @@ pub(crate) fn steer<T>(
         let mut cluster = Cluster {
             case,
             start_us: controls.now_us(),
+            nodes: &scenario.cluster.nodes,
             controls,
         };
         result = Some(operate(&mut cluster));
@@ -75,8 +78,13 @@ impl Cluster<'_, '_> {
 
     /// The words of the reply. An error is that of the server, or says why there was no reply.
     pub(crate) fn ask(&mut self, node: usize, command: &str) -> Result<Vec<String>, String> {
+        let number = self
+            .nodes
+            .iter()
+            .position(|spec| spec.name == name(node))
+            .unwrap();
         self.controls
-            .address(node as u16)
+            .address(number as u16)
             .ok_or("Connection refused")?;
         let step = self.controls.add_step(Step {
             trigger: Trigger::At {
