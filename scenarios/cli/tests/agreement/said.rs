@@ -49,7 +49,7 @@ impl Said {
         let mut text = format!("{diagnostics} {}", json["plan"]["changes"]);
         for way in json["on_the_day"].as_array().into_iter().flatten() {
             let when = way["when"].as_str().unwrap();
-            if !when.ends_with("and you cannot wait for it") && !when.ends_with("and is back") {
+            if !when.contains("and you cannot wait for it") && !when.contains("and is back") {
                 text += &way.to_string();
             }
         }
