@@ -362,3 +362,15 @@ fn no_election_runs_for_a_master_that_lost_its_address_and_got_no_fail_mark() {
         .map(|flags| known(&without_m1(flags), "cluster-node-timeout 1000", &[]));
     only_first_says(&marked, &unmarked, "an election is still running");
 }
+
+#[test]
+fn a_replica_has_no_link_if_its_master_lists_only_its_sibling() {
+    let text = with(&list(&[]), 5, |line| line.replace(&id(2), &id(1)));
+    let [sibling, proxy] = [4, 99].map(|host| {
+        let info = format!(
+            "role:master\nconnected_slaves:1\nslave0:ip=10.0.0.{host},port=6379,state=online"
+        );
+        known(&text, "", &[(1, &info)])
+    });
+    only_first_says(&sibling, &proxy, "r1b is not in sync");
+}

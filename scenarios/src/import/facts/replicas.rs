@@ -5,6 +5,7 @@ use redrill_node::SavedNode;
 use super::logged::Logged;
 use super::real_cluster::RealCluster;
 use super::settings::Fact;
+use crate::import::read::answers::NodeAnswers;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ReplicaData {
@@ -26,6 +27,8 @@ impl RealCluster {
             .and_then(|master| self.answers.get(&master));
         let link_is_up = answers.and_then(|answers| answers.link_is_up());
         let link_is_up = link_is_up.or_else(|| of_master?.has_online(&replica.address));
+        let link_is_up =
+            link_is_up.or_else(|| self.has_only_siblings(of_master?, replica).then_some(false));
         let is_refused = self.has_logged(replica.id, Logged::PasswordRefused);
         let link_is_up = link_is_up.or(is_refused.then_some(false));
         let running = |name| self.observed_on(replica.id, name).or(|| self.running(name));
@@ -44,6 +47,16 @@ impl RealCluster {
             Some(false) => ReplicaData::Old,
             None => ReplicaData::Unknown,
         }
+    }
+
+    /// Whether other nodes of the list account for all replicas that are connected to this master.
+    fn has_only_siblings(&self, master: &NodeAnswers, replica: &SavedNode) -> bool {
+        let siblings = self
+            .nodes
+            .iter()
+            .filter(|node| node.replica_of == replica.replica_of);
+        let online = siblings.filter(|node| master.has_online(&node.address) == Some(true));
+        master.is_master() && master.number("connected_slaves") == Some(online.count() as f64)
     }
 
     pub(super) fn has_replica_in_sync(&self) -> bool {
