@@ -26,6 +26,9 @@ pub(crate) enum Damage {
     ForgottenDeadMaster,
     CutOffMaster,
     CutOffShard,
+    CutOffReplica,
+    /// Two of them do not reach each other.
+    MastersApart,
     /// Only the two do not reach each other, so each has a `fail?` that never becomes `fail`.
     ReplicaApartFromMaster,
     FullMemory,
@@ -142,6 +145,8 @@ impl Damage {
             Self::ForgottenDeadMaster,
             Self::CutOffMaster,
             Self::CutOffShard,
+            Self::CutOffReplica,
+            Self::MastersApart,
             Self::ReplicaApartFromMaster,
         ])
     }
@@ -175,10 +180,13 @@ impl Damage {
             Self::OpenSlot => steps.open_slot(design),
             Self::ForgottenMaster => steps.forget(master),
             Self::ForgottenDeadMaster => steps.kill(&[master]).forget(master),
-            Self::CutOffMaster | Self::CutOffShard => {
+            Self::CutOffMaster | Self::CutOffShard | Self::CutOffReplica => {
                 steps.partition(design, &names(&self.cut_off(design)), "rest")
             }
             Self::ReplicaApartFromMaster => steps.partition(design, &name(replica), &name(master)),
+            Self::MastersApart => {
+                steps.partition(design, &name(master), &name(design.built(1).master))
+            }
             Self::FullMemory => steps.add(&run(master, &format!("SETRANGE {tag}large 9000000 x"))),
         };
         steps
@@ -190,6 +198,9 @@ impl Damage {
         let mut nodes = Vec::new();
         if matches!(self, Self::CutOffMaster | Self::CutOffShard) {
             nodes.push(shard.master);
+        }
+        if self == Self::CutOffReplica {
+            nodes.push(shard.replicas[0]);
         }
         if self == Self::CutOffShard {
             nodes.extend(shard.replicas);
@@ -205,6 +216,8 @@ impl Damage {
                 | Self::ForgottenDeadMaster
                 | Self::CutOffMaster
                 | Self::CutOffShard
+                | Self::CutOffReplica
+                | Self::MastersApart
                 | Self::ReplicaApartFromMaster
         )
     }

@@ -77,6 +77,16 @@ impl Referee<'_> {
             Prospect::Wait if shows_obstacles => Grade::Wrong("waiting is in vain"),
             Prospect::StaysDown => Grade::right_if(!truth.recovers, "it does recover"),
             Prospect::StaysDownOrUnseen if truth.has_takeover => Grade::Right,
+            // No reply can exclude that the masters run elsewhere, and have left these replicas behind.
+            Prospect::StaysDownOrUnseen
+                if answer.said.doubts_list()
+                    && self
+                        .replies
+                        .members()
+                        .all(|node| node.myself().slots.is_empty()) =>
+            {
+                Grade::Right
+            }
             Prospect::StaysDownOrPasses if truth.recovers || case.damage.may_pass() => Grade::Right,
             Prospect::Wait | Prospect::StaysDownOrUnseen | Prospect::StaysDownOrPasses => {
                 Grade::Unknown

@@ -21,7 +21,7 @@ pub(crate) struct Example {
     fits: fn(&Case) -> bool,
 }
 
-pub(crate) const EXAMPLES: [Example; 10] = [
+pub(crate) const EXAMPLES: [Example; 11] = [
     Example {
         what: "a healthy cluster has the default settings",
         seed: 57,
@@ -44,7 +44,7 @@ pub(crate) const EXAMPLES: [Example; 10] = [
     },
     Example {
         what: "a master has restarted empty, and clients write",
-        seed: 140,
+        seed: 11,
         command: "incident",
         question: Question::Emptied,
         damage: Damage::RestartedMaster,
@@ -54,7 +54,7 @@ pub(crate) const EXAMPLES: [Example; 10] = [
     },
     Example {
         what: "--cluster check warns of an open slot",
-        seed: 9580,
+        seed: 2005,
         command: "incident",
         question: Question::OpenSlot,
         damage: Damage::OpenSlot,
@@ -64,7 +64,7 @@ pub(crate) const EXAMPLES: [Example; 10] = [
     },
     Example {
         what: "min-replicas-to-write stops writes, because the only replica has no link",
-        seed: 17_647,
+        seed: 1717,
         command: "incident",
         question: Question::Writes,
         damage: Damage::LinkDown(Length::BeyondValidity),
@@ -74,7 +74,7 @@ pub(crate) const EXAMPLES: [Example; 10] = [
     },
     Example {
         what: "min-replicas-max-lag 0 turns that off",
-        seed: 2561,
+        seed: 11_538,
         command: "incident",
         question: Question::Writes,
         damage: Damage::DeadReplica,
@@ -84,7 +84,7 @@ pub(crate) const EXAMPLES: [Example; 10] = [
     },
     Example {
         what: "a master has just died, and the data of its replica are too old",
-        seed: 3167,
+        seed: 3420,
         command: "incident",
         question: Question::Waiting,
         damage: Damage::DeadMasterAfterLinkDown(Length::BeyondValidity),
@@ -94,7 +94,7 @@ pub(crate) const EXAMPLES: [Example; 10] = [
     },
     Example {
         what: "the list of a replica has an old `fail?` for its master",
-        seed: 265_518,
+        seed: 112_374,
         command: "rehearse",
         question: Question::Promotion,
         damage: Damage::ReplicaApartFromMaster,
@@ -107,8 +107,18 @@ pub(crate) const EXAMPLES: [Example; 10] = [
         },
     },
     Example {
+        what: "a master is cut off, and has been replaced",
+        seed: 236,
+        command: "incident",
+        question: Question::Writes,
+        damage: Damage::CutOffMaster,
+        evidence: Evidence::All,
+        settings: &[],
+        fits: |case| is_plain(case) && case.moment == Moment::Settled,
+    },
+    Example {
         what: "two of three masters are dead",
-        seed: 807,
+        seed: 191,
         command: "incident",
         question: Question::Quorum,
         damage: Damage::TwoDeadMasters,
