@@ -28,10 +28,12 @@ pub fn join(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
                 && known.code == next.code
                 && known.title == next.title
         };
-        // An import and its drill can show the same outage, and the first has the repairs.
-        if next.severity == Severity::Down
+        // An import and its drill can show the same problem, and the first has the repairs.
+        if next.severity.is_problem()
             && joined.iter().any(|known| {
-                known.code == next.code && (known.title == next.title || next.nodes.is_empty())
+                known.code == next.code
+                    && (known.title == next.title
+                        || next.severity == Severity::Down && next.nodes.is_empty())
             })
         {
             continue;

@@ -45,8 +45,8 @@ pub struct Diagnosis {
     /// The outage in a few sentences.
     pub(crate) summary: Option<String>,
     pub(crate) is_drill_down: bool,
-    /// Whether a master of the drill refuses writes that the real one may still take.
-    is_drill_ahead: bool,
+    /// If a master of the drill refuses writes that the real one may still take.
+    refusal_soon: Option<Diagnostic>,
 }
 
 impl Diagnosis {
@@ -89,7 +89,7 @@ impl Diagnosis {
             is_partial,
             nodes: imported.placed(),
             real_names: real_names(&imported.nodes, imported.known),
-            is_drill_ahead: refusal_soon.is_some() && reasons.is_empty(),
+            refusal_soon: refusal_soon.filter(|_| reasons.is_empty()),
             summary: outage::paragraph(&reasons),
             is_drill_down: reasons.iter().any(|reason| reason.is_in_drill),
         }
@@ -110,10 +110,17 @@ impl Diagnosis {
         })
     }
 
-    /// Leaves out an outage that only the drill has yet.
+    /// An outage that only the drill has yet becomes a threat, and keeps its repair.
     #[must_use]
     pub fn true_now(&self, mut of_drill: Vec<Diagnostic>) -> Vec<Diagnostic> {
-        of_drill.retain(|found| found.severity != Severity::Down || !self.is_drill_ahead);
+        for found in &mut of_drill {
+            if let (Severity::Down, Some(soon)) = (found.severity, &self.refusal_soon) {
+                *found = Diagnostic {
+                    next_steps: found.next_steps.clone(),
+                    ..soon.clone()
+                };
+            }
+        }
         of_drill
     }
 
