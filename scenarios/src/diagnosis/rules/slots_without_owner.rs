@@ -49,12 +49,17 @@ pub(crate) fn in_list(known: &RealCluster) -> Option<Diagnostic> {
     })
 }
 
-/// `redis-cli` leaves out the nodes that it does not reach, so its list cannot show the cause.
+/// `redis-cli` leaves out the nodes that it does not reach, so its list cannot show the cause. `CLUSTER NODES` would.
 pub(crate) fn in_check(known: &RealCluster) -> Option<Diagnostic> {
     let title = "redis-cli --cluster check has reached no master for some slots";
-    known.check.lacks_coverage.then(|| {
-        down(codes::SLOTS_WITHOUT_OWNER, title).cautions([
-            "Do not run --cluster fix yet: a replica or a dead master may have their keys.",
-        ])
-    })
+    let found = if known.views.is_empty() {
+        down(codes::SLOTS_WITHOUT_OWNER, title)
+    } else {
+        warning(codes::SOURCES_DISAGREE, title)
+    };
+    let caution = "Do not run --cluster fix yet: a replica or a dead master may have their keys.";
+    known
+        .check
+        .lacks_coverage
+        .then(|| found.cautions([caution]))
 }

@@ -50,8 +50,15 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
             }
             node.slots = Arc::new(slots(&line[at..])?);
             unfinished = unfinished.filter(|_| node.flags.contains(NodeFlags::REPLICA));
-            let is_failed = line.iter().any(|word| word.text.contains("fail"));
+            let is_failed = line
+                .iter()
+                .flat_map(|word| word.text.split(','))
+                .any(|flag| matches!(flag, "fail" | "fail?"));
             node.flags.set(NodeFlags::FAIL, is_failed);
+            node.flags.set(
+                NodeFlags::NOFAILOVER,
+                line.iter().any(|word| word.text.contains("nofailover")),
+            );
         } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("replicates")) {
             unfinished = None;
             let master = line.get(at + 1).copied().unwrap_or(line[at]);

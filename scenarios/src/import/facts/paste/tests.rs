@@ -1,4 +1,5 @@
 use proptest::prelude::*;
+use redrill_node::NodeFlags;
 
 use super::*;
 use crate::import::tests::{id, list};
@@ -180,4 +181,23 @@ fn a_check_without_a_master_is_an_outage_only_if_it_says_so() {
             .contains("no master for some slots")
     );
     assert!(titles(&check("")).is_empty());
+}
+
+#[test]
+fn a_failed_check_does_not_overrule_a_healthy_list() {
+    let known =
+        sorted(&(check("[ERR] Not all 16384 slots are covered by nodes.") + &list(&[]))).cluster;
+    let diagnosis = known.diagnose(&[]).unwrap().diagnosis;
+    assert_eq!(diagnosis.warnings.len(), 1);
+    assert!(!diagnosis.is_unlike_its_drill);
+}
+
+#[test]
+fn nofailover_in_a_check_is_no_failure() {
+    let known =
+        RealCluster::parse(&check("").replace("slave", "slave,nofailover"), "paste").unwrap();
+    assert_eq!(
+        known.nodes[0].flags,
+        NodeFlags::REPLICA | NodeFlags::NOFAILOVER
+    );
 }
