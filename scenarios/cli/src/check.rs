@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use redrill::import::{ImportError, RealCluster, ZoneRule};
 use redrill::internal::rehearsal::Survival;
-use redrill::reports::diagnostics::{Answer, Block, Screen, Section, Severity};
+use redrill::reports::diagnostics::{Answer, Block, Screen, Section, Severity, codes};
 use redrill::sim::RunError;
 use redrill::sim::words::list;
 use redrill::{Drill, RealServers, RunDrillError};
@@ -193,7 +193,10 @@ fn check_one(
 fn screen(drill: &Drill, survival: Survival, imported: Option<&Imported>) -> Screen {
     let found = match imported {
         Some(Imported { import, folder, .. }) => {
-            import::diagnostics(&import.examined, survival.diagnostics, folder)
+            let mut found = survival.diagnostics;
+            // The import knows the cause.
+            found.retain(|found| found.code != codes::CLUSTER_DOWN);
+            import::diagnostics(&import.examined, found, folder)
         }
         None => survival.diagnostics,
     };

@@ -15,6 +15,8 @@ pub(crate) struct Operations {
     pub(crate) bus_ports: BTreeMap<String, u16>,
     /// The only source of the settings, if no node has confirmed them for itself.
     pub(crate) settings_from: Option<String>,
+    /// Whether the real cluster has an outage that no run can have.
+    pub(crate) is_down: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -203,6 +203,7 @@ section! {
         config_file: String = "config-file",
         arguments: Vec<Spanned<String>> = "arguments",
         bus_ports: Table = "bus-ports",
+        is_down: bool = "is-down",
         settings_from: String = "settings-from",
         runs_in: String = "runs-in",
     }

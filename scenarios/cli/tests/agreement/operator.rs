@@ -32,6 +32,8 @@ pub(crate) struct Answer {
 pub(crate) struct Answers {
     pub(crate) incident: Answer,
     pub(crate) check: Answer,
+    /// That of the drill which `import` has written, if `check` says that the cluster is down.
+    pub(crate) check_of_drill: Option<Said>,
     pub(crate) rehearse: Option<Answer>,
     /// `None` also if `rehearse` has refused to begin.
     pub(crate) rehearsal: Option<Rehearsal>,
@@ -77,6 +79,9 @@ pub(crate) fn ask(case: &Case, replies: &Replies, truth: &Truth, folder: &Path) 
         case.always_rehearses || is_live && (is_up || case.damage == Damage::FullMemory);
     let (rehearse, rehearsal) = rehearses.then(|| operator.rehearse(needs_plan)).unzip();
     Answers {
+        check_of_drill: (check.said.is_down() && case.evidence == Evidence::All)
+            .then(|| operator.check_drill())
+            .flatten(),
         incident,
         check,
         rehearse,
@@ -157,6 +162,16 @@ impl Operator<'_> {
             page: None,
             must_know: false,
         }
+    }
+
+    /// `None` if the drill is invalid.
+    fn check_drill(&mut self) -> Option<Said> {
+        self.run(&format!(
+            "import {} --out down.toml",
+            saved_source(self.case)
+        ));
+        let done = self.run(&format!("check down.toml{}", self.stated()));
+        (done.code != REFUSED).then(|| Said::in_text(&done.out))
     }
 
     fn rehearse(&mut self, needs_plan: bool) -> (Answer, Option<Rehearsal>) {

@@ -45,6 +45,11 @@ impl Referee<'_> {
                 })
             }));
         }
+        marks.extend(self.answers.check_of_drill.iter().map(|said| Mark {
+            question: Question::SameVerdict,
+            command: "check DRILL",
+            grade: Grade::right_if(said.is_down(), "its import is down"),
+        }));
         marks
     }
 

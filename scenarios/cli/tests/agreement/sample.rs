@@ -21,7 +21,7 @@ pub(crate) struct Example {
     fits: fn(&Case) -> bool,
 }
 
-pub(crate) const EXAMPLES: [Example; 11] = [
+pub(crate) const EXAMPLES: [Example; 12] = [
     Example {
         what: "a healthy cluster has the default settings",
         seed: 57,
@@ -115,6 +115,16 @@ pub(crate) const EXAMPLES: [Example; 11] = [
         evidence: Evidence::All,
         settings: &[],
         fits: |case| is_plain(case) && case.moment == Moment::Settled,
+    },
+    Example {
+        what: "the memory of a master is full",
+        seed: 2367,
+        command: "check DRILL",
+        question: Question::SameVerdict,
+        damage: Damage::FullMemory,
+        evidence: Evidence::All,
+        settings: &[("maxmemory", "8mb")],
+        fits: is_plain,
     },
     Example {
         what: "two of three masters are dead",

@@ -28,6 +28,7 @@ use crate::advice::repair::as_it_is::AsItIs;
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes;
 use crate::diagnosis::of_failures::conflicts;
+use crate::diagnosis::rules::cluster_down::NOT_SIMULATED;
 use crate::drill::Condition;
 use crate::drill::node_patterns::ZoneRule;
 use crate::drill::units::duration_text;
@@ -248,6 +249,9 @@ fn check(layout: &Layout, options: &Options<'_>) -> Result<(), String> {
         return Err(format!(
             "a step cannot select the node `{name}` by this name: give it another one"
         ));
+    }
+    if layout.operations.is_down {
+        return Err(NOT_SIMULATED.to_owned());
     }
     if layout.running().is_empty() {
         return Err("no node of the cluster runs".to_owned());

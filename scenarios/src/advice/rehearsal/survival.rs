@@ -15,6 +15,7 @@ use crate::advice::trial::Trial;
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::of_failures;
 use crate::diagnosis::phrases::{abridged, ask_for_plan};
+use crate::diagnosis::rules::cluster_down;
 use crate::layout::Layout;
 
 /// A check should answer within seconds.
@@ -124,6 +125,7 @@ fn diagnostics(layout: &Layout, harms: &[Harm<'_>]) -> Vec<Diagnostic> {
                 .diagnostic
                 .next(ask_for_plan(problem.cause.weakness().remedy))
         })
+        .chain(cluster_down::in_drill(layout))
         .collect()
 }
 

@@ -62,7 +62,12 @@ impl Diagnosed<'_> {
             .filter(|warning| warning.code != codes::POD_SETUP);
         let warnings: Vec<String> = warnings.map(Diagnostic::paragraph).collect();
         let notes = warnings.iter().chain(&diagnosis.summary).cloned().collect();
-        let mut text = write::drill(&ChosenSettings::new(&imported), name, notes);
+        let mut text = write::drill(
+            &ChosenSettings::new(&imported),
+            name,
+            notes,
+            diagnosis.is_unlike_its_drill,
+        );
         let tried = of_real_cluster::tried(&imported, &diagnosis, &text, progress);
         text.extend(tried.steps.as_deref());
         let problems = problem_text(&diagnosis, &tried).into_iter().collect();

@@ -1,9 +1,10 @@
 //! ## cluster-down
 //!
-//! The rehearsed cluster is down before any failure, so the plan begins with a repair. `redrill incident` with the same
+//! The cluster of a drill is down before any failure, so a plan begins with a repair. `redrill incident` with the same
 //! input is faster, and gives each alternative a script of its own.
 
 use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
+use redrill_sim::dead_ends::no_takeover;
 
 use crate::diagnosis::phrases::down;
 use crate::layout::Layout;
@@ -14,6 +15,27 @@ pub(crate) fn diagnostic(layout: &Layout, cause: Option<&str>) -> Diagnostic {
     down(codes::CLUSTER_DOWN, title)
         .nodes(layout.names(&layout.all(|node| !layout.runs(node))))
         .consequence(IS_DOWN)
+}
+
+/// For `is-down` of `[operations]`.
+pub(crate) const NOT_SIMULATED: &str = "the cluster was down at its import, in a way that no run has. Repair it and import it again, or set operations.is-down to false";
+
+/// What a drill shows without any run.
+pub(crate) fn in_drill(layout: &Layout) -> Option<Diagnostic> {
+    if layout.operations.is_down {
+        return Some(down(
+            codes::CLUSTER_DOWN,
+            format!("Its drill says that {NOT_SIMULATED}"),
+        ));
+    }
+    let state = layout.state();
+    let cause = state.lost_owners().find_map(|master| {
+        let why = no_takeover(&state.takeover(master).ok()?.err()?, |node| {
+            layout.name(node).to_owned()
+        });
+        Some(format!("{} is down, and {why}", layout.name(master)))
+    })?;
+    Some(diagnostic(layout, Some(&cause)))
 }
 
 const IS_DOWN: &str =

@@ -73,6 +73,7 @@ pub(super) fn read(
     }
     let source = written.settings_from.as_ref();
     operations.settings_from = source.map(|text| text.value.replace(char::is_control, " "));
+    operations.is_down = written.is_down.as_ref().is_some_and(|key| key.value);
     if let Some(ports) = &written.bus_ports {
         operations.bus_ports = bus_ports(&ports.value, cluster, checker);
     }

@@ -28,8 +28,13 @@ use crate::import::read::answers::NodeAnswers;
 use crate::import::read::node_line::address;
 use toml_text::{comment, quoted};
 
-/// `notes` become its first comments.
-pub(crate) fn drill(config: &ChosenSettings<'_>, name: &str, mut notes: Vec<String>) -> String {
+/// `notes` become its first comments. `lacks_outage`: the cluster is down in a way that no run can be.
+pub(crate) fn drill(
+    config: &ChosenSettings<'_>,
+    name: &str,
+    mut notes: Vec<String>,
+    lacks_outage: bool,
+) -> String {
     let (imported, mut text) = (config.imported, String::new());
     comment(
         &mut text,
@@ -84,7 +89,7 @@ pub(crate) fn drill(config: &ChosenSettings<'_>, name: &str, mut notes: Vec<Stri
     workload_section::write_data(imported.known, &mut text);
     config.write(&mut text);
     next_start_section::write(config, &mut text);
-    operations_section::write(imported, &mut text);
+    operations_section::write(imported, lacks_outage, &mut text);
     workload_section::write_workload(imported.known, &mut text);
     if is_up {
         kill_step::write(config, &mut text, victim);

@@ -21,7 +21,7 @@ impl RealCluster {
     }
 }
 
-pub(crate) fn write(imported: &Imported<'_>, text: &mut String) {
+pub(crate) fn write(imported: &Imported<'_>, is_down: bool, text: &mut String) {
     let known = imported.known;
     let keys = [
         (
@@ -34,6 +34,7 @@ pub(crate) fn write(imported: &Imported<'_>, text: &mut String) {
             known.sign_of_containers().map(|_| "container".into()),
         ),
         ("arguments", arguments(known)),
+        ("is-down", is_down.then_some(true.into())),
         ("bus-ports", bus_ports(imported)),
         ("settings-from", known.unconfirmed_source().map(Value::from)),
     ];
