@@ -157,3 +157,24 @@ fn saves_fail_until_one_works() {
         &["20 M DB saved on disk"],
     );
 }
+
+#[test]
+fn a_replica_that_migrates_and_wins_has_the_keys_only_after_a_sync() {
+    let warns = |between| {
+        let incidents = of_nodes(&[&log(&[
+            "10 S # Migrating to orphaned master ID2",
+            between,
+            "21 S # Failover election won",
+        ])]);
+        let incident = incidents.worst().map_or_else(
+            || incidents.overview(),
+            |worst| incidents.explain(worst).unwrap(),
+        );
+        incident
+            .diagnostics
+            .iter()
+            .any(|found| found.paragraph().contains("only copy of its keys"))
+    };
+    assert!(warns("20 S Routine"));
+    assert!(!warns(SYNCS));
+}

@@ -5,7 +5,7 @@ use redrill::internal::{Diagnosis, LeftOut, Sorted, join};
 use redrill::reports::diagnostics::{Diagnostic, Severity};
 use redrill::reports::rehearsal::PlacedNode;
 use redrill::sim::words::list;
-use redrill_tools::incident::{ask_the_cluster, check_the_cluster};
+use redrill_tools::incident::{ask_the_cluster, check_the_cluster, codes};
 
 use super::repairs::Untried;
 use super::result::{Found, Used};
@@ -60,6 +60,10 @@ pub(super) fn add<'a>(
         relate(&mut present, &mut found.for_json);
     }
     found.diagnostics.splice(..0, shown);
+    // Files must be copied before any node is started.
+    found
+        .diagnostics
+        .sort_by_key(|own| (own.severity, own.code != codes::DATA_DISCARDED));
     found.for_json.splice(..0, present);
     Some(Untried {
         cluster,

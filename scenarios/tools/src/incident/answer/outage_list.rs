@@ -18,7 +18,7 @@ use crate::incident::timeline::node_absences::End;
 use crate::incident::timeline::nodes::Who;
 use crate::incident::timeline::outages::Episode;
 use crate::incident::timeline::real_names::Names;
-use crate::incident::timeline::saves_and_syncs::{Notable, What};
+use crate::incident::timeline::saves_and_syncs::Notable;
 
 /// The logs of a cluster, and the outages that they show.
 #[derive(Debug)]
@@ -141,8 +141,7 @@ impl Incidents {
     #[must_use]
     pub fn worst(&self) -> Option<usize> {
         let episodes = &self.analysis.episodes;
-        let is_loss =
-            |it: &&Notable| matches!(it.what, What::EmptyCopy | What::WinsWithoutData { .. });
+        let is_loss = |it: &&Notable| it.what.discards_data();
         let losses = Vec::from_iter(self.analysis.notables.iter().filter(is_loss));
         (0..episodes.len()).max_by_key(|index| {
             let (episode, (_, to_ms)) = (&episodes[*index], self.analysis.window_ms(*index));

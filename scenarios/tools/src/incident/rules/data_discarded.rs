@@ -3,7 +3,7 @@
 //! A line shows that keys were discarded, or may have been:
 //!
 //! - A replica replaced its data with a copy of 0 keys. Usually its master had restarted without data.
-//! - A replica took over with replication offset 0, so it may lack the data of its master.
+//! - A replica took over with replication offset 0, or right after a migration, so it may lack the data of its master.
 //! - A node deleted its keys of a slot that it did not own, or warned of lost writes in a slot migration.
 //!
 //! Copy all snapshots and backups at once, because the next save overwrites a snapshot.
@@ -23,13 +23,11 @@ use crate::incident::wording::merged_lines::Statement;
 
 impl Statement {
     pub(crate) fn discards_data(&self) -> bool {
-        matches!(
-            self.concluded,
-            Some(What::EmptyCopy | What::WinsWithoutData { .. })
-        ) || matches!(
-            self.signs[0].line.said,
-            Said::Remark(Remark::DeletesKeys | Remark::MigrationMayLoseWrites)
-        )
+        self.concluded.is_some_and(What::discards_data)
+            || matches!(
+                self.signs[0].line.said,
+                Said::Remark(Remark::DeletesKeys | Remark::MigrationMayLoseWrites)
+            )
     }
 }
 

@@ -20,6 +20,8 @@ pub(crate) enum What {
     EmptyCopy,
     /// A replica won with replication offset 0. `is_copying`: its full copy had not finished.
     WinsWithoutData { is_copying: bool },
+    /// A replica migrated in the other line, and won without a sync.
+    WinsAfterMigration,
     /// Its child had saved, and it noticed that only in the other line.
     Silence,
     /// A master started a child process, and its next line, the other one, shows that it had been away.
@@ -32,6 +34,15 @@ pub(crate) enum What {
     MasterMoved,
     /// It began so many full copies, the last one in the other line.
     Copies(usize),
+}
+
+impl What {
+    pub(crate) const fn discards_data(self) -> bool {
+        matches!(
+            self,
+            Self::EmptyCopy | Self::WinsWithoutData { .. } | Self::WinsAfterMigration
+        )
+    }
 }
 
 /// A server looks for children that have ended ten times per second. A large child needs seconds to end, ms.
@@ -57,6 +68,7 @@ pub(crate) fn find(nodes: &Nodes) -> Vec<Notable> {
         };
         replication(node, &mut found);
         saves(node, &mut found);
+        migrations(node, &mut found);
         forks(node, &mut found);
         last_address(node, &mut found);
         let copies: Vec<&Line> = node
@@ -97,6 +109,21 @@ fn replication(node: &Node, found: &mut impl FnMut(&Line, Option<&Line>, What)) 
                 );
             }
             _ => {}
+        }
+    }
+}
+
+fn migrations(node: &Node, found: &mut impl FnMut(&Line, Option<&Line>, What)) {
+    let mut unsynced = None;
+    // The end of a sync is no warning.
+    for line in node.lines.iter().filter(|_| !node.has_only_warnings) {
+        match line.said {
+            Said::Migrates(_) => unsynced = Some(line),
+            Said::Wins if unsynced.is_some() => {
+                found(line, unsynced.take(), What::WinsAfterMigration)
+            }
+            Said::InSync { .. } | Said::Follows(_) | Said::Starts => unsynced = None,
+            _ => unsynced = unsynced.filter(|_| !line.is_cut()),
         }
     }
 }

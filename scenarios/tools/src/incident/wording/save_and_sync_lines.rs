@@ -36,6 +36,10 @@ impl Analysis {
             What::WinsWithoutData { .. } => {
                 "won with replication offset 0, so it may have taken over without the data of its master".to_owned()
             }
+            What::WinsAfterMigration => format!(
+                "won {apart} after it had migrated from another shard, and no line shows a sync in between. Copy the files of the \
+                 old master before you start it: they may have the only copy of its keys"
+            ),
             What::Silence => format!(
                 "had finished a background save, but noticed that only {apart} later. It checks ten times per second, so it or \
                  its child process did not run for up to that time"
@@ -59,7 +63,7 @@ impl Analysis {
         };
         let weight = match what {
             What::Copies(_) => Leading,
-            What::EmptyCopy | What::WinsWithoutData { .. } => Dire,
+            _ if what.discards_data() => Dire,
             _ => Grave,
         };
         Deed {
@@ -107,6 +111,7 @@ const fn gist(what: What) -> &'static str {
     match what {
         What::EmptyCopy => "replaced all data with a copy of 0 keys",
         What::WinsWithoutData { .. } => "took over with replication offset 0",
+        What::WinsAfterMigration => "took over a shard that it had not copied",
         What::Silence => "noticed the end of a save late; suspect: its process stalled",
         What::SilenceAfterFork => "logged nothing for a long time after a fork",
         What::SaveFails => "failed in a background save",
