@@ -374,3 +374,15 @@ fn a_replica_has_no_link_if_its_master_lists_only_its_sibling() {
     });
     only_first_says(&sibling, &proxy, "r1b is not in sync");
 }
+
+#[test]
+fn a_log_shows_the_shard_of_a_former_master() {
+    let without = cluster(&format!(
+        "{}{} 10.0.0.9:6379@16379 master,fail - 0 0 1 disconnected\n",
+        list(&[]),
+        id(9)
+    ));
+    let mut with = without.clone();
+    with.add_logged([(node(9), Logged::ReplacedBy(node(2)))]);
+    only_first_says(&without, &with, "shard is unknown");
+}

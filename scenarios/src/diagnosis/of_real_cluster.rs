@@ -152,7 +152,7 @@ fn warnings(settings: &ChosenSettings<'_>, signs: Vec<Diagnostic>) -> Vec<Diagno
     all.extend(incomplete_list::find(known));
     all.extend(slots_without_owner::in_list(known));
     all.extend(
-        former_masters::find(&known.nodes)
+        former_masters::find(known)
             .iter()
             .filter_map(node_down::assumed_shard),
     );

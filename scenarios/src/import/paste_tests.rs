@@ -337,7 +337,7 @@ fn a_former_master_is_assumed_in_the_shard_that_it_had() {
             &after.print(dice.one_of(&[Format::Nodes, Format::Shards]), dice),
             &after,
         );
-        let former = &former_masters::find(&read.nodes)[0];
+        let former = &former_masters::find(&read)[0];
         assert!(former.is_assumed);
         assert_eq!(
             former.successor.slots.ranges()[0].to_string(),

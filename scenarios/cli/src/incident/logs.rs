@@ -8,7 +8,7 @@ use redrill::reports::diagnostics::{Section, WrittenFile};
 use redrill::reports::summary::DrillOutcome;
 use redrill_node::NodeId;
 use redrill_tools::incident::{
-    Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Names,
+    Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Names, codes,
 };
 
 use super::result::{Found, Used};
@@ -48,6 +48,14 @@ pub(super) fn diagnose(
         found.is_unknown = true;
     }
     found.logged = last_moment(&incidents);
+    // The logs report it themselves, unless an outage is their subject.
+    if incident
+        .diagnostics
+        .iter()
+        .any(|own| own.code == codes::SAVE_FAILED)
+    {
+        found.logged.retain(|(_, fact)| *fact != Logged::SaveFails);
+    }
     found.diagnostics.clone_from(&incident.diagnostics);
     found.basis.push(incident.basis.clone());
     found.sections.push(sections::outages(
@@ -173,6 +181,7 @@ fn last_moment(incidents: &Incidents) -> Vec<(NodeId, Logged)> {
             LastFact::PasswordRefused => Logged::PasswordRefused,
             LastFact::StartedEmpty => Logged::StartedEmpty,
             LastFact::SaveFails => Logged::SaveFails,
+            LastFact::ReplacedBy(successor) => Logged::ReplacedBy(successor),
             LastFact::Ended(_) => Logged::Ended,
         };
         (node.id, fact)

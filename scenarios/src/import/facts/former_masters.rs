@@ -1,13 +1,15 @@
 //! Finds the masters that are down, and that a replica has replaced.
 //!
 //! A list shows such a node as a master without slots. But it is no further master: started with its files, it follows the
-//! node that has its slots. Only a shard id says which node that is. Without one, the drill has the most likely shard and
+//! node that has its slots. Only a shard id or a log says which node that is. Without one, the drill has the most likely shard and
 //! marks it as unknown, so that a plan checks it on the real cluster.
 
 use std::cmp::Reverse;
 
 use redrill_node::{NodeFlags, SavedNode};
 
+use super::logged::Logged;
+use super::real_cluster::RealCluster;
 use crate::import::read::node_line::is_member;
 
 pub(crate) struct FormerMaster<'a> {
@@ -16,8 +18,8 @@ pub(crate) struct FormerMaster<'a> {
     pub(crate) is_assumed: bool,
 }
 
-pub(crate) fn find(nodes: &[SavedNode]) -> Vec<FormerMaster<'_>> {
-    let members = || nodes.iter().filter(|node| is_member(node));
+pub(crate) fn find(known: &RealCluster) -> Vec<FormerMaster<'_>> {
+    let members = || known.nodes.iter().filter(|node| is_member(node));
     let replicas_of = |master: &SavedNode| {
         members()
             .filter(|node| node.replica_of == Some(master.id))
@@ -34,7 +36,7 @@ pub(crate) fn find(nodes: &[SavedNode]) -> Vec<FormerMaster<'_>> {
     masters()
         .filter(|node| node.flags.intersects(NodeFlags::FAIL | NodeFlags::PFAIL))
         .filter(|node| node.slots.is_empty() && replicas_of(node) == 0)
-        .filter_map(|node| add_to_shard(node, &mut shards))
+        .filter_map(|node| add_to_shard(known, node, &mut shards))
         .collect()
 }
 
@@ -56,10 +58,16 @@ struct Shard<'a> {
 }
 
 /// A failover takes a replica from its shard, and gives the winner the highest epoch. `None` if no shard fits.
-fn add_to_shard<'a>(node: &'a SavedNode, shards: &mut [Shard<'a>]) -> Option<FormerMaster<'a>> {
+fn add_to_shard<'a>(
+    known: &RealCluster,
+    node: &'a SavedNode,
+    shards: &mut [Shard<'a>],
+) -> Option<FormerMaster<'a>> {
     let most_replicas = shards.iter().map(|shard| shard.replicas).max()?;
-    let is_own =
-        |shard: &Shard<'_>| node.shard_id.is_some() && node.shard_id == shard.master.shard_id;
+    let is_own = |shard: &Shard<'_>| {
+        node.shard_id.is_some() && node.shard_id == shard.master.shard_id
+            || known.has_logged(node.id, Logged::ReplacedBy(shard.master.id))
+    };
     // A node that was added and never got slots usually has epoch 0.
     let may_be_own = |shard: &Shard<'_>| {
         shard.master.config_epoch > node.config_epoch

@@ -66,7 +66,7 @@ impl<'a> Imported<'a> {
         if kept.is_empty() {
             return Err(ImportError::NoNodes);
         }
-        let former = former_masters::find(&known.nodes);
+        let former = former_masters::find(known);
         former_masters::demote(&former, &mut kept);
         let names = names(&kept);
         let mut nodes: Vec<NamedNode> = (kept.into_iter())

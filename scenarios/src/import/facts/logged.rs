@@ -13,6 +13,7 @@ pub enum Logged {
     StartedEmpty,
     SaveFails,
     Ended,
+    ReplacedBy(NodeId),
 }
 
 impl RealCluster {

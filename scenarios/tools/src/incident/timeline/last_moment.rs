@@ -4,6 +4,7 @@
 //! node, because a new one can have other settings. A log with only warnings gives no fact: the lines that would end one
 //! are notices.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use redrill_node::{FailoverObstacle, NodeId};
@@ -34,6 +35,8 @@ pub enum LastFact {
     /// Its last snapshot, or its last write to the append-only file, has failed.
     SaveFails,
     Ended(Ending),
+    /// In its last outage, this node took over.
+    ReplacedBy(NodeId),
 }
 
 /// A crash report, with its memory test, is usually complete after this time, ms.
@@ -63,7 +66,7 @@ impl Analysis {
             let log = Log::of(node);
             let facts = [
                 log.has_old_data().then_some(LastFact::DataTooOld),
-                log.cannot_save().then_some(LastFact::SaveFails),
+                self.cannot_save(who, &log).then_some(LastFact::SaveFails),
                 log.is_refused().then_some(LastFact::PasswordRefused),
                 self.started_empty(who, &log)
                     .then_some(LastFact::StartedEmpty),
@@ -78,7 +81,33 @@ impl Analysis {
                     .map(|fact| NodeFact { id, fact }),
             );
         }
+        all.extend(self.replacements());
         all
+    }
+
+    fn replacements(&self) -> impl Iterator<Item = NodeFact> {
+        let downs = self.episodes.iter().flat_map(|episode| &episode.downs);
+        let last: BTreeMap<_, _> = downs
+            .map(|down| (down.absence.who, down.absence.end))
+            .collect();
+        last.into_iter().filter_map(|(who, end)| {
+            Some(NodeFact {
+                id: self.whole_id(who)?,
+                fact: LastFact::ReplacedBy(self.whole_id(end?.successor()?)?),
+            })
+        })
+    }
+
+    fn cannot_save(&self, who: Who, log: &Log<'_>) -> bool {
+        self.notables.iter().any(|Notable { sign, other, what }| {
+            matches!(what, What::SaveFails | What::AofFails)
+                && sign.who == who
+                && other.is_none()
+                && log
+                    .earlier
+                    .last()
+                    .is_none_or(|start| start.at_ms <= sign.at_ms())
+        })
     }
 
     /// A later process whose start is not shown counts as another node, but may be this one.
@@ -194,16 +223,6 @@ impl<'a> Log<'a> {
         self.lasts(
             |said| said == Said::CannotAuthenticate,
             |line| may_be_synced_or_promoted(line) || may_be_accepted(line.said),
-        )
-    }
-
-    fn cannot_save(&self) -> bool {
-        self.lasts(
-            |said| matches!(said, Said::SaveFailed { .. }),
-            |line| matches!(line.said, Said::Saved | Said::SaveDone),
-        ) || self.lasts(
-            |said| said == Said::AofFails,
-            |line| line.said == Said::AofWorks,
         )
     }
 
