@@ -272,7 +272,7 @@ fn only_a_replica_in_a_minority_cannot_take_over() {
         with_suspicions(&[(4, &[1, 2, 3])]),
         with_suspicions(&[(4, &[2])]),
     );
-    only_first_says(&cut_off, &apart, "r1 cannot reach a majority");
+    only_first_says(&cut_off, &apart, "r1 cannot get the votes");
     says(
         &cut_off.drill("made", &[]).unwrap().text,
         "state = \"stuck\"",
@@ -385,4 +385,17 @@ fn a_log_shows_the_shard_of_a_former_master() {
     let mut with = without.clone();
     with.add_logged([(node(9), Logged::ReplacedBy(node(2)))]);
     only_first_says(&without, &with, "shard is unknown");
+}
+
+#[test]
+fn a_replica_gets_no_votes_from_masters_that_cannot_connect_to_it() {
+    let healthy = list(&[]).replace(" 0 0 ", " 0 100000 ");
+    let [lasting, brief] = [90_000, 99_900].map(|sent_ms| {
+        let text = with(&healthy, 4, |line| {
+            line.replace(" 0 100000 ", &format!(" {sent_ms} 1 "))
+                .replace(" connected", " disconnected")
+        });
+        cluster(&[seen_by(&text, 2), seen_by(&text, 3), seen_by(&healthy, 4)].concat())
+    });
+    only_first_says(&lasting, &brief, "r1 cannot get the votes");
 }

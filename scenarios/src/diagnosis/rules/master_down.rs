@@ -124,7 +124,9 @@ pub(crate) fn why_unfit(imported: &Imported<'_>, replica: usize) -> Option<Strin
             let [age, limit] = [age_us, limit_us].map(|us| rough_time(us as f64 / 1000.0));
             format!("The data of {name} are too old: {age}, and {FACTOR} allows {limit}.")
         }
-        Unfit::CutOff => format!("{name} does not reach a majority of the masters."),
+        Unfit::CutOff => {
+            format!("{name} is cut off from a majority of the masters. Check its cluster bus port.")
+        }
         Unfit::Lost | Unfit::Passive => return None,
     })
 }

@@ -90,7 +90,7 @@ fn of_lists(imported: &Imported<'_>) -> Option<Diagnostic> {
             .iter()
             .any(|disagreement| disagreement.mistake == mistake)
     };
-    if has(Mistake::Unreachable) {
+    if has(Mistake::Unreachable) || has(Mistake::Disconnected) {
         let step = "If a node that runs stays unreachable, check the network for the cluster bus port, and force no failover";
         warning = warning.next(NextStep::new(step)).consequence(PARTITION);
     }
@@ -133,7 +133,7 @@ fn without_votes(imported: &Imported<'_>) -> Option<Diagnostic> {
     let names =
         imported.names(replicas.filter(|replica| state.unfit(*replica) == Ok(Some(Unfit::CutOff))));
     let title = format!(
-        "{} cannot reach a majority of the masters, and so cannot take over",
+        "{} cannot get the votes of a majority of the masters, and so cannot take over",
         some_of(&names)
     );
     (!names.is_empty()).then(|| problem(codes::NODES_DISAGREE, title).nodes(names))

@@ -22,6 +22,9 @@ use crate::import::read::answers::NodeAnswers;
 use crate::import::read::merged::View;
 use crate::import::read::node_line::SILENT;
 
+/// A node tries to connect ten times per second.
+const RECONNECT_MS: i64 = 1000;
+
 pub(super) struct Evidence<'a> {
     pub(super) known: &'a RealCluster,
     pub(super) nodes: &'a [NamedNode],
@@ -128,7 +131,7 @@ impl Evidence<'_> {
             && named.owns_slots()
             && (is_forgotten(named, nodes, known) || is_unconfirmed(named, nodes, known));
         Seen {
-            quorum: view.and_then(|view| self.quorum_in(view)),
+            quorum: view.and_then(|view| self.quorum_in(named, view)),
             has_coverage: view.map(|view| {
                 let alive = view
                     .nodes
@@ -168,8 +171,20 @@ impl Evidence<'_> {
         is_listed
     }
 
+    /// A master answers a ping on any connection, but sends its vote only on its own.
+    fn cannot_vote_for(&self, voter: &NamedNode, replica: &NamedNode) -> bool {
+        let lacks_link = |view: &View| {
+            view.line(replica.node.id).is_some_and(|line| {
+                !line.link_up
+                    && (1..view.last_pong_ms.saturating_sub(RECONNECT_MS))
+                        .contains(&line.ping_sent_ms)
+            })
+        };
+        replica.master.is_some() && self.known.view_of(voter.node.id).is_some_and(lacks_link)
+    }
+
     /// A list can be some seconds behind what we know about a voter. `None` if that could decide.
-    fn quorum_in(&self, view: &View) -> Option<Quorum> {
+    fn quorum_in(&self, named: &NamedNode, view: &View) -> Option<Quorum> {
         let lines = view
             .nodes
             .iter()
@@ -177,7 +192,9 @@ impl Evidence<'_> {
         let reached: BTreeSet<NodeId> = lines.map(|line| line.id).collect();
         let voters = self.nodes.iter().filter(|named| named.owns_slots());
         let is_reached = |voter: &NamedNode| {
-            Ok(reached.contains(&voter.node.id) && self.process(voter)? == Process::Runs)
+            Ok(reached.contains(&voter.node.id)
+                && !self.cannot_vote_for(voter, named)
+                && self.process(voter)? == Process::Runs)
         };
         Quorum::if_certain(voters.map(is_reached)).ok()
     }
