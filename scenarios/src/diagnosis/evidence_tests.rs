@@ -399,3 +399,15 @@ fn a_replica_gets_no_votes_from_masters_that_cannot_connect_to_it() {
     });
     only_first_says(&lasting, &brief, "r1 cannot get the votes");
 }
+
+#[test]
+fn no_unknown_setting_keeps_the_keys_of_a_shard_that_is_given_up() {
+    let alone = with(&without_m1(",fail"), 4, |_| String::new());
+    let problem = cluster(&alone)
+        .drill("made", &[])
+        .unwrap()
+        .problems
+        .concat();
+    says(&problem, "without their keys");
+    assert!(!problem.contains("min-replicas-to-write"), "{problem}");
+}

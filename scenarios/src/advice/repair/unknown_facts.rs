@@ -1,9 +1,11 @@
 //! What a repair loses if unknown facts are not as assumed. The advice names these cases as cautions.
 
 use redrill_reports::rehearsal::Loss;
+use redrill_sim::judge::cluster_state::State;
 
 use super::as_it_is::{Remedy, tried};
 use crate::advice::trial::unknown_cases::Case;
+use crate::layout::Layout;
 
 /// The cases in which a repair ends otherwise. Each completes "if ...".
 #[derive(Default)]
@@ -19,11 +21,19 @@ pub(crate) fn gravity(loss: Loss) -> u8 {
     u8::from(loss.is_grave()) + u8::from(loss == Loss::Shard)
 }
 
+/// A shard that never takes a write has nothing to lose, so its run says nothing about the real one.
+fn gets_keys(layout: &Layout) -> bool {
+    let healthy = State::at_start(&layout.scenario);
+    healthy
+        .owners()
+        .all(|master| healthy.writes(master) == Ok(Ok(())))
+}
+
 /// Runs the repair in each case, and gives it a caution for each that differs.
 pub(crate) fn add_to(remedy: &mut Remedy, cases: &[Case], progress: &dyn Fn(&str)) -> Doubts {
     let assumed = gravity(remedy.applied.cost.loss);
     let mut doubts = Doubts::default();
-    for Case { when, layout, .. } in cases {
+    for Case { when, layout, .. } in cases.iter().filter(|case| gets_keys(&case.layout)) {
         progress(&format!("a repair if {when}"));
         let loss = tried(layout, remedy.change.clone(), None).map(|other| other.applied.cost.loss);
         let result = match loss {
