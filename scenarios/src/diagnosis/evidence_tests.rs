@@ -411,3 +411,15 @@ fn no_unknown_setting_keeps_the_keys_of_a_shard_that_is_given_up() {
     says(&problem, "without their keys");
     assert!(!problem.contains("min-replicas-to-write"), "{problem}");
 }
+
+#[test]
+fn other_shards_go_on_only_without_full_coverage() {
+    let [off, on] = ["no", "yes"].map(|value| {
+        known(
+            &without_m1(",fail"),
+            &format!("cluster-require-full-coverage {value}"),
+            &[],
+        )
+    });
+    only_first_says(&off, &on, "does not stop the other shards");
+}

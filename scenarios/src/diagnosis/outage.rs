@@ -138,6 +138,7 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
         .evidence(others.iter().map(|other| format!("{}.", other.sentence)))
         .evidence(heirs().filter_map(|heir| master_down::why_unfit(imported, heir)))
         .evidence(listed.map(|master| shard(imported, master)))
+        .evidence(master_down::other_shards(&imported.state))
         .consequence(prospect(reasons))
         .cautions(heirs().filter_map(|heir| master_down::missed_writes(imported, heir)))
         .cautions((!holders.is_empty()).then_some(keep));

@@ -144,3 +144,17 @@ pub(crate) fn missed_writes(imported: &Imported<'_>, replica: usize) -> Option<S
         format!("{name} has had no link for long, so its promotion loses up to {time} of writes.")
     })
 }
+
+/// By default, they stop too.
+pub(crate) fn other_shards(state: &State) -> Option<&'static str> {
+    state.lost_owners().next()?;
+    let mut running = state
+        .owners()
+        .filter(|master| !state.members[*master].is_lost());
+    running.clone().next()?;
+    let go_on = running.all(|master| {
+        state.members[master].settings.needs_full_coverage == Ok(false)
+            && !matches!(state.writes(master), Ok(Err(_)))
+    });
+    go_on.then_some("With cluster-require-full-coverage no, this does not stop the other shards.")
+}
