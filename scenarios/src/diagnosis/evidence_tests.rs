@@ -423,3 +423,13 @@ fn other_shards_go_on_only_without_full_coverage() {
     });
     only_first_says(&off, &on, "does not stop the other shards");
 }
+
+#[test]
+fn a_replica_without_a_link_is_down_only_if_the_bus_lacks_it_too() {
+    let silent = with(&list(&[]), 4, |line| {
+        line.replace(" connected", " disconnected")
+    });
+    let [silent, heard] =
+        [silent, list(&[])].map(|text| known(&text, "", &[(1, "role:master\nconnected_slaves:0")]));
+    only_first_says(&silent, &heard, "r1 is down");
+}

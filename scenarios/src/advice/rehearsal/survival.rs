@@ -232,7 +232,7 @@ fn label(layout: &Layout, failure: &Failure) -> String {
 fn result(trials: &[Trial]) -> (&'static str, String, String) {
     let stop = effect(trials).stop;
     if stop.stays_down() {
-        let why = why_down(trials).unwrap_or("no replica took over");
+        let why = why_down(trials).unwrap_or("some shard took no writes");
         return ("NO", "not by itself".to_owned(), why.to_owned());
     }
     let stops = Spread::of_ms(

@@ -46,6 +46,8 @@ pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster, stat
                 _ if lost.contains(&master) || named.is_outside_its_shard() => {
                     Some(Condition::Stuck)
                 }
+                // It is missing on the bus, and among the replicas of its master.
+                ReplicaData::Old if state.members[node].process.is_err() => Some(Condition::Down),
                 ReplicaData::Old => Some(Condition::OutOfSync),
                 _ if state.unfit(node) == Ok(Some(Unfit::CutOff)) => Some(Condition::Stuck),
                 ReplicaData::InSync | ReplicaData::Unknown => None,
