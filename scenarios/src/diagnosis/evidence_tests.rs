@@ -5,6 +5,7 @@ use redrill_node::NodeId;
 use super::of_real_cluster::Diagnosis;
 use super::tests::{forgotten, running, seen_by, with};
 use crate::import::facts::logged::Logged;
+use crate::import::facts::paste::Material;
 use crate::import::tests::{cluster, id, list, says};
 use crate::import::{NodeAnswers, RealCluster};
 
@@ -432,4 +433,30 @@ fn a_replica_without_a_link_is_down_only_if_the_bus_lacks_it_too() {
     let [silent, heard] =
         [silent, list(&[])].map(|text| known(&text, "", &[(1, "role:master\nconnected_slaves:0")]));
     only_first_says(&silent, &heard, "r1 is down");
+}
+
+#[test]
+fn a_saved_busy_reply_counts_only_after_a_prompt() {
+    let [reply, prose] = ["10.0.0.2:6379> info", "Yesterday we got:"].map(|before| {
+        let mut material = Material::default();
+        material.add("nodes.txt", &list(&[]));
+        material.add(
+            "reply.txt",
+            &format!("{before}\nBUSY Redis is busy running a script.\n"),
+        );
+        material.sort(None).cluster
+    });
+    only_first_says(&reply, &prose, "A script blocks m2");
+}
+
+#[test]
+fn a_node_that_loads_does_not_show_its_appendonly() {
+    let [ready, loading] = [0, 1].map(|flag| {
+        known(
+            &list(&[]),
+            "appendonly yes",
+            &[(1, &format!("loading:{flag}\naof_enabled:0"))],
+        )
+    });
+    only_first_says(&ready, &loading, "appendonly");
 }

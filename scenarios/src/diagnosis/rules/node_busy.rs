@@ -18,14 +18,11 @@ pub(crate) fn find(replies: &Replies<'_>) -> Option<Diagnostic> {
         Refusal::BusyScript,
         |answers| answers.is_busy,
     )?;
-    let first = replies
-        .imported?
-        .nodes
-        .iter()
-        .find(|named| found.nodes.contains(&named.name))?;
+    let mut nodes = replies.imported.iter().flat_map(|imported| &imported.nodes);
+    let first = nodes.find(|named| found.nodes.contains(&named.name));
     let step = format!(
         "Send SCRIPT KILL or FUNCTION KILL to {}",
-        first.with_address()
+        first.map_or("that node".to_owned(), |named| named.with_address())
     );
     Some(
         found

@@ -96,7 +96,8 @@ impl NodeAnswers {
     pub(crate) fn setting_in_info(&self, name: &str) -> Option<&str> {
         let value = match name {
             "appendonly" if self.field("aof_enabled")? == "1" => "yes",
-            "appendonly" if self.field("aof_enabled")? == "0" => "no",
+            // A server turns the file off while it loads.
+            "appendonly" if self.field("aof_enabled")? == "0" && !self.is_loading() => "no",
             // `master_replid` comes later in the same section, so the reply was not cut before the count.
             "min-replicas-to-write"
                 if !self.counts_good_replicas() && self.settings.stated(name).is_none() =>

@@ -7,6 +7,7 @@ use redrill_node::NodeId;
 use super::arguments;
 use super::gaps::{Cause, Gap};
 use crate::import::facts::real_cluster::RealCluster;
+use crate::import::read::answers::NodeAnswers;
 use crate::import::read::config_file::{is_directive_line, reply};
 use crate::import::read::error::ImportError;
 use crate::import::read::pasted;
@@ -82,7 +83,7 @@ impl RealCluster {
                 settings,
             });
         }
-        has_info || has_settings
+        self.read_busy(part, sender) || has_info || has_settings
     }
 
     /// Returns whether there were any.
@@ -110,13 +111,40 @@ impl RealCluster {
         true
     }
 
+    /// Returns whether a node has answered `BUSY` after its prompt, or in a `--cluster call`.
+    fn read_busy(&mut self, part: &Part<'_>, sender: Option<NodeId>) -> bool {
+        let mut asked = part.sender.map(|_| sender);
+        let mut has_any = false;
+        for line in &part.lines {
+            if let Some(node) = asked
+                && line.trim_start_matches("(error) ").starts_with("BUSY ")
+            {
+                let mut unnamed = NodeAnswers::default();
+                unnamed.is_busy = true;
+                match node {
+                    Some(node) => self.answers.entry(node).or_default().is_busy = true,
+                    None => self.answers_of_unknown_nodes.push(unnamed),
+                }
+                has_any = true;
+            }
+            asked = line
+                .split_once("> ")
+                .map(|(prompt, _)| self.node_of_prompt(prompt));
+        }
+        has_any
+    }
+
+    fn node_of_prompt(&self, prompt: &str) -> Option<NodeId> {
+        let (host, port) = prompt.rsplit_once(':')?;
+        Some(self.node_at(host, port.parse().ok()?)?.id)
+    }
+
     /// The nodes in lines such as `10.0.0.1:6379> INFO`; `None` if one is not in the list.
     fn nodes_in_prompts(&self, part: &Part<'_>) -> Option<Vec<NodeId>> {
         let mut nodes = Vec::new();
         for (prompt, command) in part.lines.iter().filter_map(|line| line.split_once("> ")) {
             if command.to_ascii_uppercase().starts_with("INFO") {
-                let (host, port) = prompt.rsplit_once(':')?;
-                nodes.push(self.node_at(host, port.parse().ok()?)?.id);
+                nodes.push(self.node_of_prompt(prompt)?);
             }
         }
         nodes.dedup();
