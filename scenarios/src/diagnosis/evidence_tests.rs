@@ -460,3 +460,13 @@ fn a_node_that_loads_does_not_show_its_appendonly() {
     });
     only_first_says(&ready, &loading, "appendonly");
 }
+
+#[test]
+fn a_forgotten_replica_gets_no_votes() {
+    for (flag, words) in [("", "r1 cannot get the votes"), (",fail", "must meet it")] {
+        let text = list(&[(1, flag)]);
+        let [forgotten, listed] = [with(&text, 4, |_| String::new()), text.clone()]
+            .map(|of_m2| cluster(&(seen_by(&text, 4) + &seen_by(&of_m2, 2))));
+        only_first_says(&forgotten, &listed, words);
+    }
+}

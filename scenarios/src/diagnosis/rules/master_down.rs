@@ -127,6 +127,9 @@ pub(crate) fn why_unfit(imported: &Imported<'_>, replica: usize) -> Option<Strin
         Unfit::CutOff => {
             format!("{name} is cut off from a majority of the masters. Check its cluster bus port.")
         }
+        Unfit::Passive if imported.nodes[replica].is_forgotten => {
+            format!("The masters have forgotten {name}, so they must meet it before any election.")
+        }
         Unfit::Lost | Unfit::Passive => return None,
     })
 }

@@ -123,15 +123,16 @@ fn cut_off(nodes: &[NamedNode], known: &RealCluster) -> Option<Diagnostic> {
     })
 }
 
-/// The replicas in a minority, while their masters run.
+/// The replicas that are in a minority or forgotten, while their masters run.
 fn without_votes(imported: &Imported<'_>) -> Option<Diagnostic> {
     let state = &imported.state;
     let masters = state
         .owners()
         .filter(|master| !state.members[*master].is_lost());
     let replicas = masters.flat_map(|master| state.replicas_of(master));
-    let names =
-        imported.names(replicas.filter(|replica| state.unfit(*replica) == Ok(Some(Unfit::CutOff))));
+    let names = imported.names(replicas.filter(|replica| {
+        state.unfit(*replica) == Ok(Some(Unfit::CutOff)) || imported.nodes[*replica].is_forgotten
+    }));
     let title = format!(
         "{} cannot get the votes of a majority of the masters, and so cannot take over",
         some_of(&names)
