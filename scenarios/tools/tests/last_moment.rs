@@ -178,3 +178,38 @@ fn a_replica_that_migrates_and_wins_has_the_keys_only_after_a_sync() {
     assert!(warns("20 S Routine"));
     assert!(!warns(SYNCS));
 }
+
+fn has_problem(logs: &[&str]) -> bool {
+    let incidents = of_nodes(logs);
+    let incident = incidents.worst().map_or_else(
+        || incidents.overview(),
+        |worst| incidents.explain(worst).unwrap(),
+    );
+    incident
+        .diagnostics
+        .iter()
+        .any(|found| found.severity.is_problem())
+}
+
+#[test]
+fn only_the_shutdown_of_a_master_is_a_problem() {
+    assert!(has_problem(&["10 M # Redis is now ready to exit"]));
+    assert!(!has_problem(&["10 S # Redis is now ready to exit"]));
+}
+
+#[test]
+fn a_node_that_fails_alone_and_is_shut_down_has_been_removed() {
+    let removed = log(&[
+        SERVES,
+        "30 M # Cluster state changed: fail",
+        "35 M # Redis is now ready to exit",
+    ]);
+    let other = "24 M Cluster state changed: ok";
+    assert!(!has_problem(&[&removed, SERVES, other]));
+    assert!(has_problem(&[&removed]));
+    assert!(has_problem(&[
+        &removed,
+        SERVES,
+        "40 M Marking node ID1 as failing (quorum reached)."
+    ]));
+}

@@ -31,6 +31,9 @@ impl Analysis {
         findings: &[Finding],
         episode: Option<&Episode>,
     ) -> Option<Diagnostic> {
+        if let Some(removal) = episode.and_then(|episode| self.removal(episode)) {
+            return Some(removal.next(check_the_cluster()));
+        }
         let mut findings: Vec<&Finding> = findings.iter().collect();
         findings.sort_by_key(|finding| Reverse(finding.cause.as_ref().map(|cause| cause.depth)));
         let cause = findings.first()?.cause.as_ref()?;

@@ -6,16 +6,19 @@
 //! Most servers do not log a soft reset. redrill suspects one if a replica becomes master without an election, and its cluster
 //! state becomes fail. Look for a start script or an operator that creates the cluster again.
 
-use redrill_reports::diagnostics::NextStep;
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
 use redrill_sim::server_lines::remarks::Remark;
-use redrill_sim::server_lines::words::Said;
+use redrill_sim::server_lines::words::{Ending, Said};
 
 use super::codes;
 use super::rule_result::{Depth, Finding};
 use crate::incident::read::{Line, Role};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::nodes::Sign;
-use crate::incident::timeline::outages::{APART_MS, SHORTEST_MS};
+use crate::incident::timeline::outages::{APART_MS, Episode, SHORTEST_MS, Stop};
+
+/// With fewer logs, the silence of the other nodes says nothing.
+const SMALLEST_CLUSTER: usize = 3;
 
 impl Analysis {
     /// The resets that were followed by cluster state fail.
@@ -37,6 +40,33 @@ impl Analysis {
             !may_be_elected && after.any(|line| line.said == Said::State { ok: false })
         });
         signs
+    }
+
+    /// `--cluster del-node` resets the node, which is then shut down. The others log nothing, because they have forgotten it.
+    pub(crate) fn removal(&self, episode: &Episode) -> Option<Diagnostic> {
+        let ([], [Stop { from, to: None }]) = (&episode.downs[..], &episode.stops[..]) else {
+            return None;
+        };
+        let lines = self.nodes[from.who].within(from.at_ms(), i64::MAX);
+        let has_left = lines
+            .iter()
+            .any(|line| line.said == Said::Ends(Ending::InOrder))
+            && lines.iter().all(|line| line.said != Said::Starts);
+        let marks = self.nodes.within(from.at_ms(), i64::MAX, |line| {
+            matches!(line.said, Said::MarksFailed(_) | Said::HearsFailed { .. })
+        });
+        let title = "answered CLUSTERDOWN alone, and was shut down; suspect: it was removed from the cluster";
+        (has_left && marks.is_empty() && self.nodes.logged().count() >= SMALLEST_CLUSTER).then(
+            || Diagnostic {
+                severity: Severity::Warning,
+                ..self
+                    .problem(codes::CLUSTER_RESET, [from.who], title)
+                    .evidence([self.cited(
+                        "No other log has this state, or a later FAIL mark.",
+                        &[*from],
+                    )])
+            },
+        )
     }
 
     fn says_reset(&self, line: &Line) -> bool {

@@ -5,10 +5,11 @@
 //!
 //! Before a planned stop of a master, run `CLUSTER FAILOVER` on its replica, and wait until that is master.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
 use redrill_sim::server_lines::words::{Ending, Said};
 
 use super::codes;
+use crate::incident::read::Role;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::kinds_of_failure::Failure;
 use crate::incident::timeline::nodes::Who;
@@ -33,6 +34,22 @@ impl Analysis {
     }
 
     pub(crate) fn logged_shutdown(&self, statement: &Statement) -> Option<Diagnostic> {
+        let is_stop = matches!(
+            statement.said(),
+            Said::Signalled { .. } | Said::Ends(Ending::InOrder)
+        );
+        // That is how a planned stop should look.
+        if is_stop
+            && statement
+                .signs
+                .iter()
+                .all(|sign| sign.line.role == Role::Replica)
+        {
+            return Some(Diagnostic {
+                severity: Severity::Warning,
+                ..self.stated(codes::SERVER_SHUT_DOWN, statement)
+            });
+        }
         if matches!(statement.said(), Said::Signalled { .. }) {
             return Some(self.stated(codes::SERVER_SHUT_DOWN, statement));
         }
