@@ -204,3 +204,46 @@ fn messages_without_a_time_are_shown_but_prose_is_no_log() {
         IncidentError::NoServer
     ));
 }
+
+fn has_problem(logs: &[&str]) -> bool {
+    diagnostics(&of_nodes(logs))
+        .iter()
+        .any(|found| found.severity.is_problem())
+}
+
+#[test]
+fn only_the_shutdown_of_a_master_is_a_problem() {
+    assert!(has_problem(&["10 M # Redis is now ready to exit"]));
+    assert!(!has_problem(&["10 S # Redis is now ready to exit"]));
+}
+
+#[test]
+fn a_node_that_fails_alone_and_is_shut_down_has_been_removed() {
+    let removed =
+        format!("{SERVES}\n30 M # Cluster state changed: fail\n35 M # Redis is now ready to exit");
+    let [one, other] = [
+        "23 M Cluster state changed: ok",
+        "24 M Cluster state changed: ok",
+    ];
+    assert!(!has_problem(&[&removed, one, other]));
+    assert!(has_problem(&[&removed]));
+    assert!(has_problem(&[
+        &removed,
+        one,
+        "40 M Marking node ID1 as failing (quorum reached)."
+    ]));
+}
+
+#[test]
+fn a_replica_that_migrates_and_wins_has_the_keys_only_after_a_sync() {
+    let warns = |between| {
+        let log = format!(
+            "1 S Routine\n10 S # Migrating to orphaned master ID2\n20 S {between}\n21 S # Failover election won"
+        );
+        diagnostics(&of_nodes(&[&log]))
+            .iter()
+            .any(|found| found.paragraph().contains("only copy of its keys"))
+    };
+    assert!(warns("Routine"));
+    assert!(!warns("MASTER <-> REPLICA sync: Finished with success"));
+}
