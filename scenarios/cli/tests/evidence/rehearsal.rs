@@ -65,7 +65,7 @@ pub(super) enum Outcome {
 #[derive(Deserialize)]
 struct NamedNode {
     name: String,
-    address: String,
+    address: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -139,7 +139,8 @@ impl Rehearsal {
         let with_addresses = |name: &String| {
             let words = name.split(' ').map(|word| {
                 let node = self.nodes.iter().find(|node| node.name == word);
-                node.map_or(word, |node| &node.address)
+                node.and_then(|node| node.address.as_deref())
+                    .unwrap_or(word)
             });
             words.collect::<Vec<_>>().join(" ")
         };
