@@ -2,6 +2,7 @@
 
 use crate::case::Case;
 use crate::damage::Damage;
+use crate::design::Build;
 use crate::evidence::{INFO, REDIS_CONF};
 use crate::marks::{Grade, Mark, Question};
 use crate::operator::{Answer, Answers};
@@ -89,6 +90,12 @@ impl Referee<'_> {
                         .replies
                         .members()
                         .all(|node| node.myself().slots.is_empty()) =>
+            {
+                Grade::Right
+            }
+            // No reply shows whether a master is a target for migrations.
+            Prospect::StaysDownOrPasses
+                if answer.said.awaits_migration() && case.design.build == Build::Lopsided =>
             {
                 Grade::Right
             }

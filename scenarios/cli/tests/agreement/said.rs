@@ -98,6 +98,11 @@ impl Said {
             .is_some_and(|exception| exception.contains("list"))
     }
 
+    pub(crate) fn awaits_migration(&self) -> bool {
+        self.exception()
+            .is_some_and(|exception| exception.contains("migrates"))
+    }
+
     /// The rest of the sentence that says that the cluster stays down.
     fn exception(&self) -> Option<&str> {
         let (_, rest) = self.text.split_once("cannot recover")?;
