@@ -470,3 +470,12 @@ fn a_forgotten_replica_gets_no_votes() {
         only_first_says(&forgotten, &listed, words);
     }
 }
+
+#[test]
+fn a_replica_that_confirms_nothing_is_not_in_sync() {
+    let [silent, prompt] = [32, 1].map(|lag| {
+        let info = format!("slave0:ip=10.0.0.4,port=6379,state=online,lag={lag}");
+        known(&list(&[]), "", &[(1, &info), (4, "master_link_status:up")])
+    });
+    only_first_says(&silent, &prompt, "r1 is not in sync");
+}

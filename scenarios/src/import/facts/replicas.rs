@@ -7,6 +7,9 @@ use super::real_cluster::RealCluster;
 use super::settings::Fact;
 use crate::import::read::answers::NodeAnswers;
 
+/// A replica confirms its offset every second. This is the default of `min-replicas-max-lag`.
+const SILENT_S: u64 = 10;
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ReplicaData {
     InSync,
@@ -37,6 +40,9 @@ impl RealCluster {
         let is_disproved = self.observed_on(replica.id, "masterauth") == Fact::Unknown
             && self.has_replica_in_sync();
         match link_is_up {
+            Some(true) if of_master.is_some_and(|master| has_gone_silent(master, replica)) => {
+                ReplicaData::Old
+            }
             Some(true) => ReplicaData::InSync,
             _ if lacks_masterauth(running) && !has_keys && !is_disproved => {
                 ReplicaData::CannotLogIn
@@ -65,6 +71,12 @@ impl RealCluster {
             answers.link_is_up() == Some(true) || answers.replicas().next().is_some()
         })
     }
+}
+
+/// A link counts as up until `repl-timeout`, also if nothing passes.
+fn has_gone_silent(master: &NodeAnswers, replica: &SavedNode) -> bool {
+    let lag_s = master.line_of(&replica.address).and_then(|line| line.lag_s);
+    lag_s.is_some_and(|lag_s| lag_s > SILENT_S || lag_s > 1 && master.good_replicas() == Some(0))
 }
 
 fn lacks_masterauth<'a>(setting: impl Fn(&'static str) -> Fact<'a>) -> bool {

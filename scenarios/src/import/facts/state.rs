@@ -101,9 +101,11 @@ impl Evidence<'_> {
     }
 
     fn link(&self, named: &NamedNode) -> Known<Link> {
-        let since_s = self
-            .answers(named)
-            .and_then(|answers| answers.number("master_link_down_since_seconds"));
+        let since_s = self.answers(named).and_then(|answers| {
+            answers.number("master_link_down_since_seconds").or(answers
+                .number("master_last_io_seconds_ago")
+                .filter(|seconds| *seconds >= 0.0))
+        });
         match named.data.ok_or(Missing::Link)? {
             ReplicaData::InSync => Ok(Link::Up),
             ReplicaData::None | ReplicaData::CannotLogIn => Ok(Link::Never),

@@ -33,7 +33,7 @@ pub(crate) struct ConnectedReplica<'a> {
     pub(crate) port: u16,
     is_online: bool,
     offset: Option<u64>,
-    lag_s: Option<u64>,
+    pub(crate) lag_s: Option<u64>,
 }
 
 impl NodeAnswers {
@@ -229,14 +229,15 @@ impl NodeAnswers {
         })
     }
 
+    pub(crate) fn line_of(&self, replica: &Address) -> Option<ConnectedReplica<'_>> {
+        self.replicas()
+            .find(|listed| listed.port == replica.port && listed.host.parse().ok() == replica.ip)
+    }
+
     /// Whether this master has that replica online. Behind a proxy it sees other addresses, and we cannot tell.
     pub(crate) fn has_online(&self, replica: &Address) -> Option<bool> {
-        let is_it = |listed: &ConnectedReplica<'_>| {
-            listed.port == replica.port && listed.host.parse().ok() == replica.ip
-        };
         let has_none = self.is_master() && self.field("connected_slaves") == Some("0");
-        self.replicas()
-            .find(is_it)
+        self.line_of(replica)
             .map(|listed| listed.is_online)
             .or(has_none.then_some(false))
     }
