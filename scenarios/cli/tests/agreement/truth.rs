@@ -12,6 +12,9 @@ use crate::replies::Replies;
 /// Nodes ignore gossip about a forgotten node for a minute.
 const BAN_MS: u64 = 60_000;
 
+/// A replica then closes a silent link, and counts the age of its data from there.
+const REPL_TIMEOUT_MS: u64 = 60_000;
+
 #[derive(Debug)]
 pub(crate) struct Truth {
     pub(crate) writes: Writes,
@@ -171,7 +174,12 @@ fn writes(case: &Case, cluster: &mut Cluster<'_, '_>) -> Writes {
 /// A rehearsal does not say when its failures happen. Meanwhile, a replica can finish its sync, or become too old.
 fn now_and_later(case: &Case, experiment: impl Fn(u64) -> Option<bool>) -> Option<bool> {
     let now = experiment(case.looks_at_ms)?;
-    let later_ms = case.looks_at_ms + case.design.stale_after_ms();
+    let is_silent = matches!(
+        case.damage,
+        Damage::LinkSilent | Damage::ReplicaApartFromMaster
+    );
+    let closed_ms = case.looks_at_ms + if is_silent { REPL_TIMEOUT_MS } else { 0 };
+    let later_ms = closed_ms + case.design.stale_after_ms();
     (case.damage == Damage::None || experiment(later_ms)? == now).then_some(now)
 }
 
