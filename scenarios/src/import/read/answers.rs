@@ -236,10 +236,7 @@ impl NodeAnswers {
 
     /// Whether this master has that replica online. Behind a proxy it sees other addresses, and we cannot tell.
     pub(crate) fn has_online(&self, replica: &Address) -> Option<bool> {
-        let has_none = self.is_master() && self.field("connected_slaves") == Some("0");
-        self.line_of(replica)
-            .map(|listed| listed.is_online)
-            .or(has_none.then_some(false))
+        self.line_of(replica).map(|listed| listed.is_online)
     }
 
     /// How far the last replica is behind, in bytes and seconds. Only a master knows this.
