@@ -67,13 +67,14 @@ impl Evidence<'_> {
     }
 
     fn setting(&self, named: &NamedNode, name: &str) -> Option<&str> {
+        if name == NO_FAILOVER
+            && let Some(listed) = named.no_failover(self.known)
+        {
+            return Some(listed);
+        }
         let own = self.known.observed_on(named.node.id, name);
-        let listed = named
-            .no_failover(self.known)
-            .filter(|_| name == NO_FAILOVER);
-        listed.or(own
-            .or(|| self.common.get(name).copied().unwrap_or(Fact::Unknown))
-            .value())
+        own.or(|| self.common.get(name).copied().unwrap_or(Fact::Unknown))
+            .value()
     }
 
     fn index(&self, id: NodeId) -> Option<usize> {
@@ -160,10 +161,10 @@ impl Evidence<'_> {
                 continue;
             };
             let ignores_failures =
-                self.setting(other, "cluster-require-full-coverage") == Some("no");
+                || self.setting(other, "cluster-require-full-coverage") == Some("no");
             let accepts = view.line(id).is_some_and(|line| {
                 missing_slots(&master.node, line).is_empty()
-                    && (ignores_failures || !line.flags.contains(NodeFlags::FAIL))
+                    && (!line.flags.contains(NodeFlags::FAIL) || ignores_failures())
             });
             if !accepts && other.owns_slots() {
                 return Some(false);
