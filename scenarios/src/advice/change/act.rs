@@ -91,6 +91,12 @@ pub(crate) enum Kept {
 pub(crate) enum Work {
     /// Starts a process that is down.
     Start,
+    /// The same, and it loads either its append-only file or its snapshot. A drill starts it with its own settings.
+    #[allow(dead_code)]
+    StartFrom { appendonly: bool },
+    /// Copies the files of a node away, or makes sure that they are gone, as the sentence says. The node may be dead.
+    #[allow(dead_code)]
+    Save { sentence: String },
     /// Finds the new address of a node that runs with all its files.
     Find,
     /// Removes what keeps a replica from its master.
@@ -309,10 +315,10 @@ impl Work {
     fn step(&self, node: &str) -> Step {
         let step = Step::new(node, Action::ByHand(self.clone()));
         match self {
-            Self::Start | Self::Find => step.until([Fact::Runs]),
+            Self::Start | Self::StartFrom { .. } | Self::Find => step.until([Fact::Runs]),
             Self::Add { .. } => step.until([Fact::Answers]),
             Self::Reconnect => step.until([Fact::InSync]),
-            Self::Keep { .. } => step,
+            Self::Keep { .. } | Self::Save { .. } => step,
             Self::RestartWith(setting) => step
                 .only_if([Fact::InSync])
                 .until(setting.starts_aof().then_some(Fact::AofIsOn)),
@@ -322,10 +328,10 @@ impl Work {
     pub(crate) fn in_drill(&self, node: &str) -> Vec<NewStep> {
         let restart = NewStep::new("restart", node);
         match self {
-            Self::Start => vec![restart],
+            Self::Start | Self::StartFrom { .. } => vec![restart],
             Self::Find => vec![restart.set("address", "new")],
             Self::Reconnect => vec![NewStep::new("resync", node)],
-            Self::Add { .. } => Vec::new(),
+            Self::Add { .. } | Self::Save { .. } => Vec::new(),
             // A simulated node has all settings of its next start in a file.
             Self::Keep { nodes, .. } => {
                 vec![NewStep::new("run", "CONFIG REWRITE").set("on", nodes.clone())]
@@ -340,6 +346,12 @@ impl Work {
     pub(crate) fn sentence(&self, node: &str, port: u16) -> String {
         match self {
             Self::Start => format!("Start {node} as you always do, with its files."),
+            Self::StartFrom { appendonly: true } => format!(
+                "Start {node} with its files and with appendonly yes, so that it loads its append-only file."
+            ),
+            Self::StartFrom { appendonly: false } => format!(
+                "Start {node} with its files and with appendonly no, so that it loads its snapshot."
+            ),
             Self::Find => format!("Find the address at which {node} runs now."),
             Self::Reconnect => {
                 format!("Find in the log of {node} why it does not sync, and remove the cause.")
@@ -347,7 +359,7 @@ impl Work {
             Self::Add { zone } => format!(
                 "Start {node} on a new host in zone {zone}, on port {port}: without data, and with the settings that the others have now."
             ),
-            Self::Keep { sentence, .. } => sentence.clone(),
+            Self::Keep { sentence, .. } | Self::Save { sentence } => sentence.clone(),
             Self::RestartWith(setting) => format!(
                 "Restart {node}, and no other node, with {} in its configuration.",
                 setting.line()

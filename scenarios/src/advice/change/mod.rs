@@ -2,7 +2,6 @@
 
 pub(crate) mod act;
 pub(crate) mod durations;
-pub(crate) mod guard;
 pub(crate) mod pod_act;
 pub(crate) mod step;
 

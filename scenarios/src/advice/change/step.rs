@@ -8,7 +8,6 @@ use redrill_sim::scenario::Scenario;
 
 use super::act::Work;
 use super::durations::{copy_us, gossip_s, replacement_us};
-use super::guard::Guard;
 use super::pod_act::PodAct;
 use crate::drill::written::NewStep;
 
@@ -89,13 +88,40 @@ pub(crate) enum Fact {
     AofIsOn,
     /// No rewrite is due, runs or has failed. That is also true without an append-only file.
     AofIsWritten,
-    Guard(Guard),
+    /// It has a key in one of these slots. A replica that never finished its copy has none.
+    HasKeys(Vec<SlotRange>),
+    /// The same for a master whose replica is about to start.
+    HasKeysFor {
+        slots: Vec<SlotRange>,
+        replica: String,
+    },
+    /// The same for slots that it does not own yet. Hidden keys count, because they may be in these slots.
+    MayHaveKeys(Vec<SlotRange>),
+    /// Hidden keys count here too.
+    HasNoKeys(Vec<SlotRange>),
+    /// The other node has at least 90 % of its keys in these slots. Two replicas of one master differ a little.
+    HasNoMoreKeys {
+        slots: Vec<SlotRange>,
+        than: String,
+    },
+    /// It still has the copy that redrill saw: this replication id, and at least this offset.
+    #[allow(dead_code)]
+    HasPosition {
+        id: String,
+        offset: u64,
+    },
     /// This node has about as many keys, from the same replication stream. So they are not the last copy.
     CopiedBy(String),
     /// The same without the stream, for a replica that is out of sync.
     KeysAreOn(String),
-    /// No other node that it reaches owns the range that begins with this slot.
+    /// No other node that it reaches owns this slot. The slot may have no owner at all.
     OwnerIsGone(u16),
+    /// It lists the old id of `owner` as the owner of this slot. That node is dead, and is not asked.
+    #[allow(dead_code)]
+    SeesOwner {
+        slot: u16,
+        owner: String,
+    },
     NoOpenSlots,
     PodIsReady,
 }
@@ -130,6 +156,13 @@ pub(crate) fn config(rest: &[&str]) -> Vec<Word> {
 impl Word {
     pub(crate) fn text(text: &str) -> Self {
         Self::Text(text.to_owned())
+    }
+
+    pub(crate) fn old_id(name: &str) -> Self {
+        Self::OldId {
+            name: name.to_owned(),
+            id: None,
+        }
     }
 
     /// The node whose present id or address it is.
@@ -207,19 +240,27 @@ impl Fact {
             .into_iter()
             .flat_map(|line| has("INFO persistence", line))
             .collect(),
-            Self::OwnerIsGone(slot) => {
-                in_table(format!("((myself|,fail).* |dis)connected.* {slot}(-| |$)"))
-            }
             Self::NoOpenSlots => in_table("myself[^[]*$".to_owned()),
-            Self::Guard(_) | Self::CopiedBy(_) | Self::KeysAreOn(_) | Self::PodIsReady => {
-                Vec::new()
-            }
+            Self::HasKeys(_)
+            | Self::HasKeysFor { .. }
+            | Self::MayHaveKeys(_)
+            | Self::HasNoKeys(_)
+            | Self::HasNoMoreKeys { .. }
+            | Self::HasPosition { .. }
+            | Self::OwnerIsGone(_)
+            | Self::SeesOwner { .. }
+            | Self::CopiedBy(_)
+            | Self::KeysAreOn(_)
+            | Self::PodIsReady => Vec::new(),
         }
     }
 
     /// The other node that must have the keys.
     pub(crate) fn holder(&self) -> Option<&str> {
-        if let Self::CopiedBy(holder) | Self::KeysAreOn(holder) = self {
+        if let Self::CopiedBy(holder)
+        | Self::KeysAreOn(holder)
+        | Self::HasNoMoreKeys { than: holder, .. } = self
+        {
             Some(holder)
         } else {
             None
@@ -307,34 +348,32 @@ impl Step {
         self.before.iter().chain(&self.after)
     }
 
-    pub(crate) fn guards(&self) -> impl Iterator<Item = &Guard> {
-        self.checks().filter_map(|check| {
-            let Fact::Guard(guard) = &check.fact else {
-                return None;
-            };
-            Some(guard)
-        })
-    }
-
     /// The words of its action and its queries.
     pub(crate) fn words(&self) -> Vec<Word> {
         let queries = self.checks().flat_map(|check| check.fact.queries());
         let asked = queries.flat_map(|query| query.command);
-        self.action.command().iter().cloned().chain(asked).collect()
+        let owners = self.checks().filter_map(|check| {
+            let Fact::SeesOwner { owner, .. } = &check.fact else {
+                return None;
+            };
+            Some(Word::old_id(owner))
+        });
+        let command = self.action.command().iter().cloned();
+        command.chain(asked).chain(owners).collect()
     }
 
-    /// Its own node, and then the others that it asks or names.
+    /// Its own node, unless only its files matter, and then the others that it asks or names.
     pub(crate) fn nodes(&self) -> indexmap::IndexSet<String> {
         let asked = self.checks().map(|check| check.node.clone());
-        let compared = self.guards().filter_map(Guard::other_node);
         let words = self.words();
         let named = words.iter().filter_map(Word::node).map(str::to_owned);
         let holders = self.checks().filter_map(|check| check.fact.holder());
-        [self.node.clone()]
+        let is_asked = !matches!(self.action, Action::ByHand(Work::Save { .. }));
+        is_asked
+            .then(|| self.node.clone())
             .into_iter()
             .chain(named)
             .chain(asked)
-            .chain(compared.map(str::to_owned))
             .chain(holders.map(str::to_owned))
             .collect()
     }

@@ -12,7 +12,6 @@ use redrill_sim::state::NodeState;
 use redrill_sim::words::list;
 
 use super::dead_ends::Situation;
-use crate::advice::change::guard::Guard;
 use crate::advice::change::step::{Action, Check, Fact, Step, Word, words};
 use crate::advice::change::{Act, Change};
 use crate::layout::Layout;
@@ -225,11 +224,11 @@ impl Situation<'_> {
         };
         let has_data = !self.layout.lacks_data(succession.heir.into());
         let has_keys = match unowned {
-            [] => Guard::HasKeys(slots.to_vec()),
-            [..] => Guard::MayHaveKeys(slots.to_vec()),
+            [] => Fact::HasKeys(slots.to_vec()),
+            [..] => Fact::MayHaveKeys(slots.to_vec()),
         };
         let mut step = Step::new(heir, Action::Try(words(command)))
-            .only_if(owner_is_gone(self.layout, slots))
+            .only_if(owner_is_gone(slots))
             .until([Fact::IsMaster]);
         // Without an election, nothing else would show that the others have forgotten the replica.
         if let Some((master, _)) = self.masters().next().filter(|_| how == Failover::Takeover) {
@@ -237,11 +236,11 @@ impl Situation<'_> {
                 .push(Fact::Knows(heir.to_owned()).on(self.name(master)));
         }
         for &sibling in &succession.siblings {
-            let guard = Guard::HasNoMoreKeys {
+            let guard = Fact::HasNoMoreKeys {
                 slots: slots.to_vec(),
                 than: heir.to_owned(),
             };
-            step.before.push(Fact::Guard(guard).on(self.name(sibling)));
+            step.before.push(guard.on(self.name(sibling)));
         }
         if !unowned.is_empty() {
             let others = self.holders(succession.heir).into_iter().filter(|name| {
@@ -253,7 +252,7 @@ impl Situation<'_> {
             step.before.extend(have_no_keys(others, unowned));
         }
         // This comes last, because the other checks name the node that has the keys.
-        step.only_if(has_data.then_some(Fact::Guard(has_keys)))
+        step.only_if(has_data.then_some(has_keys))
     }
 
     /// The other nodes whose keys are no copy of a running master's.
@@ -322,9 +321,7 @@ impl Situation<'_> {
             alone.filter(|name| old.iter().any(|(lost, _)| lost == name)),
             [Act::Wait(Fact::IsAlone)],
         );
-        let gone = lost
-            .iter()
-            .filter_map(|(_, slots)| owner_is_gone(self.layout, slots));
+        let gone = lost.iter().filter_map(|(_, slots)| owner_is_gone(slots));
         change.on(name, gone.map(Act::Wait));
         // They come before FORGET, which alone would make it harder to bring the master back.
         for check in have_no_keys(others, &slots.ranges()) {
@@ -387,10 +384,10 @@ impl Situation<'_> {
 
 /// Stops unless this master has about the keys of the node, which will copy it.
 pub(crate) fn keys_are_on(master: &str, slots: &[SlotRange]) -> Act {
-    Act::Wait(Fact::Guard(Guard::HasNoMoreKeys {
+    Act::Wait(Fact::HasNoMoreKeys {
         slots: slots.to_vec(),
         than: master.to_owned(),
-    }))
+    })
 }
 
 fn giving_up(masters: &str) -> String {
@@ -400,7 +397,7 @@ fn giving_up(masters: &str) -> String {
 }
 
 fn have_no_keys<'a>(nodes: impl IntoIterator<Item = &'a str>, slots: &[SlotRange]) -> Vec<Check> {
-    let guard = Fact::Guard(Guard::HasNoKeys(slots.to_vec()));
+    let guard = Fact::HasNoKeys(slots.to_vec());
     nodes
         .into_iter()
         .map(|node| guard.clone().on(node))
@@ -431,7 +428,7 @@ pub(crate) fn assign(
     let mut step = Step::new(master, Action::Send(add_slots(layout, slots)));
     if keys != Keys::AsListed {
         step.before = have_no_keys(others.iter().copied(), slots);
-        step = step.only_if([Fact::Guard(Guard::MayHaveKeys(slots.to_vec()))]);
+        step = step.only_if([Fact::MayHaveKeys(slots.to_vec())]);
     }
     // A node that has become a replica since the list would take the slots too, and serve none of them.
     change.on(master, [Act::Repair(step.only_if([Fact::IsMaster]))]);
@@ -481,13 +478,8 @@ fn unowned_among(layout: &Layout, slots: &[SlotRange]) -> Vec<SlotRange> {
 }
 
 /// That the node reaches no owner of these slots. It may know none at all.
-fn owner_is_gone(layout: &Layout, slots: &[SlotRange]) -> Option<Fact> {
-    let first = slots.first()?.first;
-    Some(if unowned_among(layout, slots).is_empty() {
-        Fact::OwnerIsGone(first)
-    } else {
-        Fact::Guard(Guard::ReachesNoOwner(first))
-    })
+fn owner_is_gone(slots: &[SlotRange]) -> Option<Fact> {
+    Some(Fact::OwnerIsGone(slots.first()?.first))
 }
 
 /// For a master that has started again. The others may have forgotten it, and it may have given up its slots itself.
@@ -507,10 +499,9 @@ pub(crate) fn rejoin(layout: &Layout, master: usize) -> Change {
         let step = Step::new(name, Action::Try(add_slots(layout, &unowned)));
         change.on(
             name,
-            [Act::Repair(step.only_if([
-                Fact::Answers,
-                Fact::Guard(Guard::MayHaveKeys(unowned)),
-            ]))],
+            [Act::Repair(
+                step.only_if([Fact::Answers, Fact::MayHaveKeys(unowned)]),
+            )],
         );
     }
     change

@@ -5,7 +5,6 @@ use redrill_sim::words::list;
 use super::promotions::keys_are_on;
 use super::promotions::rejoin;
 use crate::advice::change::durations::gossip_s;
-use crate::advice::change::guard::Guard;
 use crate::advice::change::step::Fact;
 use crate::advice::change::{Act, Change, Work, meet};
 use crate::drill::Condition;
@@ -65,14 +64,11 @@ fn see_keys_of_master(layout: &Layout, replica: usize, change: &mut Change) {
             && !layout.nodes()[*master].slots.is_empty()
     };
     if let Some(master) = layout.nodes()[replica].replica_of.filter(is_there) {
-        let guard = Guard::HasKeysFor {
+        let guard = Fact::HasKeysFor {
             slots: layout.nodes()[master].slots.clone(),
             replica: layout.name(replica).to_owned(),
         };
-        change.on(
-            layout.name(master),
-            [Fact::Answers, Fact::Guard(guard)].map(Act::Wait),
-        );
+        change.on(layout.name(master), [Fact::Answers, guard].map(Act::Wait));
     }
 }
 

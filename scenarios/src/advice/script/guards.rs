@@ -1,10 +1,10 @@
-//! The test of each guard in a shell. A count that fails never passes.
+//! The shell tests for the facts that no pattern in one reply shows. A count that fails never passes.
 
 use redrill_node::SlotRange;
 use redrill_sim::checkers::describe_slots;
 
-use super::shell::quoted;
-use crate::advice::change::guard::Guard;
+use super::shell::{Shell, UnknownNode, quoted};
+use crate::advice::change::step::{Fact, Word};
 
 /// `keys_in RANGES CLI...` prints the number of keys in these slots, or -1 if the node did not answer for all of them.
 /// Valkey 9 counts only in the selected database, and `INFO` lists those that have keys.
@@ -49,24 +49,40 @@ const NO_OTHER_OWNER: &str = r#"no_other_owner() {
     END { exit owned || listed == 0 }'
 }"#;
 
-impl Guard {
-    /// The definitions of the shell functions that its test calls.
+/// `owned_by SLOT ID` reads `CLUSTER NODES`.
+const OWNED_BY: &str = r#"owned_by() {
+  grep -Eq "^$2 .*connected.* $1(-| |\$)"
+}"#;
+
+/// `at_position ID OFFSET` reads `INFO`.
+const AT_POSITION: &str = r#"at_position() {
+  tr -d '\r' | awk -F: -v id="$1" -v offset="$2" '{ info[$1] = $2 }
+    END { exit info["loading"] != "0" || info["master_replid"] "" != id "" ||
+      info["master_repl_offset"] + 0 < offset + 0 }'
+}"#;
+
+impl Fact {
+    /// The definitions of the shell functions that its test calls. Empty if it has no such test.
     pub(crate) const fn functions(&self) -> &'static [&'static str] {
         match self {
             Self::HasKeys(_) | Self::HasKeysFor { .. } => &[KEYS_IN, SOME_KEYS],
             Self::HasNoMoreKeys { .. } => &[KEYS_IN, NO_MORE_KEYS],
             Self::MayHaveKeys(_) => &[KEYS_IN, HIDDEN_KEYS, SOME_KEYS],
             Self::HasNoKeys(_) => &[KEYS_IN, HIDDEN_KEYS],
-            Self::ReachesNoOwner(_) => &[NO_OTHER_OWNER],
+            Self::OwnerIsGone(_) => &[NO_OTHER_OWNER],
+            Self::SeesOwner { .. } => &[OWNED_BY],
+            Self::HasPosition { .. } => &[AT_POSITION],
+            _ => &[],
         }
     }
 
     /// The parts of a shell test for `node`, between which a line may end. `cli` gives the start of a command for a node.
-    pub(crate) fn test<E>(
+    pub(crate) fn test(
         &self,
+        shell: &Shell<'_>,
         node: &str,
-        cli: impl Fn(&str) -> Result<String, E>,
-    ) -> Result<Vec<String>, E> {
+        cli: impl Fn(&str) -> Result<String, UnknownNode>,
+    ) -> Result<Vec<String>, UnknownNode> {
         let own = cli(node)?;
         Ok(match self {
             Self::HasKeys(slots) | Self::HasKeysFor { slots, .. } => vec![
@@ -89,10 +105,19 @@ impl Guard {
                 format!("\"$(keys_in {}", ranges(slots)),
                 format!("{})\"", cli(than)?),
             ],
-            Self::ReachesNoOwner(slot) => vec![
+            Self::OwnerIsGone(slot) => vec![
                 format!("{own} CLUSTER NODES |"),
                 format!("no_other_owner {slot}"),
             ],
+            Self::SeesOwner { slot, owner } => vec![
+                format!("{own} CLUSTER NODES |"),
+                format!("owned_by {slot} {}", shell.word(&Word::old_id(owner))?),
+            ],
+            Self::HasPosition { id, offset } => vec![
+                format!("{own} INFO |"),
+                format!("at_position {} {offset}", quoted(id)),
+            ],
+            _ => vec!["false".to_owned()],
         })
     }
 
@@ -117,9 +142,18 @@ impl Guard {
                     "{node} has more keys than {than}, or one of them does not answer. The next command could delete keys."
                 )
             }
-            Self::ReachesNoOwner(slot) => {
+            Self::OwnerIsGone(slot) => {
                 format!("{node} reaches a master that owns slot {slot}, or does not answer.")
             }
+            Self::SeesOwner { slot, owner } => {
+                format!(
+                    "{node} does not list {owner} as the owner of slot {slot}, or does not answer."
+                )
+            }
+            Self::HasPosition { .. } => {
+                format!("{node} no longer has the copy that redrill saw, or does not answer.")
+            }
+            _ => String::new(),
         }
     }
 }
@@ -153,15 +187,18 @@ holding() {
         vec![SlotRange { first: 0, last: 9 }]
     }
 
-    fn no_more_than(node: &str) -> Guard {
-        Guard::HasNoMoreKeys {
+    fn no_more_than(node: &str) -> Fact {
+        Fact::HasNoMoreKeys {
             slots: slots(),
             than: node.to_owned(),
         }
     }
 
-    fn passes(guard: &Guard, node: &str, accept_empty: &str) -> bool {
-        let test = guard.test(node, |node| Ok::<_, ()>(node.to_owned()));
+    fn passes(guard: &Fact, node: &str, accept_empty: &str) -> bool {
+        let drill = crate::Drill::parse("").unwrap();
+        let operations = crate::drill::operations::Operations::default();
+        let shell = Shell::new(drill.scenario(), &operations);
+        let test = guard.test(&shell, node, |node| Ok(node.to_owned()));
         let functions = guard.functions().join("\n");
         let script = format!("{NODES}\n{functions}\n{}", test.unwrap().join(" "));
         let mut shell = Command::new("sh");
@@ -174,10 +211,10 @@ holding() {
     #[test]
     fn no_guard_passes_without_an_answer() {
         let guards = [
-            Guard::HasKeys(slots()),
-            Guard::MayHaveKeys(slots()),
-            Guard::HasNoKeys(slots()),
-            Guard::ReachesNoOwner(0),
+            Fact::HasKeys(slots()),
+            Fact::MayHaveKeys(slots()),
+            Fact::HasNoKeys(slots()),
+            Fact::OwnerIsGone(0),
             no_more_than("holding 0 1"),
         ];
         for node in ["silent", "refusing", "loading"] {
@@ -192,8 +229,8 @@ holding() {
     #[test]
     fn keys_count_in_every_database() {
         for node in ["holding 0 100", "holding 1 100", "holding 12 100"] {
-            assert!(passes(&Guard::HasKeys(slots()), node, ""), "{node}");
-            assert!(!passes(&Guard::HasNoKeys(slots()), node, ""), "{node}");
+            assert!(passes(&Fact::HasKeys(slots()), node, ""), "{node}");
+            assert!(!passes(&Fact::HasNoKeys(slots()), node, ""), "{node}");
             assert!(!passes(&no_more_than("holding 0 50"), node, ""), "{node}");
         }
     }

@@ -232,7 +232,13 @@ fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
                 layout = with_condition(&layout, None)?
             }
             Act::ByHand(Work::Find) => layout = with_condition(&layout, Some(Condition::Down))?,
-            Act::ByHand(Work::Start | Work::Keep { .. } | Work::RestartWith(_))
+            Act::ByHand(
+                Work::Start
+                | Work::StartFrom { .. }
+                | Work::Save { .. }
+                | Work::Keep { .. }
+                | Work::RestartWith(_),
+            )
             | Act::Send(_)
             | Act::Wait(_)
             | Act::Set { .. }

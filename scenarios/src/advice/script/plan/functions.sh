@@ -79,11 +79,6 @@ aof_is_written() {
   has aof_rewrite_scheduled:0 && has aof_rewrite_in_progress:0 &&
     has aof_last_bgrewrite_status:ok
 }
-owner_is_gone() {
-  ask CLUSTER NODES
-  only "connected.* $1(-| |\$)"
-  found "((myself|,fail).* |dis)connected.* $1(-| |\$)"
-}
 copies() { cli "$node" INFO; cli "$holder" INFO; }
 copied_by() { holder=$1; reply=$(compare); found '^a copy'; }
 keys_are_on() {

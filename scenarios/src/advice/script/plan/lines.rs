@@ -3,7 +3,6 @@
 use std::fmt::Write;
 
 use super::{handle, one_word};
-use crate::advice::change::guard::Guard;
 use crate::advice::change::step::{Action, Check, Fact, Step, Word};
 use crate::advice::script::kubectl;
 use crate::advice::script::shell::{Shell, UnknownNode, quoted};
@@ -63,10 +62,16 @@ impl Lines<'_> {
             Fact::Setting { name, value } => format!("setting {name} {}", one_word(value)),
             Fact::AofIsOn => "has aof_enabled:1".to_owned(),
             Fact::AofIsWritten => "aof_is_written".to_owned(),
-            Fact::Guard(guard) => self.guard(&check.node, guard)?,
+            Fact::HasKeys(_)
+            | Fact::HasKeysFor { .. }
+            | Fact::MayHaveKeys(_)
+            | Fact::HasNoKeys(_)
+            | Fact::HasNoMoreKeys { .. }
+            | Fact::HasPosition { .. }
+            | Fact::OwnerIsGone(_)
+            | Fact::SeesOwner { .. } => self.guard(&check.node, &check.fact)?,
             Fact::CopiedBy(holder) => format!("copied_by {}", handle(self.layout, holder)),
             Fact::KeysAreOn(holder) => format!("keys_are_on {}", handle(self.layout, holder)),
-            Fact::OwnerIsGone(slot) => format!("owner_is_gone {slot}"),
             Fact::NoOpenSlots => "no_open_slots".to_owned(),
             Fact::PodIsReady => {
                 let (set, pod) = self
@@ -86,7 +91,7 @@ impl Lines<'_> {
     }
 
     /// Defines a function for the guard, and returns its name.
-    fn guard(&mut self, node: &str, guard: &Guard) -> Result<String, UnknownNode> {
+    fn guard(&mut self, node: &str, guard: &Fact) -> Result<String, UnknownNode> {
         let earlier = self
             .functions
             .lines()
@@ -98,7 +103,7 @@ impl Lines<'_> {
             }
         }
         let name = format!("guard_{}", earlier + 1);
-        let test = guard.test(node, |asked| {
+        let test = guard.test(&self.shell, node, |asked| {
             self.shell.index(asked)?;
             Ok(format!("cli {}", quoted(&handle(self.layout, asked))))
         })?;

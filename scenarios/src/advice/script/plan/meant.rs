@@ -123,7 +123,7 @@ fn effects(layout: &Layout, node: &str, act: &Act) -> Option<Effects> {
             ([own(&["role"]), of_master].concat(), Until::Waited)
         }
         Act::Join { .. } | Act::LogIn { .. } => (own(&["state", "silence"]), Until::Waited),
-        Act::ByHand(Work::Start | Work::Find) => {
+        Act::ByHand(Work::Start | Work::StartFrom { .. } | Work::Find) => {
             (own(&["restart", "role", "state", "keys"]), Until::Changed)
         }
         Act::ByHand(Work::Add { .. } | Work::Reconnect | Work::RestartWith(_))
@@ -153,7 +153,7 @@ fn effects(layout: &Layout, node: &str, act: &Act) -> Option<Effects> {
         | Act::Sleep { .. }
         | Act::EndMove { .. }
         | Act::Forget { .. }
-        | Act::ByHand(Work::Keep { .. })
+        | Act::ByHand(Work::Keep { .. } | Work::Save { .. })
         | Act::Pod(PodAct::RollAgain | PodAct::Budget { .. } | PodAct::CopySet { .. }) => {
             return None;
         }

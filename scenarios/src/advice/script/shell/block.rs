@@ -6,7 +6,6 @@
 use indexmap::IndexSet;
 
 use super::{COLUMNS, COMPARE, PASSWORD, Shell, UnknownNode, comment, folded, quoted, required};
-use crate::advice::change::guard::Guard;
 use crate::advice::change::step::{Action, Check, Fact, Step, Wanted, Word};
 use crate::advice::change::{Change, Task};
 use crate::advice::script::kubectl;
@@ -81,12 +80,12 @@ impl Shell<'_> {
         }
         let functions = steps
             .iter()
-            .flat_map(Step::guards)
-            .flat_map(Guard::functions);
+            .flat_map(Step::checks)
+            .flat_map(|check| check.fact.functions());
         let functions: IndexSet<_> = functions.map(|function| (*function).to_owned()).collect();
         lines.extend(functions);
         let mut checks = steps.iter().flat_map(Step::checks);
-        if checks.any(|check| check.fact.holder().is_some()) {
+        if checks.any(|check| matches!(check.fact, Fact::CopiedBy(_) | Fact::KeysAreOn(_))) {
             lines.push(COMPARE.to_owned());
         }
         lines
@@ -120,7 +119,7 @@ impl Shell<'_> {
         let mut steps = task.acts.iter().flat_map(|act| act.steps(&task.nodes[0]));
         let is_uniform = steps.all(|step| {
             let is_command = matches!(step.action, Action::None | Action::Send(_) | Action::Try(_));
-            is_command && step.guards().next().is_none()
+            is_command && step.checks().all(|check| check.fact.functions().is_empty())
         });
         let Some((items, cli)) = self
             .in_loop(&nodes)
@@ -223,8 +222,8 @@ impl Lines<'_> {
     }
 
     fn check(&self, check: &Check, limit_s: u64) -> Result<Vec<String>, UnknownNode> {
-        if let Fact::Guard(guard) = &check.fact {
-            return self.guard(&check.node, guard);
+        if !check.fact.functions().is_empty() {
+            return self.guard(&check.node, &check.fact, limit_s);
         }
         if let Some(holder) = check.fact.holder() {
             return self.has_copy(check, holder, limit_s);
@@ -270,18 +269,25 @@ impl Lines<'_> {
         Ok(lines)
     }
 
-    fn guard(&self, node: &str, guard: &Guard) -> Result<Vec<String>, UnknownNode> {
-        let mut test = guard.test(node, |asked| self.cli(asked))?;
-        test.push("|| {".to_owned());
+    fn guard(&self, node: &str, guard: &Fact, limit_s: u64) -> Result<Vec<String>, UnknownNode> {
+        let mut test = guard.test(self.shell, node, |asked| self.cli(asked))?;
+        // Gossip takes time, but a wait for a count could hide a loss.
+        let waits = matches!(guard, Fact::OwnerIsGone(_) | Fact::SeesOwner { .. });
+        test.insert(
+            0,
+            format!("left={}; until", if waits { limit_s } else { 0 }),
+        );
+        test.push("; do".to_owned());
         let problem = format!("STOPPED: {}", self.message(&guard.problem(node)));
         let problem = redrill_reports::text::wrapped(&problem, self.columns - 10);
         let mut lines = folded(test, self.columns);
+        lines.push("  [ $((left -= 1)) -ge 0 ] && sleep 1 && continue".to_owned());
         lines.extend(
             problem
                 .lines()
                 .map(|line| format!("  echo {}", quoted(line))),
         );
-        lines.push("  exit 1; }".to_owned());
+        lines.push("  exit 1; done".to_owned());
         Ok(lines)
     }
 

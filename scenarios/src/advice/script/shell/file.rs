@@ -9,8 +9,7 @@ use redrill_reports::rehearsal::script_comment;
 
 use super::block::{Form, said};
 use super::{COLUMNS, Shell, UnknownNode, folded, quoted};
-use crate::advice::change::guard::Guard;
-use crate::advice::change::step::{Action, Check, Fact, Step, Word};
+use crate::advice::change::step::{Action, Check, Step, Word};
 use crate::advice::change::{Change, Work};
 
 const USAGE: &str = r#"#
@@ -62,17 +61,13 @@ impl<'a> Preconditions<'a> {
     }
 
     fn add(&mut self, check: &'a Check, changed: &IndexSet<&str>) {
-        let other = if let Fact::Guard(guard) = &check.fact {
-            guard.other_node()
-        } else {
-            check.fact.holder()
-        };
+        let other = check.fact.holder();
         let mut asked = [check.node.as_str()].into_iter().chain(other);
         if asked.any(|node| changed.contains(node)) {
             return;
         }
         self.running.insert(&check.node);
-        if other.is_some() || matches!(check.fact, Fact::Guard(_) | Fact::OwnerIsGone(_)) {
+        if other.is_some() || !check.fact.functions().is_empty() {
             self.checks.push(check);
         }
     }
@@ -98,21 +93,16 @@ impl Shell<'_> {
         }
         lines.push("\nif [ \"$*\" = --check ]; then".to_owned());
         let mut checks = Vec::new();
-        let mut functions: IndexSet<&str> = IndexSet::new();
         for check in preconditions.checks {
-            // The guard is the same condition without a wait, and says in words what is wrong.
-            let fact = if let Fact::OwnerIsGone(slot) = check.fact {
-                let guard = Guard::ReachesNoOwner(slot);
-                functions.extend(guard.functions().iter().copied());
-                Fact::Guard(guard)
-            } else {
-                check.fact.clone()
-            };
-            checks.extend(self.check_now(&fact.on(&check.node))?);
+            checks.extend(self.check_now(check)?);
+        }
+        for step in steps.iter().filter(|step| step.after.is_empty()) {
+            if let Some(sentence) = self.work(step)?.sentence {
+                let sentence = self.real_names.prose(&sentence);
+                checks.extend(said(&format!("You will have to confirm: {sentence}")));
+            }
         }
         checks.extend(said(CHECKED));
-        let definitions = functions.into_iter().flat_map(str::lines);
-        checks.splice(..0, definitions.map(str::to_owned));
         lines.extend(checks.iter().map(|line| format!("  {line}")));
         lines.push("  exit 0\nfi\n\n# The steps.".to_owned());
         for task in &change.tasks {
