@@ -317,6 +317,38 @@ fn empty_the_first_shard(cluster: &mut Cluster) {
 }
 
 #[test]
+fn a_promoted_replica_drops_the_slots_that_its_master_once_gave_up() {
+    // As measured on real servers.
+    let releases = [
+        ("redis-7.0.12", false),
+        ("redis-7.0.15", true),
+        ("redis-7.2.0", true),
+        ("redis-7.2.3", true),
+        ("redis-7.2.4", false),
+        ("redis-8.8", false),
+        ("valkey-9.1", false),
+    ];
+    for (name, drops) in releases {
+        let mut cluster = formed(Engine::from_name(name).unwrap(), 3, 1);
+        // The key is in slot 3300.
+        for command in ["SET b 1", "CLUSTER DELSLOTS 3300", "CLUSTER ADDSLOTS 3300"] {
+            assert_eq!(cluster.command(0, command), Reply::OK, "{name}");
+            cluster.run_ms(3000);
+        }
+        cluster.kill(0);
+        cluster.run_until(20_000, "a failover", |cluster| {
+            cluster.node(3).view().is_master()
+        });
+        // Otherwise the old master may learn of its successor before it sends a claim.
+        cluster.cut(&[0], &[1, 2, 4, 5]);
+        cluster.start(0);
+        cluster.run_ms(3000);
+        let keys = cluster.command(3, "DBSIZE");
+        assert_eq!(keys, Reply::Integer((!drops).into()), "{name}");
+    }
+}
+
+#[test]
 fn a_shard_without_slots_fails_over_too() {
     for (engine, new) in engines(Quirk::EmptyShardFailsOver) {
         let mut cluster = formed(engine, 3, 1);

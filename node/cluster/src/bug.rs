@@ -296,6 +296,9 @@ bugs! {
     /// A replica that hears of a failover from its former master first forgets which slots are moving. If it is promoted
     /// later, clients cannot reach the keys that have moved. Valkey 9 deletes these keys.
     SiblingClosesSlots = "sibling-closes-slot", breaks "D", in WITH_REPLICATED_SETSLOT;
+    /// If a master gave slots up and took them again, its replica still considers them free after a failover. When the old
+    /// master returns, the new one gives it these slots and deletes their keys.
+    DropsReturnedSlots = "redis-12564", breaks "S, C, D", is KeepsUnclaimedMarks, shown by Redis70;
 }
 
 impl Engine {
@@ -338,6 +341,8 @@ impl Bug {
     /// Whether a released server had it.
     #[must_use]
     pub const fn was_released(self) -> bool {
-        (self as u16) <= Self::LowersSuccessorEpoch as u16 || !self.engines().is_empty()
+        (self as u16) <= Self::LowersSuccessorEpoch as u16
+            || !self.engines().is_empty()
+            || !self.adds().is_empty()
     }
 }

@@ -238,4 +238,7 @@ quirks! {
     /// A replica that certainly has the best data requests votes without a delay: it has the best rank,
     /// and all replicas of its master know that the master failed.
     BestReplicaDoesNotWait = "best-replica-does-not-wait", since Valkey91, "valkey#2227, clusterHandleReplicaFailover";
+    /// A slot that its owner did not claim stays free for anybody if it gets another owner by a promotion or a command.
+    /// Only a claim removes the mark.
+    KeepsUnclaimedMarks = "keeps-unclaimed-marks", since Redis70(13), until Redis72(4), "redis#12344 and redis#12564, clusterDelSlot";
 }

@@ -161,7 +161,9 @@ impl Cluster {
             if self.keeps_importing(slot) || !self.claim_wins(slot, claim.epoch) {
                 continue;
             }
-            if !self.outranks_owner(slot, claim.epoch) && self.nodes.is_unclaimed(slot) {
+            // A mark on a slot of this node is stale: the node has not given that slot up.
+            let is_free = owner != Some(MYSELF) && self.nodes.is_unclaimed(slot);
+            if is_free && !self.outranks_owner(slot, claim.epoch) {
                 outcome.free.insert(slot);
             }
             if owner == Some(MYSELF) && data.keys_in_slot(slot) > 0 {
@@ -205,6 +207,15 @@ impl Cluster {
             .collect();
         for slot in unclaimed {
             self.nodes.unclaimed_by_owner.insert(slot);
+        }
+    }
+
+    /// Slots that change their owner are no longer free for anybody. Before redis#12564, only a claim cleared the marks,
+    /// so a promoted replica could have them on its own slots.
+    fn clear_unclaimed_marks(&mut self, slots: &SlotSet, why: SlotChange) {
+        let is_claim = matches!(why, SlotChange::Claimed | SlotChange::ClaimedFree);
+        if is_claim || !self.has_quirk(Quirk::KeepsUnclaimedMarks) {
+            self.nodes.unclaimed_by_owner.remove_all(slots);
         }
     }
 
@@ -456,7 +467,7 @@ impl Cluster {
             slots.contains(slot) && nodes.owner(slot) == Some(my_shard)
         });
         self.nodes.set_owner_of(slots, owner);
-        self.nodes.unclaimed_by_owner.remove_all(slots);
+        self.clear_unclaimed_marks(slots, why);
         self.nodes.topology += 1;
         let owner = owner.map(|owner| self.nodes[owner].id);
         data.note(Fact::SlotsOwned {

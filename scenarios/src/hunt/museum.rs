@@ -45,6 +45,7 @@ const SAVED: &[(&str, u64, &str)] = saved! {
     "quorum-of-one", 145;
     "redis-11084", 162;
     "redis-12344", 5;
+    "redis-12564", 0;
     "redis-12824", 343;
     "redis-1479", 17;
     "redis-1547", 730;

@@ -87,7 +87,8 @@ impl Suspects<'_> {
         });
         let longest = lost.max_by(|one, other| one.lasted_ms.total_cmp(&other.lasted_ms));
         let Some(outage) = longest else { return };
-        for bug in self.bugs().filter(|bug| !bug.adds().is_empty()) {
+        let slowing = self.bugs().filter(|bug| breaks(*bug, Invariant::L));
+        for bug in slowing.filter(|bug| !bug.adds().is_empty()) {
             let Some(without) = self.measures_without(bug) else {
                 continue;
             };

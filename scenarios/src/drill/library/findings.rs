@@ -44,6 +44,7 @@ pub const FINDINGS: &[Finding] = findings! {
     "missed-setslot" LossCause;
     "moved-master";
     "quorum-of-one" FailQuorum;
+    "redis-12564" SlotMove;
     "replica-with-slots" NoCrash;
     "replica-without-data" LossCause;
     "reset-redirects-slot";
