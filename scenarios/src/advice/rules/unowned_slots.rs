@@ -6,6 +6,7 @@ use redrill_node::{NodeId, SlotRange, SlotSet};
 use redrill_sim::words::list;
 
 use super::promotions::{self, Keys};
+use super::returned_slots::Return;
 use crate::advice::change::Change;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::unowned_slots;
@@ -168,7 +169,12 @@ impl Assignment<'_> {
             ));
         }
         change.cautions.extend(self.of_own_replicas());
-        change
+        let returned = Return {
+            imported: self.imported,
+            heir: self.heir,
+            slots: &self.slots,
+        };
+        returned.protect(layout, change)
     }
 
     /// A master can delete the keys of slots that it loses, while its replicas keep them.
