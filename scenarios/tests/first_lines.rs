@@ -648,8 +648,8 @@ fn a_replica_whose_password_was_rotated_away_is_a_dead_end_with_a_repair() {
         let parts = [
             &format!("{replica} cannot replicate {master}, which refuses its password"),
             &format!("Give {replica} the password of {master}"),
+            "send_password CONFIG SET masterauth",
             "printf %s \"${PASSWORD_1:?}\" |",
-            "-x CONFIG SET masterauth",
         ];
         assert_says(&text, false, &parts);
         assert!(!first_lines(&text).0.contains("S3cret"));

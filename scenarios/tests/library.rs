@@ -161,7 +161,7 @@ fn in_redis_7_an_importing_target_sees_no_owner_if_the_source_fails() {
     );
     let repair = outcome.summary.repair().expect(&lines).commands.join("\n");
     assert!(
-        repair.contains("SETSLOT 100 NODE") && repair.contains("--cluster fix"),
+        repair.contains("SETSLOT 100 NODE") && repair.contains(" fix_slots "),
         "{repair}"
     );
 }

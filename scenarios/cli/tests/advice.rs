@@ -459,7 +459,9 @@ fn a_run_prints_the_repair_that_worked_and_none_without_a_dead_end() {
     );
     let moved = said("crash = 'all'; address = 'new'; restart-after = '1s'");
     assert!(
-        moved.contains("CLUSTER MEET \"${IP_OF_m2:?}\"") && !moved.contains("FAILOVER"),
+        moved.contains("CLUSTER MEET address:m2")
+            && moved.contains("'m2') echo \"${IP_OF_m2:?}\"")
+            && !moved.contains("FAILOVER"),
         "{moved}"
     );
     assert!(!said("crash = 'm1'").contains("Repair"));

@@ -101,7 +101,7 @@ fn pods_with_volumes_get_a_pre_stop_without_a_rolling_update() {
         "type: OnDelete",
         "that update takes",
         "type: RollingUpdate",
-        "'^a copy' compare",
+        "copied_by ",
     ];
     rehearsal.assert_plan(
         &has,

@@ -60,9 +60,12 @@ fn a_rehearsal_finds_the_shard_on_one_host_and_the_risk_that_remains() {
         "{afterwards}"
     );
     assert!(
-        afterwards["restore"].as_array().unwrap().contains(&json!(
-            "want 0 '^OK' redis-cli -h 10.0.0.2 -p 6379 CLUSTER FAILOVER"
-        )),
+        ["  step 1a m2 34 \\", "    send CLUSTER FAILOVER"]
+            .iter()
+            .all(|line| afterwards["restore"]
+                .as_array()
+                .unwrap()
+                .contains(&json!(line))),
         "{afterwards}"
     );
     assert!(failure("m1 is cut off with a client")["loss"]["ms"].as_f64() >= Some(800.0));
@@ -123,7 +126,9 @@ fn a_runbook_has_the_real_addresses_what_to_expect_and_the_way_back() {
         "On 10.0.0.2:\n\n    pid1=$(redis-cli -h 10.0.0.2 -p 6379 INFO server",
         "### At 30 s: end step 1",
         " s | its log has `Failover election won`",
-        " redis-cli -h 10.0.0.2 -p 6379 CLUSTER FAILOVER\n",
+        "  step 1a m2 ",
+        "'m2') limited redis-cli -h 10.0.0.2 -p 6379 ",
+        " send CLUSTER FAILOVER\n",
         "redrill incident logs --against debug-sleep-master --cluster mine.toml",
     ] {
         assert!(done.out.contains(part), "{part}\n{}{}", done.out, done.err);

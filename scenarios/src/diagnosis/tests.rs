@@ -187,11 +187,9 @@ fn the_replica_of_a_forgotten_master_is_promoted_instead_of_giving_its_slots_awa
     let without_line = forgotten().lines().skip(1).collect::<Vec<_>>().join("\n");
     for text in [forgotten(), without_line.replace(&id(1), "-")] {
         let answer = answer(&cluster(&text));
-        says(&answer, "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER TAKEOVER");
-        says(
-            &answer,
-            "m2 may have keys in slots 0-5460, or does not answer",
-        );
+        says(&answer, "step 1 10.0.0.4:6379 ");
+        says(&answer, "try CLUSTER FAILOVER TAKEOVER");
+        says(&answer, "on 10.0.0.2:6379 has_no_keys 0-5460");
         assert!(!answer.contains("Give "), "{answer}");
     }
 }
@@ -204,11 +202,8 @@ fn slots_without_an_owner_go_to_the_node_that_has_their_keys() {
         &guessed,
         "Give slots 0-999 to m1. Their keys may be on any node",
     );
-    says(
-        &guessed,
-        "m3 may have keys in slots 0-999, or does not answer",
-    );
-    says(&guessed, "role:master redis-cli -h 10.0.0.1");
+    says(&guessed, "on 10.0.0.3:6379 has_no_keys 0-999");
+    says(&guessed, "is_master\" send CLUSTER ADDSLOTSRANGE 0 999");
     assert!(!guessed.contains("loses no key"), "{guessed}");
     says(
         &answer(&running(&text, (3, 7)).imported()),
@@ -256,24 +251,25 @@ fn the_list_of_a_node_that_the_others_have_forgotten_is_not_of_another_cluster()
     let both = format!("{}\n{text}", without_m1.replace(&id(1), "-"));
     let forgotten = answer(&cluster(&both));
     says(&forgotten, "m1 runs, but cannot be found in the list");
-    says(&forgotten, "-h 10.0.0.2 -p 6379 CLUSTER MEET 10.0.0.1 6379");
+    says(&forgotten, "send CLUSTER MEET address:10.0.0.1:6379");
+    says(&forgotten, "'10.0.0.1:6379') echo 10.0.0.1 6379");
     let given_away = answer(&cluster(&both.replacen("5461-10922", "0-10922", 1)));
-    assert!(!given_away.contains("6379 CLUSTER MEET"), "{given_away}");
+    assert!(!given_away.contains("send CLUSTER MEET"), "{given_away}");
 }
 
 #[test]
 fn a_dead_replica_is_started_only_after_its_master_has_shown_keys() {
     let both_dead = answer(&cluster(&list(&[(2, ",fail"), (5, ",fail")])));
     let position = |words| both_dead.find(words).expect(&both_dead);
-    assert!(position("# Start m2") < position("STOPPED: m2 has no key"));
-    assert!(position("STOPPED: m2 has no key") < position("# Start r2"));
+    assert!(position("by_hand 'Start 10.0.0.2:6379") < position("has_keys_for 10.0.0.5:6379"));
+    assert!(position("has_keys_for 10.0.0.5:6379") < position("by_hand 'Start 10.0.0.5:6379"));
 }
 
 #[test]
 fn a_master_at_a_new_address_is_met_only_if_it_has_the_keys_of_its_replica() {
     let moved = answer(&cluster(&list(&[(2, ",fail,noaddr")])));
     let position = |words| moved.find(words).expect(&moved);
-    assert!(position("STOPPED: r2 has more keys than m2") < position("CLUSTER MEET"));
+    assert!(position("--until \"has_no_more_keys_than ") < position("CLUSTER MEET"));
 }
 
 #[test]

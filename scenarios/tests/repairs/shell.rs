@@ -1,6 +1,7 @@
 //! Runs the script of a repair in bash. Its `redis-cli`, `sleep` and `date` are functions that ask the simulated cluster.
 
 use std::io::{BufRead, BufReader, Write};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use redrill::sim::scenario::StepAction;
@@ -25,8 +26,21 @@ redis-cli() {
 valkey-cli() { redis-cli "$@"; }
 sleep() { request sleep "$1"; }
 date() { request date; }
+timeout() { shift; "$@"; }
 "#;
 
+/// The line of a script after which it only calls its functions.
+const BEGIN: &str = "\nbegin \"$@\"\n";
+
+/// These replace functions of the script. The operator sets its variables, and reads what it asks for.
+const OPERATOR: &str = r#"
+needs() { printf -v "$1" %s "$(request variable "$1")"; }
+by_hand() { say "  YOUR TURN: $*"; request by-hand "$label" "$target" "$*"; }
+"#;
+
+const NEEDS_CONFIRMATION: i32 = 3;
+
+#[derive(Default)]
 pub(crate) struct Pasted {
     pub(crate) has_stopped: bool,
     pub(crate) output: String,
@@ -36,49 +50,53 @@ pub(crate) struct Pasted {
     pub(crate) changes: Vec<String>,
     /// Whether it has slept before its first change.
     pub(crate) has_waited_first: bool,
+    /// The steps for which the operator has started the script again with `--done`.
+    pub(crate) confirmed: Vec<Work>,
+}
+
+/// What a script has asked the operator to do.
+#[derive(Debug)]
+#[allow(dead_code, reason = "the story of a failed test prints all fields")]
+pub(crate) struct Work {
+    pub(crate) step: String,
+    /// As the script names it, which [`Answer::node`] understands.
+    pub(crate) node: String,
+    pub(crate) sentence: String,
 }
 
 struct Terminal<'a, 'c> {
     cluster: &'a mut Cluster<'c>,
     answer: &'a Answer,
-    counted: Vec<Slot>,
+    pasted: Pasted,
+    last_work: Option<Work>,
 }
 
+/// The operator confirms each step that asks for that, and does no more for it.
 pub(crate) fn paste(cluster: &mut Cluster<'_>, answer: &Answer, block: &str) -> Pasted {
-    let output = tempfile::NamedTempFile::new().unwrap();
-    let lines: Vec<String> = block.lines().map(by_hand).collect();
-    let mut bash = Command::new("bash")
-        .args(["-c", &format!("{FUNCTIONS}{}", lines.join("\n"))])
-        .env("OUTPUT", output.path())
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut replies = bash.stdin.take().unwrap();
+    assert!(block.contains(BEGIN), "this is no script: {block}");
+    let folder = tempfile::tempdir().unwrap();
     let mut terminal = Terminal {
         cluster,
         answer,
-        counted: Vec::new(),
+        pasted: Pasted::default(),
+        last_work: None,
     };
-    let mut changes = Vec::new();
-    let mut has_waited_first = false;
-    for request in BufReader::new(bash.stdout.take().unwrap()).lines() {
-        let request = request.unwrap();
-        let words: Vec<&str> = request.split_terminator('\x1f').collect();
-        has_waited_first |= words[0] == "sleep" && changes.is_empty();
-        changes.extend((!only_reads(&words)).then(|| words.join(" ")));
-        let reply = match terminal.serve(&words) {
-            Ok(text) => format!("0{text}\n\0"),
-            Err(text) => format!("1{text}\n\0"),
+    let mut options = String::new();
+    loop {
+        let script = block.replace(BEGIN, &format!("{OPERATOR}{options}{BEGIN}"));
+        let code = terminal.run(&script, folder.path());
+        let asked = terminal.last_work.take();
+        let Some(work) = asked.filter(|_| code == Some(NEEDS_CONFIRMATION)) else {
+            terminal.pasted.has_stopped = code != Some(0);
+            return terminal.pasted;
         };
-        replies.write_all(reply.as_bytes()).unwrap();
-    }
-    Pasted {
-        has_stopped: !bash.wait().unwrap().success(),
-        output: std::fs::read_to_string(output.path()).unwrap(),
-        counted: terminal.counted,
-        changes,
-        has_waited_first,
+        let mut earlier = terminal.pasted.confirmed.iter();
+        assert!(
+            earlier.all(|old| old.step != work.step),
+            "{work:?} is asked for again"
+        );
+        options = format!("set -- --done {}", work.step);
+        terminal.pasted.confirmed.push(work);
     }
 }
 
@@ -87,6 +105,7 @@ fn only_reads(request: &[&str]) -> bool {
         request,
         ["date" | "sleep" | "variable" | "pipe", ..]
             | ["cli", _, _, _, _, "INFO" | "PING", ..]
+            | ["cli", _, _, _, _, "CONFIG", "GET", ..]
             | [
                 "cli",
                 _,
@@ -100,46 +119,64 @@ fn only_reads(request: &[&str]) -> bool {
     )
 }
 
-/// Turns the lines that ask for work into requests.
-fn by_hand(line: &str) -> String {
-    match line.split(' ').collect::<Vec<_>>()[..] {
-        ["echo", "'Your", "step:", "Start", name, "as", ..] => format!("request start {name}"),
-        [
-            "[",
-            "-n",
-            _,
-            "]",
-            "||",
-            "{",
-            "echo",
-            _,
-            "export",
-            variable,
-            ..,
-        ] => format!("{variable}=$(request variable {variable})"),
-        _ => line.to_owned(),
-    }
-}
-
 impl Terminal<'_, '_> {
+    /// Returns the exit code of one start of the script.
+    fn run(&mut self, script: &str, folder: &Path) -> Option<i32> {
+        std::fs::write(folder.join("lines"), format!("{FUNCTIONS}{script}")).unwrap();
+        // A script ignores progress that is older than its file, so it must not know that we write it again.
+        let mut bash = Command::new("bash")
+            .args(["-c", ". ./lines", "repair.sh"])
+            .current_dir(folder)
+            .env("OUTPUT", "output")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut replies = bash.stdin.take().unwrap();
+        for request in BufReader::new(bash.stdout.take().unwrap()).lines() {
+            let request = request.unwrap();
+            let words: Vec<&str> = request.split_terminator('\x1f').collect();
+            let pasted = &mut self.pasted;
+            pasted.has_waited_first |= words[0] == "sleep" && pasted.changes.is_empty();
+            pasted
+                .changes
+                .extend((!only_reads(&words)).then(|| words.join(" ")));
+            let reply = match self.serve(&words) {
+                Ok(text) => format!("0{text}\n\0"),
+                Err(text) => format!("1{text}\n\0"),
+            };
+            replies.write_all(reply.as_bytes()).unwrap();
+        }
+        let code = bash.wait().unwrap().code();
+        self.pasted.output += &std::fs::read_to_string(folder.join("output")).unwrap();
+        code
+    }
+
+    fn do_by_hand(&mut self, work: Work) {
+        if work.sentence.starts_with("Start ")
+            && let Some(node) = self.answer.node(&work.node, self.cluster)
+        {
+            self.cluster.start(node);
+        }
+        self.last_work = Some(work);
+    }
+
     /// An error is a status other than 0.
     fn serve(&mut self, words: &[&str]) -> Result<String, String> {
         match words {
             ["date"] => return Ok((self.cluster.now_ms() / 1000).to_string()),
             ["sleep", seconds] => self.cluster.sleep(seconds.parse::<u64>().unwrap() * 1000),
-            ["start", name] => {
-                let node = self.answer.node(name, self.cluster);
-                node.into_iter().for_each(|node| self.cluster.start(node));
-            }
+            ["by-hand", step, node, sentence] => self.do_by_hand(Work {
+                step: (*step).to_owned(),
+                node: (*node).to_owned(),
+                sentence: (*sentence).to_owned(),
+            }),
             ["variable", variable] => return Ok(self.variable(variable)),
             ["pipe", "-h", host, "-p", port, lines] => {
                 return self.pipe(&format!("{host}:{port}"), lines);
             }
             ["cli", "-h", host, "-p", port, command @ ..] => {
                 return self.send(&format!("{host}:{port}"), command);
-            }
-            ["cli", "-u", url, command @ ..] => {
-                return self.send(url.trim_start_matches("redis://"), command);
             }
             _ => panic!("the test cannot do this: {words:?}"),
         }
@@ -191,7 +228,7 @@ impl Terminal<'_, '_> {
             }
         }
         if !input.starts_with("MULTI") {
-            self.counted = counted;
+            self.pasted.counted = counted;
         }
         Ok(replies.join("\n"))
     }

@@ -195,7 +195,7 @@ fn no_node_drops_keys_that_its_master_lacks(stage: &Stage) {
             "only 3 keys there, but 1000 here",
         ),
         (other_history.clone(), "copied_by", 2, "not in sync"),
-        (REFUSED.to_owned(), "copied_by", 2, "does not answer"),
+        (REFUSED.to_owned(), "copied_by", 2, "m1 does not answer"),
         (other_history, "keys_are_on", 0, DONE),
         (emptied(MASTER), "keys_are_on", 2, "set ACCEPT_LOSS=yes"),
     ];

@@ -45,9 +45,13 @@ pub(super) struct Move {
     pub(super) to: String,
 }
 
-fn commands(script: &str) -> impl Iterator<Item = &str> {
-    script
-        .lines()
+/// The steps that send something, each in one line.
+fn commands(script: &str) -> impl Iterator<Item = String> {
+    let unfolded = script.replace(" \\\n    ", " ");
+    let steps = unfolded.lines().map(|line| line.trim_start().to_owned());
+    let steps: Vec<_> = steps.collect();
+    steps
+        .into_iter()
         .filter(|line| line.starts_with("step ") && line.contains(" send "))
 }
 

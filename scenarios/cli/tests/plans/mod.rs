@@ -351,9 +351,10 @@ fn no_shard_waits_for_a_replica_so_long_that_one_migrates() {
 #[test]
 fn a_failover_waits_until_the_owner_of_a_closed_slot_is_known() {
     let (rehearsal, out, _) = planned(&clusters::random(12, 12));
-    let commands = &rehearsal.changes()[0].commands;
+    let commands = rehearsal.changes()[0].commands.iter().map(String::as_str);
+    let steps: Vec<_> = commands.take_while(|line| *line != "}").collect();
     assert!(
-        commands.concat().contains("--cluster fix") && commands[commands.len() - 2] == "sleep 2",
+        steps.concat().contains("fix_slots") && steps[steps.len() - 1].ends_with(" pause 2"),
         "{out}"
     );
 }
@@ -439,7 +440,7 @@ fn a_pasted_repair_promotes_a_replica_only_if_it_has_keys() {
         operator.crash("m1");
         let ended = operator.paste(&repair.advice.commands);
         if has_keys {
-            ended.assert(0, "OK")
+            ended.assert(0, "All steps are done")
         } else {
             ended.assert(1, "has no key in slots")
         }

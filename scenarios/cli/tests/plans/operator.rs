@@ -214,10 +214,9 @@ impl Operator {
 
     /// With the addresses at which the nodes are served.
     fn on_loopback(&self, script: &str) -> String {
-        let lines = script
-            .lines()
-            .filter(|line| !line.starts_with('#') && !line.starts_with("needs IP_OF"));
+        let lines = script.lines().filter(|line| !line.starts_with('#'));
         let mut script = lines.collect::<Vec<_>>().join("\n");
+        script = script.replace("needs IP_OF", ": IP_OF");
         for (name, (address, port)) in &self.nodes {
             let (ip, old) = address.rsplit_once(':').unwrap();
             let variable = format!("\"${{IP_OF_{}:?}}\"", name.replace('-', "_"));
@@ -231,7 +230,10 @@ impl Operator {
             }
         }
         assert!(
-            !script.contains("10.0.0.") && !script.contains("${IP_OF"),
+            !script.contains("10.0.0.")
+                && !script
+                    .lines()
+                    .any(|line| line.contains("${IP_OF") && line.contains(":?")),
             "an address is not on loopback:\n{script}"
         );
         script

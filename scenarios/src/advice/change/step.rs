@@ -1,7 +1,8 @@
 //! One step of an operator: conditions before, an action, conditions after, and a time limit.
 //!
-//! A drill, the lines to paste and `plan.sh` are three forms of the same steps. A drill can only wait for a text in a
-//! reply, so it lacks the few conditions that need a pattern. These guard against a cluster that differs from ours.
+//! A drill and the lines for a shell are two forms of the same steps. A drill can only wait for a text in a reply, so it
+//! lacks some conditions, such as those that count keys. These guard against a cluster that differs from ours: a run has
+//! the keys where we assume them, and cannot show that the assumption is wrong.
 
 use redrill_node::{NodeId, SlotRange};
 use redrill_sim::scenario::Scenario;
@@ -66,7 +67,7 @@ pub(crate) struct Check {
     pub(crate) fact: Fact,
 }
 
-/// What can be asked of a node.
+/// What can be asked of a node. `script/runtime/conditions.sh` finds it true, false or unanswered.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Fact {
     Answers,
@@ -124,19 +125,6 @@ pub(crate) enum Fact {
     },
     NoOpenSlots,
     PodIsReady,
-}
-
-/// A command that only reads, and what its reply must have.
-pub(crate) struct Query {
-    pub(crate) command: Vec<Word>,
-    pub(crate) wanted: Wanted,
-}
-
-pub(crate) enum Wanted {
-    Part(Word),
-    Line(String),
-    /// For `grep -E`.
-    Pattern(String),
 }
 
 /// The words of a command without quotes.
@@ -198,60 +186,75 @@ impl Fact {
         }
     }
 
-    /// Empty for the facts that no single reply shows.
-    pub(crate) fn queries(&self) -> Vec<Query> {
-        let query = |command, wanted| vec![Query { command, wanted }];
-        let has = |command, text| query(words(command), Wanted::Part(Word::text(text)));
-        let in_table = |pattern| query(words("CLUSTER NODES"), Wanted::Pattern(pattern));
-        match self {
-            Self::Answers => has("PING", "PONG"),
-            Self::Runs => query(
-                words("PING"),
-                Wanted::Pattern("^(PONG|LOADING|MASTERDOWN)".to_owned()),
-            ),
-            Self::IsMaster => has("INFO replication", "role:master"),
-            Self::InSync => has("INFO replication", "master_link_status:up"),
-            Self::Serves => has("CLUSTER INFO", "cluster_state:ok"),
-            Self::IsAlone => query(
-                words("CLUSTER INFO"),
-                Wanted::Line("cluster_known_nodes:1".to_owned()),
-            ),
-            Self::Knows(other) => query(
-                words("CLUSTER NODES"),
-                Wanted::Part(Word::Id(other.clone())),
-            ),
-            Self::Follows(master) => query(
-                words_with("CLUSTER REPLICAS", Word::Id(master.clone())),
-                Wanted::Part(Word::text("myself")),
-            ),
-            Self::Forgot(id) => query(
-                words_with("CLUSTER REPLICAS", id.clone()),
-                Wanted::Pattern("Unknown node".to_owned()),
-            ),
-            Self::Setting { name, value } => {
-                query(config(&["GET", name]), Wanted::Line(value.clone()))
+    /// How a drill waits for it. Empty for the facts that no text in a reply shows.
+    fn polls(&self, node: &str) -> Vec<NewStep> {
+        let poll = |command: &str, until: &str| {
+            NewStep::new("poll", command)
+                .set("on", node)
+                .set("until", until)
+        };
+        let id = |name: &String| Word::Id(name.clone()).in_drill();
+        vec![match self {
+            Self::Answers => poll("PING", "PONG"),
+            Self::IsMaster => poll("INFO replication", "role:master"),
+            Self::InSync => poll("INFO replication", "master_link_status:up"),
+            Self::Serves => poll("CLUSTER INFO", "cluster_state:ok"),
+            Self::IsAlone => poll("CLUSTER INFO", "cluster_known_nodes:1"),
+            Self::Knows(other) => poll("CLUSTER NODES", &id(other)),
+            Self::Follows(master) => poll(&format!("CLUSTER REPLICAS {}", id(master)), "myself"),
+            Self::Setting { name, value } => poll(&format!("CONFIG GET {name}"), value),
+            Self::AofIsOn => poll("INFO persistence", "aof_enabled:1"),
+            Self::AofIsWritten => {
+                let lines = [
+                    "aof_rewrite_scheduled:0",
+                    "aof_rewrite_in_progress:0",
+                    "aof_last_bgrewrite_status:ok",
+                ];
+                return lines.map(|line| poll("INFO persistence", line)).into();
             }
-            Self::AofIsOn => has("INFO persistence", "aof_enabled:1"),
-            Self::AofIsWritten => [
-                "aof_rewrite_scheduled:0",
-                "aof_rewrite_in_progress:0",
-                "aof_last_bgrewrite_status:ok",
-            ]
-            .into_iter()
-            .flat_map(|line| has("INFO persistence", line))
-            .collect(),
-            Self::NoOpenSlots => in_table("myself[^[]*$".to_owned()),
-            Self::HasKeys(_)
+            Self::Runs
+            | Self::Forgot(_)
+            | Self::HasKeys(_)
             | Self::HasKeysFor { .. }
             | Self::MayHaveKeys(_)
             | Self::HasNoKeys(_)
             | Self::HasNoMoreKeys { .. }
             | Self::HasPosition { .. }
-            | Self::OwnerIsGone(_)
-            | Self::SeesOwner { .. }
             | Self::CopiedBy(_)
             | Self::KeysAreOn(_)
-            | Self::PodIsReady => Vec::new(),
+            | Self::OwnerIsGone(_)
+            | Self::SeesOwner { .. }
+            | Self::NoOpenSlots
+            | Self::PodIsReady => return Vec::new(),
+        }]
+    }
+
+    /// What a script must look up to check it.
+    fn word(&self) -> Option<Word> {
+        match self {
+            Self::Knows(name) | Self::Follows(name) => Some(Word::Id(name.clone())),
+            Self::Forgot(id) => Some(id.clone()),
+            Self::SeesOwner { owner, .. } => Some(Word::old_id(owner)),
+            Self::Setting { .. } => Some(Word::Config),
+            Self::Answers
+            | Self::Runs
+            | Self::IsMaster
+            | Self::InSync
+            | Self::Serves
+            | Self::IsAlone
+            | Self::AofIsOn
+            | Self::AofIsWritten
+            | Self::HasKeys(_)
+            | Self::HasKeysFor { .. }
+            | Self::MayHaveKeys(_)
+            | Self::HasNoKeys(_)
+            | Self::HasNoMoreKeys { .. }
+            | Self::HasPosition { .. }
+            | Self::CopiedBy(_)
+            | Self::KeysAreOn(_)
+            | Self::OwnerIsGone(_)
+            | Self::NoOpenSlots
+            | Self::PodIsReady => None,
         }
     }
 
@@ -274,16 +277,13 @@ impl Fact {
 }
 
 impl Check {
-    fn polls(&self) -> impl Iterator<Item = NewStep> {
-        self.fact.queries().into_iter().filter_map(|query| {
-            let until = match query.wanted {
-                Wanted::Part(word) => word.in_drill(),
-                Wanted::Line(line) => line,
-                Wanted::Pattern(_) => return None,
-            };
-            let poll = NewStep::new("poll", drill_command(&query.command));
-            Some(poll.set("on", self.node.as_str()).set("until", until))
-        })
+    /// Its own node, and the one that must have the keys.
+    pub(crate) fn asked(&self) -> impl Iterator<Item = &str> {
+        [self.node.as_str()].into_iter().chain(self.fact.holder())
+    }
+
+    fn polls(&self) -> Vec<NewStep> {
+        self.fact.polls(&self.node)
     }
 }
 
@@ -348,18 +348,10 @@ impl Step {
         self.before.iter().chain(&self.after)
     }
 
-    /// The words of its action and its queries.
+    /// The words of its action and its conditions.
     pub(crate) fn words(&self) -> Vec<Word> {
-        let queries = self.checks().flat_map(|check| check.fact.queries());
-        let asked = queries.flat_map(|query| query.command);
-        let owners = self.checks().filter_map(|check| {
-            let Fact::SeesOwner { owner, .. } = &check.fact else {
-                return None;
-            };
-            Some(Word::old_id(owner))
-        });
-        let command = self.action.command().iter().cloned();
-        command.chain(asked).chain(owners).collect()
+        let asked = self.checks().filter_map(|check| check.fact.word());
+        self.action.command().iter().cloned().chain(asked).collect()
     }
 
     /// Its own node, unless only its files matter, and then the others that it asks or names.

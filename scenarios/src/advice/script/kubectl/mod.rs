@@ -62,17 +62,9 @@ pub(crate) fn delete_pods(set: &Supervisor, pods: &[String], force: bool) -> Str
     command(set, &rest)
 }
 
-/// The words of a command that prints `condition met`. It fails while the successor of a pod does not exist yet.
-pub(crate) fn is_ready(set: &Supervisor, pod: &str) -> Vec<String> {
-    words(
-        set,
-        &[
-            "wait",
-            "--for=condition=Ready",
-            "--timeout=1s",
-            &format!("pod/{pod}"),
-        ],
-    )
+/// The arguments with which `kubectl wait` finds a pod.
+pub(crate) fn pod_arguments(set: &Supervisor, pod: &str) -> impl Iterator<Item = String> {
+    words(set, &[&format!("pod/{pod}")]).into_iter().skip(1)
 }
 
 /// The arguments with which `kubectl get` finds a set.

@@ -27,7 +27,7 @@ const SETTINGS: [&str; 4] = [
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Expected {
     node: String,
-    /// A call of a function in `functions.sh`.
+    /// A call of a condition of the runtime.
     condition: String,
     /// Whether a failover, a move or a restart in the node's shard makes it false for a while.
     is_of_role: bool,
@@ -96,11 +96,11 @@ pub(super) fn unchecked(stages: &[Stage<'_>]) -> String {
     let restarts =
         acts.any(|(_, act)| matches!(act, Act::Pod(_) | Act::ByHand(Work::RestartWith(_))));
     let question = if restarts {
-        "needs CHECKED \"${CHECKED-}\" 'yes, if you have checked that'\n"
+        "  needs CHECKED \"${CHECKED-}\" 'yes, if you have checked that'\n"
     } else {
         ""
     };
-    format!("say {}\n{question}", quoted(&sentence))
+    format!("  say {}\n{question}", quoted(&sentence))
 }
 
 fn spans(stages: &[Stage<'_>]) -> IndexMap<Expected, Vec<Span>> {

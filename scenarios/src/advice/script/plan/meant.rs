@@ -74,9 +74,6 @@ pub(super) fn lines(stages: &[Stage<'_>]) -> String {
         }
         done = last;
     }
-    if text.is_empty() {
-        text += "  :\n";
-    }
     text
 }
 

@@ -1,32 +1,25 @@
-//! `plan.sh`: the functions of the `.sh` files here, the nodes, the facts to check, and one line for each step.
+//! `plan.sh`: the steps of all changes, and the facts that the cluster must have before, between and after them.
 //!
 //! The cluster alone cannot tell how far a plan has come, because a plan may fail over and back. So the script keeps the
 //! number of its step in a file. It does not trust that file: each start checks the facts that belong to the number.
 
 pub(crate) mod facts;
-mod lines;
 mod meant;
 
 use std::fmt::Write;
 
 use redrill_reports::rehearsal::script_comment;
 
-use super::shell::{COMPARE, UnknownNode, Variable, quoted};
+use super::cluster::one_word;
+use super::lines::Lines;
+use super::runtime::{self, function};
+use super::shell::{UnknownNode, Variable, quoted};
 use crate::advice::change::Change;
 use crate::advice::change::act::{Act, Work};
 use crate::advice::change::durations::gossip_s;
-use crate::advice::change::step::{Step, Word, short_limit_s};
+use crate::advice::change::step::{Step, short_limit_s};
 use crate::drill::operations::ConfigCommand;
 use crate::layout::Layout;
-use lines::Lines;
-
-const FUNCTIONS: &str = concat!(
-    include_str!("functions.sh"),
-    "\n",
-    include_str!("watch.sh"),
-    "\n",
-    include_str!("stop.sh"),
-);
 
 /// A slow fork or disk can block a healthy node for seconds, whatever its node-timeout is.
 const LEAST_GRACE_S: u64 = 10;
@@ -46,68 +39,67 @@ fn handle(layout: &Layout, name: &str) -> String {
     one_word(layout.real_names.of(name))
 }
 
-/// Conditions are split into words, so these have only harmless characters. The script turns file patterns off, so
-/// that includes the brackets of an IPv6 address.
-fn one_word(text: &str) -> String {
-    let escaped = text.bytes().map(|byte| {
-        if byte.is_ascii_alphanumeric() || b"-_.:/[]".contains(&byte) {
-            char::from(byte).to_string()
-        } else {
-            format!("%{byte:02x}")
-        }
-    });
-    escaped.collect()
-}
-
 /// The script without its first comment. `layout` has all nodes that any stage has.
 pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, UnknownNode> {
+    let prose = |text: &str| layout.real_names.prose(text);
     let mut functions = String::new();
-    let mut lines = String::new();
+    let mut changes = Vec::new();
     let mut ways_back = String::new();
     let mut number = 0;
     for (index, stage) in (1..).zip(stages) {
-        ways_back.insert_str(
-            0,
-            &format!(
-                "  back {} {index} {}\n",
-                number + 1,
-                quoted(&layout.real_names.prose(&way_back(stage)))
-            ),
-        );
-        lines += "\n";
-        lines += &script_comment(&format!(
+        let way_back = quoted(&prose(&way_back(stage)));
+        ways_back.insert_str(0, &format!("  back {} {index} {way_back}\n", number + 1));
+        let mut lines = script_comment(&format!(
             "{index}. {}. {}",
-            layout.real_names.prose(&stage.change.title),
-            layout.real_names.prose(&stage.notes.join(" "))
+            prose(&stage.change.title),
+            prose(&stage.notes.join(" "))
         ));
-        let mut writer = Lines {
-            layout: stage.prepared,
-            shell: stage.prepared.shell(),
-            functions: &mut functions,
-        };
-        for (node, act) in stage.change.acts() {
-            number += 1;
-            lines += &writer.of_act(number, &act.steps(node))?;
-        }
-        let _ = writeln!(lines, "verify {number} {}", short_limit_s(&layout.scenario));
+        let shell = stage.prepared.shell();
+        let mut writer = Lines::new(&shell);
+        lines += &writer.of_change(stage.change, number)?;
+        functions += &writer.functions;
+        number += stage.change.acts().count();
+        let _ = writeln!(
+            lines,
+            "  verify {number} {}",
+            short_limit_s(&layout.scenario)
+        );
+        changes.push(lines);
     }
-    let steps: Vec<_> = stages
-        .iter()
-        .flat_map(|stage| stage.change.all_steps())
-        .collect();
+    let cluster = format!(
+        "steps={number} {}\n{functions}{}\n{}",
+        watch(layout),
+        cluster(layout, stages)?,
+        function("way_back", &ways_back)
+    );
+    Ok(runtime::file(
+        &changes.join("\n"),
+        &cluster,
+        runtime::OF_PLAN,
+    ))
+}
+
+/// The nodes, and what the script expects of them.
+fn cluster(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, UnknownNode> {
+    let changes = stages.iter().map(|stage| stage.change);
+    let steps: Vec<_> = changes.flat_map(Change::all_steps).collect();
     let names = used_nodes(layout, &steps);
-    let cluster = variables(layout, &names, &steps)?
-        + &facts::unchecked(stages)
-        + &nodes(layout, &names, &steps)?;
-    let watch = watch(layout);
-    let meant = meant::lines(stages);
-    let facts = facts::lines(layout, stages, &names);
-    let plan = xxhash_rust::xxh3::xxh3_64(format!("{cluster}{facts}{functions}{lines}").as_bytes());
+    let shell = layout.shell();
+    let mut variables = shell.variables(&steps)?;
+    for name in &names {
+        variables.extend(shell.address_variables(name)?);
+    }
+    if layout.operations.config_command == ConfigCommand::Renamed {
+        variables.insert(Variable::config_command());
+    }
     Ok(format!(
-        "{FUNCTIONS}\n{COMPARE}\n# ---- Your cluster ----\n\nplan={plan:016x} steps={number}\n{watch}\n{cluster}{functions}\n\
-         facts() {{\n{facts}}}\n\nmeant() {{\n{meant}}}\n\nway_back() {{\n{ways_back}}}\n\n\
-         # ---- The steps ----\n\nbegin \"$@\"\n{lines}\n\
-         finish\n"
+        "{}{}{}\n{}\n{}",
+        shell.definitions(&variables, &facts::unchecked(stages)),
+        shell.nodes(&names, &steps)?,
+        // An id can change between two stages, so a plan asks for it.
+        shell.known_ids(&[])?,
+        function("facts", &facts::lines(layout, stages, &names)),
+        function("meant", &meant::lines(stages)),
     ))
 }
 
@@ -127,73 +119,6 @@ fn used_nodes<'l>(layout: &'l Layout, steps: &[Step]) -> Vec<&'l str> {
     let named: indexmap::IndexSet<_> = steps.iter().flat_map(Step::nodes).collect();
     let is_member = |node: usize| layout.runs(node) && !layout.nodes()[node].is_spare;
     layout.names(&layout.all(|node| is_member(node) || named.contains(layout.name(node))))
-}
-
-/// All are asked for at the start, so that no plan stops in its middle for lack of one.
-fn variables(layout: &Layout, names: &[&str], steps: &[Step]) -> Result<String, UnknownNode> {
-    let shell = layout.shell();
-    let mut variables = shell.variables(steps)?;
-    for name in names {
-        variables.extend(shell.address_variables(name)?);
-    }
-    if layout.operations.config_command == ConfigCommand::Renamed {
-        variables.insert(Variable::config_command());
-    }
-    let mut text = String::new();
-    for Variable { name, meaning } in variables {
-        let meaning = layout.real_names.prose(&meaning);
-        let _ = writeln!(text, "needs {name} \"${{{name}-}}\" {}", quoted(&meaning));
-    }
-    Ok(format!("{text}config={}\n", shell.config()))
-}
-
-/// Defines `$nodes`, `cli NODE ARGUMENTS...` and `address NODE`.
-fn nodes(layout: &Layout, names: &[&str], steps: &[Step]) -> Result<String, UnknownNode> {
-    let shell = layout.shell();
-    let handles: Vec<_> = names.iter().map(|name| handle(layout, name)).collect();
-    let mut clients = String::new();
-    let mut addresses = String::new();
-    for (name, handle) in names.iter().zip(&handles) {
-        let node = shell.index(name)?;
-        let limited = if shell.pod(node).is_some() {
-            ""
-        } else {
-            "limited "
-        };
-        let _ = writeln!(
-            clients,
-            "    '{handle}') {limited}{} \"$@\" ;;",
-            shell.cli(node)
-        );
-        let address = Word::Address((*name).to_owned());
-        if steps
-            .iter()
-            .any(|step| step.action.command().contains(&address))
-        {
-            let _ = writeln!(
-                addresses,
-                "    '{handle}') echo {} ;;",
-                shell.word(&address)?
-            );
-        }
-    }
-    let mut text = format!("nodes='{}'\n", handles.join(" "));
-    text.extend(shell.find_client().map(|lines| lines + "\n"));
-    text.extend(
-        shell
-            .pod_functions()
-            .iter()
-            .map(|function| format!("{function}\n")),
-    );
-    let _ = write!(
-        text,
-        "cli() {{\n  name=$1; shift\n  set -- ${{CLI_OPTIONS-}} \"$@\"\n  case $name in\n{clients}    \
-         *) echo \"the plan has no node $name\"; return 1 ;;\n  esac\n}}\n"
-    );
-    if !addresses.is_empty() {
-        let _ = write!(text, "address() {{\n  case $1 in\n{addresses}  esac\n}}\n");
-    }
-    Ok(text)
 }
 
 /// How to undo a change, its last act first. No run has tried this, so it is in words and not in commands.

@@ -3,9 +3,7 @@
 //! A line has only what is known of the real cluster. For the rest it has a variable that must be set, so a line that is
 //! pasted as it is does nothing rather than something wrong.
 
-mod block;
 mod client;
-mod file;
 mod of_layout;
 mod outline;
 pub(crate) mod parts;
@@ -39,11 +37,6 @@ const SIGNAL_POD: &str = "signal_pod";
 const PASSWORD: &str = "PASSWORD_1";
 const CONFIG_COMMAND: &str = "CONFIG_COMMAND";
 
-/// Defines `compare`, which says whether the second of two nodes has the keys of the first. The function `copies` must
-/// print their `INFO`. The counts are not read at the same moment, so a tenth may be missing. A master that has restarted
-/// has another replication id than its replicas, even if they still report their link as up.
-pub(crate) const COMPARE: &str = include_str!("compare.sh");
-
 const NO_COMMAND: &str = "Error: this step names a node that the cluster does not have.";
 
 /// A command must never go to another node instead.
@@ -52,7 +45,7 @@ const NO_COMMAND: &str = "Error: this step names a node that the cluster does no
 pub(crate) struct UnknownNode(pub(crate) String);
 
 pub(crate) struct Shell<'a> {
-    scenario: &'a Scenario,
+    pub(super) scenario: &'a Scenario,
     operations: &'a Operations,
     /// Nodes whose address in the scenario is invented, or out of date.
     pub(crate) lack_address: BTreeSet<String>,
@@ -60,8 +53,8 @@ pub(crate) struct Shell<'a> {
     pub(crate) lack_port: BTreeSet<String>,
     /// Nodes that have another id than at the start.
     pub(crate) have_new_id: BTreeSet<String>,
-    /// For the comments and messages of a file.
-    real_names: RealNames,
+    /// For the steps and messages of a script.
+    pub(super) real_names: RealNames,
 }
 
 pub(crate) fn quoted(word: &str) -> String {
@@ -114,7 +107,7 @@ impl<'a> Shell<'a> {
 
     fn add_commands(&self, change: &Change, advice: &mut Advice) -> Result<(), UnknownNode> {
         advice.commands = self.block(change)?;
-        advice.script = Some(self.file(change)?);
+        advice.script = Some(self.repair_file(change)?);
         advice.changes = outline::outline(change);
         Ok(())
     }
@@ -354,24 +347,31 @@ impl<'a> Shell<'a> {
         Some(words.iter().map(word).collect())
     }
 
-    /// The values of `$node` in a loop over these nodes, and the start of a command for it.
-    fn in_loop(&self, nodes: &[usize]) -> Option<(Vec<String>, String)> {
-        let each = |node: &usize| match self.pod(*node) {
-            Some((set, pod)) => Some((
-                quoted(&pod),
-                format!("{} \"$node\"", self.function(POD_CLI, set)),
-            )),
-            // A URL with an IPv6 address needs a recent redis-cli.
-            None if self.host(*node).contains([':', '\'']) => None,
-            None => Some((
-                self.address(*node),
-                format!("{} -u \"redis://$node\"", self.program()),
-            )),
+    /// A `poll` of a drill.
+    pub(crate) fn poll(
+        &self,
+        node: usize,
+        command: &str,
+        until: &str,
+        limit_s: u64,
+    ) -> Vec<String> {
+        let (Some(command), Some(text)) = (self.words(command, false), self.words(until, true))
+        else {
+            return comment(NO_COMMAND);
         };
-        let (items, mut starts): (Vec<_>, Vec<_>) =
-            nodes.iter().map(each).collect::<Option<_>>()?;
-        starts.dedup();
-        Some((items, starts.pop().filter(|_| starts.is_empty())?))
+        vec![
+            format!("left={limit_s}"),
+            format!(
+                "until {} {} | grep -qFe {}; do",
+                self.cli(node),
+                command.join(" "),
+                text.concat()
+            ),
+            "  [ $((left -= 1)) -gt 0 ] || { echo 'This takes too long: abort.'; break; }"
+                .to_owned(),
+            "  sleep 1".to_owned(),
+            "done".to_owned(),
+        ]
     }
 
     /// A command of a drill, for a node. A password at its end goes through a pipe, so that no list of processes has it.

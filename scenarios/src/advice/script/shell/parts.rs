@@ -1,4 +1,4 @@
-//! What a block and the script both need for a step: its words, its variables, and the work that `redis-cli` cannot do.
+//! What the lines of a step need: its words, its variables, and the work that `redis-cli` cannot do.
 
 use indexmap::IndexSet;
 

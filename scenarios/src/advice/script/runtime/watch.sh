@@ -150,9 +150,6 @@ explain_keys() {
     'them before that.'
 }
 
-# pause SECONDS
-pause() { ! within "$1" false; }
-
 # watching PROGRAM ARGUMENTS: for a program that waits.
 watching() {
   "$timeout" "$seconds" "$@" </dev/null &

@@ -1,0 +1,194 @@
+# ---- Conditions on $node. They only read, and return 0 for true, 1 for false
+# and 2 for unanswered. $reply then says what was found. ----
+
+on() { node=$1; shift; "$@"; }
+# expect ANSWER TRUE: each answer has the first pattern.
+expect() { found "$1" || return 2; found "$2"; }
+# False, and a wait must not change that: a copy that is overwritten meanwhile
+# would pass the next count.
+refute() { reply=$* final=yes; return 1; }
+
+# A node that loads calls itself a master, and has only some of its keys.
+info() {
+  ask INFO
+  found '^role:' || return 2
+  ! found '^(async_)?loading:1' || { reply=LOADING; return 2; }
+}
+# It has no links yet either, so it would call all nodes disconnected.
+table() { info && ask CLUSTER NODES && found myself || return 2; }
+
+answers() { ask PING; expect '^(PONG|LOADING|MASTERDOWN)' '^PONG'; }
+runs() { answers || [ $? = 1 ] || return 2; }
+has_id() {
+  ask CLUSTER MYID
+  only '^[0-9a-f]{40}$'
+  found '^[0-9a-f]{40}$' || return 2
+  [ "$reply" = "$1" ] || refute "another node, with the id $reply"
+}
+has() { info || return; only "^${1%%:*}:"; only '^role:'; found "^$1\$"; }
+is_master() { has role:master; }
+in_sync() { has master_link_status:up; }
+aof_is_written() {
+  has aof_rewrite_scheduled:0 && has aof_rewrite_in_progress:0 &&
+    has aof_last_bgrewrite_status:ok
+}
+sees() {
+  ask CLUSTER INFO
+  only "^${1%%:*}:"
+  expect "^${1%%:*}:" "^$1\$"
+}
+# Sets $value. It does not stay in $reply, because it can be a password.
+value() {
+  ask CONFIG GET "$1"
+  found "^$1\$" || return 2
+  value=$(printf '%s\n' "$reply" | sed -n "/^$1\$/{n;p;}") reply=''
+}
+setting() {
+  value "$1" || return
+  reply="$1 $value"
+  shift
+  [ "$value" = "$*" ]
+}
+pod_is_ready() {
+  reply=$(kubectl wait --for=condition=Ready --timeout=1s "$@" 2>&1)
+  expect 'condition met|timed out waiting|NotFound' 'condition met'
+}
+
+follows() {
+  id_of "$1" && table || return
+  only myself
+  found "myself,slave[^ ]* $id"
+}
+knows() {
+  id_of "$1" && table || return
+  found "^$id" || { reply='no such node'; return 1; }
+}
+forgot() {
+  reply=$1
+  found '^[0-9a-f]{40}$' || refute "$1 is no node id" || return
+  table || return
+  only "^$1"
+  ! found "^$1"
+}
+no_open_slots() { table || return; only myself; found 'myself[^[]*$'; }
+# Sets $reply to the lines of the nodes that own a slot.
+owners_of() {
+  table || return
+  reply=$(printf '%s\n' "$reply" | awk -v slot="$1" '{
+    for (i = 9; i <= NF; i++) if ($i ~ /^[0-9]/) {
+      last = split($i, range, "-")
+      if (range[1] + 0 <= slot + 0 && slot + 0 <= range[last] + 0) print
+    } }')
+  reply=${reply:-no owner}
+}
+owner_is_gone() {
+  owners_of "$1" || return
+  found '^no owner|myself|,fail|disconnected'
+}
+sees_owner() { owners_of "$1" || return; found "^$2 "; }
+
+# has_position REPLICATION_ID OFFSET
+has_position() {
+  info || return
+  stream=$(field master_replid) offset=$(field master_repl_offset)
+  [ "$stream" = "$1" ] && [ "$offset" -ge "$2" ] && return
+  refute "another copy than redrill saw: offset $offset of $stream"
+}
+read_copy() {
+  info || return
+  stream=$(field master_replid)
+  keys=$(field 'db[0-9]*' |
+    awk -F '[=,]' '{ sum += $2 } END { printf "%.0f\n", sum }')
+}
+# The counts are not read at the same moment, so a tenth may be missing.
+are_enough() {
+  reply="only $keys keys there, but $own_keys here"
+  [ $((keys * 10)) -ge $((own_keys * 9)) ]
+}
+compare_with() {
+  read_copy || return
+  own_keys=$keys own_stream=$stream
+  on "$1" read_copy && are_enough
+}
+# A master that has restarted has another replication id than its replicas,
+# even if they still report their link as up.
+copied_by() {
+  compare_with "$1" || return
+  reply='enough keys, but the two are not in sync'
+  [ "$own_keys" = 0 ] || [ "$own_stream" = "$stream" ]
+}
+keys_are_on() {
+  compare_with "$1" && return
+  [ $? = 1 ] || return 2
+  [ "${ACCEPT_LOSS-}" = yes ] || refute "$reply. A sync deletes them." \
+    'If they may be lost, set ACCEPT_LOSS=yes.'
+}
+
+# tally QUESTIONS: sets $keys to the sum of the counts, and $first to the first
+# one. Each count takes a round trip, so this gets more time.
+tally() {
+  asked=$(printf '%s\n' "$1" | grep -Ec 'COUNTKEYS|DBSIZE')
+  seconds=$((call_seconds * 15))
+  reply=$(printf '%s\n' "$1" | cli "$node" 2>/dev/null | tr -d '\r' |
+    awk -v asked="$asked" '
+      /^[0-9]+$/ { if (got++ == 0) first = $1; sum += $1; next }
+      /^(OK|QUEUED)$/ { next }
+      error == "" { error = $0 }
+      END {
+        if (error == "" && got == asked) printf "%.0f %.0f\n", sum, first
+        else print error
+      }')
+  seconds=$call_seconds
+  found '^[0-9]+ [0-9]+$' || return 2
+  keys=${reply% *} first=${reply#* }
+  info
+}
+questions() {
+  for range; do seq "${range%-*}" "${range#*-}"; done |
+    sed 's/^/CLUSTER COUNTKEYSINSLOT /'
+}
+# count_keys SLOTS. Valkey 9 counts only in the selected database.
+count_keys() {
+  info || return
+  others=$(printf '%s\n' "$reply" | sed -n 's/^db\([1-9][0-9]*\):.*/\1/p')
+  tally "$(questions "$@"
+    for other in $others; do echo "SELECT $other"; questions "$@"; done)"
+}
+# Redis 8.8 counts no key in a slot that the node does not own, but DBSIZE has
+# them. Clients cannot write within the transaction.
+count_hidden_keys() {
+  tally "$(echo MULTI; echo DBSIZE; questions 0-16383; echo EXEC)" || return
+  keys=$((first - (keys - first)))
+}
+is_filled() { [ "$keys" -gt 0 ] || [ "${ACCEPT_EMPTY-}" = yes ]; }
+lacks_keys() {
+  refute "$node has no key in slots $*. If a node that is down or" \
+    'forgotten has them, bring that back. If these slots are empty, set' \
+    'ACCEPT_EMPTY=yes.'
+}
+has_keys() { count_keys "$@" || return; is_filled || lacks_keys "$@"; }
+may_have_keys() {
+  count_keys "$@" && { is_filled || count_hidden_keys; } || return
+  is_filled || lacks_keys "$@"
+}
+# has_keys_for REPLICA SLOTS
+has_keys_for() {
+  replica=$1; shift
+  count_keys "$@" || return
+  is_filled || refute "$node has no key. The files of $replica may have" \
+    'the last copy, and its start would overwrite them. Copy them first.' \
+    'Then, or if the shard is empty, set ACCEPT_EMPTY=yes.'
+}
+has_no_keys() {
+  count_keys "$@" && { [ "$keys" -gt 0 ] || count_hidden_keys; } || return
+  [ "$keys" = 0 ] || refute "$node has $keys keys that may be in these" \
+    'slots. The next command could delete them.'
+}
+# has_no_more_keys_than NODE SLOTS
+has_no_more_keys_than() {
+  holder=$1; shift
+  count_keys "$@" || return
+  own_keys=$keys
+  on "$holder" count_keys "$@" || return
+  are_enough || refute "$reply. The next command could delete keys."
+}

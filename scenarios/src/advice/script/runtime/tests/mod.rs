@@ -1,0 +1,5 @@
+//! The runtime in real shells, against real servers on loopback.
+
+mod conditions;
+mod scripts;
+mod servers;

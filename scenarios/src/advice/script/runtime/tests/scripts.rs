@@ -1,0 +1,208 @@
+//! Repair files and blocks, from their start to their exit code.
+
+use std::process::{Command, Stdio};
+
+use super::servers::{Servers, is_installed};
+use crate::advice::change::step::{Action, Fact, Step, words};
+use crate::advice::change::{Act, Change, Work};
+
+struct Ended {
+    code: Option<i32>,
+    /// In one line.
+    printed: String,
+}
+
+impl Ended {
+    #[track_caller]
+    fn assert(&self, code: i32, says: &[&str], never: &[&str]) {
+        let has = |words: &&str| self.printed.contains(words);
+        let is_right = self.code == Some(code) && says.iter().all(has) && !never.iter().any(has);
+        assert!(is_right, "{:?}: {}", self.code, self.printed);
+    }
+}
+
+/// `master` runs, and `other` has got this signal.
+fn two_nodes(signal: &str) -> Option<Servers> {
+    let mut servers = Servers::new()?;
+    servers.start("master", "");
+    servers.start("other", "");
+    servers.signal("other", signal);
+    Some(servers)
+}
+
+fn change(acts: impl IntoIterator<Item = (&'static str, Act)>) -> Change {
+    let mut change = Change::new("Repair it");
+    for (node, act) in acts {
+        change.on(node, [act]);
+    }
+    change
+}
+
+fn save() -> (&'static str, Act) {
+    let sentence = "Copy the files of other away.".to_owned();
+    ("other", Act::ByHand(Work::Save { sentence }))
+}
+
+/// A server refuses this command the second time.
+fn take_slot(slot: u16) -> (&'static str, Act) {
+    ("master", Act::run(&format!("CLUSTER ADDSLOTS {slot}")))
+}
+
+fn try_to(command: &str) -> (&'static str, Act) {
+    let step = Step::new("master", Action::Try(words(command)));
+    ("master", Act::Repair(step))
+}
+
+fn has_no_aof() -> (&'static str, Act) {
+    let (name, value) = ("appendonly", "no".to_owned());
+    ("master", Act::Wait(Fact::Setting { name, value }))
+}
+
+impl Servers {
+    fn write_repair(&self, acts: impl IntoIterator<Item = (&'static str, Act)>) {
+        let script = self.with_shell(&["master"], |shell| shell.repair_file(&change(acts)));
+        std::fs::write(self.folder("out").join("repair.sh"), script.unwrap()).unwrap();
+    }
+
+    fn run(&self, line: &str) -> Ended {
+        let output = Command::new("sh")
+            .args(["-c", &format!("exec 2>&1; {line}")])
+            .current_dir(self.folder("out"))
+            .stdin(Stdio::null())
+            .output()
+            .unwrap();
+        let printed = String::from_utf8_lossy(&output.stdout);
+        Ended {
+            code: output.status.code(),
+            printed: printed.split_whitespace().collect::<Vec<_>>().join(" "),
+        }
+    }
+}
+
+#[test]
+fn a_repair_resumes_after_a_confirmation_and_repeats_the_check_before_it() {
+    let Some(servers) = two_nodes("KILL") else {
+        return;
+    };
+    servers.write_repair([take_slot(1), has_no_aof(), save(), take_slot(2)]);
+    let asks = ["Copy the files of other away", "sh repair.sh --done 3"];
+    servers.run("sh repair.sh").assert(3, &asks, &["Step 4"]);
+    servers.run("sh repair.sh").assert(3, &asks, &["Step 1"]);
+    servers.ask("master", "CONFIG SET appendonly yes");
+    let changed = servers.run("PATIENCE=2 sh repair.sh --done 3");
+    changed.assert(1, &["found: appendonly yes", "2 of 4"], &["Step 4"]);
+    servers.ask("master", "CONFIG SET appendonly no");
+    let rest = servers.run("sh repair.sh --done 3");
+    rest.assert(0, &["Step 4", "All steps are done"], &["Step 1"]);
+    // The same outage can come again.
+    let again = servers.run("sh repair.sh");
+    again.assert(1, &["Step 1 failed", "already busy"], &["All steps"]);
+}
+
+#[test]
+fn a_rewritten_repair_takes_neither_the_progress_nor_the_confirmation_of_the_old_one() {
+    let Some(servers) = two_nodes("KILL") else {
+        return;
+    };
+    servers.write_repair([has_no_aof(), save(), take_slot(1)]);
+    servers.run("sh repair.sh").assert(3, &["--done 2"], &[]);
+    // The first one has the same text, and the second one an old time.
+    for (slot, year) in [(1, 2100), (2, 2000)] {
+        servers.write_repair([has_no_aof(), save(), take_slot(slot)]);
+        let line = format!("touch -t {year}01010000 repair.sh; sh repair.sh --done 2");
+        servers.run(&line).assert(3, &["no effect"], &["Step 3"]);
+    }
+}
+
+#[test]
+fn a_hanging_node_stops_only_the_repair_that_needs_it() {
+    let Some(servers) = two_nodes("STOP") else {
+        return;
+    };
+    servers.write_repair([take_slot(1), ("other", Act::run("CLUSTER BUMPEPOCH"))]);
+    let stopped = servers.run("PATIENCE=2 sh repair.sh");
+    let says = ["STOPPED", "other does not answer: no reply in 2 s"];
+    stopped.assert(1, &says, &["Step 1"]);
+    servers.write_repair([take_slot(1)]);
+    servers.run("sh repair.sh").assert(0, &[], &["other"]);
+}
+
+#[test]
+fn a_node_that_hangs_at_its_command_stops_the_repair_and_a_second_start_goes_on() {
+    let Some(servers) = two_nodes("KILL") else {
+        return;
+    };
+    let hang = ("master", Act::run("CLIENT PAUSE 3500"));
+    let harmless = ("master", Act::run("CONFIG RESETSTAT"));
+    servers.write_repair([hang, harmless]);
+    let stopped = servers.run("PATIENCE=2 sh repair.sh");
+    stopped.assert(1, &["Step 2 failed on master. No reply", "1 of 2"], &[]);
+    let rest = servers.run("sh repair.sh");
+    rest.assert(0, &["Step 2"], &["Step 1"]);
+}
+
+#[test]
+fn check_says_what_it_has_checked_and_what_not() {
+    let Some(servers) = two_nodes("KILL") else {
+        return;
+    };
+    let start = ("other", Act::ByHand(Work::Start));
+    servers.write_repair([save(), start, ("other", Act::until_master())]);
+    let says = [
+        "step 1 will ask you to confirm: Copy the files",
+        "Not checked yet: conditions of step 3.",
+        "Nothing could be checked",
+    ];
+    servers
+        .run("sh repair.sh --check")
+        .assert(0, &says, &["true"]);
+    servers.write_repair([has_no_aof(), take_slot(1)]);
+    let says = ["true: master: has_id", "true: step 1", "true now: 2"];
+    servers.run("sh repair.sh --check").assert(0, &says, &[]);
+    assert!(servers.ask("master", "CLUSTER INFO").contains("assigned:0"));
+    servers.ask("master", "CLUSTER RESET HARD");
+    for line in ["sh repair.sh --check", "sh repair.sh"] {
+        let says = ["STOPPED", "another node, with the id"];
+        servers.run(line).assert(1, &says, &["Step 1"]);
+    }
+}
+
+#[test]
+fn a_refusal_is_called_harmless_or_stops() {
+    let Some(servers) = two_nodes("KILL") else {
+        return;
+    };
+    servers.write_repair([take_slot(1), try_to("CLUSTER ADDSLOTS 1")]);
+    let says = ["harmless here: Slot 1 is already busy", "All steps"];
+    servers.run("sh repair.sh").assert(0, &says, &["ERR"]);
+    servers.ask("master", "ACL SETUSER default -cluster|addslots");
+    for command in ["CLUSTER ADDSLOTS 2", "CLUSTER ADDSLOTZ 2"] {
+        servers.write_repair([try_to(command)]);
+        let stopped = servers.run("sh repair.sh");
+        stopped.assert(1, &["Step 1 failed"], &["harmless", "All steps"]);
+    }
+}
+
+#[test]
+fn a_pasted_block_ends_at_a_refusal_and_leaves_the_shell_open() {
+    let Some(servers) = two_nodes("KILL") else {
+        return;
+    };
+    let shells = ["sh", "bash", "zsh"].into_iter();
+    for (slot, shell) in (0..).zip(shells.filter(|shell| is_installed(shell))) {
+        let acts = [
+            has_no_aof(),
+            take_slot(slot),
+            take_slot(slot),
+            take_slot(99),
+        ];
+        let block = servers.with_shell(&[], |shell| shell.block(&change(acts)));
+        let block = block.unwrap().join("\n");
+        assert!(!block.contains("count_keys") && !block.contains("\n#"));
+        let pasted = format!("{block}\necho \"ended with $?.\"\n");
+        std::fs::write(servers.folder("out").join("pasted"), pasted).unwrap();
+        let says = ["STOPPED. Step 3 failed: ERR Slot", "ended with 1."];
+        let ended = servers.run(&format!("{shell} <pasted"));
+        ended.assert(0, &says, &["Step 4", "not found"]);
+    }
+}
