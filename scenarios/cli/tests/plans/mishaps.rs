@@ -142,7 +142,7 @@ impl Mishap {
                 first.assert(1, "To go on");
                 operator.sleep(10);
                 operator.restart(node);
-                operator.start("", "").assert(1, node);
+                operator.start("", "").assert(1, &operator.shown_name(node));
                 // It cannot reach the promise if a replica has taken over.
                 return operator.start("PATIENCE=60", "--accept");
             }
@@ -152,7 +152,7 @@ impl Mishap {
                 first.assert(1, "The plan did not cause this");
                 operator.sleep(10);
                 let second = operator.start("", "");
-                second.assert(1, &format!("{node} has restarted"));
+                second.assert(1, &format!("{} has restarted", operator.shown_name(node)));
                 return second;
             }
             Self::Interruption { signal, after } => {

@@ -102,6 +102,15 @@ impl Operator {
         }
     }
 
+    /// What the script calls a node. That is its address if the cluster looks like an imported one.
+    pub(super) fn shown_name(&self, node: &str) -> String {
+        if self.script.contains(&format!("'{node}')")) {
+            node.to_owned()
+        } else {
+            format!("127.0.0.1:{}", self.nodes[node].1)
+        }
+    }
+
     pub(super) fn roles(&self) -> Vec<Value> {
         serde_json::from_str(&self.served.get("/nodes")).unwrap()
     }
