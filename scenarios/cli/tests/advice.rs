@@ -187,8 +187,7 @@ fn a_loss_is_a_whole_shard_without_files_and_an_hour_with_snapshots() {
         assert!(rehearsal.diagnostics[0].paragraph().contains(&words));
         let commands = rehearsal.changes()[0].commands.join("\n");
         let order = [
-            "CONFIG SET appendonly yes",
-            "aof_rewrite_in_progress:0",
+            "aof_is_written\" \\\n    send CONFIG SET appendonly yes",
             "CONFIG REWRITE",
         ]
         .map(|it| commands.find(it).unwrap());

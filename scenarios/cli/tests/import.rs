@@ -729,7 +729,7 @@ fn commands_ask_for_the_port_of_a_node_without_address_if_the_ports_differ() {
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let text = text.replacen(":6379@16379", ":7000@17000", 1);
     let commands = import(&text, &[]).err;
-    let is_asked = commands.contains("export PORT_OF_m2 with the port of e9d71f5e.");
+    let is_asked = commands.contains("needs PORT_OF_m2 \"${PORT_OF_m2-}\" 'the port of e9d71f5e'");
     assert!(
         is_asked && commands.contains("-p \"${PORT_OF_m2:?}\""),
         "{commands}"

@@ -4,7 +4,8 @@
 //! so that a reader who has reviewed it once need only read the steps. A block gets only what it calls, because people
 //! see all of it.
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
+#[cfg(unix)]
 mod tests;
 
 use std::collections::BTreeSet;

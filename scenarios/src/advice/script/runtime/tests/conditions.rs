@@ -232,6 +232,15 @@ impl Servers {
         assert!(wrong.is_empty(), "in {shell}:\n{wrong}");
     }
 
+    /// Unlike Redis 7.0, later servers tell their id and `CLUSTER INFO` while they load.
+    fn is_answered_while_loading(&self, question: &Question) -> bool {
+        let words: Vec<_> = question.condition.split(' ').collect();
+        matches!(
+            (question.node, &words[..]),
+            ("loading", ["sees" | "has_id", _]) | (_, ["knows" | "follows", "loading"])
+        ) && !self.ask("loading", "CLUSTER MYID").starts_with("LOADING")
+    }
+
     fn stream(&self) -> String {
         let info = self.ask("master", "INFO replication");
         info.split_once("master_replid:").unwrap().1[..40].to_owned()
@@ -262,6 +271,7 @@ fn a_broken_node_leaves_each_fact_unanswered(servers: &Servers) {
         questions
             .extend(about(node).map(|fact| servers.question("replica", &fact, Truth::Unanswered)));
     }
+    questions.retain(|question| !servers.is_answered_while_loading(question));
     servers.assert_all("sh", called_by, &questions);
 }
 
@@ -324,6 +334,7 @@ fn the_conditions_of_a_plan_need_an_answer_too(servers: &Servers) {
         add(node, "can_log_in_as master", Truth::Unanswered);
         add(node, "may CLUSTER FAILOVER", Truth::Unanswered);
     }
+    questions.retain(|question| !servers.is_answered_while_loading(question));
     // A search for the user of the replicas would ask the broken nodes.
     let runtime = |_: &str| format!("{OF_PLAN}nodes=master\n");
     servers.assert_all("sh", runtime, &questions);

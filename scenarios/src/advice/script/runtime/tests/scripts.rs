@@ -2,6 +2,8 @@
 
 use std::process::{Command, Stdio};
 
+use redrill_node::SlotRange;
+
 use super::servers::{Servers, is_installed};
 use crate::advice::change::step::{Action, Fact, Step, words};
 use crate::advice::change::{Act, Change, Work};
@@ -132,13 +134,26 @@ fn a_node_that_hangs_at_its_command_stops_the_repair_and_a_second_start_goes_on(
     let Some(servers) = two_nodes("KILL") else {
         return;
     };
-    let hang = ("master", Act::run("CLIENT PAUSE 3500"));
-    let harmless = ("master", Act::run("CONFIG RESETSTAT"));
-    servers.write_repair([hang, harmless]);
+    let hang = ("master", Act::run("CLIENT PAUSE 600000 WRITE"));
+    servers.write_repair([hang, ("master", Act::run("FLUSHALL"))]);
     let stopped = servers.run("PATIENCE=2 sh repair.sh");
     stopped.assert(1, &["Step 2 failed on master. No reply", "1 of 2"], &[]);
+    servers.ask("master", "CLIENT UNPAUSE");
     let rest = servers.run("sh repair.sh");
     rest.assert(0, &["Step 2"], &["Step 1"]);
+}
+
+#[test]
+fn a_count_that_is_false_stops_a_repair_without_a_wait() {
+    let Some(servers) = two_nodes("KILL") else {
+        return;
+    };
+    let has_keys = Fact::HasKeys(vec![SlotRange { first: 1, last: 1 }]);
+    servers.write_repair([("master", Act::Wait(has_keys)), take_slot(1)]);
+    let stopped = servers.run("sh repair.sh");
+    stopped.assert(1, &["has no key in slots 1"], &["within", "Step 2"]);
+    let accepted = servers.run("ACCEPT_EMPTY=yes sh repair.sh");
+    accepted.assert(0, &["Step 2"], &[]);
 }
 
 #[test]
