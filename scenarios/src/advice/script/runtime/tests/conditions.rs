@@ -53,9 +53,15 @@ fn cluster() -> Option<Servers> {
         servers.start(name, "");
     }
     let id = servers.ask("master", "CLUSTER MYID");
-    let open_slot = format!("CLUSTER ADDSLOTSRANGE 0 9999\nCLUSTER SETSLOT 12000 IMPORTING {id}");
-    servers.ask("master", &open_slot);
+    servers.ask("master", "CLUSTER ADDSLOTSRANGE 0 9999");
     let meet = format!("CLUSTER MEET 127.0.0.1 {}", servers.port("master"));
+    servers.ask("closed", &meet);
+    let target = servers.ask("closed", "CLUSTER MYID");
+    servers.wait(
+        "master",
+        &format!("CLUSTER SETSLOT 1 MIGRATING {target}"),
+        "OK",
+    );
     for name in ["replica", "stale"] {
         servers.ask(name, &meet);
         servers.wait(name, &format!("CLUSTER REPLICATE {id}"), "OK");
