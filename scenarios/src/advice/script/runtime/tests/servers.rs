@@ -2,11 +2,11 @@
 //!
 //! `RUNTIME_SERVER` names another program than `redis-server`, of version 7 or later.
 
+use std::fs::File;
 use std::io::Write;
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use indexmap::IndexMap;
@@ -15,7 +15,7 @@ use crate::advice::script::shell::Shell;
 use crate::drill::operations::Operations;
 
 /// The system gives the ports of clients only higher numbers, also for the cluster bus.
-static NEXT_PORT: AtomicU16 = AtomicU16::new(11200);
+const PORTS: std::ops::Range<u16> = 11200..12000;
 
 /// The slot of all keys here.
 pub(super) const SLOT: u16 = 3300;
@@ -28,6 +28,7 @@ pub(super) struct Servers {
 struct Server {
     process: Child,
     port: u16,
+    _reservation: File,
 }
 
 impl Drop for Server {
@@ -45,11 +46,14 @@ fn server_program() -> String {
     std::env::var("RUNTIME_SERVER").unwrap_or_else(|_| "redis-server".to_owned())
 }
 
-fn free_port() -> u16 {
+/// Tests run in several processes, and a server binds its port only some time after its start. So a file lock reserves it.
+fn free_port() -> (u16, File) {
     let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
-    let mut ports = std::iter::repeat_with(|| NEXT_PORT.fetch_add(1, Ordering::Relaxed));
-    let found = ports.find(|port| is_free(*port) && is_free(port + 10_000));
-    found.unwrap()
+    let reserved = PORTS.into_iter().find_map(|port| {
+        let file = File::create(std::env::temp_dir().join(format!("redrill-port-{port}"))).ok()?;
+        (file.try_lock().is_ok() && is_free(port) && is_free(port + 10_000)).then_some((port, file))
+    });
+    reserved.unwrap()
 }
 
 impl Servers {
@@ -74,7 +78,7 @@ impl Servers {
     }
 
     pub(super) fn start(&mut self, name: &'static str, options: &str) {
-        let port = free_port();
+        let (port, _reservation) = free_port();
         let options = format!(
             "--port {port} --bind 127.0.0.1 --cluster-enabled yes --repl-diskless-sync-delay 0 \
              --rdbcompression no {options}"
@@ -86,7 +90,14 @@ impl Servers {
             .spawn();
         let process = process.unwrap();
         let own = format!("process_id:{}\r", process.id());
-        self.all.insert(name, Server { process, port });
+        self.all.insert(
+            name,
+            Server {
+                process,
+                port,
+                _reservation,
+            },
+        );
         self.wait(name, "INFO server", &own);
     }
 
