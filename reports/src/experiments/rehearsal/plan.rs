@@ -8,13 +8,13 @@ use crate::results::advice::Advice;
 use crate::results::expectations::ExpectationOutcome;
 use crate::text::{counted, rough_time, wrapped};
 
-pub(crate) const HOW_TO_APPLY: &str = "plan.sh has one line for each step. Read it, and run it with --check first, which only \
+pub(crate) const HOW_TO_APPLY: &str = "plan.sh begins with its steps. Read it, and run it with --check first, which only \
                                        reads. With a password, set REDISCLI_AUTH.";
 
 const USAGE: &str = "\
 #
 #   sh plan.sh --check    checks access, ids, roles and settings; only reads
-#   sh plan.sh            checks the same, and runs the steps at the end
+#   sh plan.sh            checks the same, and runs the steps
 #   sh plan.sh --done N   goes on after you have done step N by hand
 #   sh plan.sh --accept   goes on after an event that the plan did not cause
 #
