@@ -94,7 +94,7 @@ pub use steer::{Failover, NodeView, PeerView, Reply, ScriptError, StartedStep, S
 #[doc(hidden)]
 pub mod internal {
     pub use crate::advice::rehearsal;
-    pub use crate::advice::repair::examined::{Diagnosed, Examined};
+    pub use crate::advice::repair::examined::{Diagnosed, Examined, Scripts};
     pub use crate::advice::repair::of_real_cluster::Repair;
     pub use crate::builder::live::Leader;
     pub use crate::builder::seeds::Depth;

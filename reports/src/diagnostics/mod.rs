@@ -5,6 +5,7 @@
 //! decides whether people see it. The renderer never leaves out `cautions`.
 
 pub mod codes;
+mod copies;
 pub mod naming;
 mod real_names;
 mod terminal;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::text::counted;
 pub use codes::Code;
+pub use copies::CopyRow;
 pub use real_names::RealNames;
 pub use terminal::{Block, Screen, Section, View, WrittenFile};
 
@@ -47,6 +49,9 @@ pub struct Diagnostic {
     /// The strongest first, because the terminal shows only a few.
     pub evidence: Vec<String>,
     pub consequence: Option<String>,
+    /// Those of each shard that is down, with that of its master first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<CopyRow>,
     /// Warnings about data, and what not to do.
     pub cautions: Vec<String>,
     pub next_steps: Vec<NextStep>,
@@ -122,6 +127,7 @@ impl Diagnostic {
             nodes: Vec::new(),
             evidence: Vec::new(),
             consequence: None,
+            copies: Vec::new(),
             cautions: Vec::new(),
             next_steps: Vec::new(),
             details: Vec::new(),

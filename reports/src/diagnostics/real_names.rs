@@ -113,6 +113,9 @@ impl RealNames {
             self.rename(found.consequence.iter_mut().chain([&mut found.title]));
             self.rename(found.nodes.iter_mut().chain(&mut found.evidence));
             self.rename(found.cautions.iter_mut().chain(&mut found.details));
+            for copy in &mut found.copies {
+                self.rename([&mut copy.shard, &mut copy.node]);
+            }
             for step in &mut found.next_steps {
                 self.rename_step(step);
             }

@@ -1,6 +1,6 @@
 //! An answer in the terminal: the verdict, the problems, the tables of the command, the open questions, and the files.
 
-use super::{Answer, Diagnostic, NextStep, Severity};
+use super::{Answer, CopyRow, Diagnostic, NextStep, Severity};
 use crate::text::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, paint, wrapped};
 
@@ -8,6 +8,7 @@ use crate::text::{TERMINAL_WIDTH, paint, wrapped};
 const MOST_EVIDENCE: usize = 4;
 const MOST_CHANGES: usize = 4;
 const MOST_QUESTIONS: usize = 3;
+const MOST_SHARDS: usize = 3;
 
 /// Later diagnostics are shown without their evidence.
 const MOST_WITH_EVIDENCE: usize = 3;
@@ -238,10 +239,27 @@ impl Writer {
         if let Some(consequence) = &diagnostic.consequence {
             self.hanging("  ", consequence);
         }
+        self.copies(&diagnostic.copies);
         self.details("  ", &diagnostic.details);
         self.cautions("  ", &diagnostic.cautions);
         for step in &diagnostic.next_steps {
             self.next(step);
+        }
+    }
+
+    fn copies(&mut self, rows: &[CopyRow]) {
+        if rows.is_empty() {
+            return;
+        }
+        let shards: Vec<_> = rows.chunk_by(|one, next| one.shard == next.shard).collect();
+        let (shown, more) = self.select(&shards, MOST_SHARDS);
+        let mut table = Table::new(&CopyRow::COLUMNS);
+        for row in shown.iter().copied().flatten() {
+            table.row(row.cells());
+        }
+        self.text += &table.render_within(TERMINAL_WIDTH, "    ", 1);
+        if more > 0 {
+            self.hanging("    ", &format!("and {more} more shards"));
         }
     }
 

@@ -179,7 +179,10 @@ fn run(arguments: &RehearseArguments) -> Result<(Finished, Option<Import>), Exit
         .collect();
     let found = std::mem::take(&mut finished.rehearsal.diagnostics);
     finished.rehearsal.diagnostics = match &import {
-        Some(import) => import.examined.diagnosis.with_rehearsed(found),
+        Some(Import { examined, .. }) => {
+            let outage = examined.outage(&scripts::write_repairs(examined, &arguments.out));
+            examined.diagnosis.with_rehearsed(found, outage)
+        }
         None => join(found),
     };
     Ok((finished, import))

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::internal::Examined;
+use redrill::internal::{Examined, Scripts};
 
 use crate::{files, output};
 
@@ -27,18 +27,30 @@ pub(crate) fn write_numbered(
     Ok(written)
 }
 
-/// Returns the file of each repair. The diagnosis is worth more than an error, so a folder that cannot be written is
-/// replaced by a temporary one.
-pub(crate) fn write_repairs(examined: &Examined, folder: &Path) -> Vec<PathBuf> {
-    let repairs = examined.repairs.iter();
-    let scripts: Vec<_> = repairs
-        .map_while(|repair| repair.advice.script.clone())
-        .collect();
-    let written = write_numbered(folder, "repair", &scripts).or_else(|error| {
+const LOOK_SCRIPT: &str = "look.sh";
+
+/// The diagnosis is worth more than an error, so a folder that cannot be written is replaced by a temporary one.
+pub(crate) fn write_repairs(examined: &Examined, folder: &Path) -> Scripts {
+    let written = write_into(examined, folder).or_else(|error| {
         let other = tempfile::TempDir::with_prefix("redrill-").map_err(|_| error)?;
-        write_numbered(&other.keep(), "repair", &scripts)
+        write_into(examined, &other.keep())
     });
     written
         .inspect_err(|error| output::error(error))
         .unwrap_or_default()
+}
+
+fn write_into(examined: &Examined, folder: &Path) -> Result<Scripts, String> {
+    let repairs = examined.repairs.iter();
+    let scripts: Vec<_> = repairs
+        .map_while(|repair| repair.advice.script.clone())
+        .collect();
+    let look = examined.inquiry.script().map(|script| {
+        let path = folder.join(LOOK_SCRIPT);
+        files::write_script(&path, script).map(|()| path)
+    });
+    Ok(Scripts {
+        look: look.transpose()?,
+        repairs: write_numbered(folder, "repair", &scripts)?,
+    })
 }

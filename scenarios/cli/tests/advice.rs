@@ -223,36 +223,25 @@ fn a_dead_replica_comes_first_and_is_started_unless_it_is_gone() {
 }
 
 #[test]
-fn a_master_without_all_its_data_is_not_started_before_its_replica_has_taken_over() {
-    let down = |config: &str| {
-        let text = cluster(
-            config,
-            &APART,
-            &[
-                "replica-of = 'm1'; state = 'stuck'",
-                ONE_EACH[1],
-                ONE_EACH[2],
-            ],
-        );
-        Place::with(&text.replace("slots = '0-5460'", "slots = '0-5460'\nstate = 'down'"))
-            .rehearse("")
-    };
-    let without_files = down("save = ''\n");
-    assert!(without_files.wrong_now[0].starts_with("The cluster is down now"));
-    assert_eq!(titles(&without_files)[..2], ["Promote r1", "Start m1"]);
-    let with_snapshots = down("save = '3600 1'\n");
-    assert_eq!(titles(&with_snapshots)[..2], ["Promote r1", "Start m1"]);
-    assert!(with_snapshots.changes()[0].notes[0].contains("Do not start m1 before this"));
+fn a_drill_whose_master_stays_down_gets_no_plan_because_it_does_not_show_the_copies() {
+    let replicas = [
+        "replica-of = 'm1'; state = 'stuck'",
+        ONE_EACH[1],
+        ONE_EACH[2],
+    ];
+    let text = cluster("save = '3600 1'\n", &APART, &replicas);
+    let text = text.replace("slots = '0-5460'", "slots = '0-5460'\nstate = 'down'");
+    let rehearsal = Place::with(&text).rehearse("");
+    assert!(rehearsal.wrong_now[0].starts_with("The cluster is down now"));
+    assert!(titles(&rehearsal).is_empty());
+    assert!(details(&rehearsal).contains("Repair it with `redrill incident`"));
     // No client can write to this cluster, and it still has writes to lose.
-    let restart = failure(&with_snapshots.failures, "m2 crashes and restarts at once");
+    let restart = failure(&rehearsal.failures, "m2 crashes and restarts at once");
     assert!(restart.result.effect.loss.is_grave());
-    let with_log = down(AOF);
-    assert_eq!(titles(&with_log), ["Start m1"]);
-    assert!(!details(&with_log).contains("Do not start"));
 }
 
 #[test]
-fn a_master_without_address_gets_no_guessed_cause_and_its_plan_says_when_it_fits() {
+fn a_master_without_address_gets_no_guessed_cause() {
     let replicas = [
         "replica-of = 'm1'; state = 'stuck'",
         ONE_EACH[1],
@@ -263,13 +252,8 @@ fn a_master_without_address_gets_no_guessed_cause_and_its_plan_says_when_it_fits
     let rehearsal = Place::with(&text).rehearse("");
     assert_eq!(rehearsal.wrong_now[0], "The cluster is down now.");
     let printed = details(&rehearsal);
-    for wanted in [
-        "Do this only if m1 runs at another address",
-        "If m1 came back without its nodes.conf: Promote r1",
-        "In the rehearsed failures, m1 came back without files",
-    ] {
-        assert!(printed.contains(wanted), "{wanted}: {printed}");
-    }
+    let assumed = "In the rehearsed failures, m1 came back without files";
+    assert!(printed.contains(assumed), "{printed}");
     assert!(!printed.contains("lost its files"), "{printed}");
 }
 

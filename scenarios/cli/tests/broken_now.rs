@@ -116,6 +116,12 @@ fn the_script_for_a_running_cluster_changes_nothing_with_check_and_repairs_it_wi
     needs!(RedisServer);
     let cluster = Served::start("[config]\ncluster-node-timeout = 500", &[]);
     cluster.wait("event = 'healthy'");
+    // Without a key, the replicas would be no better than the unseen files.
+    for (key, master) in [("c", "m2"), ("a", "m3")] {
+        let session = format!("session = \"SET {key} 1\\nWAIT 1 1000\"\non = '{master}'");
+        assert_eq!(cluster.post("/steps", &session).0, 200);
+    }
+    std::thread::sleep(std::time::Duration::from_millis(300));
     assert_eq!(cluster.post("/steps", "crash = ['m2', 'm3']").0, 200);
     let folder = tempfile::tempdir().unwrap();
     // The first address is that of a dead node.
@@ -129,10 +135,7 @@ fn the_script_for_a_running_cluster_changes_nothing_with_check_and_repairs_it_wi
     let says = |part: &str| (0..30).any(|_| ask().contains(part));
     let passes = |options: &[&str]| {
         let mut script = Command::new("sh");
-        script
-            .arg(folder.path().join(SCRIPT))
-            .args(options)
-            .env("ACCEPT_EMPTY", "yes");
+        script.arg(folder.path().join(SCRIPT)).args(options);
         script.output().unwrap().status.success()
     };
     let promotion = format!(

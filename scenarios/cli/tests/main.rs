@@ -20,6 +20,7 @@ mod import;
 mod incidents;
 mod kubernetes;
 mod library;
+mod looks;
 mod misplaced_passwords;
 mod passwords;
 mod pastes;

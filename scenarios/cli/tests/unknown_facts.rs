@@ -143,45 +143,6 @@ fn a_master_does_not_wait_at_its_shutdown_for_a_replica_that_has_never_synced() 
 }
 
 #[test]
-fn a_repair_says_on_which_unknown_facts_it_depends() {
-    let imported = |options: &[&str]| {
-        let folder = tempfile::tempdir().unwrap();
-        let [a, b, c, d] = ["a", "b", "c", "d"].map(|digit| digit.repeat(40));
-        let nodes = format!(
-            "{a} 10.0.0.1:6379@16379 master,fail - 0 0 1 disconnected 0-5460\n\
-             {b} 10.0.0.2:6379@16379 myself,master - 0 0 2 connected 5461-10922\n\
-             {c} 10.0.0.3:6379@16379 master - 0 0 3 connected 10923-16383\n\
-             {d} 10.0.0.4:6379@16379 slave {a} 0 0 1 connected\n"
-        );
-        std::fs::write(folder.path().join("nodes.txt"), nodes).unwrap();
-        std::fs::write(
-            folder.path().join("redis.conf"),
-            "cluster-enabled yes\nappendonly no\nsave \"\"\n",
-        )
-        .unwrap();
-        let mut done = redrill(
-            folder.path(),
-            &[&["import", "nodes.txt", "--out", "o.toml"], options].concat(),
-        );
-        done.out = Vec::from_iter((done.out + &done.err).split_whitespace()).join(" ");
-        done
-    };
-    let unless = "before this, unless appendonly is on";
-    let says = [
-        unless,
-        "never synced, this loses a whole shard",
-        "never synced: Start 10.0.0.1:6379",
-    ];
-    assert_says(&imported(&[]), 0, &says, &[]);
-    assert_says(
-        &imported(&["--config", "redis.conf"]),
-        0,
-        &["Do not start 10.0.0.1:6379 before this:"],
-        &[unless],
-    );
-}
-
-#[test]
 fn a_limit_is_unknown_if_a_node_may_not_be_able_to_log_in() {
     let nodes = "cluster.node = [
         { name = 'm1', address = '10.0.0.1:6379', slots = '0-5460' },

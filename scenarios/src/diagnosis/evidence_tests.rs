@@ -210,11 +210,12 @@ fn an_address_that_only_a_warning_has_can_be_hidden() {
 }
 
 #[test]
-fn of_two_replicas_the_one_that_lost_its_link_last_is_promoted() {
+fn of_two_replicas_in_a_paste_the_one_with_the_higher_offset_is_promoted() {
     let text = with(&without_m1(",fail"), 5, |line| line.replace(&id(2), &id(1)));
-    for ([first, second], promoted) in [([3600, 17], "Promote r1b"), ([17, 3600], "Promote r1a")] {
-        let info = |host, seconds| {
-            format!("10.0.0.{host}:6379> INFO\nrole:slave\n{LINK_DOWN}:{seconds}\n")
+    for ([first, second], promoted) in [([17, 3600], "Promote r1b"), ([3600, 17], "Promote r1a")] {
+        let info = |host, offset| {
+            let position = format!("master_replid:{}\nmaster_repl_offset:{offset}", id(9));
+            format!("10.0.0.{host}:6379> INFO\nrole:slave\n{LINK_DOWN}:17\n{position}\n")
         };
         let known = cluster(&text).with_config(&(info(4, first) + &info(5, second)), "info.txt");
         says(

@@ -5,6 +5,7 @@
 
 mod absence;
 pub(crate) mod cluster;
+mod copies;
 pub(crate) mod damaged_nodes;
 #[cfg(test)]
 mod evidence_tests;

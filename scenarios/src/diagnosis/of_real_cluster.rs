@@ -124,12 +124,16 @@ impl Diagnosis {
         of_drill
     }
 
-    /// Joins it with what a rehearsal of its drill has found.
+    /// Joins it with what a rehearsal of its drill has found. `outage` is its own, with the repairs.
     #[must_use]
-    pub fn with_rehearsed(&self, found: Vec<Diagnostic>) -> Vec<Diagnostic> {
+    pub fn with_rehearsed(
+        &self,
+        found: Vec<Diagnostic>,
+        outage: Option<Diagnostic>,
+    ) -> Vec<Diagnostic> {
         let mut found = self.true_now(found);
-        if let Some(outage) = &self.outage {
-            cluster_down::add_outage(&mut found, outage.clone());
+        if let Some(outage) = outage {
+            cluster_down::add_outage(&mut found, outage);
         }
         found.extend(self.warnings_without_login());
         join(found)

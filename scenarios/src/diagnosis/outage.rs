@@ -5,6 +5,7 @@ use redrill_reports::diagnostics::{Code, Diagnostic};
 use redrill_sim::checkers::describe_slots;
 
 use super::cluster::Cluster;
+use super::copies;
 use super::phrases::{down, some_of};
 use super::rules::{
     address_reused, master_down, master_hangs, min_replicas, no_quorum, nodes_disagree,
@@ -31,6 +32,7 @@ pub(crate) enum Unless {
     Election,
     OneView,
     ProcessContinues,
+    StartEnds,
     Gossip,
     Sync,
     Migration,
@@ -43,6 +45,7 @@ impl Unless {
             Self::Election => "an election is still running",
             Self::OneView => "the list is that of a node which is cut off or out of date",
             Self::ProcessContinues => "a paused process continues",
+            Self::StartEnds => "a master ends loading its files",
             Self::Gossip => "gossip brings a forgotten node back, which takes a minute",
             Self::Sync => "a replica gets in sync again",
             Self::Migration => "a spare replica migrates from another master",
@@ -142,7 +145,10 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
         .consequence(prospect(reasons))
         .cautions(heirs().filter_map(|heir| master_down::missed_writes(imported, heir)))
         .cautions((!holders.is_empty()).then_some(keep));
-    Some(diagnostic)
+    Some(Diagnostic {
+        copies: copies::rows(imported),
+        ..diagnostic
+    })
 }
 
 fn running_replicas(imported: &Imported<'_>, master: usize) -> impl Iterator<Item = usize> {

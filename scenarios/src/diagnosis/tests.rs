@@ -187,7 +187,7 @@ fn the_replica_of_a_forgotten_master_is_promoted_instead_of_giving_its_slots_awa
     let without_line = forgotten().lines().skip(1).collect::<Vec<_>>().join("\n");
     for text in [forgotten(), without_line.replace(&id(1), "-")] {
         let answer = answer(&cluster(&text));
-        says(&answer, "step 1 10.0.0.4:6379 ");
+        says(&answer, "step 2 10.0.0.4:6379 ");
         says(&answer, "try CLUSTER FAILOVER TAKEOVER");
         says(&answer, "on 10.0.0.2:6379 has_no_keys 0-5460");
         assert!(!answer.contains("Give "), "{answer}");
@@ -258,10 +258,14 @@ fn the_list_of_a_node_that_the_others_have_forgotten_is_not_of_another_cluster()
 }
 
 #[test]
-fn a_dead_replica_is_started_only_after_its_master_has_shown_keys() {
-    let both_dead = answer(&cluster(&list(&[(2, ",fail"), (5, ",fail")])));
-    let position = |words| both_dead.find(words).expect(&both_dead);
-    assert!(position("by_hand 'Start 10.0.0.2:6379") < position("has_keys_for 10.0.0.5:6379"));
+fn a_dead_replica_is_started_only_after_its_files_are_saved_and_its_master_has_shown_keys() {
+    let config = "cluster-enabled yes\nmin-replicas-to-write 1";
+    let known = cluster(&list(&[(5, ",fail")])).with_config(config, "redis.conf");
+    let dead = answer(&known.unwrap());
+    let position = |words| dead.find(words).expect(&dead);
+    assert!(
+        position("Copy the data files of 10.0.0.5:6379") < position("has_keys_for 10.0.0.5:6379")
+    );
     assert!(position("has_keys_for 10.0.0.5:6379") < position("by_hand 'Start 10.0.0.5:6379"));
 }
 
@@ -332,15 +336,16 @@ fn of_two_replicas_with_as_many_keys_the_one_with_later_writes_is_promoted() {
     let answers = [(5, 10), (6, 20)].map(|(node, offset)| {
         let mut answers = NodeAnswers::default();
         answers.set_info(&format!(
-            "master_replid:a\nmaster_repl_offset:{offset}\ndb0:keys=9"
+            "master_replid:{}\nmaster_repl_offset:{offset}\ndb0:keys=9",
+            id(9)
         ));
         (NodeId::from_hex(id(node).as_bytes()).unwrap(), answers)
     });
     says(
         &answer(&cluster(&text).with_answers(answers.into())),
-        "r2b will overwrite the data of r2a",
+        "If m2 cannot be started: Promote r2b.",
     );
-    assert!(!answer(&cluster(&list(&[(2, ",fail")]))).contains("will overwrite"));
+    assert!(!answer(&cluster(&text)).contains("Promote"));
 }
 
 #[test]
@@ -355,10 +360,21 @@ fn the_list_after_that_of_a_reset_node_keeps_its_first_lines() {
 }
 
 #[test]
-fn a_start_that_has_a_safer_alternative_needs_no_warning_about_last_copies() {
-    let dead = answer(&cluster(&list(&[(2, ",fail")])));
-    says(&dead, "Do not start m2 before this");
-    assert!(!dead.contains("Send SAVE"), "{dead}");
+fn a_list_alone_never_chooses_between_a_dead_master_and_its_replica() {
+    for settings in ["appendonly yes", "appendonly no\nsave \"\""] {
+        let known = cluster(&list(&[(2, ",fail")]));
+        let config = format!("cluster-enabled yes\n{settings}");
+        let dead = answer(&known.with_config(&config, "redis.conf").unwrap());
+        says(
+            &dead,
+            "Let redrill ask all nodes, to see which copy is the newest. Do not start m2 yet",
+        );
+        says(&dead, "If m2 cannot be started: Promote r2.");
+        assert!(
+            !dead.contains("Start m2") && dead.matches("Promote r2").count() == 1,
+            "{dead}"
+        );
+    }
 }
 
 #[test]
@@ -379,7 +395,7 @@ fn keys_that_only_the_replica_of_the_heir_has_are_named_before_it_gets_the_slots
     let warns = |holder| {
         let mut nodes = running(&list(&[]), (holder, 5100));
         nodes.0[0].1 = seen_by(&text, 1);
-        answer(&nodes.imported()).contains("Only r1 has some keys of these slots")
+        answer(&nodes.imported()).contains("This overwrites what r1 may have")
     };
     assert!(warns(4) && !warns(1));
 }
@@ -452,13 +468,18 @@ fn a_missing_replica_is_damage_only_if_other_masters_have_one() {
 }
 
 #[test]
-fn even_a_start_that_loses_nothing_in_the_simulation_names_the_replicas_that_copy_it() {
-    let warns = |dead: &[(u8, &str)]| {
-        let known =
-            cluster(&list(dead)).with_config("cluster-enabled yes\nappendonly yes", "redis.conf");
-        answer(&known.unwrap()).contains("Send SAVE to r1 first")
-    };
-    assert!(warns(&[(1, ",fail")]) && !warns(&[(1, ",fail"), (4, ",fail")]));
+fn the_slots_of_a_dead_shard_are_given_away_only_if_none_of_its_nodes_can_start() {
+    let dead = answer(&cluster(&list(&[(2, ",fail"), (5, ",fail")])));
+    says(&dead, "Look at the files of m2 and r2");
+    says(
+        &dead,
+        "If m2 cannot be started, and r2 can be started: Start r2. Promote r2.",
+    );
+    says(
+        &dead,
+        "If neither m2 nor r2 can be started: Give the slots of m2",
+    );
+    assert_eq!(dead.matches(": Give the slots").count(), 1, "{dead}");
 }
 
 #[test]
@@ -493,8 +514,24 @@ fn the_operator_is_told_to_wait_only_while_a_failover_can_still_be_in_progress()
         let text = with(&text, 1, |line| {
             timed(line, [&ping_sent_ms.to_string(), "1"]).replace(" connected", " disconnected")
         });
-        let outage = cluster(&text).examine("made", &[]).unwrap().outage(&[]);
+        let outage = cluster(&text)
+            .examine("made", &[])
+            .unwrap()
+            .outage(&Default::default());
         outage.unwrap().paragraph().contains("wait for twice")
     };
     assert!(is_told(84_000) && !is_told(10_000));
+}
+
+#[test]
+fn a_master_without_address_has_a_repair_for_each_cause() {
+    let answer = answer(&cluster(&list(&[(2, ",fail,noaddr")])));
+    says(
+        &answer,
+        "If m2 runs at another address, with its files: Tell the cluster",
+    );
+    says(
+        &answer,
+        "If m2 came back without its nodes.conf: Promote r2",
+    );
 }

@@ -2,7 +2,9 @@
 
 use maud::{Markup, html};
 
-use crate::diagnostics::{Answer, Diagnostic, NextStep, Severity};
+use super::sections::{Column, table};
+use crate::diagnostics::{Answer, CopyRow, Diagnostic, NextStep, Severity};
+use crate::text::table::Side;
 
 pub(super) fn headline(answer: &Answer) -> Markup {
     let is_alarm = answer.problems().next().is_some();
@@ -48,6 +50,7 @@ fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>) -> Markup {
                 ul { @for line in &diagnostic.evidence { li { (line) } } }
             }
             @if let Some(consequence) = &diagnostic.consequence { p { (consequence) } }
+            @if !diagnostic.copies.is_empty() { (copies(&diagnostic.copies)) }
             (cautions(&diagnostic.cautions))
             (details("More about this", &diagnostic.details))
             @for next in diagnostic.next_steps.iter().filter(|next| Some(*next) != shared) {
@@ -55,6 +58,23 @@ fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>) -> Markup {
             }
         }
     }
+}
+
+fn copies(rows: &[CopyRow]) -> Markup {
+    let columns = CopyRow::COLUMNS.map(|(title, side)| match side {
+        Side::Left => Column::Words(title),
+        Side::Right => Column::Number(title),
+    });
+    let rows = html! {
+        @for row in rows {
+            tr {
+                @for (cell, (_, side)) in row.cells().iter().zip(CopyRow::COLUMNS) {
+                    td.number[side == Side::Right] { (cell) }
+                }
+            }
+        }
+    };
+    table(&columns, &rows)
 }
 
 pub(super) fn step(label: &str, step: &NextStep) -> Markup {

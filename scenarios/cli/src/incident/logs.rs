@@ -6,6 +6,7 @@ use redrill::Drill;
 use redrill::internal::Logged;
 use redrill::reports::diagnostics::{Section, WrittenFile};
 use redrill::reports::summary::DrillOutcome;
+use redrill::sim::server_lines::words::Ending;
 use redrill_node::NodeId;
 use redrill_tools::incident::{
     Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Names, codes,
@@ -175,7 +176,11 @@ fn write_drill(
 }
 
 fn last_moment(incidents: &Incidents) -> Vec<(NodeId, Logged)> {
-    let each = incidents.last_moment().into_iter().map(|node| {
+    let mut all = Vec::new();
+    for node in incidents.last_moment() {
+        if node.fact == LastFact::Ended(Ending::CannotLoadData) {
+            all.push((node.id, Logged::CannotLoad));
+        }
         let fact = match node.fact {
             LastFact::DataTooOld => Logged::DataTooOld,
             LastFact::PasswordRefused => Logged::PasswordRefused,
@@ -183,8 +188,9 @@ fn last_moment(incidents: &Incidents) -> Vec<(NodeId, Logged)> {
             LastFact::SaveFails => Logged::SaveFails,
             LastFact::ReplacedBy(successor) => Logged::ReplacedBy(successor),
             LastFact::Ended(_) => Logged::Ended,
+            LastFact::SavedAtEnd => Logged::SavedAtEnd,
         };
-        (node.id, fact)
-    });
-    each.collect()
+        all.push((node.id, fact));
+    }
+    all
 }

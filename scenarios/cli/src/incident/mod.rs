@@ -16,6 +16,7 @@ use redrill_tools::incident::IncidentError;
 
 use super::{Exit, Format};
 use crate::completions::DrillPath;
+use crate::exit::OrExit;
 use crate::import::AccessArguments;
 use crate::output::ViewArguments;
 use crate::runbook::PredictionArguments;
@@ -48,6 +49,12 @@ pub(crate) struct IncidentArguments {
     /// The settings of the nodes: a redis.conf, or the output of CONFIG GET. Can be given several times.
     #[arg(long, value_name = "redis.conf")]
     config: Vec<PathBuf>,
+    /// Repair the shard of this node with its copy, although another one may be newer. Can be given for each shard.
+    #[arg(long, value_name = "NODE")]
+    keep: Vec<String>,
+    /// This node cannot be started, and its files are saved or gone. Can be given several times.
+    #[arg(long, value_name = "NODE")]
+    gone: Vec<String>,
     /// Write a drill that repeats the incident, to try what would have helped. Existing files are never overwritten.
     #[arg(long, value_name = "DRILL.toml")]
     drill: Option<PathBuf>,
@@ -108,6 +115,8 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
     state.cluster = state
         .cluster
         .with_names_in_logs(found.names_in_logs.clone());
+    let told = state.cluster.tell(&arguments.keep, &arguments.gone);
+    told.or_exit(Exit::Usage)?;
     let untried = state::add(arguments, &state, warnings, &mut found);
     if lacks_answer {
         found.is_unknown = true;

@@ -1,7 +1,7 @@
 //! Tries the repairs of a cluster that is down. That can take minutes, so the diagnosis is printed before.
 
 use redrill::import::RealCluster;
-use redrill::internal::Diagnosed;
+use redrill::internal::{Diagnosed, Scripts};
 use redrill::reports::diagnostics::{Block, RealNames, Section};
 
 use super::result::Found;
@@ -35,13 +35,14 @@ impl Untried<'_> {
         let is_unprinted = self.is_down() && arguments.format != Format::Human;
         let headline = is_unprinted.then(|| found.diagnostics[0].title.clone());
         let examined = progress::try_repairs(self.diagnosed, "incident", headline);
+        let has_scripts = !examined.repairs.is_empty() || examined.inquiry.script().is_some();
         let mut outage;
         if arguments.hide_addresses {
-            outage = [examined.outage(&[])?];
+            outage = [examined.outage(&Scripts::default())?];
             hidden::hide(self.cluster, &mut outage);
         } else {
             let folder = page::folder(arguments, found.incident.as_ref());
-            let _lock = (!examined.repairs.is_empty()).then(|| files::lock_folder(&folder));
+            let _lock = has_scripts.then(|| files::lock_folder(&folder));
             outage = [examined.outage(&scripts::write_repairs(&examined, &folder))?];
         }
         let place = self.earlier_steps..self.earlier_steps;
@@ -55,7 +56,7 @@ impl Untried<'_> {
             .splice(place, outage[0].next_steps.clone());
         let mut section =
             Section::new("To end the outage:", shown.iter().cloned().map(Block::Next));
-        if arguments.hide_addresses && !examined.repairs.is_empty() {
+        if arguments.hide_addresses && has_scripts {
             section
                 .blocks
                 .push(Block::Sentences(WITHOUT_SCRIPTS.to_owned()));

@@ -149,7 +149,12 @@ fn relate(present: &mut [Diagnostic], of_logs: &mut [Diagnostic]) {
                 outage
                     .evidence
                     .insert(0, format!("From the logs: {}.", past.title));
-                outage.cautions.append(&mut past.cautions);
+                // They guess which copy is the best. With the table, the repair has its own cautions.
+                if outage.copies.is_empty() {
+                    outage.cautions.append(&mut past.cautions);
+                } else {
+                    outage.details.append(&mut past.cautions);
+                }
                 outage.next_steps.append(&mut past.next_steps);
                 past.severity = Severity::Note;
             }

@@ -92,10 +92,8 @@ pub(crate) enum Work {
     /// Starts a process that is down.
     Start,
     /// The same, and it loads either its append-only file or its snapshot. A drill starts it with its own settings.
-    #[allow(dead_code)]
     StartFrom { appendonly: bool },
     /// Copies the files of a node away, or makes sure that they are gone, as the sentence says. The node may be dead.
-    #[allow(dead_code)]
     Save { sentence: String },
     /// Finds the new address of a node that runs with all its files.
     Find,

@@ -3,11 +3,13 @@
 pub(crate) mod act;
 pub(crate) mod durations;
 pub(crate) mod pod_act;
+pub(crate) mod stakes;
 pub(crate) mod step;
 
 use redrill_node::{SlotRange, SlotSet};
 
 use crate::drill::written::NewStep;
+use stakes::Stakes;
 use step::{Step, Word, words_with};
 
 pub(crate) use crate::advice::change::act::{Act, Work};
@@ -21,6 +23,8 @@ pub(crate) struct Change {
     pub(crate) cautions: Vec<String>,
     /// How it works. Unlike cautions, a short result leaves these out.
     pub(crate) remarks: Vec<String>,
+    /// [`Self::with_confirmation`] puts them into words and a step.
+    pub(crate) stakes: Stakes,
     pub(crate) tasks: Vec<Task>,
     /// The directives whose running values it gives to the next start.
     pub(crate) keeps: Vec<&'static str>,
@@ -86,6 +90,7 @@ impl Change {
             title,
             cautions: [&self.cautions[..], &next.cautions].concat(),
             remarks: [&self.remarks[..], &next.remarks].concat(),
+            stakes: self.stakes.with(&next.stakes),
             tasks: [&self.tasks[..], &next.tasks].concat(),
             keeps: [&self.keeps[..], &next.keeps].concat(),
         }

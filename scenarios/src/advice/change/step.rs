@@ -73,6 +73,8 @@ pub(crate) enum Fact {
     Answers,
     /// It may still load its data.
     Runs,
+    /// Unlike [`Self::Answers`], this holds for a replica that refuses stale reads too.
+    HasLoaded,
     IsMaster,
     InSync,
     Serves,
@@ -106,7 +108,6 @@ pub(crate) enum Fact {
         than: String,
     },
     /// It still has the copy that redrill saw: this replication id, and at least this offset.
-    #[allow(dead_code)]
     HasPosition {
         id: String,
         offset: u64,
@@ -118,7 +119,6 @@ pub(crate) enum Fact {
     /// No other node that it reaches owns this slot. The slot may have no owner at all.
     OwnerIsGone(u16),
     /// It lists the old id of `owner` as the owner of this slot. That node is dead, and is not asked.
-    #[allow(dead_code)]
     SeesOwner {
         slot: u16,
         owner: String,
@@ -196,6 +196,8 @@ impl Fact {
         let id = |name: &String| Word::Id(name.clone()).in_drill();
         vec![match self {
             Self::Answers => poll("PING", "PONG"),
+            // `async_loading` ends with the same word.
+            Self::HasLoaded => poll("INFO persistence", "\nloading:0"),
             Self::IsMaster => poll("INFO replication", "role:master"),
             Self::InSync => poll("INFO replication", "master_link_status:up"),
             Self::Serves => poll("CLUSTER INFO", "cluster_state:ok"),
@@ -238,6 +240,7 @@ impl Fact {
             Self::Setting { .. } => Some(Word::Config),
             Self::Answers
             | Self::Runs
+            | Self::HasLoaded
             | Self::IsMaster
             | Self::InSync
             | Self::Serves
@@ -272,7 +275,10 @@ impl Fact {
 
     /// Whether a wait for it grows with the data.
     const fn is_slow(&self) -> bool {
-        matches!(self, Self::InSync | Self::AofIsWritten | Self::PodIsReady)
+        matches!(
+            self,
+            Self::HasLoaded | Self::InSync | Self::AofIsWritten | Self::PodIsReady
+        )
     }
 }
 

@@ -111,6 +111,9 @@ impl Findings<'_> {
         let mut outage = cluster_down::diagnostic(self.layout, down.cause());
         outage.next_steps = steps.matching(|accepted| accepted.aim == Aim::Return);
         outage
+            .next_steps
+            .extend(down.needs_copies().then(cluster_down::compare_copies));
+        outage
     }
 
     fn with_steps(

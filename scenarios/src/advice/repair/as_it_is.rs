@@ -6,13 +6,12 @@ use redrill_sim::dead_ends::unwritable;
 use redrill_sim::words::list;
 
 use super::of_run::Patient;
-use super::unknown_facts::{self, Doubts, gravity};
 use crate::advice::change::durations::gossip_s;
 use crate::advice::change::{Act, Change, Work};
+use crate::advice::rules::restore::{self, Restore};
 use crate::advice::rules::returns::{bring_back, start_and_meet};
 use crate::advice::trial::Trial;
 use crate::advice::trial::apply::{Application, Applied};
-use crate::advice::trial::unknown_cases::other_cases;
 use crate::drill::Condition;
 use crate::layout::Layout;
 
@@ -32,6 +31,12 @@ pub(crate) struct Remedy {
     pub(crate) change: Change,
     pub(crate) application: Application,
     pub(crate) applied: Applied,
+}
+
+/// For nodes that may only have new addresses.
+pub(super) struct Moved {
+    pub(super) remedy: Remedy,
+    pub(super) is_likely: bool,
 }
 
 impl AsItIs {
@@ -88,165 +93,82 @@ impl AsItIs {
         Ok(self.idle.result(std::slice::from_ref(&self.trial))?.after)
     }
 
-    /// The ways to bring back the nodes that are down. First the one that touches nothing else. If that destroys data
-    /// which the other one keeps, it is only a warning.
-    pub(crate) fn remedies(&self, progress: &dyn Fn(&str)) -> Vec<Remedy> {
-        let layout = &self.idle.layout;
-        let patient = |after_healing| Patient {
-            layout,
+    /// Whether a shard stays without a master. Its repair is the choice of a copy, and a drill does not show the copies.
+    pub(crate) fn needs_copies(&self) -> bool {
+        self.is_down() && self.idle.layout.state().lost_owners().next().is_some()
+    }
+
+    fn patient(&self) -> Patient<'_> {
+        Patient {
+            layout: &self.idle.layout,
             scenario: &self.idle.scenario,
             seed: 0,
-            after_healing,
-        };
-        let has_stranger = self.has_stranger();
-        progress("repairs without the nodes that are down");
-        let mut without = self
-            .is_down()
-            .then(|| patient(has_stranger).repair(&self.trial))
-            .flatten();
-        if let Some(repair) = without.as_mut().filter(|_| has_stranger) {
-            let caution = "Check first that the replica has its keys (INFO keyspace): it may have copied the empty node.";
-            repair.change.cautions.insert(0, caution.to_owned());
+            after_healing: self.has_stranger(),
         }
-        let is_master = |node: usize| !layout.nodes()[node].slots.is_empty();
-        let nodes = list(&layout.names(&layout.all(|it| {
-            !layout.runs(it)
-                && (is_master(it) || !layout.masters().iter().any(|it| !layout.runs(*it)))
-        })));
-        let [with, otherwise] = conditions(layout, &nodes);
+    }
+
+    /// The repair that keeps these copies.
+    ///
+    /// # Errors
+    /// Why it does not work.
+    pub(super) fn restore(
+        &self,
+        restores: &[Restore],
+        when: Option<String>,
+    ) -> Result<Remedy, String> {
+        let layout = &self.idle.layout;
+        let mut change = restore::beginning(layout, restores);
+        // Our run has a master that has moved as one that has lost its files.
+        if !change.has_guess() {
+            let repair = self.patient().repair_with(&self.trial, Some(restores));
+            change = repair
+                .ok_or("no commands let all slots take writes")?
+                .change;
+        }
+        tried(layout, restore::finish(layout, restores, change), when)
+    }
+
+    /// For a cluster that does not [need copies](Self::needs_copies): first with the nodes that are down, then without.
+    pub(crate) fn remedies(&self) -> Vec<Remedy> {
+        let layout = &self.idle.layout;
+        let down = layout.names(&layout.all(|node| !layout.runs(node)));
+        let (nodes, all) = (list(&down), if down.len() > 1 { " all" } else { "" });
         let mut start = bring_back(layout);
-        let has_failed_over =
-            !self.is_down() && layout.masters().iter().any(|it| !layout.runs(*it));
-        if let Some(start) = start.as_mut().filter(|_| has_failed_over) {
-            start.cautions.push(format!("Check first that a replica has taken over for {nodes} (CLUSTER NODES), as it had in the simulation."));
+        if let Some(start) = start.as_mut() {
+            let replaced: Vec<usize> = layout.state().lost_owners().collect();
+            let caution = format!(
+                "Check first that a replica has taken over for {} (CLUSTER NODES), as it had in the simulation.",
+                list(&layout.names(&replaced))
+            );
+            start
+                .cautions
+                .splice(..0, (!replaced.is_empty()).then_some(caution));
         }
-        let changes = [
-            (Some(with), start),
-            (Some(otherwise), without.map(|it| it.change)),
-        ];
-        progress("each repair under load");
-        let mut remedies = Vec::from_iter(
-            changes
-                .into_iter()
-                .filter_map(|(when, change)| tried(layout, change?, when).ok()),
-        );
-        // Without a choice, a condition would only keep the reader from a harmless repair.
-        if let [only] = &mut remedies[..]
-            && !only
-                .change
-                .acts()
-                .any(|(_, act)| matches!(act, Act::ByHand(_)))
-            && !has_stranger
-            && (nodes.is_empty() || !only.applied.cost.loss.is_grave())
-        {
-            only.when = None;
-        }
-        let cases = self
-            .is_down()
-            .then(|| other_cases(layout).ok())
+        let without = self.is_down().then(|| self.patient().repair(&self.trial));
+        let without = without
             .flatten()
-            .unwrap_or_default();
-        let doubts = remedies
-            .iter_mut()
-            .map(|remedy| unknown_facts::add_to(remedy, &cases, progress));
-        let doubts: Vec<Doubts> = doubts.collect();
-        prefer_what_keeps_data(&mut remedies, &doubts, &nodes);
-        // After a failover, the old master copies its replica instead.
-        if let Some(first) = remedies.first_mut()
-            && (self.is_down() || first.applied.cost.loss.is_grave())
-        {
-            warn_of_last_copies(layout, first);
-        }
-        if self.is_down() && !has_stranger {
-            offer_new_addresses(layout, &mut remedies, &nodes);
-        }
-        remedies
+            .map(|repair| repair.change.with_confirmation());
+        let start = start
+            .and_then(|start| tried(layout, start, Some(format!("{nodes} can be started"))).ok());
+        let when = start
+            .is_some()
+            .then(|| format!("{nodes} cannot{all} be started"));
+        let without = without.and_then(|change| tried(layout, change, when).ok());
+        start.into_iter().chain(without).collect()
     }
-}
 
-/// For a start of masters, if we know no better way. Their running replicas may have what the files lack.
-fn warn_of_last_copies(layout: &Layout, remedy: &mut Remedy) {
-    let is_started = |master: usize| {
-        let mut acts = remedy.change.acts();
-        acts.any(|(name, act)| name == layout.name(master) && *act == Act::ByHand(Work::Start))
-    };
-    let replicas = layout.all(|node| {
-        layout.runs(node)
-            && !layout.lacks_data(node)
-            && layout.nodes()[node].replica_of.is_some_and(is_started)
-    });
-    if replicas.is_empty() {
-        return;
-    }
-    let replicas = list(&layout.names(&replicas));
-    let caution = if remedy.applied.cost.loss.is_grave() {
-        format!(
-            "This gives up the keys that are only on {replicas}, because a replica copies its master. Send SAVE there first, \
-             and copy the file."
-        )
-    } else {
-        format!(
-            "Send SAVE to {replicas} first, and copy the file. redrill cannot see the disk or the redis.conf of a dead master, \
-             and if it starts empty, its replicas delete their keys."
-        )
-    };
-    remedy.change.cautions.insert(0, caution);
-}
-
-/// When the nodes that do not run can come back, and when they cannot. Each completes "If ...".
-fn conditions(layout: &Layout, nodes: &str) -> [String; 2] {
-    let names = |is_meant: &dyn Fn(usize) -> bool| list(&layout.names(&layout.all(is_meant)));
-    let is_replaced = |node: usize| layout.troubles[node].condition == Some(Condition::Replaced);
-    let replaced = names(&is_replaced);
-    if replaced.is_empty() {
-        return [
-            format!("{nodes} can be started"),
-            format!("{nodes} cannot be started"),
-        ];
-    }
-    let [mut with, mut otherwise] = match layout.all(is_replaced)[..] {
-        [_] => [
-            "runs at another address, with its files",
-            "came back without its nodes.conf",
-        ],
-        [..] => [
-            "run at other addresses, with their files",
-            "came back without their nodes.conf",
-        ],
-    }
-    .map(|ending| format!("{replaced} {ending}"));
-    let dead = names(&|node| {
-        !layout.runs(node) && !is_replaced(node) && !layout.nodes()[node].slots.is_empty()
-    });
-    if !dead.is_empty() {
-        with += &format!(", and {dead} can be started");
-        otherwise += &format!(", and {dead} cannot be started");
-    }
-    [with, otherwise]
-}
-
-/// Nodes that have all got new addresses look dead to each other. We suspect that if only one node answers, and expect
-/// it if the others have the addresses of no pod.
-fn offer_new_addresses(layout: &Layout, remedies: &mut Vec<Remedy>, nodes: &str) {
-    let down = layout.all(|node| layout.troubles[node].condition == Some(Condition::Down));
-    let is_likely =
-        layout.scenario.deployment.has_pods() && down.iter().all(|node| !layout.is_pod(*node));
-    if down.is_empty() {
-        return;
-    }
-    let is_suspected = is_likely || layout.running().len() == 1;
-    for other in remedies.iter_mut() {
-        let starts = other
-            .change
-            .acts()
-            .any(|(_, act)| *act == Act::ByHand(Work::Start));
-        if other.applied.cost.loss.is_grave() && !nodes.is_empty() && (is_suspected || !starts) {
-            let caution = format!("Make sure first that {nodes} cannot be found at a new address.");
-            other.change.cautions.insert(0, caution);
+    /// Nodes that have all got new addresses look dead to each other. We suspect that if only one node answers, and expect
+    /// it if the others have the addresses of no pod.
+    pub(super) fn moved(&self) -> Option<Moved> {
+        let layout = &self.idle.layout;
+        let down = layout.all(|node| layout.troubles[node].condition == Some(Condition::Down));
+        let is_likely =
+            layout.scenario.deployment.has_pods() && down.iter().all(|node| !layout.is_pod(*node));
+        if self.has_stranger() || !is_likely && layout.running().len() > 1 {
+            return None;
         }
-    }
-    if is_suspected && let Some(remedy) = meet_at_new_addresses(layout, &down) {
-        remedies.insert(usize::from(!is_likely).min(remedies.len()), remedy);
+        let remedy = meet_at_new_addresses(layout, &down)?;
+        Some(Moved { remedy, is_likely })
     }
 }
 
@@ -265,7 +187,7 @@ pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<
         "{} can be found at a new address",
         list(&layout.names(moved))
     );
-    let mut change = start_and_meet(&layout, &[], moved)?;
+    let mut change = start_and_meet(&layout, &[], moved)?.with_confirmation();
     change
         .remarks
         .push("A replica may take over while the nodes find each other.".to_owned());
@@ -281,33 +203,6 @@ pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<
         applied,
         application,
     })
-}
-
-/// If starting the `nodes` destroys data that the other remedy keeps, it stays only for the cases in which that one does harm.
-fn prefer_what_keeps_data(remedies: &mut Vec<Remedy>, doubts: &[Doubts], nodes: &str) {
-    let ([start, other], [of_start, of_other]) = (&mut remedies[..], doubts) else {
-        return;
-    };
-    let lost = start.applied.cost.loss;
-    if gravity(lost) <= gravity(other.applied.cost.loss) {
-        return;
-    }
-    let unless = match &of_start.safe[..] {
-        [] => String::new(),
-        safe => format!(", unless {}", safe.join(" or ")),
-    };
-    let warning = format!(
-        "Do not start {nodes} before this{unless}: in the simulation, that lost {}.",
-        lost.words()
-    );
-    other.change.cautions.insert(0, warning);
-    other.when = None;
-    let mut start = remedies.remove(0);
-    if !of_other.harmful.is_empty() {
-        start.when = Some(of_other.harmful.join(" or "));
-        start.change.title += " instead";
-        remedies.push(start);
-    }
 }
 
 impl Remedy {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
+use super::inquiry::Inquiry;
 use super::of_real_cluster::{self, Repair, Tried};
 use crate::diagnosis::of_real_cluster::Diagnosis;
 use crate::diagnosis::rules::incomplete_list::PARTIAL;
@@ -26,9 +27,17 @@ pub struct Diagnosed<'a> {
 pub struct Examined {
     pub diagnosis: Diagnosis,
     pub drill: ImportedDrill,
+    pub inquiry: Inquiry,
     pub repairs: Vec<Repair>,
     /// What to do if there are no repairs, or if they are not enough.
     further: Vec<NextStep>,
+}
+
+/// Where the scripts of an [`Examined`] cluster are, as far as they were written.
+#[derive(Default)]
+pub struct Scripts {
+    pub look: Option<PathBuf>,
+    pub repairs: Vec<PathBuf>,
 }
 
 #[doc(hidden)]
@@ -78,6 +87,7 @@ impl Diagnosed<'_> {
                 problems,
                 warnings,
             },
+            inquiry: tried.inquiry,
             repairs: tried.repairs,
             further: tried.further,
         }
@@ -85,8 +95,8 @@ impl Diagnosed<'_> {
 }
 
 impl Examined {
-    /// The ways out of the outage. `scripts` has the file of each repair.
-    fn next_steps(&self, scripts: &[PathBuf]) -> Vec<NextStep> {
+    /// The ways out of the outage.
+    fn next_steps(&self, scripts: &Scripts) -> Vec<NextStep> {
         let steps = self
             .repairs
             .iter()
@@ -95,14 +105,15 @@ impl Examined {
                 when: repair.when.clone(),
                 ..repair
                     .advice
-                    .next_step(scripts.get(index).map(PathBuf::as_path))
+                    .next_step(scripts.repairs.get(index).map(PathBuf::as_path))
             });
-        steps.chain(self.further.clone()).collect()
+        let first = self.inquiry.steps(scripts.look.as_deref()).into_iter();
+        first.chain(steps).chain(self.further.clone()).collect()
     }
 
     /// Why the cluster is down, with the ways out.
     #[must_use]
-    pub fn outage(&self, scripts: &[PathBuf]) -> Option<Diagnostic> {
+    pub fn outage(&self, scripts: &Scripts) -> Option<Diagnostic> {
         Some(Diagnostic {
             next_steps: self.next_steps(scripts),
             ..self.diagnosis.outage.clone()?
@@ -118,6 +129,9 @@ fn problem_text(diagnosis: &Diagnosis, tried: &Tried) -> Option<String> {
 
     let line = |text: &str| wrapped(text, TERMINAL_WIDTH) + "\n";
     let mut text = line(diagnosis.summary.as_ref()?);
+    for step in tried.inquiry.steps(None) {
+        text += &line(&[vec![step.sentence()], step.cautions].concat().join(" "));
+    }
     for Repair { when, advice } in &tried.repairs {
         let label = when.as_ref().map(|when| format!("If {when}: "));
         text += &advice.text(&label.unwrap_or_default());

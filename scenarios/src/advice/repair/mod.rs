@@ -1,7 +1,8 @@
 //! Finds the changes that get a cluster out of an outage: at the end of a run, in a drill, or on real nodes.
 
+mod alternatives;
 pub(crate) mod as_it_is;
 pub(crate) mod examined;
+pub(crate) mod inquiry;
 pub(crate) mod of_real_cluster;
 pub(crate) mod of_run;
-mod unknown_facts;

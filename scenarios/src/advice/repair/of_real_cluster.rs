@@ -3,8 +3,10 @@
 use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::NextStep;
 
-use super::as_it_is::{self, AsItIs, Remedy};
-use super::of_run::MOST_NODES;
+use super::alternatives::{self, Alternative};
+use super::as_it_is::{self, AsItIs, Moved, Remedy};
+use super::inquiry::Inquiry;
+use super::of_run::{MOST_NODES, WORKED};
 use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
 use crate::advice::rules::unowned_slots;
 use crate::diagnosis::of_real_cluster::Diagnosis;
@@ -14,7 +16,8 @@ use crate::import::facts::imported::Imported;
 use crate::layout::Layout;
 use crate::run::servers::RealServers;
 
-const NONE_FITS: &str = "If no condition fits, bring back the masters that you can, and ask again";
+const NONE_FITS: &str =
+    "If no condition fits, give `redrill incident` each node that cannot start with --gone NODE";
 
 const SLOTS_ARE_LEFT: &str = "Afterwards, ask redrill again: some slots may still have no owner";
 
@@ -26,8 +29,20 @@ pub struct Repair {
     pub advice: Advice,
 }
 
+impl Repair {
+    /// Its run has the keys where we assume them, so we quote no loss from it.
+    fn of(remedy: Remedy) -> Self {
+        let shell = remedy.application.layout.shell();
+        Self {
+            advice: shell.advice(&remedy.change, [WORKED.to_owned()]),
+            when: remedy.when,
+        }
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Tried {
+    pub(crate) inquiry: Inquiry,
     pub(crate) repairs: Vec<Repair>,
     /// What to do if there are no repairs, or if they are not enough.
     pub(crate) further: Vec<NextStep>,
@@ -48,21 +63,37 @@ pub(crate) fn tried(
         .then(|| layout(imported, diagnosis, drill))
         .flatten();
     let layout = layout.as_ref();
-    let remedies = layout.map(|layout| remedies(imported, diagnosis, layout, progress));
-    let remedies = remedies.unwrap_or_default();
+    let trials = layout.map(|layout| remedies(imported, diagnosis, layout, progress));
+    let (mut remedies, mut failures) = (Vec::new(), Vec::new());
+    for trial in trials.into_iter().flatten() {
+        match trial {
+            Ok(remedy) => remedies.push(remedy),
+            Err(failure) => failures.push(failure),
+        }
+    }
     let after = remedies.first().map(|remedy| &remedy.applied.after);
     let of_slots = after.or(layout).map(|after| of_slots(imported, after));
     // These come first, because a node that starts waits for all slots to have an owner.
     let mut repairs = of_slots.unwrap_or_default();
-    let further = further_steps(imported, &remedies, !repairs.is_empty());
-    repairs.extend(remedies.iter().map(|remedy| Repair {
-        when: remedy.when.clone(),
-        advice: remedy.advice(),
-    }));
+    let steps = steps(imported, &remedies);
+    let inquiry = if master_hangs::way_out(imported).is_none() {
+        Inquiry::of(imported)
+    } else {
+        Inquiry::default()
+    };
+    let further = if inquiry.is_empty() {
+        let has_answer = !repairs.is_empty() || !failures.is_empty();
+        further_steps(imported, &remedies, !repairs.is_empty(), has_answer)
+    } else {
+        Vec::from_iter(inquiry.shortcut())
+    };
+    let further = [failures, further].concat();
+    repairs.extend(remedies.into_iter().map(Repair::of));
     Tried {
+        inquiry,
         repairs,
         further,
-        steps: steps(imported, &remedies),
+        steps,
     }
 }
 
@@ -70,13 +101,14 @@ fn further_steps(
     imported: &Imported<'_>,
     remedies: &[Remedy],
     repairs_slots: bool,
+    has_answer: bool,
 ) -> Vec<NextStep> {
     let known = imported.known;
     let ask_all = |when: &str| {
         let step = known.ask_all(&format!("{when}, let redrill ask all nodes"));
         known.asked.is_none().then_some(step)
     };
-    if remedies.is_empty() && !repairs_slots {
+    if remedies.is_empty() && !has_answer {
         let way = master_hangs::way_out(imported)
             .or_else(|| unowned_slots::obstacle(imported))
             .or_else(|| min_replicas::way_out(&imported.state))
@@ -129,23 +161,43 @@ fn layout(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str) -> Option
     Some(layout)
 }
 
-/// Those for nodes that are down, or seem to be.
+/// Those for nodes that are down, or seem to be. An error says that a way has failed in the simulation.
 fn remedies(
     imported: &Imported<'_>,
     diagnosis: &Diagnosis,
     layout: &Layout,
     progress: &dyn Fn(&str),
-) -> Vec<Remedy> {
+) -> Vec<Result<Remedy, NextStep>> {
     progress("the cluster as it is");
     if let Some(remedy) = meet_all(imported, layout) {
-        return vec![remedy];
+        return vec![Ok(remedy)];
     }
     // A repair would make a hanging master delete its keys.
     let may_repair = diagnosis.is_drill_down && master_hangs::way_out(imported).is_none();
     let Some(Ok(as_it_is)) = may_repair.then(|| AsItIs::run(layout)) else {
         return Vec::new();
     };
-    as_it_is.remedies(progress)
+    progress("each repair");
+    if !as_it_is.needs_copies() {
+        return as_it_is.remedies().into_iter().map(Ok).collect();
+    }
+    let restore = |way: Alternative| {
+        let remedy = as_it_is.restore(&way.restores, way.when.clone());
+        remedy.map_err(|why| NextStep {
+            when: way.when,
+            ..NextStep::new(format!(
+                "redrill has no safe way. In the simulation of this repair, {why}"
+            ))
+        })
+    };
+    let mut all: Vec<_> = alternatives::find(imported, layout)
+        .into_iter()
+        .map(restore)
+        .collect();
+    if let Some(Moved { remedy, is_likely }) = as_it_is.moved() {
+        all.insert(usize::from(!is_likely).min(all.len()), Ok(remedy));
+    }
+    all
 }
 
 /// If each list shows all other nodes as failing, their addresses may be old. They are not if we have found the nodes there.
@@ -161,7 +213,7 @@ fn meet_all(imported: &Imported<'_>, layout: &Layout) -> Option<Remedy> {
     as_it_is::meet_at_new_addresses(layout, &moved?)
 }
 
-/// The repairs of slots, tried in a cluster in which all masters run. Their runs do not have the keys, so we quote no cost.
+/// The repairs of slots, tried in a cluster in which all masters run.
 fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<Repair> {
     // A master that lacks replicas has a repair of its own, and must not fail these runs.
     let writable = layout.with_setting(None, "min-replicas-to-write", "0");
@@ -174,9 +226,5 @@ fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<Repair> {
         .chain(end_of_imports(imported));
     let changes = assignments.chain(others.map(|change| (change, None)));
     let remedies = changes.filter_map(|(change, when)| as_it_is::tried(layout, change, when).ok());
-    let repairs = remedies.map(|remedy| Repair {
-        advice: remedy.application.layout.shell().advice(&remedy.change, []),
-        when: remedy.when,
-    });
-    repairs.collect()
+    remedies.map(Repair::of).collect()
 }

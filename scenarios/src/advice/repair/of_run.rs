@@ -11,8 +11,9 @@ use redrill_sim::dead_ends::{unserved, unwritable};
 use redrill_sim::scenario::{Scenario, Trigger};
 use redrill_sim::state::ClusterState;
 
-use crate::advice::change::Change;
+use crate::advice::change::{Act, Change};
 use crate::advice::rules::dead_ends::Situation;
+use crate::advice::rules::restore::{self, Restore};
 use crate::advice::trial::apply::limit_us;
 use crate::advice::trial::{Seen, Trial};
 use crate::drill::written::NewDrill;
@@ -21,6 +22,8 @@ use crate::layout::Layout;
 const MOST_ROUNDS: usize = 4;
 
 pub(crate) const NONE_FOUND: &str = "redrill found no commands that repair this";
+
+pub(super) const WORKED: &str = "In the simulation, all slots took writes after these commands.";
 
 /// Each try is a whole run, which takes minutes above this size.
 pub(crate) const MOST_NODES: usize = 200;
@@ -102,14 +105,23 @@ impl Patient<'_> {
 
     /// `sick` is the run without a repair. `None` if it needs none, or if no commands give all slots a master again.
     pub(crate) fn repair(&self, sick: &Trial) -> Option<Repair> {
+        self.repair_with(sick, None)
+    }
+
+    /// With `restores`, the lost shards keep these copies.
+    pub(super) fn repair_with(&self, sick: &Trial, restores: Option<&[Restore]>) -> Option<Repair> {
         let before = sick
             .seen
             .as_ref()
             .filter(|it| it.nodes.len() <= MOST_NODES)?;
-        let mut best = Repair {
-            change: Change::default(),
-            trial: sick.clone(),
+        let change = restore::beginning(self.layout, restores.unwrap_or_default());
+        let only_waits = change.acts().all(|(_, act)| matches!(act, Act::Wait(_)));
+        let trial = if only_waits {
+            sick.clone()
+        } else {
+            self.try_out(&change, before)?
         };
+        let mut best = Repair { change, trial };
         let logins = Logins::of(self.scenario);
         for _ in 0..MOST_ROUNDS {
             let (seen, harm) = (best.trial.seen.as_ref()?, self.harm(&best.trial)?);
@@ -118,6 +130,7 @@ impl Patient<'_> {
                 state: self.state(seen),
                 infos: &seen.nodes,
                 passwords: logins.passwords(),
+                restores,
             };
             let mut proposals = situation
                 .proposals(self.after_healing)
@@ -162,12 +175,9 @@ impl Patient<'_> {
             .measures
             .as_ref()
             .and_then(|it| it.lost_shards_text());
-        let worked = "In the simulation, all slots took writes after these commands.".to_owned();
-        let mut advice = shell.advice(change, [worked]);
-        for caution in lost.into_iter().chain(left) {
-            advice.warn(caution);
-        }
-        advice
+        let mut change = change.clone();
+        change.cautions.extend(lost.into_iter().chain(left));
+        shell.advice(&change.with_confirmation(), [WORKED.to_owned()])
     }
 }
 

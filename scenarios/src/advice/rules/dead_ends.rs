@@ -10,6 +10,7 @@ use redrill_sim::words::list;
 use super::configure::{set, set_masterauth};
 use super::moves::{self, Mover, Seat};
 use super::promotions::{Failover, keys_are_on};
+use super::restore::Restore;
 use crate::advice::change::act::{Kept, Setting};
 use crate::advice::change::pod_act::PodAct;
 use crate::advice::change::step::Fact;
@@ -22,6 +23,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) infos: &'a [NodeInfo],
     /// Every `requirepass` of the drill.
     pub(crate) passwords: &'a [Word],
+    /// The copies to keep, if we have seen those of a real cluster. Otherwise the rules choose by the run.
+    pub(crate) restores: Option<&'a [Restore]>,
 }
 
 impl Situation<'_> {
@@ -30,7 +33,7 @@ impl Situation<'_> {
         let urgent = [
             self.meet_moved(),
             self.promote(Failover::Force),
-            self.free_pods(),
+            self.free_pods().filter(|_| self.restores.is_none()),
             self.promote(Failover::Takeover),
             self.close_slots(),
             self.promote_empty(),

@@ -8,6 +8,7 @@ pub(crate) mod next_start;
 pub(crate) mod placement;
 pub(crate) mod pods;
 pub(crate) mod promotions;
+pub(crate) mod restore;
 mod returned_slots;
 pub(crate) mod returns;
 pub(crate) mod settings;

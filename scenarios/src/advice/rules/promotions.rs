@@ -12,8 +12,10 @@ use redrill_sim::state::NodeState;
 use redrill_sim::words::list;
 
 use super::dead_ends::Situation;
+use super::restore::{Heir, Restore};
 use crate::advice::change::step::{Action, Check, Fact, Step, Word, words};
 use crate::advice::change::{Act, Change};
+use crate::import::read::look::Position;
 use crate::layout::Layout;
 
 /// Where the keys of slots without an owner are.
@@ -40,8 +42,11 @@ struct Succession<'a> {
     master: NodeId,
     slots: &'a [SlotRange],
     heir: u16,
+    has_data: bool,
     /// They will copy the heir.
     siblings: Vec<u16>,
+    /// What we have seen of the real heir.
+    chosen: Option<&'a Heir>,
 }
 
 impl Situation<'_> {
@@ -56,13 +61,22 @@ impl Situation<'_> {
                 let condition = self.layout.troubles[usize::from(*replica)].condition;
                 (condition, !node.may_stand)
             });
-            let mut replicas = replicas.into_iter().map(|(replica, _)| replica);
-            let heir = replicas.next()?;
+            let replicas = replicas.into_iter().map(|(replica, _)| replica);
+            let chosen = match self.restore_of(master) {
+                Some(restore) => Some(restore.heir.as_ref()?),
+                None => None,
+            };
+            let is_chosen = |node: &u16| chosen.is_none_or(|heir| heir.node == usize::from(*node));
+            let heir = replicas.clone().find(is_chosen)?;
             let siblings: BTreeSet<u16> = replicas.chain(self.listed_replicas(master)).collect();
             Some(Succession {
                 master,
                 slots,
                 heir,
+                has_data: chosen.map_or(!self.layout.lacks_data(heir.into()), |heir| {
+                    heir.may_have_keys
+                }),
+                chosen,
                 siblings: siblings
                     .into_iter()
                     .filter(|sibling| *sibling != heir)
@@ -70,6 +84,12 @@ impl Situation<'_> {
             })
         });
         each.collect()
+    }
+
+    fn restore_of(&self, master: NodeId) -> Option<&Restore> {
+        let master = self.down_in_layout(master)?;
+        let mut all = self.restores?.iter();
+        all.find(|restore| restore.master == master)
     }
 
     /// The node of the layout, if it was down before the run.
@@ -109,41 +129,12 @@ impl Situation<'_> {
     /// Promotes the replicas that have data.
     pub(crate) fn promote(&self, how: Failover) -> Option<Change> {
         let mut successions = self.successions();
-        successions.retain(|succession| !self.layout.lacks_data(succession.heir.into()));
+        successions.retain(|succession| succession.has_data);
         let mut change = self.promotions(&successions, how)?;
-        change
-            .cautions
-            .push("Writes that a replica does not have are lost.".to_owned());
-        change.remarks.push("The commands stop if it has no key of its shard; for a shard that is empty, set ACCEPT_EMPTY=yes."
+        change.remarks.push(
+            "The commands stop if it has no key of its shard; for a shard that is empty, set ACCEPT_EMPTY=yes."
                 .to_owned(),
         );
-        for Succession { heir, siblings, .. } in successions {
-            let siblings: Vec<&str> = siblings
-                .into_iter()
-                .map(|sibling| self.name(sibling))
-                .collect();
-            if !siblings.is_empty() {
-                change.cautions.push(format!(
-                    "{0} will overwrite the data of {1}, and equal numbers of keys do not show which are newer. Check \
-                     that {0} has the highest master_repl_offset in INFO. If one of them has restarted, that does not \
-                     tell either: copy the files of {1} first.",
-                    self.name(heir),
-                    list(&siblings)
-                ));
-            }
-            if self
-                .layout
-                .scenario
-                .config_of(heir.into())
-                .cluster_replica_no_failover
-            {
-                change.cautions.push(format!(
-                    "{} has cluster-replica-no-failover yes. If a plan was moving it, it may lack the keys that the \
-                     simulation assumes.",
-                    self.name(heir)
-                ));
-            }
-        }
         Some(change)
     }
 
@@ -151,8 +142,7 @@ impl Situation<'_> {
     pub(crate) fn promote_empty(&self) -> Option<Change> {
         let mut successions = self.successions();
         successions.retain(|succession| {
-            self.layout.lacks_data(succession.heir.into())
-                && self.down_in_layout(succession.master).is_some()
+            !succession.has_data && self.down_in_layout(succession.master).is_some()
         });
         let how = if self.has_votes() {
             Failover::Force
@@ -161,19 +151,16 @@ impl Situation<'_> {
         };
         let mut change = self.promotions(&successions, how)?;
         let old = self.old_masters(&successions);
-        change.title += &format!(", without the keys of {old}");
-        change.cautions.push(giving_up(&old));
-        change
-            .cautions
-            .extend(self.of_dead_replicas(successions.iter().map(|succession| succession.master)));
+        change.title += &format!(", without the keys of {}", list(&old));
+        change.stakes.given_up.extend(old);
         Some(change)
     }
 
-    fn old_masters(&self, successions: &[Succession<'_>]) -> String {
+    fn old_masters(&self, successions: &[Succession<'_>]) -> Vec<String> {
         let names = successions
             .iter()
             .filter_map(|succession| self.name_of_old(succession.master));
-        list(&names.collect::<Vec<_>>())
+        names.map(str::to_owned).collect()
     }
 
     fn promotions(&self, successions: &[Succession<'_>], how: Failover) -> Option<Change> {
@@ -186,12 +173,18 @@ impl Situation<'_> {
             .collect();
         let mut change = Change::new(format!("Promote {}", list(&heirs)));
         if how == Failover::Takeover {
-            change.cautions.push(format!(
-                "Make sure first that {} cannot run: otherwise slots have two masters.",
-                self.old_masters(successions)
-            ));
+            change
+                .stakes
+                .must_not_run
+                .extend(self.old_masters(successions));
         }
         for succession in successions {
+            let siblings = succession.siblings.iter().map(|node| self.name(*node));
+            change.stakes.memory.extend(siblings.map(str::to_owned));
+            change
+                .stakes
+                .files
+                .extend(self.dead_of_shard(succession.master));
             let heir = self.name(succession.heir);
             let unowned = unowned_among(self.layout, succession.slots);
             change.on(
@@ -222,7 +215,6 @@ impl Situation<'_> {
             Failover::Force => "CLUSTER FAILOVER FORCE",
             Failover::Takeover => "CLUSTER FAILOVER TAKEOVER",
         };
-        let has_data = !self.layout.lacks_data(succession.heir.into());
         let has_keys = match unowned {
             [] => Fact::HasKeys(slots.to_vec()),
             [..] => Fact::MayHaveKeys(slots.to_vec()),
@@ -235,13 +227,7 @@ impl Situation<'_> {
             step.before
                 .push(Fact::Knows(heir.to_owned()).on(self.name(master)));
         }
-        for &sibling in &succession.siblings {
-            let guard = Fact::HasNoMoreKeys {
-                slots: slots.to_vec(),
-                than: heir.to_owned(),
-            };
-            step.before.push(guard.on(self.name(sibling)));
-        }
+        step.before.extend(self.is_best_copy(succession));
         if !unowned.is_empty() {
             let others = self.holders(succession.heir).into_iter().filter(|name| {
                 succession
@@ -252,7 +238,25 @@ impl Situation<'_> {
             step.before.extend(have_no_keys(others, unowned));
         }
         // This comes last, because the other checks name the node that has the keys.
-        step.only_if(has_data.then_some(has_keys))
+        step.only_if(succession.has_data.then_some(has_keys))
+    }
+
+    /// A chosen heir must still have the copy that we saw. In a run, we have only assumed that it has the most.
+    fn is_best_copy(&self, succession: &Succession<'_>) -> Vec<Check> {
+        let heir = self.name(succession.heir);
+        if let Some(chosen) = succession.chosen {
+            let position = chosen.position.clone();
+            let fact = position.map(|Position { id, offset }| Fact::HasPosition { id, offset });
+            return Vec::from_iter(fact.map(|fact| fact.on(heir)));
+        }
+        let has_no_more = Fact::HasNoMoreKeys {
+            slots: succession.slots.to_vec(),
+            than: heir.to_owned(),
+        };
+        let siblings = succession.siblings.iter();
+        siblings
+            .map(|sibling| has_no_more.clone().on(self.name(*sibling)))
+            .collect()
     }
 
     /// The other nodes whose keys are no copy of a running master's.
@@ -271,9 +275,11 @@ impl Situation<'_> {
     /// The last resort: slots without a replica get another master.
     pub(crate) fn give_away_slots(&self) -> Option<Change> {
         let has_replica = |id: &NodeId| {
-            self.state
-                .members()
-                .any(|(_, node)| node.replica_of == Some(*id))
+            let mut members = self.state.members();
+            members.any(|(_, node)| node.replica_of == Some(*id))
+                || self
+                    .restore_of(*id)
+                    .is_some_and(|restore| restore.heir.is_some())
         };
         let (waiting, lost): (Vec<_>, Vec<_>) = self
             .state
@@ -302,18 +308,16 @@ impl Situation<'_> {
         let mut change = Change::new(format!(
             "Give the slots of {names} to {name}, without their keys"
         ));
-        change.cautions.push(format!(
-"Make sure first that {names} cannot run: a master that is only paused or cut off would delete its keys."
-));
-        change.cautions.push(giving_up(&names));
+        for (master, id) in &old {
+            change.stakes.must_not_run.insert((*master).to_owned());
+            change.stakes.given_up.insert((*master).to_owned());
+            change.stakes.files.extend(self.dead_of_shard(*id));
+        }
         if self.layout.lacks_engine() {
-            change.cautions.push(
+            change.remarks.push(
                 "The commands need Redis 7 or Valkey. For Redis 6.2, give --engine.".to_owned(),
             );
         }
-        change
-            .cautions
-            .extend(self.of_dead_replicas(old.iter().map(|(_, id)| *id)));
         // If the real node has kept its id, it may have its keys too.
         let alone = self.state.running().filter(|(_, node)| node.knows == 1);
         let alone = alone.map(|(node, _)| self.name(node));
@@ -356,23 +360,16 @@ impl Situation<'_> {
         best.map(|(number, _)| number)
     }
 
-    /// When a dead replica starts, it syncs from the new owner of its slots, or from the node at the address of its master.
-    fn of_dead_replicas(&self, masters: impl Iterator<Item = NodeId>) -> Option<String> {
-        let masters: Vec<NodeId> = masters.collect();
-        let dead = self
-            .infos
-            .iter()
-            .zip(&self.state.nodes)
-            .filter(|(info, state)| {
-                let master = info
-                    .replica_of
-                    .map(|master| self.infos[usize::from(master)].id);
-                state.is_none() && master.is_some_and(|master| masters.contains(&master))
-            });
-        let dead: Vec<&str> = dead.map(|(info, _)| info.name.as_str()).collect();
-        (!dead.is_empty()).then(|| {
-            format!("The files of {} may have the keys too. A start would overwrite them, so copy them first.", list(&dead))
-        })
+    /// A lost master and its dead replicas. When one of them starts, it copies the new owner of its slots.
+    fn dead_of_shard(&self, master: NodeId) -> impl Iterator<Item = String> {
+        let nodes = self.infos.iter().zip(&self.state.nodes);
+        let dead = nodes.filter(move |(info, state)| {
+            let head = info
+                .replica_of
+                .map_or(*info, |head| &self.infos[usize::from(head)]);
+            state.is_none() && head.id == master
+        });
+        dead.map(|(info, _)| info.name.clone())
     }
 
     fn runs_anew(&self, name: &str) -> bool {
@@ -388,12 +385,6 @@ pub(crate) fn keys_are_on(master: &str, slots: &[SlotRange]) -> Act {
         slots: slots.to_vec(),
         than: master.to_owned(),
     })
-}
-
-fn giving_up(masters: &str) -> String {
-    format!(
-        "This gives up all keys of {masters}. Only their files or a backup have them, and redrill cannot try to restore one."
-    )
 }
 
 fn have_no_keys<'a>(nodes: impl IntoIterator<Item = &'a str>, slots: &[SlotRange]) -> Vec<Check> {

@@ -10,10 +10,18 @@ use crate::advice::change::{Act, Change, Work, meet};
 use crate::drill::Condition;
 use crate::layout::Layout;
 
-/// Starts the nodes that are down, masters first, and tells the cluster where those are that have moved.
+/// Starts the nodes that are down, masters first, and tells the cluster where those are that have moved. Their shards must
+/// have a master by then: otherwise this would choose a copy.
 pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
     let with = |condition| layout.all(|it| layout.troubles[it].condition == Some(condition));
-    start_and_meet(layout, &with(Condition::Down), &with(Condition::Replaced))
+    let mut change = start_and_meet(layout, &with(Condition::Down), &with(Condition::Replaced))?;
+    // A master that has been replaced copies its successor.
+    let replaced = layout.all(|node| !layout.runs(node) && !layout.nodes()[node].slots.is_empty());
+    change
+        .stakes
+        .files
+        .extend(layout.names(&replaced).into_iter().map(str::to_owned));
+    Some(change.with_confirmation())
 }
 
 pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -> Option<Change> {
@@ -26,10 +34,13 @@ pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -
         .filter(|it| !it.0.is_empty())
         .map(|(nodes, verb)| format!("{verb} {}", list(&layout.names(nodes))));
     let mut change = Change::new(Vec::from_iter(titles).join(". "));
-    let caution = "Check first that each has its old id (CLUSTER MYID) and its keys (INFO keyspace): replicas copy what their master has.";
+    let overwritten = down
+        .iter()
+        .filter(|node| layout.nodes()[**node].replica_of.is_some());
     change
-        .cautions
-        .extend((!moved.is_empty()).then(|| caution.to_owned()));
+        .stakes
+        .files
+        .extend(overwritten.map(|node| layout.name(*node).to_owned()));
     // A replica that is met before the masters have found each other would stand for election.
     for are_masters in [true, false] {
         let is_meant = |node: &&usize| layout.nodes()[**node].replica_of.is_none() == are_masters;
@@ -81,7 +92,12 @@ fn compare_with_replicas(layout: &Layout, master: usize, moved: &[usize], change
         return;
     }
     change.on(name, [Act::Wait(Fact::Answers)]);
-    change.on_each(layout.names(&replicas), [keys_are_on(name, slots)]);
+    let replicas = layout.names(&replicas);
+    change.on_each(replicas.iter().copied(), [keys_are_on(name, slots)]);
+    change
+        .stakes
+        .memory
+        .extend(replicas.into_iter().map(str::to_owned));
 }
 
 fn until_well(layout: &Layout, node: usize, has_moved: bool) -> Vec<Act> {

@@ -161,39 +161,40 @@ impl Assignment<'_> {
         });
         let heir = &self.heir.name;
         let mut change = promotions::assign(layout, heir, &self.slots.ranges(), self.keys, &others);
-        if !losers.is_empty() {
-            change.cautions.push(format!(
-                "This gives up the keys in these slots on {}, because {heir} gets them. Copy them first if you \
-                 need them.",
-                list(&losers)
-            ));
-        }
-        change.cautions.extend(self.of_own_replicas());
+        let at_risk = losers.into_iter().chain(self.replica_with_more_keys());
+        change.stakes.memory.extend(at_risk.map(str::to_owned));
+        change.cautions.extend(self.of_uncounted_replica());
         let returned = Return {
             imported: self.imported,
             heir: self.heir,
             slots: &self.slots,
         };
-        returned.protect(layout, change)
+        returned.protect(layout, change).with_confirmation()
+    }
+
+    fn own_replicas(&self) -> impl Iterator<Item = &NamedNode> {
+        let nodes = self.imported.nodes.iter();
+        nodes.filter(|named| named.node.replica_of == Some(self.heir.node.id) && !named.is_lost)
+    }
+
+    fn of_uncounted_replica(&self) -> Option<String> {
+        let (heir, replica) = (&self.heir.name, &self.own_replicas().next()?.name);
+        self.imported.known.unowned_keys.is_none().then(|| {
+            format!("Compare INFO keyspace first: if {replica} has more keys than {heir}, send it SAVE and copy its file.")
+        })
     }
 
     /// A master can delete the keys of slots that it loses, while its replicas keep them.
-    fn of_own_replicas(&self) -> Option<String> {
-        let (heir, id) = (&self.heir.name, self.heir.node.id);
-        let nodes = self.imported.nodes.iter();
-        let mut replicas =
-            nodes.filter(|named| named.node.replica_of == Some(id) && !named.is_lost);
-        let Some(counts) = &self.imported.known.unowned_keys else {
-            let replica = &replicas.next()?.name;
-            return Some(format!(
-                "Compare INFO keyspace first: if {replica} has more keys than {heir}, send it SAVE and copy its file."
-            ));
-        };
+    fn replica_with_more_keys(&self) -> Option<&str> {
+        let (id, counts) = (
+            self.heir.node.id,
+            self.imported.known.unowned_keys.as_ref()?,
+        );
         let of_heir = counts
             .by_node
             .get(&id)
             .filter(|_| !counts.hiding.contains(&id))?;
-        let holder = replicas.find(|replica| {
+        let holder = self.own_replicas().find(|replica| {
             let mut slots = counts
                 .by_node
                 .get(&replica.node.id)
@@ -201,10 +202,7 @@ impl Assignment<'_> {
                 .flat_map(|own| own.keys());
             slots.any(|slot| self.slots.contains(*slot) && !of_heir.contains_key(slot))
         })?;
-        Some(format!(
-            "Only {0} has some keys of these slots, and this does not bring them to {heir}. Send SAVE to {0} first, and copy its file.",
-            holder.name
-        ))
+        Some(&holder.name)
     }
 
     /// Whether its keys are no copy of those of a running master.

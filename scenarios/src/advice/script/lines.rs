@@ -116,6 +116,7 @@ impl<'a> Lines<'a> {
         let call = match &check.fact {
             Fact::Answers => "answers".to_owned(),
             Fact::Runs => "runs".to_owned(),
+            Fact::HasLoaded => "has loading:0".to_owned(),
             Fact::IsMaster => "is_master".to_owned(),
             Fact::InSync => "in_sync".to_owned(),
             Fact::Serves => "sees cluster_state:ok".to_owned(),

@@ -1,9 +1,9 @@
 //! ## cluster-down
 //!
-//! The cluster of a drill is down before any failure, so a plan begins with a repair. `redrill incident` with the same
-//! input is faster, and gives each alternative a script of its own.
+//! The cluster of a drill is down before any failure. If a shard has no master, its repair must keep the best copy, and a
+//! drill does not show the copies. So there is no plan: repair the cluster with `redrill incident`, and rehearse it again.
 
-use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill_sim::dead_ends::no_takeover;
 
 use crate::diagnosis::phrases::down;
@@ -38,8 +38,13 @@ pub(crate) fn in_drill(layout: &Layout) -> Option<Diagnostic> {
     Some(diagnostic(layout, Some(&cause)))
 }
 
-const IS_DOWN: &str =
-    "The cluster is down now. `redrill incident` gives only the repairs, with their alternatives.";
+const IS_DOWN: &str = "The cluster is down now.";
+
+pub(crate) fn compare_copies() -> NextStep {
+    NextStep::new(
+        "Repair it with `redrill incident`, which compares the copies of each shard. Then rehearse again",
+    )
+}
 
 /// A drill cannot say how certain an outage is, or what not to do. So its import has the last word on that.
 pub(crate) fn add_outage(found: &mut Vec<Diagnostic>, outage: Diagnostic) {
@@ -49,6 +54,10 @@ pub(crate) fn add_outage(found: &mut Vec<Diagnostic>, outage: Diagnostic) {
             own.evidence
                 .extend(outage.consequence.into_iter().chain(outage.evidence));
             own.cautions.extend(outage.cautions);
+            if !outage.copies.is_empty() {
+                own.copies = outage.copies;
+                own.next_steps = outage.next_steps;
+            }
         }
         None => found.push(outage),
     }

@@ -18,7 +18,7 @@ use crate::diagnosis::phrases::some_of;
 use crate::drill::Condition;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
-use crate::import::facts::lost_nodes::{is_forgotten, is_long_silent, silent_ms};
+use crate::import::facts::lost_nodes::{is_forgotten, is_loading, is_long_silent, silent_ms};
 
 const WAIT: &str = "If this has just begun, wait for twice the node-timeout, and ask again: a replica may take over by itself.";
 
@@ -42,7 +42,12 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
             Ok(Some(obstacle)) => no_takeover(&obstacle, name),
             Ok(None) | Err(_) => "no replica has taken over".to_owned(),
         };
-        let sentence = format!("{} does not run, and {why}", name(master));
+        let fate = if is_loading(&imported.nodes[master], imported.known) {
+            "is still loading its files"
+        } else {
+            "does not run"
+        };
+        let sentence = format!("{} {fate}, and {why}", name(master));
         let mut reason = Reason::new(codes::MASTER_DOWN, sentence, exceptions(imported, master));
         if reason.unless.contains(&Unless::OneView) {
             reason.head.title = format!("{subject} out of service, and no replica has taken over");
@@ -93,6 +98,12 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
                 .owners()
                 .any(|node| state.members[node].process == Ok(Process::Hangs)),
             Unless::ProcessContinues,
+        ),
+        (
+            imported
+                .lost_masters()
+                .any(|named| is_loading(named, known)),
+            Unless::StartEnds,
         ),
         (
             may_return && state.quorum().is_ok_and(Quorum::is_met),

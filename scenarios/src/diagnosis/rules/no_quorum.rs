@@ -16,6 +16,7 @@ use super::master_down;
 use crate::diagnosis::outage::Reason;
 use crate::diagnosis::phrases::down;
 use crate::import::facts::imported::Imported;
+use crate::import::facts::lost_nodes::is_loading;
 
 pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
     let master = imported.state.lost_owners().next()?;
@@ -24,10 +25,10 @@ pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
     };
     let lost = imported.names(imported.state.lost_owners());
     let verb = if lost.len() == 1 { "does" } else { "do" };
-    let are_dead = imported
-        .state
-        .lost_owners()
-        .all(|master| master_down::seems_dead(imported, master));
+    let are_dead = imported.state.lost_owners().all(|master| {
+        master_down::seems_dead(imported, master)
+            && !is_loading(&imported.nodes[master], imported.known)
+    });
     let act = if are_dead { "run" } else { "vote" };
     let why = no_takeover(&obstacle, |node| imported.nodes[node].name.clone());
     Some(Reason {

@@ -37,6 +37,21 @@ impl LeftOut {
                 .consequence(why)
             }
             Self::DamagedList(file) => incomplete_list::of_damaged(file),
+            Self::DamagedLook(file) => warning(
+                codes::UNREAD_INPUT,
+                format!("A line of look.sh in {file} is cut or changed"),
+            )
+            .next(NextStep::new(
+                "Give redrill that line whole, and without line breaks",
+            )),
+            Self::ForeignLook(file, node) => warning(
+                codes::UNREAD_INPUT,
+                format!("{file} is about the files of a node that this input does not list"),
+            )
+            .consequence(format!("Their nodes.conf has the id {node}."))
+            .next(NextStep::new(
+                "Check the folder, and give redrill the address of a node or a list too",
+            )),
             Self::Lists(ImportError::MasterMissing { replica, .. }) => {
                 replica_without_master::of_unlisted(replica)
             }

@@ -9,7 +9,6 @@ use super::lost_nodes::{has_new_id, is_suspected};
 use super::real_cluster::RealCluster;
 use super::replicas::ReplicaData;
 use crate::drill::{Condition, Trouble};
-use crate::import::read::answers::NodeAnswers;
 
 /// Gives the replicas the facts that the state needs.
 pub(crate) fn mark_replicas(
@@ -32,7 +31,6 @@ pub(crate) fn mark_replicas(
 pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster, state: &State) {
     let lost = Vec::from_iter(nodes.iter().filter(|it| it.is_lost).map(|it| it.node.id));
     let open = open_slots(nodes, known);
-    let behind = behind_a_sibling(nodes, known);
     for (node, named) in nodes.iter_mut().enumerate() {
         named.condition = match named.node.replica_of.zip(named.data) {
             _ if named.is_added => Some(Condition::Gone),
@@ -42,7 +40,6 @@ pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster, stat
             Some((master, data)) => match data {
                 ReplicaData::CannotLogIn => Some(Condition::NoMasterauth),
                 ReplicaData::None => Some(Condition::Empty),
-                _ if behind.contains(&named.node.id) => Some(Condition::OutOfSync),
                 _ if lost.contains(&master) || named.is_outside_its_shard() => {
                     Some(Condition::Stuck)
                 }
@@ -60,26 +57,6 @@ pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster, stat
             .map(|it| it.0)
             .collect();
     }
-}
-
-/// The replicas of lost masters that must not be promoted, because another one has clearly more keys or later writes.
-fn behind_a_sibling(nodes: &[NamedNode], known: &RealCluster) -> Vec<NodeId> {
-    let mut behind = Vec::new();
-    for master in nodes.iter().filter(|named| named.is_lost) {
-        let replicas = nodes
-            .iter()
-            .filter(|named| named.node.replica_of == Some(master.node.id));
-        let replicas =
-            replicas.filter_map(|named| Some((named.node.id, known.answers.get(&named.node.id)?)));
-        let is_behind = |own: &NodeAnswers| replicas.clone().any(|(_, other)| own.is_behind(other));
-        behind.extend(
-            replicas
-                .clone()
-                .filter(|(_, own)| is_behind(own))
-                .map(|(id, _)| id),
-        );
-    }
-    behind
 }
 
 /// Each slot that moves, with its target. A node lists only its own, so a list of one node can lack some.

@@ -13,6 +13,10 @@ pub enum Logged {
     StartedEmpty,
     SaveFails,
     Ended,
+    /// It has written a snapshot during its shutdown.
+    SavedAtEnd,
+    /// Its last start has failed at its data files.
+    CannotLoad,
     ReplacedBy(NodeId),
 }
 

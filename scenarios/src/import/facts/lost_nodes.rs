@@ -8,6 +8,7 @@ use redrill_sim::judge::cluster_state::Quorum;
 use super::imported::NamedNode;
 use super::logged::Logged;
 use super::real_cluster::RealCluster;
+use crate::import::read::answers::NodeAnswers;
 use crate::import::read::merged::View;
 
 /// Clients have given up on a node that has been silent for so long, ms, whatever the node-timeout is.
@@ -16,7 +17,11 @@ const LONG_SILENCE_MS: u64 = 20_000;
 /// Marks the nodes that do not run. Only a majority of the masters turns `fail?` into `fail`, so without one, the suspected
 /// nodes count too, unless they are known to run.
 pub(crate) fn mark_lost(nodes: &mut [NamedNode], known: &RealCluster) {
-    let is_flagged = |named: &NamedNode| has_new_id(named) || named.has(NodeFlags::FAIL);
+    let is_flagged = |named: &NamedNode| {
+        // A master accepts no link of the cluster bus until it has loaded its files.
+        let is_starting = named.owns_slots() && is_loading(named, known);
+        has_new_id(named) || named.has(NodeFlags::FAIL) || is_starting
+    };
     let is_silent = |named: &NamedNode| is_suspected(named, known) || is_disconnected(named, known);
     let slots_of = |is_meant: &dyn Fn(&NamedNode) -> bool| -> usize {
         let owners = nodes
@@ -104,6 +109,11 @@ pub(crate) fn stays_unmarked(master: &NamedNode, known: &RealCluster) -> bool {
 
 pub(crate) fn is_suspected(named: &NamedNode, known: &RealCluster) -> bool {
     named.has(NodeFlags::PFAIL) && !is_known_to_run(named, known)
+}
+
+pub(crate) fn is_loading(named: &NamedNode, known: &RealCluster) -> bool {
+    let answers = known.answers.get(&named.node.id);
+    answers.is_some_and(NodeAnswers::is_loading)
 }
 
 /// It has answered, or its pod is ready at its address.

@@ -2,6 +2,7 @@
 
 pub(crate) mod chosen_settings;
 mod conditions;
+pub(crate) mod copies;
 pub(crate) mod disagreements;
 pub(crate) mod former_masters;
 pub(crate) mod imported;

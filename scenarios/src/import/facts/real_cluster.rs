@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion};
 
+use super::copies::told::Told;
 use super::live::Given;
 use super::logged::Logged;
 use super::pods::InPods;
@@ -13,6 +14,7 @@ use crate::import::read::answers::NodeAnswers;
 use crate::import::read::cluster_check_warnings::CheckWarnings;
 use crate::import::read::error::ImportError;
 use crate::import::read::list_doubts::Doubt;
+use crate::import::read::look::Look;
 use crate::import::read::node_line::{is_member, reachable};
 use crate::import::read::source::Source;
 use crate::import::read::text::Text;
@@ -59,6 +61,8 @@ pub struct RealCluster {
     pub(crate) in_pods: Option<InPods>,
     pub(crate) check: CheckWarnings,
     pub(crate) logged: Vec<(NodeId, Logged)>,
+    pub(crate) looks: Vec<Look>,
+    pub(crate) told: Told,
     /// The further addresses that the user has given.
     pub(crate) given: Vec<Given>,
     pub(crate) names_in_logs: BTreeMap<NodeId, String>,
@@ -136,6 +140,8 @@ impl RealCluster {
             in_pods: None,
             check: CheckWarnings::default(),
             logged: Vec::new(),
+            looks: Vec::new(),
+            told: Told::default(),
             given: Vec::new(),
         }
     }

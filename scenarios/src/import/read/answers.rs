@@ -179,33 +179,6 @@ impl NodeAnswers {
             .try_fold(0_u64, |sum, (_, line)| sum.checked_add(count(line)?))
     }
 
-    /// Whether it has missed writes that another replica has. Offsets can be compared only within one replication id.
-    pub(crate) fn is_behind(&self, other: &Self) -> bool {
-        let offsets = self
-            .number("master_repl_offset")
-            .zip(other.number("master_repl_offset"));
-        let keys = self.keys().zip(other.keys());
-        let is_clearly_less = |own: u64, more: u64| own < more - more / 20;
-        let has_same_history = self.field("master_replid") == other.field("master_replid");
-        match keys {
-            Some((own, more)) if is_clearly_less(own, more) => true,
-            Some((more, fewer)) if is_clearly_less(fewer, more) => false,
-            Some(_) | None => match offsets {
-                Some((own, other)) if has_same_history => own < other,
-                Some(_) | None => self.lost_link_before(other),
-            },
-        }
-    }
-
-    /// By more than the time that people need to ask two nodes. A replica that has restarted does not say when it did.
-    fn lost_link_before(&self, other: &Self) -> bool {
-        const APART_S: f64 = 300.0;
-        let [own, other] =
-            [self, other].map(|answers| answers.number("master_link_down_since_seconds"));
-        own.zip(other)
-            .is_some_and(|(own, other)| other >= 0.0 && own > other + APART_S)
-    }
-
     /// Whether it has no key, and its link has not been up since its start.
     pub(crate) fn has_never_synced(&self) -> bool {
         self.keys() == Some(0) && self.field("master_link_down_since_seconds") == Some("-1")

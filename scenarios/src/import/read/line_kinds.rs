@@ -4,6 +4,7 @@ use redrill_node::Config;
 use redrill_node::formats::resp::split_args;
 
 use super::config_file::name_and_value;
+use super::look::Look;
 use super::pasted;
 use super::settings::NodeSettings;
 
@@ -14,6 +15,8 @@ pub(crate) enum Kind {
     /// A field of `INFO` or `CLUSTER INFO`.
     Field,
     Directive,
+    /// What `look.sh` prints.
+    Look,
     /// Prose, prompts, and the formats whose lines say nothing by themselves.
     Other,
 }
@@ -30,7 +33,7 @@ impl Lines {
                 .trim_start_matches([' ', '>', '`'])
                 .trim_end_matches([' ', '`']);
             match kind(bare) {
-                kind @ (Kind::Field | Kind::Directive) => (kind, bare.to_owned()),
+                kind @ (Kind::Field | Kind::Directive | Kind::Look) => (kind, bare.to_owned()),
                 kind @ (Kind::Node | Kind::Other) => (kind, line.to_owned()),
             }
         });
@@ -55,7 +58,9 @@ impl Lines {
 }
 
 fn kind(line: &str) -> Kind {
-    if is_directive(line) {
+    if Look::is_in(line) {
+        Kind::Look
+    } else if is_directive(line) {
         Kind::Directive
     } else if is_field(line) {
         Kind::Field

@@ -11,6 +11,7 @@ pub(crate) mod kubernetes;
 pub(crate) mod line_kinds;
 pub(crate) mod list_doubts;
 pub(crate) mod lists;
+pub(crate) mod look;
 pub(crate) mod merged;
 pub(crate) mod node_line;
 pub(crate) mod password_marks;

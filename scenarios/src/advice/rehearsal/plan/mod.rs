@@ -152,7 +152,10 @@ impl<'a> Search<'a> {
 
     /// Returns whether the cluster is up then. A repair needs no failure to justify it.
     fn repair(&mut self, as_it_is: &AsItIs) -> bool {
-        let mut remedies = as_it_is.remedies(&|_| ()).into_iter();
+        if as_it_is.needs_copies() {
+            return false;
+        }
+        let mut remedies = as_it_is.remedies().into_iter();
         match (remedies.next(), as_it_is.settled()) {
             (Some(mut first), _) => {
                 if let Some(when) = &first.when

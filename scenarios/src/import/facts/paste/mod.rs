@@ -7,12 +7,15 @@ mod known;
 #[cfg(test)]
 mod tests;
 
+use redrill_node::NodeId;
+
 use super::real_cluster::RealCluster;
 use crate::import::read::cluster_check_warnings::CheckWarnings;
 use crate::import::read::cluster_info::ClusterInfo;
 use crate::import::read::error::ImportError;
 use crate::import::read::line_kinds::{Kind, Lines};
 use crate::import::read::list_doubts::Doubt;
+use crate::import::read::look::Look;
 use crate::import::read::settings::NodeSettings;
 use crate::import::read::source::{Source, SourceKind};
 use crate::import::read::{config_file, lists};
@@ -86,6 +89,23 @@ impl File {
         }
     }
 
+    /// Unlike a saved reply, a look adds to what the running nodes say.
+    fn add_looks(&self, cluster: &mut RealCluster) -> Option<LeftOut> {
+        let lines = self.lines.only(&[Kind::Look]);
+        let lines = lines.lines().filter(|line| !line.is_empty());
+        let looks: Vec<Option<Look>> = lines.map(Look::parse).collect();
+        let is_foreign = |look: &Look| cluster.nodes.iter().all(|node| node.id != look.node);
+        let left_out = if looks.contains(&None) {
+            Some(LeftOut::DamagedLook(self.name.clone()))
+        } else {
+            let mut whole = looks.iter().flatten();
+            let foreign = whole.find(|look| is_foreign(look));
+            foreign.map(|look| LeftOut::ForeignLook(self.name.clone(), look.node))
+        };
+        cluster.looks.extend(looks.into_iter().flatten());
+        left_out
+    }
+
     fn unused(&self, has_state: bool) -> Option<LeftOut> {
         let has_reply = self.list.as_ref().is_some_and(|list| !list.is_state_file);
         if self.used(true, has_reply) != self.used(has_state, has_reply) {
@@ -103,6 +123,7 @@ impl File {
             found.extend(&self.replies);
         }
         found.extend(self.lines.has(Kind::Directive).then_some(Part::Settings));
+        found.extend(self.lines.has(Kind::Look).then_some(Part::Look));
         (!found.is_empty()).then(|| (self.name.clone(), found))
     }
 }
@@ -114,6 +135,7 @@ pub enum Part {
     Info,
     ConfigGet,
     Settings,
+    Look,
 }
 
 impl Part {
@@ -125,6 +147,7 @@ impl Part {
             Self::ClusterInfo => "cluster-info",
             Self::Info => "info",
             Self::ConfigGet | Self::Settings => "configuration",
+            Self::Look => "data-files",
         }
     }
 
@@ -136,6 +159,7 @@ impl Part {
             Self::Info => "INFO",
             Self::ConfigGet => "CONFIG GET",
             Self::Settings => "settings",
+            Self::Look => "a look at data files",
         }
     }
 }
@@ -208,6 +232,7 @@ impl Material {
                 left_out.push(LeftOut::Settings(file.name.clone(), error));
             }
             left_out.extend(file.unused(has_state));
+            left_out.extend(file.add_looks(&mut cluster));
         }
         cluster
             .sources
@@ -294,6 +319,9 @@ pub enum LeftOut {
     /// The running nodes are newer than its lists and replies.
     Outdated(String),
     DamagedList(String),
+    DamagedLook(String),
+    /// It is about a node that the list does not have.
+    ForeignLook(String, NodeId),
     Lists(ImportError),
     Settings(String, ImportError),
 }

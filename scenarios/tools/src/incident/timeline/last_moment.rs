@@ -35,6 +35,8 @@ pub enum LastFact {
     /// Its last snapshot, or its last write to the append-only file, has failed.
     SaveFails,
     Ended(Ending),
+    /// It has written a snapshot during its shutdown.
+    SavedAtEnd,
     /// In its last outage, this node took over.
     ReplacedBy(NodeId),
 }
@@ -64,15 +66,16 @@ impl Analysis {
                 continue;
             }
             let log = Log::of(node);
+            let ending = log.ending().filter(|_| !self.is_reached_later(node));
             let facts = [
                 log.has_old_data().then_some(LastFact::DataTooOld),
                 self.cannot_save(who, &log).then_some(LastFact::SaveFails),
                 log.is_refused().then_some(LastFact::PasswordRefused),
                 self.started_empty(who, &log)
                     .then_some(LastFact::StartedEmpty),
-                log.ending()
-                    .filter(|_| !self.is_reached_later(node))
-                    .map(LastFact::Ended),
+                ending.map(LastFact::Ended),
+                (ending == Some(Ending::InOrder) && log.has_final_save())
+                    .then_some(LastFact::SavedAtEnd),
             ];
             all.extend(
                 facts
@@ -224,6 +227,14 @@ impl<'a> Log<'a> {
             |said| said == Said::CannotAuthenticate,
             |line| may_be_synced_or_promoted(line) || may_be_accepted(line.said),
         )
+    }
+
+    /// A child process that was still saving has an older state.
+    fn has_final_save(&self) -> bool {
+        let lines = self.running.iter().rev();
+        let mut shutdown = lines.take_while(|line| line.said != Said::ShutsDown);
+        let has_begun = self.running.iter().any(|line| line.said == Said::ShutsDown);
+        has_begun && shutdown.any(|line| line.said == Said::Saved && is_of_server(line))
     }
 
     fn ending(&self) -> Option<Ending> {

@@ -152,6 +152,7 @@ fn facts(stream: &str) -> Vec<Case<Fact>> {
     vec![
         case(Fact::Answers, "master", "stale"),
         never_false(Fact::Runs, "stale"),
+        never_false(Fact::HasLoaded, "stale"),
         case(Fact::IsMaster, "master", "replica"),
         case(Fact::InSync, "replica", "stale"),
         case(Fact::Serves, "master", "alone"),

@@ -1,0 +1,46 @@
+//! The copies of the shards that are down. A repair keeps one of each shard, and that one overwrites the others.
+
+use serde::{Deserialize, Serialize};
+
+use crate::text::grouped;
+use crate::text::table::Side;
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CopyRow {
+    /// The master of its shard.
+    pub shard: String,
+    pub node: String,
+    /// `memory` or `files`.
+    pub place: String,
+    /// `None` if they were not counted.
+    pub keys: Option<u64>,
+    /// How recent it is, or why that is unknown, in a few words.
+    pub recent: String,
+    pub is_kept: bool,
+}
+
+impl CopyRow {
+    pub(crate) const COLUMNS: [(&str, Side); 5] = [
+        ("copy on", Side::Left),
+        ("role", Side::Left),
+        ("in", Side::Left),
+        ("keys", Side::Right),
+        ("how recent", Side::Left),
+    ];
+
+    pub(crate) fn cells(&self) -> Vec<String> {
+        let role = if self.node == self.shard {
+            "master"
+        } else {
+            "replica"
+        };
+        let mark = if self.is_kept { " (keep)" } else { "" };
+        vec![
+            self.node.clone(),
+            role.to_owned(),
+            self.place.clone(),
+            self.keys.map_or_else(|| "?".to_owned(), grouped),
+            format!("{}{mark}", self.recent),
+        ]
+    }
+}

@@ -1,0 +1,95 @@
+//! What a repair puts at risk. Rules only name the nodes, so that several of them together still give two cautions.
+//!
+//! A copy that we have not seen, or that may be newer, is never overwritten on our word alone. The script first waits until
+//! the operator confirms that it is saved or gone.
+
+use indexmap::IndexSet;
+use redrill_sim::words::list;
+
+use super::{Act, Change, Task, Work};
+
+/// People skip a longer list.
+const MOST_CAUTIONS: usize = 2;
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(crate) struct Stakes {
+    /// Their slots get another master without an election.
+    pub(crate) must_not_run: IndexSet<String>,
+    /// Their slots get a master without their keys.
+    pub(crate) given_up: IndexSet<String>,
+    /// These masters load their files, and would then overwrite the copy to keep.
+    pub(crate) to_kill: IndexSet<String>,
+    /// These nodes are down, and overwrite their files when they start.
+    pub(crate) files: IndexSet<String>,
+    /// These run, and will copy another node.
+    pub(crate) memory: IndexSet<String>,
+}
+
+fn names<'a>(nodes: impl IntoIterator<Item = &'a String>) -> Option<String> {
+    let nodes: Vec<&String> = nodes.into_iter().collect();
+    (!nodes.is_empty()).then(|| list(&nodes))
+}
+
+impl Stakes {
+    pub(crate) fn with(&self, other: &Self) -> Self {
+        Self {
+            must_not_run: &self.must_not_run | &other.must_not_run,
+            given_up: &self.given_up | &other.given_up,
+            to_kill: &self.to_kill | &other.to_kill,
+            files: &self.files | &other.files,
+            memory: &self.memory | &other.memory,
+        }
+    }
+
+    fn at_risk(&self) -> impl Iterator<Item = &String> {
+        self.memory.iter().chain(&self.files)
+    }
+
+    fn cautions(&self) -> impl Iterator<Item = String> {
+        let running = names(&self.must_not_run).map(|masters| {
+            format!("Make sure first that {masters} cannot run, also at another address.")
+        });
+        let given_up =
+            names(&self.given_up).map(|masters| format!("This gives up all keys of {masters}."));
+        let at_risk = names(self.at_risk()).map(|nodes| {
+            format!(
+                "This overwrites what {nodes} may have, so the script first asks you to save that."
+            )
+        });
+        let data = given_up.into_iter().chain(at_risk);
+        running
+            .into_iter()
+            .chain(data.reduce(|first, second| format!("{first} {second}")))
+    }
+
+    fn confirmation(&self) -> Option<Task> {
+        let kill = names(&self.to_kill)
+            .map(|nodes| format!("Kill {nodes} (kill -9), before the data are loaded there."));
+        let memory = names(&self.memory)
+            .map(|nodes| format!("Send SAVE to {nodes}, and copy the data files to a safe place."));
+        let files = names(&self.files).map(|nodes| {
+            format!("Copy the data files of {nodes} to a safe place, unless they are gone.")
+        });
+        let sentences: Vec<String> = [kill, memory, files].into_iter().flatten().collect();
+        Some(Task {
+            nodes: vec![self.to_kill.iter().chain(self.at_risk()).next()?.clone()],
+            acts: vec![Act::ByHand(Work::Save {
+                sentence: sentences.join(" "),
+            })],
+        })
+    }
+}
+
+impl Change {
+    /// Turns its stakes into cautions and a first step. The cautions of other rules become remarks if there is no room.
+    pub(crate) fn with_confirmation(mut self) -> Self {
+        let stakes = std::mem::take(&mut self.stakes);
+        self.tasks.splice(..0, stakes.confirmation());
+        self.cautions.splice(..0, stakes.cautions());
+        let others = self
+            .cautions
+            .split_off(MOST_CAUTIONS.min(self.cautions.len()));
+        self.remarks.splice(..0, others);
+        self
+    }
+}

@@ -1,0 +1,186 @@
+//! The ways to restore the lost shards of a real cluster. No evidence shows whether a node can start, so each way has a
+//! condition: first the masters that we have not seen are needed, then they are not, and then no node is.
+
+use redrill_sim::words::list;
+
+use crate::advice::change::Work;
+use crate::advice::rules::restore::{Heir, Restore};
+use crate::drill::Condition;
+use crate::import::facts::copies::choice::{Choice, Kept};
+use crate::import::facts::copies::{Content, Place, Shard, ShardCopy};
+use crate::import::facts::imported::Imported;
+use crate::layout::Layout;
+
+pub(super) struct Alternative {
+    /// Completes "if".
+    pub(super) when: Option<String>,
+    pub(super) restores: Vec<Restore>,
+}
+
+struct Search<'a> {
+    imported: &'a Imported<'a>,
+    layout: &'a Layout,
+    /// The nodes that are assumed not to start.
+    unable: Vec<usize>,
+}
+
+pub(super) fn find(imported: &Imported<'_>, layout: &Layout) -> Vec<Alternative> {
+    let mut search = Search {
+        imported,
+        layout,
+        unable: Vec::new(),
+    };
+    let seen = imported.lost_shards();
+    let mut all = Vec::new();
+    loop {
+        let shards = seen.iter().map(|shard| shard.without(&search.unable));
+        let shards: Vec<Shard> = shards.collect();
+        let decided = search.alternative(&shards);
+        all.extend(decided.or_else(|| search.alternative(&search.with_moved_masters(&shards))));
+        let mut next: Vec<usize> = shards.iter().flat_map(needed).collect();
+        let is_master = |node: &usize| shards.iter().any(|shard| shard.master == *node);
+        if next.iter().any(is_master) {
+            next.retain(is_master);
+        }
+        if next.is_empty() {
+            return all;
+        }
+        search.unable.extend(next);
+    }
+}
+
+/// The nodes that are down and unseen, and on which the choice depends.
+fn needed(shard: &Shard) -> Vec<usize> {
+    let copies = match shard.choice() {
+        Choice::Keep(kept) if shard.named.is_none() => Vec::from_iter(kept.copy),
+        Choice::Look(copies) => copies,
+        Choice::Keep(_) | Choice::Diverged(_) | Choice::Unordered => Vec::new(),
+    };
+    let unseen = copies.iter().filter(|copy| is_unseen_and_down(copy));
+    unseen.map(|copy| copy.node).collect()
+}
+
+fn is_unseen_and_down(copy: &ShardCopy) -> bool {
+    copy.content == Content::NotSeen && !copy.runs() && !copy.is_loading
+}
+
+impl Search<'_> {
+    fn has_moved(&self, node: usize) -> bool {
+        self.imported.nodes[node].condition == Some(Condition::Replaced)
+    }
+
+    /// A master that runs at another address has no files to look at. Its script counts its keys instead.
+    fn with_moved_masters(&self, shards: &[Shard]) -> Vec<Shard> {
+        let mut shards = shards.to_vec();
+        for shard in &mut shards {
+            if self.has_moved(shard.master) && needed(shard).contains(&shard.master) {
+                shard.named = Some(shard.master);
+            }
+        }
+        shards
+    }
+
+    /// `None` unless each shard has a copy to keep.
+    fn alternative(&self, shards: &[Shard]) -> Option<Alternative> {
+        let (mut restores, mut able) = (Vec::new(), Vec::new());
+        for shard in shards {
+            let Choice::Keep(kept) = shard.choice() else {
+                return None;
+            };
+            let is_open = |copy: &&ShardCopy| {
+                is_unseen_and_down(copy) && (shard.named.is_none() || self.has_moved(copy.node))
+            };
+            able.extend(kept.copy.iter().filter(is_open).map(|copy| copy.node));
+            restores.push(self.restore(shard, &kept)?);
+        }
+        let clauses = self.clauses(&able);
+        Some(Alternative {
+            when: (!clauses.is_empty()).then(|| clauses.join(", and ")),
+            restores,
+        })
+    }
+
+    fn in_layout(&self, node: usize) -> Option<usize> {
+        self.layout.find(&self.imported.nodes[node].name)
+    }
+
+    /// `None` for a master that runs: its trouble is the network.
+    fn restore(&self, shard: &Shard, kept: &Kept) -> Option<Restore> {
+        let heir = match &kept.copy {
+            Some(copy) if copy.node == shard.master && copy.runs() => return None,
+            Some(copy) => Some(self.heir(copy)?),
+            None => None,
+        };
+        let is_rival = |copy: &&ShardCopy| {
+            let is_barred = matches!(self.imported.state.members[copy.node].unfit(), Ok(Some(_)));
+            let is_kept = kept
+                .copy
+                .as_ref()
+                .is_some_and(|kept| kept.node == copy.node);
+            copy.runs() && !is_barred && !is_kept
+        };
+        let rivals = shard.copies[1..].iter().filter(is_rival);
+        Some(Restore {
+            master: self.in_layout(shard.master)?,
+            is_master_loading: shard.copies[0].is_loading,
+            heir,
+            at_risk: (kept.at_risk.iter().map(|node| self.in_layout(*node)))
+                .collect::<Option<_>>()?,
+            rivals: rivals
+                .map(|copy| self.in_layout(copy.node))
+                .collect::<Option<_>>()?,
+        })
+    }
+
+    fn heir(&self, copy: &ShardCopy) -> Option<Heir> {
+        let start = match copy.place {
+            Place::Memory => None,
+            Place::Files if self.has_moved(copy.node) => Some(Work::Find),
+            Place::Files => Some(Work::Start),
+            Place::Snapshot => Some(Work::StartFrom { appendonly: false }),
+            Place::AppendOnlyFile => Some(Work::StartFrom { appendonly: true }),
+        };
+        let position = copy.seen().and_then(|seen| seen.position.clone());
+        Some(Heir {
+            node: self.in_layout(copy.node)?,
+            start,
+            is_loading: copy.is_loading,
+            may_have_keys: !copy.is_empty(),
+            position: position.filter(|_| copy.runs()),
+        })
+    }
+
+    fn clauses(&self, able: &[usize]) -> Vec<String> {
+        let names = |nodes: &[usize], has_moved| {
+            let nodes = nodes
+                .iter()
+                .filter(|node| self.has_moved(**node) == has_moved);
+            self.imported.names(nodes.copied())
+        };
+        let wiped = match &names(&self.unable, true)[..] {
+            [] => None,
+            [one] => Some(format!("{one} came back without its nodes.conf")),
+            all => Some(format!("{} came back without their nodes.conf", list(all))),
+        };
+        let dead = match &names(&self.unable, false)[..] {
+            [] => None,
+            [one] => Some(format!("{one} cannot be started")),
+            [one, other] => Some(format!("neither {one} nor {other} can be started")),
+            all => Some(format!("none of {} can be started", list(all))),
+        };
+        let moved = match &names(able, true)[..] {
+            [] => None,
+            [one] => Some(format!("{one} runs at another address, with its files")),
+            all => Some(format!(
+                "{} run at other addresses, with their files",
+                list(all)
+            )),
+        };
+        let startable = Some(names(able, false)).filter(|all| !all.is_empty());
+        let startable = startable.map(|all| format!("{} can be started", list(&all)));
+        [wiped, dead, moved, startable]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+}

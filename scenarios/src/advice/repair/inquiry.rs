@@ -1,0 +1,158 @@
+//! What to do while no copy of a shard is known to be the best one: look, wait, or decide by hand.
+
+use std::path::Path;
+
+use redrill_reports::diagnostics::NextStep;
+use redrill_reports::summary::command_line;
+use redrill_sim::words::list;
+
+use crate::diagnosis::phrases::some_of;
+use crate::import::facts::copies::choice::Choice;
+use crate::import::facts::copies::{Content, ShardCopy};
+use crate::import::facts::imported::Imported;
+use crate::import::read::look;
+
+const IN_A_HURRY: &str = "If you cannot wait for that, give `redrill incident` the copy to keep with --keep NODE, or a \
+                          node that cannot start with --gone NODE";
+
+const BY_HAND: &str = "Save the files of all these nodes. Then give `redrill incident` the copy to keep with --keep NODE";
+
+/// It comes before all repairs, which then have conditions.
+#[derive(Clone, Debug, Default)]
+pub struct Inquiry {
+    /// The nodes on whose hosts [`Self::script`] is to run.
+    pub files_of: Vec<String>,
+    /// Whether the running nodes are to be asked first.
+    pub asks_nodes: bool,
+    steps: Vec<NextStep>,
+}
+
+#[derive(Default)]
+struct Open {
+    /// Those that must not start yet.
+    masters: Vec<usize>,
+    loading_masters: Vec<usize>,
+    silent: Vec<usize>,
+    files: Vec<usize>,
+    undecidable: Vec<NextStep>,
+}
+
+impl Open {
+    fn of(imported: &Imported<'_>) -> Self {
+        let mut open = Self::default();
+        for shard in imported.lost_shards() {
+            let master = &shard.copies[0];
+            let name = |node: usize| &imported.nodes[node].name;
+            let undecidable = |why: String| NextStep::new(format!("{why}. {BY_HAND}"));
+            match shard.choice() {
+                Choice::Keep(_) => continue,
+                Choice::Look(copies) => copies.iter().for_each(|copy| open.add(copy)),
+                Choice::Diverged([one, other]) => open.undecidable.push(undecidable(format!(
+                    "The copies on {} and {} have diverged: each may have writes that the other lacks, so redrill chooses none",
+                    name(one),
+                    name(other)
+                ))),
+                Choice::Unordered => open.undecidable.push(undecidable(format!(
+                    "Nothing shows which copy of the shard of {} is the newest, so redrill has no safe way",
+                    name(shard.master)
+                ))),
+            }
+            if master.is_loading {
+                open.loading_masters.push(master.node);
+            } else if !master.runs() && master.can_serve() {
+                open.masters.push(master.node);
+            }
+        }
+        open
+    }
+
+    fn add(&mut self, copy: &ShardCopy) {
+        if copy.runs() && copy.content == Content::NotSeen {
+            self.silent.push(copy.node);
+        } else {
+            self.files.push(copy.node);
+        }
+    }
+
+    fn cautions(&self, imported: &Imported<'_>) -> impl Iterator<Item = String> {
+        let names = |nodes: &[usize]| {
+            (!nodes.is_empty()).then(|| some_of(&imported.names(nodes.iter().copied())))
+        };
+        let down = names(&self.masters).map(|names| {
+            format!("Do not start {names} yet: a replica copies its master, whatever that has.")
+        });
+        let loading = names(&self.loading_masters).map(|names| {
+            format!("When the data are loaded on {names}, they overwrite the other copies. Kill that process if you need more time.")
+        });
+        down.into_iter().chain(loading)
+    }
+
+    /// What the running nodes say often makes a look at files needless.
+    fn first_step(&self, imported: &Imported<'_>) -> Option<NextStep> {
+        let names = |nodes: &[usize]| list(&imported.names(nodes.iter().copied()));
+        Some(
+            if !self.silent.is_empty() && imported.known.asked.is_none() {
+                let action = "Let redrill ask all nodes, to see which copy is the newest";
+                imported.known.ask_all(action)
+            } else if !self.files.is_empty() {
+                NextStep::new(format!(
+                    "Look at the files of {}, on the host of each. Then give files.txt to `redrill incident` too",
+                    names(&self.files)
+                ))
+            } else if !self.silent.is_empty() {
+                NextStep::new(format!(
+                    "Find out why INFO gets no answer from {}, and ask again",
+                    names(&self.silent)
+                ))
+            } else {
+                return None;
+            },
+        )
+    }
+}
+
+impl Inquiry {
+    pub(super) fn of(imported: &Imported<'_>) -> Self {
+        let open = Open::of(imported);
+        let asks_nodes = !open.silent.is_empty() && imported.known.asked.is_none();
+        let mut steps: Vec<NextStep> = open.first_step(imported).into_iter().collect();
+        steps.extend(open.undecidable.clone());
+        if let Some(first) = steps.first_mut() {
+            first.cautions.extend(open.cautions(imported));
+        }
+        let files = imported.names(open.files).into_iter();
+        Self {
+            files_of: files.filter(|_| !asks_nodes).map(str::to_owned).collect(),
+            asks_nodes,
+            steps,
+        }
+    }
+
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.steps.is_empty()
+    }
+
+    /// It only reads.
+    #[must_use]
+    pub fn script(&self) -> Option<&'static str> {
+        (!self.files_of.is_empty()).then_some(look::SCRIPT)
+    }
+
+    /// `file` is where its script is, if that was written.
+    pub(super) fn steps(&self, file: Option<&Path>) -> Vec<NextStep> {
+        let mut steps = self.steps.clone();
+        if let Some((first, file)) = steps.first_mut().zip(file) {
+            let path = command_line(&[file.display().to_string()]);
+            first
+                .commands
+                .push(format!("sh {path} DATA_FOLDER >>files.txt"));
+        }
+        steps
+    }
+
+    /// It comes after the repairs.
+    pub(super) fn shortcut(&self) -> Option<NextStep> {
+        (self.asks_nodes || !self.files_of.is_empty()).then(|| NextStep::new(IN_A_HURRY))
+    }
+}

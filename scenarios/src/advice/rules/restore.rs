@@ -1,0 +1,140 @@
+//! Lets the chosen copy of each lost shard serve again: starts its node, if that is down. `promotions` does the rest.
+//!
+//! The other nodes of the shard stay as they are. A start of theirs adds nothing to the repair, and could fail.
+
+use redrill_sim::words::list;
+
+use super::promotions::rejoin;
+use super::returns::start_and_meet;
+use crate::advice::change::act::{Kept, NO_FAILOVER, Setting};
+use crate::advice::change::stakes::Stakes;
+use crate::advice::change::step::Fact;
+use crate::advice::change::{Act, Change, Work};
+use crate::import::read::look::Position;
+use crate::layout::Layout;
+
+/// What happens to one shard. Nodes are those of the layout.
+#[derive(Clone, Debug)]
+pub(crate) struct Restore {
+    pub(crate) master: usize,
+    pub(crate) is_master_loading: bool,
+    /// `None` if no node of the shard can start.
+    pub(crate) heir: Option<Heir>,
+    /// The nodes whose copies may have writes that the heir lacks.
+    pub(crate) at_risk: Vec<usize>,
+    /// The replicas that would win an election as soon as the masters have their quorum again.
+    pub(crate) rivals: Vec<usize>,
+}
+
+/// The node with the copy to keep. It may be the master itself.
+#[derive(Clone, Debug)]
+pub(crate) struct Heir {
+    pub(crate) node: usize,
+    /// `None` if it runs.
+    pub(crate) start: Option<Work>,
+    /// Its start has begun, so the script only waits for it.
+    pub(crate) is_loading: bool,
+    pub(crate) may_have_keys: bool,
+    /// Where it was when we saw it run.
+    pub(crate) position: Option<Position>,
+}
+
+fn started(restores: &[Restore]) -> impl Iterator<Item = (&Restore, &Heir, &Work)> {
+    restores.iter().filter_map(|restore| {
+        let heir = restore.heir.as_ref()?;
+        Some((restore, heir, heir.start.as_ref()?))
+    })
+}
+
+/// The steps before any promotion.
+pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
+    let (moved, down): (Vec<_>, Vec<_>) =
+        started(restores).partition(|(_, _, work)| **work == Work::Find);
+    let mut change = Change::new(title(layout, down.iter().map(|(_, heir, _)| *heir)));
+    change.on_each(rivals(layout, restores), [bar("yes")]);
+    let witness = layout.running().first().map(|node| layout.name(*node));
+    for (restore, heir, work) in down {
+        if let Some((witness, fact)) = witness.zip(still_owns(layout, restore.master)) {
+            change.on(witness, [Act::Wait(fact)]);
+        }
+        // The drill has no node that loads. It has one that is down, or one that has loaded.
+        let start = (!layout.runs(heir.node)).then(|| Act::ByHand(work.clone()));
+        change.on(
+            layout.name(heir.node),
+            start.into_iter().chain([Act::Wait(Fact::HasLoaded)]),
+        );
+        change.tasks.extend(rejoin(layout, heir.node).tasks);
+    }
+    let moved: Vec<usize> = moved.into_iter().map(|(_, heir, _)| heir.node).collect();
+    match start_and_meet(layout, &[], &moved) {
+        Some(meeting) => change.then(&meeting),
+        None => change,
+    }
+}
+
+fn title<'a>(layout: &Layout, heirs: impl Iterator<Item = &'a Heir>) -> String {
+    let (loading, down): (Vec<&Heir>, Vec<&Heir>) = heirs.partition(|heir| heir.is_loading);
+    let sentences = [("Start", down), ("Wait for the start of", loading)].map(|(verb, heirs)| {
+        let names: Vec<&str> = heirs.iter().map(|heir| layout.name(heir.node)).collect();
+        (!names.is_empty()).then(|| format!("{verb} {}", list(&names)))
+    });
+    sentences
+        .into_iter()
+        .flatten()
+        .collect::<Vec<_>>()
+        .join(". ")
+}
+
+/// Adds what follows the promotions.
+pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) -> Change {
+    let heirs = restores.iter().filter_map(|restore| restore.heir.as_ref());
+    change.on_each(
+        heirs.map(|heir| layout.name(heir.node)),
+        [Act::until_serving()],
+    );
+    change.on_each(rivals(layout, restores), [Act::until_serving(), bar("no")]);
+    let at_risk = restores.iter().flat_map(|restore| &restore.at_risk);
+    let (memory, files): (Vec<usize>, Vec<usize>) = at_risk.partition(|node| layout.runs(**node));
+    let names = |nodes: &[usize]| layout.names(nodes).into_iter().map(str::to_owned).collect();
+    // A replica that runs takes over at once.
+    let too_slow = started(restores)
+        .filter(|(restore, heir, _)| restore.is_master_loading && heir.node != restore.master);
+    let to_kill: Vec<usize> = too_slow.map(|(restore, ..)| restore.master).collect();
+    change.stakes = Stakes {
+        to_kill: names(&to_kill),
+        memory: names(&memory),
+        files: names(&files),
+        ..change.stakes
+    };
+    let remark = "Afterwards, start the other nodes. They copy the data of their master.";
+    change.remarks.push(remark.to_owned());
+    change.with_confirmation()
+}
+
+/// If a replica has taken over since we looked, a node that starts copies that one. A forgotten master owns nothing.
+fn still_owns(layout: &Layout, master: usize) -> Option<Fact> {
+    let (spec, trouble) = (&layout.nodes()[master], &layout.troubles[master]);
+    let is_listed = spec.id.is_some() && !trouble.lacks_votes && trouble.unowned.is_empty();
+    let slot = spec.slots.first()?.first;
+    is_listed.then(|| Fact::SeesOwner {
+        slot,
+        owner: spec.name.clone(),
+    })
+}
+
+/// Only the start of a master can bring the quorum back before each shard has its heir.
+fn rivals<'a>(layout: &'a Layout, restores: &[Restore]) -> Vec<&'a str> {
+    let starts_master = started(restores).any(|(restore, heir, _)| heir.node == restore.master);
+    if !starts_master || restores.len() == 1 || !layout.operations.has_config() {
+        return Vec::new();
+    }
+    let rivals = restores.iter().flat_map(|restore| &restore.rivals);
+    rivals.map(|node| layout.name(*node)).collect()
+}
+
+fn bar(value: &str) -> Act {
+    Act::Set {
+        setting: Setting::new(NO_FAILOVER, value),
+        kept: Kept::No,
+    }
+}

@@ -1,0 +1,120 @@
+//! The copies of a shard whose master is lost: in the memory of the nodes that run, and in the files of the others.
+//!
+//! Starting the master or promoting a replica makes one copy overwrite all others. So a repair is the choice of a copy.
+//! `seen` says what the evidence shows of each, `order` which one contains which, and `choice` what follows from that.
+
+pub(crate) mod choice;
+mod last_contact;
+mod order;
+mod seen;
+#[cfg(test)]
+mod tests;
+pub(crate) mod told;
+
+use super::imported::Imported;
+use crate::import::read::look::Position;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Shard {
+    pub(crate) master: usize,
+    /// That of the master comes first.
+    pub(crate) copies: Vec<ShardCopy>,
+    /// The node whose copy the operator wants to keep.
+    pub(crate) named: Option<usize>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ShardCopy {
+    pub(crate) node: usize,
+    pub(crate) place: Place,
+    pub(crate) content: Content,
+    /// Its process runs, but has only a part of its files in memory yet.
+    pub(crate) is_loading: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Place {
+    Memory,
+    /// Whatever the node loads at its start.
+    Files,
+    Snapshot,
+    AppendOnlyFile,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Content {
+    NotSeen,
+    Seen(Seen),
+    /// The replica has migrated here, and still has the keys of its former master.
+    OfOtherShard,
+    /// The operator says that the node cannot start, and that its files are saved or gone.
+    Gone,
+    /// The node cannot start as it is, but its files may have keys.
+    Unusable(Hindrance),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Hindrance {
+    Damaged,
+    /// No list has the node any more.
+    Forgotten,
+    /// It is the condition of an alternative repair.
+    Assumed,
+}
+
+/// Times are Unix seconds. They come from the clocks of several hosts, and are only hints.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Seen {
+    pub(crate) keys: Option<u64>,
+    pub(crate) position: Option<Position>,
+    /// The end of the history that it continues under a new id, after a failover or a restart.
+    pub(crate) continues: Option<Position>,
+    /// Whether it has what the master had when that ended.
+    pub(crate) is_final: bool,
+    /// It has the writes of the shard up to this time.
+    pub(crate) has_all_until_s: Option<u64>,
+    pub(crate) has_none_after_s: Option<u64>,
+    /// When its append-only file began without any key.
+    pub(crate) began_empty_s: Option<u64>,
+    /// It is in memory, and the time of its append-only file would tell more.
+    pub(crate) needs_files: bool,
+}
+
+impl ShardCopy {
+    pub(crate) const fn seen(&self) -> Option<&Seen> {
+        if let Content::Seen(seen) = &self.content {
+            Some(seen)
+        } else {
+            None
+        }
+    }
+
+    pub(crate) fn runs(&self) -> bool {
+        self.place == Place::Memory
+    }
+
+    /// Whether it is known to have no key of its shard.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.content == Content::OfOtherShard
+            || self.seen().is_some_and(|seen| seen.keys == Some(0))
+    }
+
+    pub(crate) const fn can_serve(&self) -> bool {
+        !matches!(self.content, Content::Gone | Content::Unusable(_))
+    }
+}
+
+impl Imported<'_> {
+    pub(crate) fn lost_shards(&self) -> Vec<Shard> {
+        let shard = |master: usize| {
+            let nodes = || [master].into_iter().chain(self.state.replicas_of(master));
+            let is_named = |node: &usize| self.known.told.keeps(self.nodes[*node].node.id);
+            Shard {
+                master,
+                copies: nodes().map(|node| seen::copy(self, master, node)).collect(),
+                named: nodes().find(is_named),
+            }
+        };
+        self.state.lost_owners().map(shard).collect()
+    }
+}

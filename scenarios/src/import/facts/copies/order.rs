@@ -1,0 +1,89 @@
+//! Whether one copy of a shard has all writes of another.
+//!
+//! The replication stream proves it: the same history, and at least the same offset. An append-only file has no offset,
+//! so there we go by the time of the last write. That is a hint, because clocks differ and a copied file has a new time.
+//! It is enough to choose, but not to overwrite the other copy before the operator has saved it.
+
+use super::{Seen, ShardCopy};
+
+/// A master and its replica write the same command at slightly different times, by their own clocks.
+const SAME_WRITE_S: u64 = 1;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Contains {
+    Proved,
+    Likely,
+    /// The other one is newer, or we cannot tell.
+    NotShown,
+    /// Each may have writes that the other lacks.
+    Diverged,
+}
+
+/// `master` is the node that has lost the shard.
+pub(super) fn contains(master: usize, own: &ShardCopy, other: &ShardCopy) -> Contains {
+    // A look can miss a file with an unusual name.
+    if other.is_empty() {
+        return if other.runs() {
+            Contains::Proved
+        } else {
+            Contains::Likely
+        };
+    }
+    let Some(seen) = own.seen().filter(|_| !own.is_empty()) else {
+        return Contains::NotShown;
+    };
+    let unseen = Seen::default();
+    let theirs = other.seen().unwrap_or(&unseen);
+    let by_stream = by_stream(seen, theirs);
+    match by_stream {
+        Some(answer @ (Contains::Proved | Contains::NotShown)) => answer,
+        // The files of a master have nothing that its last process lacked.
+        _ if seen.is_final && other.node == master && !other.runs() => Contains::Proved,
+        Some(answer) => answer,
+        None => by_time(seen, theirs, own.node == master),
+    }
+}
+
+/// `None` if a position is missing.
+fn by_stream(own: &Seen, other: &Seen) -> Option<Contains> {
+    let (position, theirs) = own.position.as_ref().zip(other.position.as_ref())?;
+    let is_at_least = |offset| {
+        if offset >= theirs.offset {
+            Contains::Proved
+        } else {
+            Contains::NotShown
+        }
+    };
+    Some(if position.id == theirs.id {
+        is_at_least(position.offset)
+    } else if is_continued(other, own) {
+        Contains::Proved
+    } else if is_continued(own, other) {
+        Contains::NotShown
+    } else {
+        Contains::Diverged
+    })
+}
+
+fn is_continued(earlier: &Seen, later: &Seen) -> bool {
+    let ends = earlier.position.as_ref().zip(later.continues.as_ref());
+    ends.is_some_and(|(position, end)| position.id == end.id && position.offset <= end.offset)
+}
+
+fn by_time(own: &Seen, other: &Seen, is_master: bool) -> Contains {
+    let lead_s = if is_master { SAME_WRITE_S } else { 0 };
+    let times = own.has_all_until_s.zip(other.has_none_after_s);
+    let is_later = is_master && own.is_final
+        || times.is_some_and(|(own_s, other_s)| own_s.saturating_add(lead_s) >= other_s);
+    let restarts = own.began_empty_s.zip(other.has_none_after_s);
+    let has_begun_again = restarts.is_some_and(|(began_s, other_s)| began_s > other_s);
+    let keys = own.keys.zip(other.keys);
+    let has_far_fewer = keys.is_some_and(|(own, other)| own < other - other / 10);
+    if !is_later {
+        Contains::NotShown
+    } else if has_begun_again || has_far_fewer {
+        Contains::Diverged
+    } else {
+        Contains::Likely
+    }
+}

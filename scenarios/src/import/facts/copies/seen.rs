@@ -1,0 +1,209 @@
+//! What `INFO`, a look at the files, the logs and the operator say about the copy of one node.
+
+use redrill_node::NodeId;
+use redrill_sim::judge::cluster_state::Process;
+
+use super::last_contact::{LastContact, link_end_ms};
+use super::{Content, Hindrance, Place, Seen, ShardCopy};
+use crate::import::facts::imported::Imported;
+use crate::import::facts::logged::Logged;
+use crate::import::facts::lost_nodes::{is_known_to_run, is_loading};
+use crate::import::read::answers::NodeAnswers;
+use crate::import::read::look::{AppendOnlyFile, Look, Position, Snapshot, Unreadable};
+
+/// The clocks of two hosts can differ by so much.
+const CLOCKS_S: u64 = 5;
+
+struct Evidence<'a> {
+    imported: &'a Imported<'a>,
+    id: NodeId,
+    is_master: bool,
+    /// With the master of its shard.
+    contact: Option<LastContact>,
+}
+
+pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> ShardCopy {
+    let (known, named) = (imported.known, &imported.nodes[node]);
+    let evidence = Evidence {
+        imported,
+        id: named.node.id,
+        is_master: node == master,
+        contact: LastContact::with(imported.nodes[master].node.id, known),
+    };
+    let process = imported.state.members[node].process;
+    let runs = matches!(process, Ok(Process::Runs | Process::Hangs));
+    let is_loading = is_loading(named, known);
+    let (place, content) = if is_loading {
+        evidence.in_files()
+    } else if runs || is_known_to_run(named, known) {
+        (Place::Memory, evidence.in_memory())
+    } else if known.told.is_gone(evidence.id) {
+        (Place::Files, Content::Gone)
+    } else if named.is_added {
+        (Place::Files, Content::Unusable(Hindrance::Forgotten))
+    } else {
+        evidence.in_files()
+    };
+    ShardCopy {
+        node,
+        place,
+        content,
+        is_loading,
+    }
+}
+
+impl Evidence<'_> {
+    /// Files change as long as the master lives, so a look from that time says nothing.
+    fn look(&self) -> Option<&Look> {
+        let alive_s = self.contact.map_or(0, |contact| contact.answered_ms / 1000);
+        let looks = self.imported.known.looks.iter();
+        looks
+            .filter(|look| look.node == self.id && look.at_s.saturating_add(CLOCKS_S) >= alive_s)
+            .max_by_key(|look| look.at_s)
+    }
+
+    fn in_memory(&self) -> Content {
+        let Some(answers) = self.imported.known.answers.get(&self.id) else {
+            return Content::NotSeen;
+        };
+        let seen = self.of_answers(answers);
+        if seen
+            .position
+            .as_ref()
+            .is_some_and(|own| self.is_of_other_shard(own))
+        {
+            Content::OfOtherShard
+        } else if seen.keys.is_none() && seen.position.is_none() {
+            Content::NotSeen
+        } else {
+            Content::Seen(seen)
+        }
+    }
+
+    fn of_answers(&self, answers: &NodeAnswers) -> Seen {
+        let has_file = answers.field("aof_enabled") == Some("1");
+        let has_restarted = answers.field("master_link_down_since_seconds") == Some("-1");
+        let end_ms = link_end_ms(answers);
+        let is_final = end_ms
+            .zip(self.contact)
+            .is_some_and(|(end_ms, contact)| contact.has_ended_link(end_ms));
+        let end_s = end_ms.map(|ms| ms / 1000);
+        let mut seen = Seen {
+            keys: answers.keys(),
+            // An append-only file has no replication id, so the node has drawn a new one.
+            position: position(answers).filter(|_| !(has_file && has_restarted)),
+            continues: continued(answers),
+            is_final,
+            has_all_until_s: end_s.filter(|_| is_final),
+            has_none_after_s: end_s,
+            began_empty_s: None,
+            needs_files: has_file && !is_final && self.look().is_none(),
+        };
+        let file = self.look().and_then(|look| look.append_only.as_ref());
+        if let Some(Ok(file)) = file.filter(|_| has_file && !is_final) {
+            let of_file = of_append_only_file(file);
+            seen.has_all_until_s = of_file.has_all_until_s;
+            seen.has_none_after_s = of_file.has_none_after_s;
+            seen.began_empty_s = of_file.began_empty_s;
+        }
+        seen
+    }
+
+    fn is_of_other_shard(&self, own: &Position) -> bool {
+        let Imported {
+            known,
+            nodes,
+            state,
+            ..
+        } = self.imported;
+        let serving = state.owners().filter(|owner| !nodes[*owner].is_lost);
+        let answers = serving.filter_map(|owner| known.answers.get(&nodes[owner].node.id));
+        answers
+            .flat_map(|answers| [position(answers), continued(answers)])
+            .any(|theirs| theirs.is_some_and(|theirs| theirs.id == own.id))
+    }
+
+    fn in_files(&self) -> (Place, Content) {
+        let has_logged = |fact| self.imported.known.has_logged(self.id, fact);
+        let is_final =
+            self.is_master && has_logged(Logged::SavedAtEnd) && !has_logged(Logged::StartedEmpty);
+        let (place, seen) = match self.look() {
+            // The files may have been repaired since, but only another start shows that.
+            _ if has_logged(Logged::CannotLoad) => (Place::Files, Err(Unreadable)),
+            Some(look) => self.best_file(look),
+            None if is_final => (Place::Files, Ok(Seen::default())),
+            None => return (Place::Files, Content::NotSeen),
+        };
+        let content = match seen {
+            Ok(seen) => Content::Seen(Seen { is_final, ..seen }),
+            Err(Unreadable) => Content::Unusable(Hindrance::Damaged),
+        };
+        (place, content)
+    }
+
+    /// A node loads only one kind of file, and the other one can be months old. With `appendonly yes`, a later snapshot
+    /// has the same keys. But that may have been switched on or off without a restart, so otherwise the later file counts.
+    fn best_file(&self, look: &Look) -> (Place, Result<Seen, Unreadable>) {
+        let appends = self.imported.known.running("appendonly").value() == Some("yes");
+        match (&look.append_only, &look.snapshot) {
+            (Some(Ok(file)), Some(Ok(snapshot)))
+                if snapshot.saved_s > file.changed_s
+                    && (!appends || of_append_only_file(file).keys == Some(0)) =>
+            {
+                (Place::Snapshot, Ok(self.of_snapshot(snapshot)))
+            }
+            (Some(Ok(file)), _) => (Place::AppendOnlyFile, Ok(of_append_only_file(file))),
+            (Some(Err(_)), _) | (None, Some(Err(_))) => (Place::Files, Err(Unreadable)),
+            (None, Some(Ok(snapshot))) => (Place::Snapshot, Ok(self.of_snapshot(snapshot))),
+            (None, None) => {
+                let keys = Some(0);
+                (
+                    Place::Files,
+                    Ok(Seen {
+                        keys,
+                        ..Seen::default()
+                    }),
+                )
+            }
+        }
+    }
+
+    /// A replica can save old data at any later time.
+    fn of_snapshot(&self, snapshot: &Snapshot) -> Seen {
+        Seen {
+            keys: Some(snapshot.keys),
+            position: snapshot.position.clone(),
+            has_all_until_s: self.is_master.then_some(snapshot.saved_s),
+            has_none_after_s: Some(snapshot.saved_s),
+            ..Seen::default()
+        }
+    }
+}
+
+fn of_append_only_file(file: &AppendOnlyFile) -> Seen {
+    let base = file.base.as_ref();
+    Seen {
+        keys: (file.command_bytes == 0).then(|| base.map_or(0, |base| base.keys)),
+        has_all_until_s: Some(file.changed_s),
+        has_none_after_s: Some(file.changed_s),
+        began_empty_s: base.filter(|base| base.keys == 0).map(|base| base.saved_s),
+        ..Seen::default()
+    }
+}
+
+fn position(answers: &NodeAnswers) -> Option<Position> {
+    Position::new(
+        answers.field("master_replid")?,
+        answers.field("master_repl_offset")?,
+    )
+}
+
+/// `second_repl_offset` is the first byte that the old history lacks.
+fn continued(answers: &NodeAnswers) -> Option<Position> {
+    let mut end = Position::new(
+        answers.field("master_replid2")?,
+        answers.field("second_repl_offset")?,
+    )?;
+    end.offset -= 1;
+    Some(end)
+}

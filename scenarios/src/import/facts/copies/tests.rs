@@ -1,0 +1,310 @@
+//! m2 has ended at second 1000, and has the replicas r2a and r2b. We ask at second 1100.
+
+use std::collections::BTreeMap;
+
+use redrill_node::NodeId;
+
+use super::choice::{Choice, Kept};
+use crate::import::facts::imported::Imported;
+use crate::import::facts::logged::Logged;
+use crate::import::facts::paste::{LeftOut, Material};
+use crate::import::tests::{cluster, id, list};
+use crate::import::{NodeAnswers, RealCluster};
+
+const M2: u8 = 2;
+const R2A: u8 = 5;
+const R2B: u8 = 7;
+
+/// The replicas are down unless they have an `INFO`.
+#[derive(Default)]
+struct Evidence {
+    infos: BTreeMap<u8, String>,
+    looks: String,
+    logged: Vec<Logged>,
+    keep: Vec<String>,
+    gone: Vec<String>,
+}
+
+fn node_id(node: u8) -> NodeId {
+    NodeId::from_hex(id(node).as_bytes()).unwrap()
+}
+
+fn history(letter: char) -> String {
+    letter.to_string().repeat(40)
+}
+
+/// `down_s` is the time since the end of its link, or -1.
+fn replica(keys: u64, letter: char, offset: u64, down_s: i64) -> String {
+    format!(
+        "server_time_usec:1100000000\nloading:0\nrole:slave\nmaster_link_status:down\n\
+         master_link_down_since_seconds:{down_s}\nmaster_replid:{}\nmaster_repl_offset:{offset}\ndb0:keys={keys}\n",
+        history(letter)
+    )
+}
+
+fn snapshot(keys: u64, letter: char, offset: u64) -> String {
+    let id = history(letter);
+    format!("snapshot-keys={keys} snapshot-time=900 snapshot-id={id} snapshot-offset={offset}")
+}
+
+fn appended(time_s: u64) -> String {
+    format!("base-keys=0 base-time=10 aof-time={time_s} aof-bytes=5000")
+}
+
+/// r2b is gone, which leaves two copies.
+fn pair() -> Evidence {
+    Evidence::default().gone("r2b")
+}
+
+impl Evidence {
+    fn info(mut self, node: u8, info: String) -> Self {
+        self.infos.insert(node, info);
+        self
+    }
+
+    fn look(mut self, node: u8, fields: &str) -> Self {
+        self.looks += &format!("redrill-files {} at=1100 {fields} end\n", id(node));
+        self
+    }
+
+    fn logged(mut self, fact: Logged) -> Self {
+        self.logged.push(fact);
+        self
+    }
+
+    fn gone(mut self, name: &str) -> Self {
+        self.gone.push(name.to_owned());
+        self
+    }
+
+    fn keep(mut self, name: &str) -> Self {
+        self.keep.push(name.to_owned());
+        self
+    }
+
+    fn list(&self) -> String {
+        let flags = |node| {
+            if self.infos.contains_key(&node) {
+                ""
+            } else {
+                ",fail"
+            }
+        };
+        let second = format!(
+            "{} 10.0.0.7:6379@16379 slave{} {} 0 0 2 connected\n",
+            id(R2B),
+            flags(R2B),
+            id(M2)
+        );
+        let text = list(&[(M2, ",fail"), (R2A, flags(R2A))]) + &second;
+        text.replace(
+            "master,fail - 0 0 2 connected",
+            "master,fail - 1000500 999500 2 disconnected",
+        )
+    }
+
+    fn read(&self) -> Result<RealCluster, String> {
+        let answers = self.infos.iter().map(|(node, info)| {
+            let mut answers = NodeAnswers::default();
+            answers.set_info(info);
+            (node_id(*node), answers)
+        });
+        let known = cluster(&self.list()).with_answers(answers.collect());
+        let mut material = Material::default();
+        material.add("files.txt", &self.looks);
+        let mut known = material.sort(Some(known)).cluster;
+        known.add_logged(self.logged.iter().map(|fact| (node_id(M2), *fact)));
+        known.tell(&self.keep, &self.gone)?;
+        Ok(known)
+    }
+
+    #[track_caller]
+    fn gives(&self, wanted: &str) {
+        let known = self.read().unwrap();
+        let imported = Imported::new(&known, &[]).unwrap();
+        let names = |nodes: Vec<usize>| imported.names(nodes).join(" ");
+        let choice = match imported.lost_shards()[0].choice() {
+            Choice::Keep(Kept { copy, at_risk }) => {
+                let kept = names(Vec::from_iter(copy.map(|copy| copy.node)));
+                format!("keep [{kept}], save [{}]", names(at_risk))
+            }
+            Choice::Look(copies) => {
+                format!(
+                    "look at {}",
+                    names(copies.iter().map(|copy| copy.node).collect())
+                )
+            }
+            Choice::Diverged(_) => "diverged".to_owned(),
+            Choice::Unordered => "unordered".to_owned(),
+        };
+        assert_eq!(choice, wanted);
+    }
+}
+
+#[test]
+fn a_replica_whose_link_ended_with_its_master_needs_no_look() {
+    pair()
+        .info(R2A, replica(300, 'a', 900, 100))
+        .gives("keep [r2a], save []");
+}
+
+#[test]
+fn a_link_that_ended_earlier_or_timed_out_or_never_began_proves_nothing() {
+    for down_s in [104, 40, -1] {
+        pair()
+            .info(R2A, replica(300, 'a', 900, down_s))
+            .gives("look at m2");
+    }
+}
+
+#[test]
+fn a_master_that_may_have_restarted_empty_is_no_reason_to_overwrite_a_dead_replica() {
+    let in_sync = Evidence::default().info(R2A, replica(3, 'b', 90, 100));
+    in_sync.gives("look at r2b");
+    in_sync
+        .look(R2B, &snapshot(300, 'a', 900))
+        .gives("diverged");
+}
+
+#[test]
+fn within_one_history_the_highest_offset_wins_even_with_fewer_keys() {
+    let restarted = || pair().info(R2A, replica(200, 'a', 500, -1));
+    restarted()
+        .look(M2, &snapshot(9, 'a', 900))
+        .gives("keep [m2], save []");
+    restarted()
+        .look(M2, &snapshot(900, 'a', 400))
+        .gives("keep [r2a], save []");
+}
+
+#[test]
+fn a_history_that_continues_another_contains_it_only_up_to_their_fork() {
+    let info = replica(300, 'b', 900, -1)
+        + &format!("master_replid2:{}\nsecond_repl_offset:501\n", history('a'));
+    let continued = || pair().info(R2A, info.clone());
+    continued()
+        .look(M2, &snapshot(200, 'a', 500))
+        .gives("keep [r2a], save []");
+    continued()
+        .look(M2, &snapshot(200, 'a', 501))
+        .gives("diverged");
+}
+
+#[test]
+fn the_time_of_an_append_only_file_chooses_but_the_other_copy_must_be_saved() {
+    let of_master = |time_s| pair().look(M2, &appended(time_s)).look(R2A, &appended(950));
+    of_master(1000).gives("keep [m2], save [r2a]");
+    of_master(949).gives("keep [m2], save [r2a]");
+    of_master(900).gives("keep [r2a], save [m2]");
+}
+
+#[test]
+fn an_append_only_file_that_began_empty_after_the_other_ended_has_diverged() {
+    let refilled = "base-keys=0 base-time=960 aof-time=1000 aof-bytes=5000";
+    pair()
+        .look(M2, refilled)
+        .look(R2A, &appended(950))
+        .gives("diverged");
+}
+
+#[test]
+fn a_late_snapshot_of_a_replica_may_have_old_data() {
+    let late = "snapshot-keys=300 snapshot-time=1050";
+    pair()
+        .look(M2, &appended(1000))
+        .look(R2A, late)
+        .gives("unordered");
+}
+
+#[test]
+fn a_replica_that_has_loaded_an_append_only_file_has_no_history() {
+    let info = replica(200, 'c', 500, -1) + "aof_enabled:1\n";
+    let restarted = pair().info(R2A, info);
+    restarted.gives("look at m2 r2a");
+    let seen = restarted
+        .look(M2, &appended(1000))
+        .look(R2A, &appended(950));
+    seen.gives("keep [m2], save [r2a]");
+}
+
+#[test]
+fn a_replica_that_has_migrated_here_has_no_copy() {
+    let of_m3 = format!(
+        "role:master\nmaster_replid:{}\nmaster_repl_offset:7000\n",
+        history('c')
+    );
+    let migrated = pair().info(R2A, replica(300, 'c', 900, 100));
+    migrated.gives("keep [r2a], save []");
+    migrated.info(3, of_m3).gives("keep [m2], save []");
+}
+
+#[test]
+fn logs_show_a_final_snapshot_and_files_that_cannot_be_loaded() {
+    let saved = pair().logged(Logged::SavedAtEnd);
+    saved.gives("keep [m2], save [r2a]");
+    saved.logged(Logged::StartedEmpty).gives("look at m2 r2a");
+    pair()
+        .logged(Logged::CannotLoad)
+        .gives("keep [r2a], save [m2]");
+}
+
+#[test]
+fn a_look_from_before_the_end_of_the_master_does_not_count() {
+    let mut old = pair()
+        .look(M2, &snapshot(100, 'a', 100))
+        .look(R2A, &snapshot(200, 'a', 500));
+    old.gives("keep [r2a], save []");
+    old.looks = old.looks.replacen("at=1100", "at=900", 1);
+    old.gives("look at m2");
+}
+
+#[test]
+fn a_line_that_is_cut_anywhere_is_refused_and_never_an_empty_folder() {
+    let whole = pair()
+        .look(M2, &format!("{} {}", snapshot(9, 'a', 900), appended(1000)))
+        .looks;
+    for end in "redrill-files a".len()..whole.trim_end().len() {
+        let mut material = Material::default();
+        material.add("files.txt", &whole[..end]);
+        let sorted = material.sort(Some(cluster(&pair().list())));
+        assert!(sorted.cluster.looks.is_empty(), "{}", &whole[..end]);
+        assert!(
+            matches!(sorted.left_out[..], [LeftOut::DamagedLook(_)]),
+            "{}",
+            &whole[..end]
+        );
+    }
+}
+
+#[test]
+fn keys_are_given_up_only_if_no_node_can_start() {
+    pair().gone("m2").gives("keep [r2a], save []");
+    pair()
+        .gone("m2")
+        .gone("10.0.0.5:6379")
+        .gives("keep [], save []");
+}
+
+#[test]
+fn the_operator_can_name_any_copy_and_must_save_the_others() {
+    Evidence::default()
+        .keep("r2b")
+        .gives("keep [r2b], save [m2 r2a]");
+}
+
+#[test]
+fn a_name_that_cannot_be_meant_is_refused() {
+    let running = || Evidence::default().info(R2A, replica(300, 'a', 900, 100));
+    for (evidence, why) in [
+        (running().gone("r2a"), "that node runs"),
+        (
+            running().keep("m1"),
+            "the nodes of the shards that are down are",
+        ),
+        (running().keep("m2").keep("r2a"), "only one node of a shard"),
+        (running().keep("m2").gone("m2"), "cannot start"),
+    ] {
+        let error = evidence.read().err().unwrap();
+        assert!(error.contains(why), "{error}");
+    }
+}

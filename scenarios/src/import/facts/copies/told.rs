@@ -1,0 +1,97 @@
+//! What only the operator can say: which copy to keep, and which nodes will never start again.
+
+use std::collections::BTreeSet;
+
+use redrill_node::NodeId;
+use redrill_sim::words::list;
+
+use super::{Shard, ShardCopy};
+use crate::import::facts::imported::Imported;
+use crate::import::facts::names::real_names;
+use crate::import::facts::real_cluster::RealCluster;
+use crate::import::read::node_line;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Told {
+    kept: BTreeSet<NodeId>,
+    gone: BTreeSet<NodeId>,
+}
+
+impl Told {
+    pub(super) fn keeps(&self, node: NodeId) -> bool {
+        self.kept.contains(&node)
+    }
+
+    pub(super) fn is_gone(&self, node: NodeId) -> bool {
+        self.gone.contains(&node)
+    }
+}
+
+impl RealCluster {
+    /// Takes the nodes of `--keep` and `--gone`, each by its name in the result, its address or its id.
+    ///
+    /// # Errors
+    /// Why a node cannot be meant.
+    #[doc(hidden)]
+    pub fn tell(&mut self, keep: &[String], gone: &[String]) -> Result<(), String> {
+        if keep.is_empty() && gone.is_empty() {
+            return Ok(());
+        }
+        let imported = Imported::new(self, &[]).map_err(|_| {
+            "--keep and --gone need the address of a node, or a list of nodes".to_owned()
+        })?;
+        let shards = imported.lost_shards();
+        let mut told = Told::default();
+        for name in gone {
+            let (_, copy) = find(&imported, &shards, "--gone", name)?;
+            if copy.runs() || copy.is_loading {
+                return Err(format!("--gone {name}: that node runs"));
+            }
+            told.gone.insert(imported.nodes[copy.node].node.id);
+        }
+        let mut decided = BTreeSet::new();
+        for name in keep {
+            let (master, copy) = find(&imported, &shards, "--keep", name)?;
+            let id = imported.nodes[copy.node].node.id;
+            if told.is_gone(id) || !copy.can_serve() {
+                return Err(format!("--keep {name}: that node cannot start"));
+            }
+            if told.kept.insert(id) && !decided.insert(master) {
+                return Err(format!("--keep {name}: name only one node of a shard"));
+            }
+        }
+        self.told = told;
+        Ok(())
+    }
+}
+
+/// The master of its shard, and its copy.
+fn find<'a>(
+    imported: &Imported<'_>,
+    shards: &'a [Shard],
+    option: &str,
+    name: &str,
+) -> Result<(usize, &'a ShardCopy), String> {
+    let names = real_names(&imported.nodes, imported.known);
+    let shown = |copy: &ShardCopy| names.of(&imported.nodes[copy.node].name).to_owned();
+    let is_meant = |copy: &ShardCopy| {
+        let node = &imported.nodes[copy.node].node;
+        node.id.to_string() == name || node_line::address(node) == name
+    };
+    let all = || {
+        let of_shard = |shard: &'a Shard| shard.copies.iter().map(|copy| (shard.master, copy));
+        shards.iter().flat_map(of_shard)
+    };
+    let found = all().find(|(_, copy)| shown(copy) == name || is_meant(copy));
+    // A log file can have the name that another node has in JSON.
+    let found = found.or_else(|| all().find(|(_, copy)| imported.nodes[copy.node].name == name));
+    found.ok_or_else(
+        || match &all().map(|(_, copy)| shown(copy)).collect::<Vec<_>>()[..] {
+            [] => format!("{option} {name}: no master is down, so there is no copy to choose"),
+            known => format!(
+                "{option} {name}: the nodes of the shards that are down are {}",
+                list(known)
+            ),
+        },
+    )
+}

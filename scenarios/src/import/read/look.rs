@@ -1,0 +1,126 @@
+//! The line that `look.sh` prints about the files of a node.
+//!
+//! The files are on other hosts, are large, and have users' data. So a script reads them there, and one line travels. It
+//! has the id from `nodes.conf`, so nobody must say whose files they are. A line that is cut lacks its last word.
+
+use std::collections::BTreeMap;
+
+use redrill_node::NodeId;
+
+pub(crate) const SCRIPT: &str = include_str!("look.sh");
+
+const FIRST_WORD: &str = "redrill-files ";
+
+/// A point in the replication stream. Offsets can be compared only within one id.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Position {
+    pub(crate) id: String,
+    pub(crate) offset: u64,
+}
+
+/// Times are Unix seconds on the host of the files.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Look {
+    pub(crate) node: NodeId,
+    pub(crate) at_s: u64,
+    pub(crate) snapshot: Option<Result<Snapshot, Unreadable>>,
+    pub(crate) append_only: Option<Result<AppendOnlyFile, Unreadable>>,
+}
+
+/// It is damaged, or the program that has checked it is too old.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Unreadable;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Snapshot {
+    pub(crate) keys: u64,
+    pub(crate) saved_s: u64,
+    /// A master without a backlog saves none.
+    pub(crate) position: Option<Position>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct AppendOnlyFile {
+    /// `None` if it begins with commands.
+    pub(crate) base: Option<Snapshot>,
+    pub(crate) command_bytes: u64,
+    pub(crate) changed_s: u64,
+}
+
+impl Position {
+    /// Scripts quote the id, so it must be one. A node that has never replicated has offset 0, and a random id.
+    pub(crate) fn new(id: &str, offset: &str) -> Option<Self> {
+        let offset = offset.parse().ok().filter(|offset| *offset > 0)?;
+        NodeId::from_hex(id.as_bytes()).ok().map(|_| Self {
+            id: id.to_owned(),
+            offset,
+        })
+    }
+}
+
+struct Fields<'a>(BTreeMap<&'a str, &'a str>);
+
+impl Fields<'_> {
+    fn number(&self, name: &str) -> Option<u64> {
+        self.0.get(name)?.parse().ok()
+    }
+
+    fn has(&self, file: &str) -> bool {
+        self.0.keys().any(|name| name.starts_with(file))
+    }
+
+    /// `None` if a field is missing.
+    fn snapshot(&self, file: &str) -> Option<Result<Snapshot, Unreadable>> {
+        if self.0.contains_key(file) {
+            return Some(Err(Unreadable));
+        }
+        let text = |field: &str| self.0.get(format!("{file}-{field}").as_str());
+        let position = text("id").zip(text("offset"));
+        Some(Ok(Snapshot {
+            keys: text("keys")?.parse().ok()?,
+            saved_s: text("time")?.parse().ok()?,
+            position: position.and_then(|(id, offset)| Position::new(id, offset)),
+        }))
+    }
+
+    fn append_only(&self) -> Option<Result<AppendOnlyFile, Unreadable>> {
+        let base = self.if_present("base", || self.snapshot("base"))?;
+        let (command_bytes, changed_s) = (self.number("aof-bytes")?, self.number("aof-time")?);
+        Some(base.transpose().map(|base| AppendOnlyFile {
+            base,
+            command_bytes,
+            changed_s,
+        }))
+    }
+
+    /// The outer `None` is a file whose fields are incomplete. That must not count as a missing file.
+    fn if_present<T>(&self, file: &str, read: impl Fn() -> Option<T>) -> Option<Option<T>> {
+        if self.has(file) {
+            read().map(Some)
+        } else {
+            Some(None)
+        }
+    }
+}
+
+impl Look {
+    /// Whether the line is meant to be one, also if it is damaged.
+    pub(crate) fn is_in(line: &str) -> bool {
+        line.contains(FIRST_WORD)
+    }
+
+    pub(crate) fn parse(line: &str) -> Option<Self> {
+        let (_, rest) = line.split_once(FIRST_WORD)?;
+        let (rest, _) = rest.split_once(" end")?;
+        let mut words = rest.split_whitespace();
+        let node = NodeId::from_hex(words.next()?.as_bytes()).ok()?;
+        let fields = words.map(|word| word.split_once('='));
+        let fields = Fields(fields.collect::<Option<_>>()?);
+        Some(Self {
+            node,
+            at_s: fields.number("at")?,
+            snapshot: fields.if_present("snapshot", || fields.snapshot("snapshot"))?,
+            append_only: fields.if_present("aof", || fields.append_only())?,
+        })
+    }
+}
