@@ -1,9 +1,10 @@
 //! Reads the answer of redrill as the person on call would.
 
 use std::collections::BTreeMap;
+use std::slice;
 
-use redrill::internal::Examined;
-use redrill::reports::diagnostics::NextStep;
+use redrill::internal::{Examined, Scripts};
+use redrill::reports::diagnostics::{self, NextStep, Screen, View};
 use redrill_node::NodeId;
 use toml::Table;
 
@@ -18,13 +19,22 @@ pub(crate) struct Answer {
     /// The diagnosis and the repairs, as printed.
     pub(crate) problems: String,
     pub(crate) repairs: Vec<Repair>,
+    /// The short result, for the story.
+    pub(crate) shown: String,
+    /// The nodes whose files it asks for.
+    pub(crate) files_of: Vec<String>,
+    asks_nodes: bool,
+    /// The nodes that its table of copies has as down.
+    pub(crate) in_files: Vec<String>,
     /// By the names that the answer uses.
     ids: BTreeMap<String, NodeId>,
 }
 
 pub(crate) struct Repair {
-    /// Its condition, title and cautions, in one line.
+    when: Option<String>,
+    /// Its condition and title.
     pub(crate) words: String,
+    pub(crate) cautions: usize,
     pub(crate) script: String,
 }
 
@@ -33,14 +43,15 @@ pub(crate) fn one_line(text: &str) -> String {
 }
 
 impl Answer {
-    pub(crate) fn to(collected: &Collected) -> Self {
-        let known = collected.known.as_ref().map_err(Clone::clone);
-        let Examined {
-            drill,
-            repairs,
-            diagnosis,
-            ..
-        } = match known.and_then(|known| known.examine("broken", &[])) {
+    /// `gone` are ids for `--gone`. The operator leaves out those that redrill refuses, because their shard is up again.
+    pub(crate) fn to(collected: &Collected, gone: &[String]) -> Self {
+        let known = collected.known.clone().map(|mut known| {
+            let is_taken = |id: &&String| known.clone().tell(&[], slice::from_ref(id)).is_ok();
+            let gone: Vec<String> = gone.iter().filter(is_taken).cloned().collect();
+            known.tell(&[], &gone).unwrap();
+            known
+        });
+        let examined = match known.and_then(|known| known.examine("broken", &[])) {
             Ok(examined) => examined,
             Err(error) => {
                 return Self {
@@ -49,6 +60,18 @@ impl Answer {
                 };
             }
         };
+        let outage = examined.outage(&Scripts::default());
+        let copies = outage.iter().flat_map(|outage| &outage.copies);
+        let in_files = copies.filter(|copy| copy.place == "files");
+        let in_files = in_files.map(|copy| copy.node.clone()).collect();
+        let screen = Screen::new(diagnostics::Answer::new(Vec::from_iter(outage), "", ""));
+        let Examined {
+            drill,
+            repairs,
+            diagnosis,
+            inquiry,
+            ..
+        } = examined;
         let keys: Table = drill.text.parse().unwrap();
         let nodes = keys["cluster"]["node"].as_array().unwrap().iter();
         let ids = nodes.filter_map(|node| {
@@ -64,6 +87,10 @@ impl Answer {
             warnings: drill.warnings,
             repairs: repairs.iter().map(as_shown).collect(),
             problems,
+            shown: screen.opening(View::default()),
+            files_of: inquiry.files_of,
+            asks_nodes: inquiry.asks_nodes,
+            in_files,
             ids: ids.collect(),
         }
     }
@@ -74,14 +101,12 @@ impl Answer {
         !self.problems.is_empty() && warnings.any(|warning| warning.contains("check the network"))
     }
 
-    /// Whether it says that its repairs are only a first step.
-    pub(crate) fn asks_to_look_again(&self) -> bool {
-        self.problems.contains("Afterwards, ask redrill again")
+    pub(crate) fn asks_for_look(&self) -> bool {
+        self.asks_nodes || !self.files_of.is_empty()
     }
 
-    /// Whether each repair of the nodes that are down has a condition.
-    pub(crate) fn has_alternatives(&self) -> bool {
-        self.problems.contains("If no condition fits")
+    pub(crate) fn id(&self, name: &str) -> Option<NodeId> {
+        self.ids.get(name).copied()
     }
 
     pub(crate) fn node(&self, name: &str, cluster: &Cluster<'_>) -> Option<usize> {
@@ -92,7 +117,7 @@ impl Answer {
     pub(crate) fn chosen(&self, cluster: &Cluster<'_>, can_start: &[bool]) -> Vec<&Repair> {
         let mut has_chosen = false;
         let chosen = self.repairs.iter().filter(|repair| {
-            let Some(condition) = repair.condition() else {
+            let Some(condition) = &repair.when else {
                 return true;
             };
             condition
@@ -103,41 +128,39 @@ impl Answer {
         chosen.collect()
     }
 
-    /// A condition about a setting counts as false, because the operator has not looked.
     fn is_true(&self, condition: &str, cluster: &Cluster<'_>, can_start: &[bool]) -> bool {
-        let fates = |ending: &str| -> Option<Vec<Fate>> {
-            let names = condition.strip_suffix(ending)?.replace(" and ", ", ");
-            let names = names.split(", ");
-            Some(
-                names
-                    .map(|name| self.fate(name, cluster, can_start))
-                    .collect(),
-            )
-        };
-        let all_are = |ending, allowed: &[Fate]| {
-            fates(ending).is_some_and(|fates| fates.iter().all(|fate| allowed.contains(fate)))
-        };
-        let is_lost = |ending| {
-            all_are(ending, &[Fate::Gone, Fate::CanStart]) && !all_are(ending, &[Fate::CanStart])
-        };
-        all_are(" can be started", &[Fate::CanStart])
-            || is_lost(" cannot be started")
-            || is_lost(" came back without its nodes.conf")
-            || is_lost(" came back without their nodes.conf")
-            || all_are(" run at other addresses, with their files", &[Fate::Runs])
-            || all_are(" runs at another address, with its files", &[Fate::Runs])
-            || all_are(" can be found at a new address", &[Fate::Runs])
+        if let Some(names) = condition.strip_suffix(" cannot all be started") {
+            return !self.is_true(&format!("{names} can be started"), cluster, can_start);
+        }
+        let forms = [
+            ("neither ", " can be started", Fate::Gone),
+            ("none of ", " can be started", Fate::Gone),
+            ("", " can be started", Fate::CanStart),
+            ("", " cannot be started", Fate::Gone),
+            ("", " came back without its nodes.conf", Fate::Gone),
+            ("", " came back without their nodes.conf", Fate::Gone),
+            ("", " run at other addresses, with their files", Fate::Runs),
+            ("", " runs at another address, with its files", Fate::Runs),
+            ("", " can be found at a new address", Fate::Runs),
+        ];
+        let found = forms.into_iter().find_map(|(start, end, fate)| {
+            Some((condition.strip_prefix(start)?.strip_suffix(end)?, fate))
+        });
+        let (names, fate) = found.unwrap_or_else(|| panic!("an unknown condition: {condition}"));
+        let names = names.replace(" and ", ", ").replace(" nor ", ", ");
+        names
+            .split(", ")
+            .all(|name| self.fate(name, cluster, can_start) == fate)
     }
 
     fn fate(&self, name: &str, cluster: &Cluster<'_>, can_start: &[bool]) -> Fate {
         let Some(node) = self.node(name, cluster) else {
             return Fate::Gone;
         };
+        let last_id = cluster.last_state(node).map(|state| state.id);
         match cluster.state_of(node) {
             Some(state) if state.id == self.ids[name] => Fate::Runs,
-            None if can_start[node] && cluster.last_id(node) == Some(self.ids[name]) => {
-                Fate::CanStart
-            }
+            None if can_start[node] && last_id == Some(self.ids[name]) => Fate::CanStart,
             _ => Fate::Gone,
         }
     }
@@ -151,17 +174,6 @@ enum Fate {
     Gone,
 }
 
-impl Repair {
-    /// With its condition.
-    pub(crate) fn title(&self) -> &str {
-        self.words.split(". ").next().unwrap()
-    }
-
-    pub(crate) fn condition(&self) -> Option<&str> {
-        Some(self.words.strip_prefix("If ")?.split_once(": ")?.0)
-    }
-}
-
 /// The operator reads only what the short result shows.
 fn as_shown(repair: &redrill::internal::Repair) -> Repair {
     let step = NextStep {
@@ -169,7 +181,9 @@ fn as_shown(repair: &redrill::internal::Repair) -> Repair {
         ..repair.advice.next_step(None)
     };
     Repair {
-        words: format!("{} {}", step.sentence(), step.cautions.join(" ")),
+        when: repair.when.clone(),
+        words: step.sentence(),
+        cautions: step.cautions.len(),
         script: repair.advice.script.clone().unwrap(),
     }
 }

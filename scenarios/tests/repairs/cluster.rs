@@ -1,14 +1,17 @@
 //! The simulated cluster that broke. Time passes only when the test says so, so a seed repeats however long the test takes.
 
+use std::cell::Ref;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
 
 use redrill::sim::dead_ends::unwritable;
 use redrill::sim::live::{Controls, Progress, Setup, run_steered};
-use redrill::sim::scenario::{NodeChange, Scenario, Selector, Step, StepAction, Trigger};
+use redrill::sim::scenario::{
+    CrashKind, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
+};
 use redrill::sim::state::{ClusterState, NodeState};
-use redrill::sim::trace::{Event, NodeInfo};
+use redrill::sim::trace::{Event, NodeInfo, Record};
 use redrill_node::NodeId;
 
 /// What `redis-cli` would print. An error is that of the server, or says why there was no reply.
@@ -37,7 +40,7 @@ pub(crate) struct Cluster<'a> {
     state: ClusterState,
     /// Each id that we have seen a node with.
     ids: BTreeMap<NodeId, usize>,
-    last_ids: BTreeMap<usize, NodeId>,
+    last_states: BTreeMap<usize, NodeState>,
     last_addresses: BTreeMap<usize, SocketAddr>,
 }
 
@@ -64,7 +67,7 @@ pub(crate) fn steer<T>(
                 state: controls.state(),
                 controls,
                 ids: BTreeMap::new(),
-                last_ids: BTreeMap::new(),
+                last_states: BTreeMap::new(),
                 last_addresses: BTreeMap::new(),
             };
             result = operate.take().map(|operate| operate(&mut cluster));
@@ -105,7 +108,7 @@ impl Cluster<'_> {
         for (node, state) in self.state.nodes.iter().enumerate() {
             if let Some(state) = state {
                 self.ids.insert(state.id, node);
-                self.last_ids.insert(node, state.id);
+                self.last_states.insert(node, state.clone());
                 let address = self.controls.address(node as u16);
                 self.last_addresses
                     .extend(address.map(|address| (node, address)));
@@ -145,10 +148,19 @@ impl Cluster<'_> {
     }
 
     pub(crate) fn start(&mut self, node: usize) {
-        if self.state_of(node).is_none() {
+        if self.address(node).is_none() {
             let (target, change) = (self.selector(node), NodeChange::default());
             self.act(StepAction::Restart { target, change });
         }
+    }
+
+    pub(crate) fn kill(&mut self, node: usize) {
+        self.act(StepAction::Crash {
+            target: self.selector(node),
+            how: CrashKind::Kill,
+            restart_after_us: None,
+            change: NodeChange::default(),
+        });
     }
 
     pub(crate) fn sleep(&mut self, ms: u64) {
@@ -203,8 +215,31 @@ impl Cluster<'_> {
         self.ids.get(&id).copied()
     }
 
-    pub(crate) fn last_id(&self, node: usize) -> Option<NodeId> {
-        self.last_ids.get(&node).copied()
+    /// When we last saw it run.
+    pub(crate) fn last_state(&self, node: usize) -> Option<&NodeState> {
+        self.last_states.get(&node)
+    }
+
+    /// The masters with slots that run, or that a running node still waits for.
+    pub(crate) fn last_masters(&self) -> Vec<(NodeId, usize)> {
+        let running = self.masters().into_iter();
+        let running = running.map(|node| (self.state_of(node).unwrap().id, node));
+        let lost = self.state.lost_masters().into_keys();
+        let lost = lost.filter_map(|id| Some((id, self.with_id(id)?)));
+        running.chain(lost).collect()
+    }
+
+    pub(crate) fn records(&self) -> Ref<'_, [Record]> {
+        self.controls.records()
+    }
+
+    /// The time of the event log.
+    pub(crate) fn now_us(&self) -> u64 {
+        self.controls.now_us()
+    }
+
+    pub(crate) fn timeout_ms(&self) -> u64 {
+        self.scenario.config.cluster_node_timeout_ms.unsigned_abs()
     }
 
     pub(crate) fn last_address(&self, node: usize) -> Option<SocketAddr> {
@@ -232,14 +267,17 @@ impl Cluster<'_> {
             ..NodeInfo::new(&spec.name, NodeId::from_hex(&[b'0'; 40]).unwrap())
         });
         let state = &self.state;
-        let mut masters = state.running().filter(|(_, node)| !node.slots.is_empty());
+        // A master that is cut off does not know that it was replaced, but refuses its clients.
+        let mut masters = state
+            .running()
+            .filter(|(_, node)| !node.slots.is_empty() && node.state_ok);
         unwritable(state, &infos.collect::<Vec<_>>()).is_empty()
             && masters.all(|(_, master)| master.silent.iter().all(|peer| peer.slots.is_empty()))
     }
 
-    /// Whether it comes up and stays so for some seconds. A forgotten node may return after a minute.
-    pub(crate) fn comes_up(&mut self) -> bool {
-        let timeout_ms = self.scenario.config.cluster_node_timeout_ms.unsigned_abs();
+    /// Whether it comes up and stays so for some seconds.
+    pub(crate) fn comes_up(&mut self, patience_ms: u64) -> bool {
+        let timeout_ms = self.timeout_ms();
         let start_ms = self.now_ms();
         let mut down_ms = start_ms;
         loop {
@@ -249,7 +287,7 @@ impl Cluster<'_> {
             if self.now_ms() >= down_ms + 2 * timeout_ms + 1000 {
                 return true;
             }
-            if down_ms >= start_ms.max(self.disturbed_ms()) + 65_000 + 10 * timeout_ms {
+            if down_ms >= start_ms.max(self.disturbed_ms()) + patience_ms {
                 return false;
             }
             self.sleep(500);

@@ -3,11 +3,12 @@
 use redrill::import::{
     HOST_SETTINGS, ImportError, NodeAnswers, RealCluster, RunningNodes, settings,
 };
+use redrill::internal::Material;
 use redrill_node::Slot;
 
+use crate::case::Case;
 use crate::cluster::Cluster;
 use crate::keys;
-use crate::troubles::Case;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Evidence {
@@ -30,6 +31,7 @@ pub(crate) fn collect(
     cluster: &mut Cluster<'_>,
     evidence: Evidence,
     case: &Case,
+    looks: &[String],
 ) -> Option<Collected> {
     let mut nodes = cluster.members();
     nodes.retain(|node| cluster.state_of(*node).unwrap().knows > 1);
@@ -49,6 +51,9 @@ pub(crate) fn collect(
         Some(config) => known.with_config(config, "redis.conf").unwrap(),
         None => known,
     });
+    let mut material = Material::default();
+    material.add("files.txt", &looks.concat());
+    let known = known.map(|known| material.sort(Some(known)).cluster);
     Some(Collected { text, known })
 }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use redrill::sim::scenario::{Selector, StepAction};
 use redrill_node::{SLOT_COUNT, Slot, key_slot};
 
 use crate::cluster::Cluster;
@@ -23,26 +22,29 @@ pub(crate) fn slot(key: &str) -> Slot {
     key_slot(key.as_bytes())
 }
 
-pub(crate) fn write(cluster: &mut Cluster<'_>) {
-    for key in NAMES.iter() {
-        if let Some(owner) = owner(cluster, slot(key)) {
-            let _ = cluster.ask(owner, &format!("SET {key} x"));
-        }
-    }
+/// Returns those that were acknowledged.
+pub(crate) fn write(cluster: &mut Cluster<'_>) -> Keys {
+    let written = NAMES.iter().filter(|key| {
+        let owner = owner(cluster, slot(key));
+        owner.is_some_and(|owner| cluster.ask(owner, &format!("SET {key} x")).is_ok())
+    });
+    written.cloned().collect()
 }
 
-/// The running master that claims the slot.
+/// The running master that claims the slot. Of two, it is the one that serves.
 pub(crate) fn owner(cluster: &Cluster<'_>, slot: Slot) -> Option<usize> {
-    cluster.members().into_iter().find(|node| {
-        let slots = &cluster.state_of(*node).unwrap().slots;
-        slots.iter().any(|range| range.contains(slot))
-    })
+    let state = |node: &usize| cluster.state_of(*node).unwrap();
+    let claims = |node: &usize| state(node).slots.iter().any(|range| range.contains(slot));
+    let claimants = cluster.members().into_iter().filter(claims);
+    claimants.min_by_key(|node| !state(node).state_ok)
 }
 
 /// `None` if it does not answer.
 pub(crate) fn on(cluster: &mut Cluster<'_>, node: usize) -> Option<Keys> {
-    let reply = cluster.ask(node, "KEYS key*").ok()?;
-    let keys = reply.lines().filter(|line| line.starts_with("key"));
+    let reply = cluster.ask(node, "KEYS *").ok()?;
+    let keys = reply
+        .lines()
+        .filter(|line| !line.is_empty() && !line.starts_with('('));
     Some(keys.map(str::to_owned).collect())
 }
 
@@ -90,8 +92,8 @@ pub(crate) fn copies(cluster: &mut Cluster<'_>) -> Copies {
     for node in cluster.members() {
         for key in on(cluster, node).unwrap_or_default() {
             let state = cluster.state_of(node).into_iter();
-            let mut ranges = state.flat_map(|state| state.slots.iter().chain(&state.importing));
-            if ranges.any(|range| range.contains(slot(&key))) {
+            let (mut importing, slot) = (state.flat_map(|state| &state.importing), slot(&key));
+            if owner(cluster, slot) == Some(node) || importing.any(|range| range.contains(slot)) {
                 with_owner.insert(key.clone());
             }
             anywhere.insert(key);
@@ -101,22 +103,4 @@ pub(crate) fn copies(cluster: &mut Cluster<'_>) -> Copies {
         anywhere,
         with_owner,
     }
-}
-
-/// Starts these nodes without a network, and reads what their files have. That ruins the run for anything else.
-pub(crate) fn in_files(cluster: &mut Cluster<'_>, nodes: &[usize]) -> Keys {
-    let mut keys = Keys::new();
-    cluster.act(StepAction::Block {
-        from: Selector::All,
-        to: Selector::All,
-        port: None,
-    });
-    for &node in nodes {
-        cluster.start(node);
-    }
-    cluster.sleep(5000);
-    for &node in nodes {
-        keys.extend(on(cluster, node).unwrap_or_default());
-    }
-    keys
 }

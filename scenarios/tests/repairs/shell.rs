@@ -158,6 +158,11 @@ impl Terminal<'_, '_> {
         {
             self.cluster.start(node);
         }
+        if work.sentence.starts_with("Kill ")
+            && let Some(node) = self.answer.node(&work.node, self.cluster)
+        {
+            self.cluster.kill(node);
+        }
         self.last_work = Some(work);
     }
 

@@ -2,34 +2,17 @@
 
 use proptest::prelude::Rng;
 use proptest::test_runner::{RngAlgorithm, TestRng};
+use redrill::RealServers;
 use redrill::hunt::{Hunt, Servers};
-use redrill::sim::scenario::{Scenario, StepAction};
-use redrill::{Drill, RealServers};
+use redrill::sim::scenario::Scenario;
 use redrill_node::Engine;
 use toml::{Table, Value};
 
+use crate::case::{Case, DURATION, scenario};
 use crate::evidence::Evidence;
-
-/// Longer than any wait of the referee.
-const DURATION: &str = "3h";
 
 /// Larger clusters break in the same ways, and their repairs take much longer to try.
 const MOST_NODES: usize = 12;
-
-pub(crate) struct Case {
-    pub(crate) drill: String,
-    pub(crate) scenario: Scenario,
-    pub(crate) seed: u64,
-    /// When the operator collects the evidence, ms.
-    pub(crate) looks_at_ms: u64,
-    pub(crate) evidence: Evidence,
-    /// The `redis.conf` of the nodes, if the operator adds it to the evidence.
-    pub(crate) config: Option<String>,
-    /// The operator asks the first node that answers, from this one on.
-    pub(crate) witness: usize,
-    /// By node, whether it can be started if it is down.
-    pub(crate) can_start: Vec<bool>,
-}
 
 struct Dice(TestRng);
 
@@ -92,37 +75,11 @@ impl Case {
             config: (!dice.one_in(3)).then_some(config),
             witness: dice.below(nodes),
             can_start: (0..nodes).map(|_| dice.one_in(2)).collect(),
+            hesitates: dice.one_in(2),
+            // A forgotten node may return after a minute.
+            patience_ms: 65_000 + 10 * timeout_ms,
         }
     }
-
-    /// Whether a fault of the network never ends.
-    pub(crate) fn has_lasting_cut(&self) -> bool {
-        let mut lasting = self
-            .scenario
-            .steps
-            .iter()
-            .filter(|step| step.lasts_us.is_none());
-        lasting.any(|step| {
-            matches!(
-                step.action,
-                StepAction::Isolate { .. }
-                    | StepAction::Partition { .. }
-                    | StepAction::Block { .. }
-            )
-        })
-    }
-}
-
-/// It has no clients, so the only keys are those of the referee.
-pub(crate) fn scenario(text: &str, servers: Option<&RealServers>) -> Scenario {
-    let drill = Drill::parse(text).and_then(|drill| match servers {
-        Some(servers) => drill.servers(servers.clone()),
-        None => Ok(drill),
-    });
-    let drill = drill.unwrap_or_else(|bad| panic!("{bad}\n{text}"));
-    let mut scenario = drill.scenario().clone();
-    scenario.workload.clients.clear();
-    scenario
 }
 
 /// Keys must leave only by a mistake, and the operator must reach the nodes at their listed addresses. Few drills of

@@ -1,0 +1,118 @@
+//! What an operator would try without redrill. The best of these is the measure for its repair.
+
+use crate::case::Case;
+use crate::cluster::Cluster;
+use crate::keys;
+use crate::writes::{Kept, Writes};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Way {
+    Wait,
+    StartMastersFirst,
+    StartReplicasFirst,
+    /// The replica with this number, of each master that does not answer.
+    Promote(usize),
+}
+
+#[derive(Debug)]
+pub(crate) struct Outcome {
+    pub(crate) is_up: bool,
+    pub(crate) kept: Kept,
+}
+
+impl Outcome {
+    /// In the end, all nodes run again that can. A way that only seems to keep the writes loses them then.
+    pub(crate) fn of(cluster: &mut Cluster<'_>, case: &Case, writes: &Writes) -> Self {
+        let is_up = cluster.comes_up(case.patience_ms);
+        if is_up {
+            start(cluster, case, cluster.nodes().collect());
+            cluster.sleep(7000);
+            cluster.comes_up(case.patience_ms);
+        }
+        Self {
+            is_up,
+            kept: writes.among(&keys::copies(cluster).with_owner),
+        }
+    }
+}
+
+fn start(cluster: &mut Cluster<'_>, case: &Case, nodes: Vec<usize>) {
+    for node in nodes.into_iter().filter(|node| case.can_start[*node]) {
+        cluster.start(node);
+    }
+}
+
+/// The ways besides waiting that make sense for this cluster.
+pub(crate) fn ways(cluster: &mut Cluster<'_>, case: &Case) -> Vec<Way> {
+    let is_startable = |node: usize| cluster.address(node).is_none() && case.can_start[node];
+    let starts = [Way::StartMastersFirst, Way::StartReplicasFirst];
+    let starts = starts
+        .into_iter()
+        .filter(|_| cluster.nodes().any(is_startable));
+    let starts: Vec<Way> = starts.collect();
+    let most = replicas_of_silent_masters(cluster, case)
+        .iter()
+        .map(Vec::len)
+        .max();
+    [starts, (0..most.unwrap_or(0)).map(Way::Promote).collect()].concat()
+}
+
+/// By master, those that run or can start.
+fn replicas_of_silent_masters(cluster: &mut Cluster<'_>, case: &Case) -> Vec<Vec<usize>> {
+    let mut shards = Vec::new();
+    for (id, master) in cluster.last_masters() {
+        let is_same = cluster.state_of(master).is_some_and(|state| state.id == id);
+        if !is_same || cluster.ask(master, "PING").is_err() {
+            let replicas = cluster.nodes().filter(|node| {
+                cluster
+                    .last_state(*node)
+                    .is_some_and(|last| last.replica_of == Some(id))
+                    && (cluster.address(*node).is_some() || case.can_start[*node])
+            });
+            shards.push(replicas.collect());
+        }
+    }
+    shards
+}
+
+impl Way {
+    pub(crate) fn take(self, cluster: &mut Cluster<'_>, case: &Case) {
+        let is_replica = |node: &usize| {
+            let last = cluster.last_state(*node);
+            last.is_some_and(|last| last.replica_of.is_some())
+        };
+        let (replicas, masters): (Vec<usize>, Vec<usize>) = cluster.nodes().partition(is_replica);
+        let (first, second) = match self {
+            Self::Wait => return,
+            Self::Promote(number) => return promote(cluster, case, number),
+            Self::StartMastersFirst => (masters, replicas),
+            Self::StartReplicasFirst => (replicas, masters),
+        };
+        start(cluster, case, first);
+        cluster.sleep(3 * cluster.timeout_ms());
+        start(cluster, case, second);
+    }
+}
+
+fn promote(cluster: &mut Cluster<'_>, case: &Case, number: usize) {
+    let shards = replicas_of_silent_masters(cluster, case);
+    let heirs = shards
+        .iter()
+        .filter_map(|replicas| replicas.get(number).or(replicas.first()));
+    let heirs: Vec<usize> = heirs.copied().collect();
+    start(cluster, case, heirs.clone());
+    for heir in heirs {
+        // It may still load its files.
+        for _ in 0..60 {
+            let reply = cluster.ask(heir, "CLUSTER FAILOVER TAKEOVER");
+            if reply.is_ok()
+                || cluster
+                    .state_of(heir)
+                    .is_some_and(|own| own.replica_of.is_none())
+            {
+                break;
+            }
+            cluster.sleep(1000);
+        }
+    }
+}
