@@ -300,14 +300,8 @@ impl Situation<'_> {
                 .filter(|it| it.1.unfinished_copies > 1)
                 .map(|it| self.name(it.0)),
         );
-        let mut change = set(
-            self.layout,
-            &self.member_names(),
-            &Setting::new("client-output-buffer-limit", "replica 0 0 0"),
-        );
-        change.cautions.push("A master then keeps all writes of the time of a copy in memory, without a limit: check the free memory.".to_owned());
-        change.on_each(failing.iter().copied(), [Act::until_in_sync()]);
-        (!failing.is_empty()).then_some(change)
+        (!failing.is_empty())
+            .then(|| lift_buffer_limit(self.layout, &self.member_names(), &failing))
     }
 
     fn lacking(&self, is_meant: impl Fn(Shortage) -> bool) -> Option<Vec<(u16, &NodeState)>> {
@@ -392,4 +386,13 @@ impl Situation<'_> {
         );
         Some(change)
     }
+}
+
+/// Removes the limit of the output buffers for replicas on these nodes, and waits for the replicas whose copies have failed.
+pub(crate) fn lift_buffer_limit(layout: &Layout, nodes: &[&str], failing: &[&str]) -> Change {
+    let setting = Setting::new("client-output-buffer-limit", "replica 0 0 0");
+    let mut change = set(layout, nodes, &setting);
+    change.cautions.push("A master then keeps all writes of the time of a copy in memory, without a limit: check the free memory.".to_owned());
+    change.on_each(failing.iter().copied(), [Act::until_in_sync()]);
+    change
 }
