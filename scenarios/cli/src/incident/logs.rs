@@ -189,6 +189,7 @@ fn last_moment(incidents: &Incidents) -> Vec<(NodeId, Logged)> {
             LastFact::ReplacedBy(successor) => Logged::ReplacedBy(successor),
             LastFact::Ended(_) => Logged::Ended,
             LastFact::SavedAtEnd => Logged::SavedAtEnd,
+            LastFact::DropsReplicas => Logged::DropsReplicas,
         };
         all.push((node.id, fact));
     }

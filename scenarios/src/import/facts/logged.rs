@@ -18,6 +18,8 @@ pub enum Logged {
     /// Its last start has failed at its data files.
     CannotLoad,
     ReplacedBy(NodeId),
+    /// It drops replicas again and again at the limit of their output buffer.
+    DropsReplicas,
 }
 
 impl RealCluster {

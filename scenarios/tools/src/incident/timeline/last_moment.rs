@@ -13,7 +13,7 @@ use redrill_sim::server_lines::words::{Ending, Said};
 use super::analysis::Analysis;
 use super::lines_about_nodes::{AT_ONCE_MS, WRITABLE_DELAY_MS};
 use super::nodes::{Node, Who};
-use super::saves_and_syncs::{Notable, What};
+use super::saves_and_syncs::{Notable, REPEATED_MS, What};
 use crate::incident::read::processes::{is_of_server, is_of_start};
 use crate::incident::read::{Line, Role, Topic};
 
@@ -39,6 +39,8 @@ pub enum LastFact {
     SavedAtEnd,
     /// In its last outage, this node took over.
     ReplacedBy(NodeId),
+    /// Shortly before the end of its log, it has dropped replicas several times at the limit of their output buffer.
+    DropsReplicas,
 }
 
 /// A crash report, with its memory test, is usually complete after this time, ms.
@@ -73,6 +75,7 @@ impl Analysis {
                 log.is_refused().then_some(LastFact::PasswordRefused),
                 self.started_empty(who, &log)
                     .then_some(LastFact::StartedEmpty),
+                log.drops_replicas().then_some(LastFact::DropsReplicas),
                 ending.map(LastFact::Ended),
                 (ending == Some(Ending::InOrder) && log.has_final_save())
                     .then_some(LastFact::SavedAtEnd),
@@ -227,6 +230,15 @@ impl<'a> Log<'a> {
             |said| said == Said::CannotAuthenticate,
             |line| may_be_synced_or_promoted(line) || may_be_accepted(line.said),
         )
+    }
+
+    /// A sync that has succeeded does not end this: the buffer can also overflow while the replica loads its copy.
+    fn drops_replicas(&self) -> bool {
+        let lines = self.running.iter().rev();
+        let as_master = lines.take_while(|line| line.role != Role::Replica);
+        let mut drops = as_master.filter(|line| line.said == Said::ReplicaTooFarBehind);
+        let last = self.running.last().zip(drops.nth(1));
+        last.is_some_and(|(end, second_last)| end.at_ms - second_last.at_ms <= 2 * REPEATED_MS)
     }
 
     /// A child process that was still saving has an older state.

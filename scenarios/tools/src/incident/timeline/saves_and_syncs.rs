@@ -52,7 +52,7 @@ const SILENCE_MS: i64 = 10_000;
 const FORK_MS: i64 = 600_000;
 
 /// Full copies that follow each other within this time, ms, are repeated ones.
-const REPEATED_MS: i64 = 900_000;
+pub(super) const REPEATED_MS: i64 = 900_000;
 
 /// In the order of time.
 pub(crate) fn find(nodes: &Nodes) -> Vec<Notable> {
