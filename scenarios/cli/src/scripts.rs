@@ -41,10 +41,7 @@ pub(crate) fn write_repairs(examined: &Examined, folder: &Path) -> Scripts {
 }
 
 fn write_into(examined: &Examined, folder: &Path) -> Result<Scripts, String> {
-    let repairs = examined.repairs.iter();
-    let scripts: Vec<_> = repairs
-        .map_while(|repair| repair.advice.script.clone())
-        .collect();
+    let scripts: Vec<_> = examined.scripts().map(str::to_owned).collect();
     let look = examined.inquiry.script().map(|script| {
         let path = folder.join(LOOK_SCRIPT);
         files::write_script(&path, script).map(|()| path)

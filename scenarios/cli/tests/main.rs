@@ -30,6 +30,7 @@ mod real_names;
 mod real_servers;
 mod rehearsals;
 mod released;
+mod remedies;
 mod restarts;
 mod runs;
 mod serve;

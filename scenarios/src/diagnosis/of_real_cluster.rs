@@ -79,8 +79,17 @@ impl Diagnosis {
             || warnings
                 .iter()
                 .any(|found| found.severity == Severity::Down);
+        let mut outage = outage::diagnostic(imported, &reasons);
+        if let Some(outage) = &mut outage {
+            node_not_joined::add_copies(imported, &mut outage.copies);
+        }
+        // The other warnings are about the one node that gave the list.
+        if let Some(all_alone) = node_not_joined::all_alone(imported.known) {
+            outage = Some(all_alone);
+            warnings.clear();
+        }
         Self {
-            outage: outage::diagnostic(imported, &reasons),
+            outage,
             warnings,
             troubles: if_whole(damage.chain(conflicts).collect()),
             unprotected: if_whole(unprotected(&cluster)),
@@ -147,10 +156,12 @@ fn warnings(settings: &ChosenSettings<'_>, signs: Vec<Diagnostic>) -> Vec<Diagno
     all.extend(unknown_server::find(settings));
     all.extend(node_silent::find(imported));
     all.extend(replica_not_in_sync::without_link(imported));
+    all.extend(replica_not_in_sync::loops(imported));
     all.extend(replica_without_master::find(imported));
     all.extend(open_slots::find(imported));
     all.extend(nodes_disagree::find(imported));
     all.extend(node_not_joined::find(imported));
+    all.extend(node_not_joined::lone(imported));
     all.extend(node_not_joined::strangers(known));
     all.extend(sources_disagree::of_lists(known));
     all.extend(incomplete_list::find(known));

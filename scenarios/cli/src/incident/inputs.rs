@@ -93,7 +93,7 @@ fn first_answer(
         further.retain(|address| *address != target.address);
         match import::ask(target, &further, &arguments.access) {
             Ok((_, _, cluster)) => {
-                let is_whole = cluster.has_whole_list();
+                let is_whole = cluster.has_whole_list() || cluster.has_only_lone_nodes();
                 result = Ok(Some(
                     cluster.with_cli_options(arguments.access.for_cli(Some(target))),
                 ));

@@ -1,8 +1,10 @@
 //! Tries the repairs of a cluster that is down. That can take minutes, so the diagnosis is printed before.
+//!
+//! A cluster that is up gets its remedies before anything is printed, because each stands below its diagnostic.
 
 use redrill::import::RealCluster;
 use redrill::internal::{Diagnosed, Scripts};
-use redrill::reports::diagnostics::{Block, RealNames, Section};
+use redrill::reports::diagnostics::{Block, Diagnostic, RealNames, Section};
 
 use super::result::Found;
 use super::{IncidentArguments, hidden, page};
@@ -25,14 +27,31 @@ impl Untried<'_> {
         self.diagnosed.diagnosis.outage.is_some()
     }
 
-    /// Gives the outage its repairs, and returns all its steps for the terminal. Without an outage, it only removes the
-    /// scripts of an earlier one.
+    /// For a cluster that is not down. It also removes the scripts of an earlier outage.
+    pub(super) fn add_remedies(self, found: &mut Found, arguments: &IncidentArguments) {
+        let examined = progress::try_repairs(self.diagnosed.with_remedies(), "incident", None);
+        let has_scripts = examined.scripts().next().is_some();
+        let mut remedies;
+        if arguments.hide_addresses {
+            remedies = examined.remedies(&Scripts::default());
+            hidden::hide(self.cluster, &mut remedies);
+            (found.basis).extend(has_scripts.then(|| WITHOUT_SCRIPTS.to_owned()));
+        } else {
+            let folder = page::folder(arguments, found.incident.as_ref());
+            let _lock = has_scripts.then(|| files::lock_folder(&folder));
+            remedies = examined.remedies(&scripts::write_repairs(&examined, &folder));
+        }
+        add_steps(self.names.diagnostics(&remedies), &mut found.diagnostics);
+        add_steps(remedies, &mut found.for_json);
+    }
+
+    /// Gives the outage its repairs, and returns all its steps for the terminal.
     pub(super) fn add_to(
         self,
         found: &mut Found,
         arguments: &IncidentArguments,
     ) -> Option<Section> {
-        let is_unprinted = self.is_down() && arguments.format != Format::Human;
+        let is_unprinted = arguments.format != Format::Human;
         let headline = is_unprinted.then(|| found.diagnostics[0].title.clone());
         let examined = progress::try_repairs(self.diagnosed, "incident", headline);
         let has_scripts = !examined.repairs.is_empty() || examined.inquiry.script().is_some();
@@ -62,5 +81,21 @@ impl Untried<'_> {
                 .push(Block::Sentences(WITHOUT_SCRIPTS.to_owned()));
         }
         Some(section)
+    }
+}
+
+/// A remedy without a condition replaces the general advice, which has no commands.
+fn add_steps(remedies: Vec<Diagnostic>, all: &mut [Diagnostic]) {
+    for remedy in remedies {
+        let is_own = |found: &&mut Diagnostic| {
+            found.code == remedy.code && remedy.nodes.iter().all(|node| found.nodes.contains(node))
+        };
+        let Some(own) = all.iter_mut().find(is_own) else {
+            continue;
+        };
+        if remedy.next_steps.iter().all(|step| step.when.is_none()) {
+            own.next_steps.retain(|step| !step.changes.is_empty());
+        }
+        own.next_steps.extend(remedy.next_steps);
     }
 }

@@ -112,14 +112,13 @@ fn print_diagnosis(arguments: &IncidentArguments, found: &Found, is_down: bool) 
 pub(super) fn show(
     arguments: &IncidentArguments,
     mut found: Found,
-    untried: Option<Untried<'_>>,
+    mut untried: Option<Untried<'_>>,
 ) -> Exit {
+    if let Some(up) = untried.take_if(|untried| !untried.is_down()) {
+        up.add_remedies(&mut found, arguments);
+    }
     if arguments.format == Format::Human {
-        print_diagnosis(
-            arguments,
-            &found,
-            untried.as_ref().is_some_and(Untried::is_down),
-        );
+        print_diagnosis(arguments, &found, untried.is_some());
     }
     let steps = untried.and_then(|untried| untried.add_to(&mut found, arguments));
     found.sections.splice(..0, steps);

@@ -176,9 +176,11 @@ fn add_used(arguments: &IncidentArguments, state: &Sorted, found: &mut Found) {
             address
         };
         let [answered, all] = [state.cluster.answering(), state.cluster.nodes().len()];
-        found.basis.push(format!(
-            "Asked the cluster of {source}: {answered} of {all} nodes answered."
-        ));
+        found.basis.push(if state.cluster.has_only_lone_nodes() {
+            "Asked the nodes at the given addresses.".to_owned()
+        } else {
+            format!("Asked the cluster of {source}: {answered} of {all} nodes answered.")
+        });
         found.used.push(Used {
             kind: "cluster",
             source: source.to_owned(),

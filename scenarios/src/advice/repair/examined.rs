@@ -2,11 +2,13 @@
 
 use std::path::PathBuf;
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::inquiry::Inquiry;
+use super::of_lone_nodes;
 use super::of_real_cluster::{self, Repair, Tried};
+use super::remedies::{self, Remedy};
 use crate::diagnosis::of_real_cluster::Diagnosis;
 use crate::diagnosis::rules::incomplete_list::PARTIAL;
 use crate::drill::node_patterns::ZoneRule;
@@ -21,6 +23,7 @@ use crate::released::import::ImportedDrill;
 pub struct Diagnosed<'a> {
     imported: Imported<'a>,
     pub diagnosis: Diagnosis,
+    wants_remedies: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -31,13 +34,26 @@ pub struct Examined {
     pub repairs: Vec<Repair>,
     /// What to do if there are no repairs, or if they are not enough.
     further: Vec<NextStep>,
+    /// For the troubles of a cluster that is not down.
+    remedies: Vec<Remedy>,
 }
 
 /// Where the scripts of an [`Examined`] cluster are, as far as they were written.
 #[derive(Default)]
 pub struct Scripts {
     pub look: Option<PathBuf>,
+    /// In the order of [`Examined::scripts`].
     pub repairs: Vec<PathBuf>,
+}
+
+impl Scripts {
+    fn step(&self, index: usize, repair: &Repair) -> NextStep {
+        let file = self.repairs.get(index).map(PathBuf::as_path);
+        NextStep {
+            when: repair.when.clone(),
+            ..repair.advice.next_step(file)
+        }
+    }
 }
 
 #[doc(hidden)]
@@ -48,6 +64,7 @@ impl RealCluster {
         Ok(Diagnosed {
             imported,
             diagnosis,
+            wants_remedies: false,
         })
     }
 
@@ -58,11 +75,19 @@ impl RealCluster {
 }
 
 impl Diagnosed<'_> {
+    /// Lets [`Self::try_repairs`] also try the remedies of a cluster that is not down.
+    #[must_use]
+    pub const fn with_remedies(mut self) -> Self {
+        self.wants_remedies = true;
+        self
+    }
+
     /// `name` is that of the drill. `progress` gets what is tried next.
     pub fn try_repairs(self, name: &str, progress: &dyn Fn(&str)) -> Examined {
         let Self {
             imported,
             diagnosis,
+            wants_remedies,
         } = self;
         // The drill has the notes about pods without a title.
         let warnings = diagnosis
@@ -77,7 +102,10 @@ impl Diagnosed<'_> {
             notes,
             diagnosis.is_unlike_its_drill,
         );
-        let tried = of_real_cluster::tried(&imported, &diagnosis, &text, progress);
+        let tried = of_lone_nodes::tried(&imported, &diagnosis, &text)
+            .unwrap_or_else(|| of_real_cluster::tried(&imported, &diagnosis, &text, progress));
+        let remedies =
+            wants_remedies.then(|| remedies::find(&imported, &diagnosis, &text, progress));
         text.extend(tried.steps.as_deref());
         let problems = problem_text(&diagnosis, &tried).into_iter().collect();
         Examined {
@@ -90,23 +118,39 @@ impl Diagnosed<'_> {
             inquiry: tried.inquiry,
             repairs: tried.repairs,
             further: tried.further,
+            remedies: remedies.unwrap_or_default(),
         }
     }
 }
 
 impl Examined {
+    /// Those of the repairs, and then those of the remedies.
+    pub fn scripts(&self) -> impl Iterator<Item = &str> {
+        let remedies = self.remedies.iter().map(|remedy| &remedy.repair);
+        let all = self.repairs.iter().chain(remedies);
+        all.map_while(|repair| repair.advice.script.as_deref())
+    }
+
+    /// Each remedy as the only step of a diagnostic without words. That has the code and a node of the diagnostic to which
+    /// the step belongs, and so gets the same real names.
+    #[must_use]
+    pub fn remedies(&self, scripts: &Scripts) -> Vec<Diagnostic> {
+        let numbered = (self.repairs.len()..).zip(&self.remedies);
+        let each = numbered.map(|(index, Remedy { code, node, repair })| {
+            Diagnostic::new(Severity::Note, code.clone(), "")
+                .nodes([node])
+                .next(scripts.step(index, repair))
+        });
+        each.collect()
+    }
+
     /// The ways out of the outage.
     fn next_steps(&self, scripts: &Scripts) -> Vec<NextStep> {
         let steps = self
             .repairs
             .iter()
             .enumerate()
-            .map(|(index, repair)| NextStep {
-                when: repair.when.clone(),
-                ..repair
-                    .advice
-                    .next_step(scripts.repairs.get(index).map(PathBuf::as_path))
-            });
+            .map(|(index, repair)| scripts.step(index, repair));
         let first = self.inquiry.steps(scripts.look.as_deref()).into_iter();
         first.chain(steps).chain(self.further.clone()).collect()
     }

@@ -4,5 +4,8 @@ mod alternatives;
 pub(crate) mod as_it_is;
 pub(crate) mod examined;
 pub(crate) mod inquiry;
+mod of_lone_nodes;
 pub(crate) mod of_real_cluster;
 pub(crate) mod of_run;
+mod outsiders;
+mod remedies;

@@ -3,6 +3,7 @@
 mod configure;
 pub(crate) mod dead_ends;
 pub(crate) mod disagreements;
+pub(crate) mod membership;
 pub(crate) mod moves;
 pub(crate) mod next_start;
 pub(crate) mod placement;

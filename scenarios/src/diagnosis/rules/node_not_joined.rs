@@ -1,16 +1,25 @@
 //! ## node-not-joined
 //!
 //! The list has nodes that are no members. `handshake` means that a node has not answered on the cluster bus yet. If that
-//! stays so, its address is stale or its bus port is blocked. `noaddr` without slots is the old id of a replaced node;
-//! `CLUSTER FORGET` on all nodes removes it. A further address that you gave can also lead to a node outside the cluster.
+//! stays so, its address is stale or its bus port is blocked. `noaddr` without slots is the old id of a replaced node.
+//!
+//! A node that knows only itself is new, or has lost its `nodes.conf`. The lists soon lose its address, so give that to
+//! `redrill incident` too. Do not send it `CLUSTER MEET` while it has keys: it claims their slots, and may win them. The
+//! [remedies](remedies.md) forget old ids, and join such nodes.
 
 use redrill_node::{NodeFlags, SavedNode};
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
-use redrill_reports::text::counted;
+use redrill_reports::diagnostics::{CopyRow, Diagnostic, NextStep, codes};
+use redrill_reports::text::{counted, grouped};
+use redrill_sim::checkers::describe_slots;
 
-use crate::diagnosis::phrases::{MOST_NAMED, warning};
+use crate::diagnosis::phrases::{MOST_NAMED, down, some_of, warning};
+use crate::import::facts::copies::choice::{Choice, Kept};
+use crate::import::facts::ghosts::short_id;
 use crate::import::facts::imported::Imported;
 use crate::import::facts::live::{Given, Occupant};
+use crate::import::facts::lone_copies::{Reason, Use};
+use crate::import::facts::lone_nodes::LoneNode;
+use crate::import::facts::lone_shards;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::node_line::{self, is_member};
 
@@ -33,7 +42,12 @@ pub(crate) fn find(imported: &Imported<'_>) -> impl Iterator<Item = Diagnostic> 
     let step =
         "If that stays so, check that the other nodes reach this address and its cluster bus port";
     let joining = about(&joining, "that did not join the cluster (handshake)");
-    let stale = about(&stale, "without an address and without slots (noaddr)");
+    let stale = about(&stale, "without an address and without slots (noaddr)").map(|found| {
+        let found = found.nodes(stale.iter().map(|node| short_id(node.id)));
+        let hint =
+            "If such a node runs without its nodes.conf, give `redrill incident` its address too.";
+        found.evidence(imported.known.lone.is_empty().then_some(hint))
+    });
     joining
         .map(|joining| joining.next(NextStep::new(step)))
         .into_iter()
@@ -51,9 +65,128 @@ pub(crate) fn strangers(known: &RealCluster) -> impl Iterator<Item = Diagnostic>
             codes::NODE_NOT_JOINED,
             format!("The node at {address} is no member of this cluster"),
         )
-        .consequence(
-            "It is new, was reset, has lost its nodes.conf, or belongs to another cluster.",
-        )
+        .consequence("It belongs to another cluster, or has formed one.")
         .cautions(["Look at its keys (INFO keyspace) before you join or reset it."])
     })
+}
+
+fn keys_of(lone: &LoneNode) -> String {
+    let Some(keys) = lone.keys() else {
+        return format!("{} loads its files, or refuses INFO", lone.address);
+    };
+    let copy = lone.copy(0);
+    let position = copy.seen().and_then(|seen| seen.position.as_ref());
+    let offset = position.map(|position| format!(" up to offset {}", grouped(position.offset)));
+    let keys = counted(keys, "key");
+    format!("{} has {keys}{}", lone.address, offset.unwrap_or_default())
+}
+
+fn addresses<'a>(nodes: impl IntoIterator<Item = &'a LoneNode>) -> Vec<&'a str> {
+    let nodes = nodes.into_iter();
+    nodes.map(|lone| lone.address.as_str()).collect()
+}
+
+fn do_not_meet(nodes: &[LoneNode]) -> Option<String> {
+    let holders = addresses(nodes.iter().filter(|lone| lone.keys() != Some(0)));
+    (!holders.is_empty()).then(|| {
+        format!(
+            "Do not send FLUSHALL or CLUSTER MEET by hand: {} may have the best copy of a shard.",
+            some_of(&holders)
+        )
+    })
+}
+
+/// The lone nodes beside a cluster that still stands.
+pub(crate) fn lone(imported: &Imported<'_>) -> Option<Diagnostic> {
+    let all = &imported.known.lone;
+    let title = match &addresses(all)[..] {
+        [] => return None,
+        _ if imported.known.is_partial() => return None,
+        [address] => format!("The node at {address} is no member of this cluster"),
+        several => format!("{} are no members of this cluster", some_of(several)),
+    };
+    let is_whole = !imported.has_lost_master() && imported.unowned_slots().is_empty();
+    let line = |lone: &LoneNode| {
+        let obstacle = is_whole.then(|| why_no_replica(imported, lone)).flatten();
+        format!("{}.{}", keys_of(lone), obstacle.unwrap_or_default())
+    };
+    let found = warning(codes::NODE_NOT_JOINED, title)
+        .nodes(addresses(all))
+        .evidence(all.iter().map(line))
+        .consequence("A node that knows only itself is new, was reset, or has lost its nodes.conf.")
+        .cautions(do_not_meet(all));
+    Some(found)
+}
+
+fn why_no_replica(imported: &Imported<'_>, lone: &LoneNode) -> Option<String> {
+    let Use::None(reason) = imported.use_of(lone) else {
+        return None;
+    };
+    let why = match reason {
+        Reason::NotCounted => return None,
+        Reason::IsKept => "Another master serves their slots now".to_owned(),
+        Reason::HasReplicas => "A replica still copies it".to_owned(),
+        Reason::FitsNoShard => "They are not those of one shard".to_owned(),
+        Reason::HasMoreKeysThan(master) => {
+            format!("Their master {} has far fewer", imported.nodes[master].name)
+        }
+    };
+    Some(format!(" {why}, so redrill has no safe way to join it."))
+}
+
+/// Puts the lone nodes into the table of the copies of an outage.
+pub(crate) fn add_copies(imported: &Imported<'_>, rows: &mut Vec<CopyRow>) {
+    for found in imported.lost_shards_with_lone() {
+        let (shard, owner) = (&found.copies, imported.any_name(found.owner));
+        let kept = match shard.choice() {
+            Choice::Keep(Kept { copy, .. }) => copy.map(|copy| copy.node),
+            Choice::Look(_) | Choice::Diverged(_) | Choice::Unordered => None,
+        };
+        let mut own: Vec<CopyRow> = Vec::new();
+        for copy in &shard.copies {
+            let name = imported.any_name(copy.node);
+            let listed = rows.iter().find(|row| row.node == name).cloned();
+            own.push(CopyRow {
+                shard: imported.any_name(shard.master).to_owned(),
+                is_kept: kept == Some(copy.node),
+                ..listed.unwrap_or_else(|| CopyRow {
+                    shard: String::new(),
+                    node: name.to_owned(),
+                    place: "memory".to_owned(),
+                    keys: copy.seen().and_then(|seen| seen.keys),
+                    recent: "lost its nodes.conf".to_owned(),
+                    is_kept: false,
+                })
+            });
+        }
+        own.sort_by_key(|row| row.node != row.shard);
+        rows.retain(|row| row.shard != owner);
+        rows.splice(..0, own);
+    }
+}
+
+/// The outage of a cluster in which no node knows another one.
+pub(crate) fn all_alone(known: &RealCluster) -> Option<Diagnostic> {
+    if !known.has_only_lone_nodes() {
+        return None;
+    }
+    let all = &known.lone;
+    let shards = lone_shards::find(known).unwrap_or_default();
+    let of_shards = shards.iter().map(|shard| {
+        let copies = shard.copies.copies.iter();
+        let copies: Vec<String> = copies.map(|copy| keys_of(&all[copy.node])).collect();
+        let slots = describe_slots(&shard.slots.ranges());
+        format!("For {slots}: {}.", copies.join("; "))
+    });
+    let others = all
+        .iter()
+        .filter(|lone| shards.is_empty() || !lone.has_keys());
+    let title = format!("Each of these {} nodes knows only itself", all.len());
+    let found = down(codes::NODE_NOT_JOINED, title)
+        .nodes(addresses(all))
+        .evidence(of_shards)
+        .evidence(others.map(|lone| format!("{}.", keys_of(lone))))
+        .consequence("They are new, or have lost their nodes.conf. They do not join by themselves.")
+        .cautions(do_not_meet(all));
+    Some(found)
 }

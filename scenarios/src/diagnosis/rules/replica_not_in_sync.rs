@@ -2,6 +2,9 @@
 //!
 //! A replica has no connection to its master, or has not finished its copy. It then lacks writes, and may not take over.
 //! Its log has the reason, such as a refused password or a copy that fails again and again.
+//!
+//! In a resync loop, the writes during a full sync exceed `client-output-buffer-limit`, and the master drops the replica. If
+//! `INFO` or the log of the master shows that, there is a [remedy](remedies.md#end-a-resync-loop). With Redis 7.0, only the log does.
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill_sim::judge::cluster_state::Link;
@@ -12,6 +15,7 @@ use crate::diagnosis::phrases::{some_of, warning};
 use crate::drill::Condition;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
+use crate::import::facts::resync_loops::{self, Counters};
 use crate::import::read::answers::NodeAnswers;
 
 pub(crate) const RULE: DamageRule = DamageRule {
@@ -51,6 +55,23 @@ pub(crate) fn without_link(imported: &Imported<'_>) -> Option<Diagnostic> {
         )
     });
     Some(found)
+}
+
+pub(crate) fn loops(imported: &Imported<'_>) -> impl Iterator<Item = Diagnostic> {
+    resync_loops::find(imported).into_iter().map(|found| {
+        let master = &imported.nodes[found.master].name;
+        let evidence = match found.counters {
+            Some(Counters { drops, full_syncs }) => format!(
+                "Since its start, {master} has begun {full_syncs} full syncs, and dropped {drops} clients"
+            ),
+            None => format!("The log of {master} shows that it drops a replica again and again"),
+        };
+        let replicas = imported.names(found.replicas);
+        let title = format!("The full sync from {master} begins again and again");
+        warning(codes::REPLICA_NOT_IN_SYNC, title)
+            .nodes(replicas)
+            .consequence(format!("{evidence} at client-output-buffer-limit."))
+    })
 }
 
 /// A drill has the lasting state, in which the data of such a replica are too old for an election.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, Slot};
 
+use super::lone_nodes::LoneNode;
 use super::real_cluster::RealCluster;
 use super::unowned_slots::{self, KeyCounts};
 use crate::import::read::answers::NodeAnswers;
@@ -54,6 +55,8 @@ pub(crate) enum Occupant {
     Member(NodeId),
     /// Its list has no node in common with the first one.
     Stranger,
+    /// The same, and it is one of [`RealCluster::lone`].
+    Alone,
     NoAnswer,
 }
 
@@ -64,9 +67,10 @@ impl RealCluster {
     #[must_use]
     pub fn with_given(mut self, addresses: &[String], running: &mut dyn RunningNodes) -> Self {
         let listed: BTreeSet<NodeId> = self.nodes.iter().map(|node| node.id).collect();
-        for (address, answers) in addresses.iter().zip(running.answers(addresses)) {
+        for (address, mut answers) in addresses.iter().zip(running.answers(addresses)) {
             let nodes = answers
                 .list
+                .take()
                 .and_then(|list| lists::printed_nodes(&list).ok());
             let view = nodes.and_then(View::new);
             let found = match view.as_ref().and_then(View::observer).zip(view) {
@@ -77,7 +81,14 @@ impl RealCluster {
                     }
                     Occupant::Member(id)
                 }
-                Some(_) => Occupant::Stranger,
+                Some((_, view)) => {
+                    let lone = LoneNode::of(address, &view, &answers);
+                    let found = lone
+                        .as_ref()
+                        .map_or(Occupant::Stranger, |_| Occupant::Alone);
+                    self.add_lone(lone);
+                    found
+                }
             };
             self.given.push(Given {
                 address: address.clone(),
@@ -124,7 +135,20 @@ impl RealCluster {
             self.join(&first, &contacts);
         }
         self.count_keys(&contacts, running);
+        self.add_lone_contacts(&contacts);
         self.asked_at(asked)
+    }
+
+    /// A node that was reset has kept its id, and is still a member for the others.
+    fn add_lone_contacts(&mut self, contacts: &BTreeMap<String, Contact>) {
+        for (address, contact) in contacts {
+            let is_listed = self.nodes.iter().any(|node| node.id == contact.id());
+            if let Some(view) = &contact.view
+                && (!is_listed || self.nodes.len() == 1)
+            {
+                self.add_lone(LoneNode::of(address, view, &contact.answers));
+            }
+        }
     }
 
     /// All lists share the sets of slots that they agree on, which are most of their memory.

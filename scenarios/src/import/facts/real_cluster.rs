@@ -7,6 +7,7 @@ use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion};
 use super::copies::told::Told;
 use super::live::Given;
 use super::logged::Logged;
+use super::lone_nodes::LoneNode;
 use super::pods::InPods;
 use super::settings::Inputs;
 use super::unowned_slots::KeyCounts;
@@ -65,6 +66,8 @@ pub struct RealCluster {
     pub(crate) told: Told,
     /// The further addresses that the user has given.
     pub(crate) given: Vec<Given>,
+    /// The running nodes that know only themselves, in the order of their addresses.
+    pub(crate) lone: Vec<LoneNode>,
     pub(crate) names_in_logs: BTreeMap<NodeId, String>,
 }
 
@@ -143,6 +146,7 @@ impl RealCluster {
             looks: Vec::new(),
             told: Told::default(),
             given: Vec::new(),
+            lone: Vec::new(),
         }
     }
 

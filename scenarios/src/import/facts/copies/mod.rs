@@ -6,7 +6,7 @@
 pub(crate) mod choice;
 mod last_contact;
 mod order;
-mod seen;
+pub(super) mod seen;
 #[cfg(test)]
 mod tests;
 pub(crate) mod told;

@@ -191,7 +191,7 @@ fn of_append_only_file(file: &AppendOnlyFile) -> Seen {
     }
 }
 
-fn position(answers: &NodeAnswers) -> Option<Position> {
+pub(crate) fn position(answers: &NodeAnswers) -> Option<Position> {
     Position::new(
         answers.field("master_replid")?,
         answers.field("master_repl_offset")?,
@@ -199,7 +199,7 @@ fn position(answers: &NodeAnswers) -> Option<Position> {
 }
 
 /// `second_repl_offset` is the first byte that the old history lacks.
-fn continued(answers: &NodeAnswers) -> Option<Position> {
+pub(crate) fn continued(answers: &NodeAnswers) -> Option<Position> {
     let mut end = Position::new(
         answers.field("master_replid2")?,
         answers.field("second_repl_offset")?,

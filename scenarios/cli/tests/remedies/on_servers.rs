@@ -1,0 +1,265 @@
+//! The printed scripts on real servers in real time, because no drill has a node with keys and without its `nodes.conf`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::net::TcpListener;
+use std::path::PathBuf;
+use std::process::{Child, Command, Output, Stdio};
+use std::time::{Duration, Instant};
+
+use tempfile::TempDir;
+
+use crate::support::installed::needs;
+use crate::support::redrill;
+
+const KEYS: usize = 300;
+
+/// Nodes 0 to 2 are masters, and node 3 is the replica of node 0.
+const NODES: usize = 4;
+
+const SCRIPT: &str = "out/repair-1.sh";
+
+struct Cluster {
+    folder: TempDir,
+    ports: Vec<u16>,
+    running: BTreeMap<usize, Child>,
+}
+
+#[track_caller]
+fn wait(what: &str, is_done: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !is_done() {
+        assert!(start.elapsed() < Duration::from_secs(60), "no {what}");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+impl Cluster {
+    /// Tests run at the same time, so each has a `number` for its own ports.
+    fn start(number: u16) -> Self {
+        let is_free = |port: &u16| {
+            let both = [*port, port + 10_000].map(|port| TcpListener::bind(("127.0.0.1", port)));
+            both.iter().all(Result::is_ok)
+        };
+        let first = 11_700 + number * 16;
+        let mut cluster = Self {
+            folder: tempfile::tempdir().unwrap(),
+            ports: (first..first + 16).filter(is_free).take(NODES).collect(),
+            running: BTreeMap::new(),
+        };
+        (0..NODES).for_each(|node| cluster.launch(node));
+        for (node, slots) in ["0 5460", "5461 10922", "10923 16383"].iter().enumerate() {
+            cluster.send(node, &format!("CLUSTER ADDSLOTSRANGE {slots}"));
+            cluster.send(node, &format!("CLUSTER SET-CONFIG-EPOCH {}", node + 1));
+        }
+        for node in 0..NODES {
+            for port in &cluster.ports[..node] {
+                cluster.send(node, &format!("CLUSTER MEET 127.0.0.1 {port}"));
+            }
+        }
+        let follow = format!("CLUSTER REPLICATE {}", cluster.send(0, "CLUSTER MYID"));
+        wait("replica", || cluster.send(3, &follow) == "OK");
+        cluster.until(3, "INFO", "master_link_status:up");
+        (0..NODES).for_each(|node| cluster.until(node, "CLUSTER INFO", "cluster_state:ok"));
+        (0..NODES).for_each(|node| cluster.until(node, "CLUSTER NODES", "slave"));
+        cluster.write(0..KEYS);
+        cluster
+    }
+
+    fn data(&self, node: usize) -> PathBuf {
+        self.folder.path().join(node.to_string())
+    }
+
+    fn launch(&mut self, node: usize) {
+        let (data, port) = (self.data(node), self.ports[node]);
+        let settings = format!(
+            "port {port}\nbind 127.0.0.1\ncluster-enabled yes\ncluster-node-timeout 1000\nsave \"\"\n\
+             cluster-replica-no-failover yes\nrepl-diskless-sync-delay 0\nlogfile server.log\n"
+        );
+        fs::create_dir_all(&data).unwrap();
+        fs::write(data.join("redis.conf"), settings).unwrap();
+        let mut server = Command::new("redis-server");
+        let server = server.arg(data.join("redis.conf")).current_dir(data);
+        self.running.insert(node, server.spawn().unwrap());
+        self.until(node, "PING", "PONG");
+    }
+
+    fn kill(&mut self, node: usize) {
+        let mut server = self.running.remove(&node).unwrap();
+        server.kill().unwrap();
+        server.wait().unwrap();
+    }
+
+    fn restart_without(&mut self, nodes: &[usize], files: &[&str]) {
+        nodes.iter().for_each(|node| self.kill(*node));
+        for node in nodes {
+            for file in files {
+                fs::remove_file(self.data(*node).join(file)).unwrap();
+            }
+            self.launch(*node);
+        }
+    }
+
+    /// `commands` has one in each line.
+    fn send(&self, node: usize, commands: &str) -> String {
+        let input = self.folder.path().join("commands");
+        fs::write(&input, format!("{commands}\n")).unwrap();
+        let output = Command::new("redis-cli")
+            .args(["-c", "-h", "127.0.0.1", "-p", &self.ports[node].to_string()])
+            .stdin(fs::File::open(input).unwrap())
+            .output();
+        let reply = String::from_utf8(output.unwrap().stdout).unwrap();
+        reply.trim().to_owned()
+    }
+
+    #[track_caller]
+    fn until(&self, node: usize, command: &str, part: &str) {
+        wait(part, || self.send(node, command).contains(part));
+    }
+
+    fn write(&self, keys: std::ops::Range<usize>) {
+        let commands: String = keys.map(|key| format!("SET key{key} value\n")).collect();
+        self.send(1, &commands);
+        self.until_same_keys(0, 3);
+    }
+
+    fn until_same_keys(&self, master: usize, replica: usize) {
+        let keys = |node| self.send(node, "DBSIZE");
+        wait("copy", || keys(master) == keys(replica));
+    }
+
+    fn readable_keys(&self) -> usize {
+        (0..3).for_each(|node| self.until(node, "CLUSTER INFO", "cluster_state:ok"));
+        let commands: String = (0..2 * KEYS).map(|key| format!("GET key{key}\n")).collect();
+        self.send(1, &commands).matches("value").count()
+    }
+
+    fn incident(&self, nodes: &[usize], more: &[&str]) -> String {
+        let address = |node: &usize| format!("127.0.0.1:{}", self.ports[*node]);
+        let addresses: Vec<String> = nodes.iter().map(address).collect();
+        let mut arguments = vec!["incident", "--out", "out"];
+        arguments.extend(addresses.iter().map(String::as_str));
+        redrill(self.folder.path(), &[&arguments[..], more].concat()).out
+    }
+
+    fn script(&self, options: &[&str]) -> Output {
+        let mut shell = Command::new("sh");
+        let shell = shell.arg(SCRIPT).args(options).stdin(Stdio::null());
+        shell.current_dir(self.folder.path()).output().unwrap()
+    }
+
+    #[track_caller]
+    fn passes(&self, options: &[&str]) {
+        let output = self.script(options);
+        assert!(output.status.success(), "{output:?}");
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        let nodes: Vec<usize> = self.running.keys().copied().collect();
+        nodes.into_iter().for_each(|node| self.kill(node));
+    }
+}
+
+#[test]
+fn a_wiped_replica_rejoins_and_all_nodes_forget_its_old_id() {
+    needs!(RedisServer);
+    let mut cluster = Cluster::start(0);
+    let old_id = cluster.send(3, "CLUSTER MYID");
+    cluster.send(3, "SAVE");
+    cluster.restart_without(&[3], &["nodes.conf", "dump.rdb"]);
+    cluster.until(0, "CLUSTER NODES", "noaddr");
+    let out = cluster.incident(&[0, 3], &[]);
+    assert!(
+        out.contains("CLUSTER FORGET") && out.contains(SCRIPT),
+        "{out}"
+    );
+    cluster.passes(&[]);
+    cluster.until_same_keys(0, 3);
+    assert!((0..NODES).all(|node| !cluster.send(node, "CLUSTER NODES").contains(&old_id)));
+    assert_eq!(cluster.readable_keys(), KEYS);
+}
+
+#[test]
+fn a_wiped_node_that_has_got_a_key_meanwhile_is_not_joined() {
+    needs!(RedisServer);
+    let mut cluster = Cluster::start(5);
+    cluster.restart_without(&[3], &["nodes.conf", "dump.rdb"]);
+    assert!(cluster.incident(&[0, 3], &[]).contains("CLUSTER MEET"));
+    cluster.send(3, "CLUSTER ADDSLOTSRANGE 0 16383");
+    cluster.until(3, "SET key value", "OK");
+    assert_eq!(cluster.script(&[]).status.code(), Some(1));
+    assert_eq!(cluster.send(3, "CLUSTER NODES").lines().count(), 1);
+}
+
+#[test]
+fn a_replica_without_its_nodes_conf_keeps_its_keys_until_the_operator_has_saved_them() {
+    needs!(RedisServer);
+    let mut cluster = Cluster::start(1);
+    cluster.send(3, "SAVE");
+    cluster.restart_without(&[3], &["nodes.conf"]);
+    cluster.until(0, "CLUSTER NODES", "noaddr");
+    cluster.incident(&[0, 3], &[]);
+    assert_eq!(cluster.script(&[]).status.code(), Some(3));
+    assert_eq!(cluster.send(3, "DBSIZE"), cluster.send(0, "DBSIZE"));
+    cluster.passes(&["--done", "1"]);
+    assert!(cluster.send(3, "INFO").contains("master_link_status:up"));
+    assert_eq!(cluster.readable_keys(), KEYS);
+}
+
+#[test]
+fn a_master_without_its_nodes_conf_gets_its_slots_back_with_its_keys() {
+    needs!(RedisServer);
+    let mut cluster = Cluster::start(2);
+    cluster.send(2, "SAVE");
+    cluster.restart_without(&[2], &["nodes.conf"]);
+    cluster.until(0, "CLUSTER NODES", "noaddr");
+    let out = cluster.incident(&[0, 2], &[]);
+    assert!(out.contains("(keep)") && !out.contains("gives up"), "{out}");
+    cluster.passes(&[]);
+    assert_eq!(cluster.readable_keys(), KEYS);
+}
+
+#[test]
+fn nodes_without_any_nodes_conf_are_joined_with_the_newer_copy_of_a_former_replica() {
+    needs!(RedisServer);
+    let mut cluster = Cluster::start(3);
+    cluster.send(0, "SAVE");
+    cluster.write(KEYS..2 * KEYS);
+    (1..NODES).for_each(|node| assert_eq!(cluster.send(node, "SAVE"), "OK"));
+    cluster.restart_without(&[0, 1, 2, 3], &["nodes.conf"]);
+    let out = cluster.incident(&[0, 1, 2, 3], &[]);
+    assert!(out.starts_with("DOWN") && out.contains(SCRIPT), "{out}");
+    cluster.passes(&[]);
+    assert_eq!(cluster.readable_keys(), 2 * KEYS);
+    cluster.until_same_keys(3, 0);
+}
+
+#[test]
+fn a_resync_loop_in_the_log_of_the_master_ends_with_the_script() {
+    needs!(RedisServer);
+    let cluster = Cluster::start(4);
+    let limit = "CONFIG SET client-output-buffer-limit 'replica 16kb 0 0' repl-backlog-size 16kb";
+    cluster.send(0, &format!("{limit} rdb-key-save-delay 5000"));
+    // The key is in a slot of node 0. It ends with its connection, when the server is killed.
+    let mut writer = Command::new("redis-cli")
+        .args(["-h", "127.0.0.1", "-p", &cluster.ports[0].to_string()])
+        .args(["-r", "-1", "-i", "0.05", "SET", "b", &"x".repeat(100_000)])
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    let log = || fs::read_to_string(cluster.data(0).join("server.log")).unwrap();
+    wait("loop", || log().matches("output buffer limits").count() > 2);
+    let out = cluster.incident(&[0], &["0/server.log"]);
+    assert!(
+        out.contains("replica 0 0 0") && out.contains(SCRIPT),
+        "{out}"
+    );
+    cluster.passes(&[]);
+    cluster.until_same_keys(0, 3);
+    writer.kill().unwrap();
+    writer.wait().unwrap();
+    assert_eq!(cluster.readable_keys(), KEYS);
+}

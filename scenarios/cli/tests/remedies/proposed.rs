@@ -1,0 +1,309 @@
+//! When a remedy is proposed, and when it must not be. The nodes are only replies, and their addresses are invented.
+
+use std::collections::BTreeMap;
+
+use redrill::import::{NodeAnswers, RealCluster, RunningNodes};
+use redrill::internal::Scripts;
+use redrill::reports::diagnostics::Diagnostic;
+
+use crate::support::redrill;
+
+const SLOTS: [&str; 3] = ["0-5460", "5461-10922", "10923-16383"];
+
+fn id(node: usize) -> String {
+    node.to_string().repeat(40)
+}
+
+fn address(node: usize) -> String {
+    format!("192.0.2.{node}:6379")
+}
+
+fn line(node: usize, flags: &str, master: Option<usize>, slots: &str) -> String {
+    let master = master.map_or("-".to_owned(), id);
+    let (address, link) = if flags.contains("noaddr") {
+        (":0@0".to_owned(), "disconnected")
+    } else {
+        (format!("{}@16379", address(node)), "connected")
+    };
+    format!(
+        "{} {address} {flags} {master} 0 0 {node} {link} {slots}\n",
+        id(node)
+    )
+}
+
+/// Nodes 1 to 3 are masters. These flags are those of node 3.
+fn masters(flags: &str) -> String {
+    let flags = ["master", "master", flags];
+    let lines = (0..3).map(|index| line(index + 1, flags[index], None, SLOTS[index]));
+    lines.collect()
+}
+
+#[derive(Default)]
+struct Nodes {
+    answers: BTreeMap<String, NodeAnswers>,
+    given: Vec<String>,
+    keep: Vec<String>,
+}
+
+impl RunningNodes for Nodes {
+    fn answers(&mut self, addresses: &[String]) -> Vec<NodeAnswers> {
+        let of = |address| self.answers.get(address).cloned().unwrap_or_default();
+        addresses.iter().map(of).collect()
+    }
+
+    fn count_keys(&mut self, _: &str, _: &[u16]) -> Option<Vec<u64>> {
+        None
+    }
+}
+
+/// A list as this node prints it.
+fn own(node: usize, list: &str) -> String {
+    let start = format!("{}@16379 ", address(node));
+    list.replace(&start, &format!("{start}myself,"))
+}
+
+impl Nodes {
+    /// `info` has fields of `INFO`, with spaces between them.
+    fn with(mut self, node: usize, list: &str, keys: u64, info: &str) -> Self {
+        let mut answers = NodeAnswers::default();
+        let info = format!("role:master cluster_enabled:1 db0:keys={keys} {info}");
+        answers.set_info(&info.replace(' ', "\n"));
+        answers.set_nodes(&own(node, list));
+        self.answers.insert(address(node), answers);
+        self
+    }
+
+    fn of_masters(list: &str) -> Self {
+        (1..=3).fold(Self::default(), |all, node| all.with(node, list, 1000, ""))
+    }
+
+    fn with_lone(mut self, node: usize, slots: &str, keys: u64, info: &str) -> Self {
+        self.given.push(address(node));
+        let list = line(node, "master", None, slots).replace(&format!(" 0 0 {node} "), " 0 0 0 ");
+        self.with(node, &list, keys, info)
+    }
+
+    /// The steps for an outage and those of the remedies.
+    fn advice(mut self, list: &str) -> String {
+        let given = self.given.clone();
+        let cluster = RealCluster::parse(&own(1, list), "nodes").unwrap();
+        let cluster = cluster.with_given(&given, &mut self);
+        let mut cluster = cluster.with_running(&address(1), &mut self);
+        assert!(cluster.keep_lone(&self.keep).is_empty());
+        let diagnosed = cluster.diagnose(&[]).unwrap().with_remedies();
+        let examined = diagnosed.try_repairs("test", &|_| ());
+        let none = Scripts::default();
+        let all = examined
+            .outage(&none)
+            .into_iter()
+            .chain(examined.remedies(&none));
+        let steps = all.flat_map(|Diagnostic { next_steps, .. }| next_steps);
+        let lines = steps.flat_map(|step| {
+            assert!(step.cautions.len() <= 2, "{step:?}");
+            [vec![step.sentence()], step.cautions, step.changes].concat()
+        });
+        lines.map(|line| line + "\n").collect()
+    }
+}
+
+fn advice(list: &str) -> String {
+    Nodes::of_masters(list).advice(list)
+}
+
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "{part}: {text}");
+}
+
+#[track_caller]
+fn assert_no_commands(text: &str, reason: &str) {
+    assert!(
+        text.contains(reason) && !text.contains("> "),
+        "{reason}: {text}"
+    );
+}
+
+#[test]
+fn the_script_for_a_ghost_is_below_its_diagnostic_in_all_formats() {
+    let folder = tempfile::tempdir().unwrap();
+    let list = masters("master") + &line(4, "slave,noaddr", Some(1), "");
+    std::fs::write(folder.path().join("nodes.txt"), own(1, &list)).unwrap();
+    let incident = |options: &[&str]| {
+        let arguments = [&["incident", "nodes.txt", "--out", "out"], options].concat();
+        redrill(folder.path(), &arguments).out
+    };
+    let read = |file| std::fs::read_to_string(folder.path().join("out").join(file)).unwrap();
+    let hidden = incident(&["--hide-addresses"]);
+    assert!(
+        hidden.contains("Forget") && !hidden.contains("192.0.2."),
+        "{hidden}"
+    );
+    let out = incident(&[]);
+    let mut paragraphs = out.split("\n\n");
+    let own = paragraphs.find(|text| text.contains("[node-not-joined]"));
+    assert_has(own.unwrap(), "out/repair-1.sh --check");
+    assert_has(&read("report.html"), "out/repair-1.sh");
+    assert_has(&read("repair-1.sh"), &id(4));
+    let json: serde_json::Value = serde_json::from_str(&incident(&["--format", "json"])).unwrap();
+    let mut all = json["diagnostics"].as_array().unwrap().iter();
+    let own = all
+        .find(|found| found["code"] == "node-not-joined")
+        .unwrap();
+    assert_eq!(
+        own["next_steps"][0]["action"],
+        "Forget 44444444 on all running nodes"
+    );
+}
+
+#[test]
+fn a_dead_node_is_forgotten_only_if_the_operator_says_that_it_will_not_return() {
+    let dead = line(4, "slave,fail", Some(1), "");
+    assert_has(
+        &advice(&(masters("master") + &dead)),
+        "If r1 will not return: Forget r1",
+    );
+}
+
+#[test]
+fn an_id_with_slots_or_a_replica_is_no_ghost() {
+    let with_slots = masters("master,fail,noaddr") + &line(4, "slave,noaddr", Some(3), "");
+    let mut nodes = Nodes::of_masters(&with_slots);
+    nodes.answers.remove(&address(3));
+    assert!(!nodes.advice(&with_slots).contains("Forget"));
+    let followed = line(4, "master,noaddr", None, "") + &line(5, "slave", Some(4), "");
+    assert!(!advice(&(masters("master") + &followed)).contains("Forget 44444444"));
+}
+
+#[test]
+fn a_dead_replica_of_the_only_empty_master_is_no_ghost() {
+    let list = masters("master") + &line(4, "slave,noaddr", Some(2), "");
+    assert_eq!(
+        Nodes::of_masters(&list).with(2, &list, 0, "").advice(&list),
+        ""
+    );
+}
+
+fn beside_masters(slots: &str, keys: u64, info: &str) -> String {
+    let list = masters("master");
+    let nodes = Nodes::of_masters(&list).with_lone(7, slots, keys, info);
+    nodes.advice(&list)
+}
+
+#[test]
+fn an_empty_node_is_simulated_and_one_with_keys_joins_the_shard_of_its_keys() {
+    let empty = beside_masters("", 0, "");
+    assert_has(&empty, "Join 192.0.2.7:6379 as a replica of m1.");
+    assert!(!empty.contains("FLUSHALL"), "{empty}");
+    let holder = beside_masters("6000-6900", 1000, "");
+    assert_has(&holder, "as a replica of m2 (not simulated)");
+    assert_has(&holder, "first asks you to save");
+}
+
+#[test]
+fn a_lone_node_is_not_emptied_if_its_master_may_lack_its_keys() {
+    assert_eq!(beside_masters("6000-6900", 2000, ""), "");
+    assert_eq!(beside_masters("5000-5900", 1000, ""), "");
+    assert_eq!(beside_masters("", 0, "loading:1"), "");
+    let replica = "slave0:ip=192.0.2.8,port=6379,state=online";
+    assert_eq!(beside_masters("6000-6900", 1000, replica), "");
+}
+
+#[test]
+fn a_node_of_another_cluster_is_not_joined() {
+    let list = masters("master");
+    let other = line(7, "master", None, "") + &line(8, "master", None, "0-16383");
+    let mut nodes = Nodes::of_masters(&list).with(7, &other, 0, "");
+    nodes.given.push(address(7));
+    assert_eq!(nodes.advice(&list), "");
+}
+
+/// The fields of a node that has loaded a snapshot of this history and offset, and has then advanced by so many bytes.
+fn loaded(history: usize, offset: u64, written: u64) -> String {
+    format!(
+        "master_replid:{offset:a>39}{written} master_repl_offset:{} master_replid2:{} second_repl_offset:{}",
+        offset + written,
+        id(history),
+        offset + 1
+    )
+}
+
+#[test]
+fn the_lone_copy_of_a_lost_shard_is_kept_unless_its_replica_has_more() {
+    let list = masters("master,fail,noaddr") + &line(4, "slave", Some(3), "");
+    let advice = |slots, info: &str| {
+        let of_replica = format!(
+            "role:slave master_link_status:down master_replid:{} master_repl_offset:500",
+            id(9)
+        );
+        let mut nodes = Nodes::of_masters(&list).with(4, &list, 1000, &of_replica);
+        nodes.answers.remove(&address(3));
+        nodes.with_lone(7, slots, 1000, info).advice(&list)
+    };
+    let adoption = "Give the slots of m3 to 192.0.2.7:6379, with its keys";
+    assert_has(&advice("11000-12000", &loaded(9, 600, 0)), adoption);
+    let older = advice("11000-12000", &loaded(9, 400, 0));
+    assert!(
+        older.contains("Promote r3") && !older.contains(adoption),
+        "{older}"
+    );
+    assert_no_commands(&advice("11000-12000", &loaded(9, 400, 5)), "have diverged");
+    assert_no_commands(&advice("10000-12000", &loaded(9, 600, 0)), "no safe way");
+}
+
+/// Nodes 1 to 3 have the keys of one shard each, and node 4 has these slots.
+fn all_alone(slots: &str, info: &str, change: impl FnOnce(&mut Nodes)) -> String {
+    let shard = |node: usize| format!("{}-{}", node * 5400 - 5300, node * 5400);
+    let add = |all: Nodes, node| all.with_lone(node, &shard(node), 9000, &loaded(node, 500, 0));
+    let nodes = (1..=3).fold(Nodes::default(), add);
+    let mut nodes = nodes.with_lone(4, slots, 9000, info);
+    nodes.given.remove(0);
+    change(&mut nodes);
+    nodes.advice(&line(1, "master", None, &shard(1)))
+}
+
+#[test]
+fn lone_copies_in_an_unknown_order_need_a_name_and_then_a_confirmation() {
+    let ordered = all_alone("100-5400", &loaded(1, 400, 0), |_| ());
+    assert!(
+        ordered.contains("keys of 192.0.2.1:6379,") && !ordered.contains("save"),
+        "{ordered}"
+    );
+    assert_no_commands(
+        &all_alone("100-5400", &loaded(1, 400, 5), |_| ()),
+        "have diverged",
+    );
+    let appending = loaded(1, 400, 0) + " aof_enabled:1";
+    assert_no_commands(&all_alone("100-5400", &appending, |_| ()), "--keep NODE");
+    let named = all_alone("100-5400", &appending, |nodes| nodes.keep.push(address(4)));
+    assert_has(&named, "with the keys of 192.0.2.4:6379,");
+    assert_has(&named, "overwrites what 192.0.2.1:6379 may have");
+}
+
+#[test]
+fn lone_nodes_are_not_joined_unless_their_keys_show_all_shards() {
+    let older = loaded(1, 400, 0);
+    let without_third = all_alone("100-5400", &older, |nodes| drop(nodes.given.remove(1)));
+    assert_no_commands(&without_third, "slots 10801-16383, so a shard is missing");
+    let with_silent = all_alone("100-5400", &older, |nodes| nodes.given.push(address(5)));
+    assert_no_commands(&with_silent, "Wait until 192.0.2.5:6379 answers");
+    assert_no_commands(
+        &all_alone("100-6000", &older, |_| ()),
+        "neither one shard nor two",
+    );
+}
+
+#[test]
+fn the_buffer_limit_is_lifted_only_if_the_master_drops_clients_and_the_replica_copies() {
+    let list = masters("master") + &line(4, "slave", Some(1), "");
+    let advice = |drops: u64, of_replica: &str| {
+        let counters = format!("sync_full:9 client_output_buffer_limit_disconnections:{drops}");
+        let nodes = Nodes::of_masters(&list).with(1, &list, 1000, &counters);
+        let of_replica = format!("role:slave {of_replica}");
+        nodes.with(4, &list, 0, &of_replica).advice(&list)
+    };
+    let copying = "master_link_status:down master_sync_in_progress:1";
+    assert_has(&advice(8, copying), "so that r1 can sync (not simulated)");
+    assert_eq!(advice(0, copying), "");
+    assert_eq!(advice(8, "master_link_status:down"), "");
+    assert_eq!(advice(8, "master_link_status:up"), "");
+}
