@@ -1,5 +1,6 @@
 //! Whether a cluster is down before any failure, and the changes that repair it.
 
+use redrill_node::Bug;
 use redrill_reports::advice::Advice;
 use redrill_reports::rehearsal::Loss;
 use redrill_sim::dead_ends::unwritable;
@@ -125,7 +126,8 @@ impl AsItIs {
                 .ok_or("no commands let all slots take writes")?
                 .change;
         }
-        tried(layout, restore::finish(layout, restores, change), when)
+        let change = restore::finish(layout, restores, change);
+        tried(&without_false_marks(layout)?, change, when)
     }
 
     /// For a cluster that does not [need copies](Self::needs_copies): first with the nodes that are down, then without.
@@ -170,6 +172,14 @@ impl AsItIs {
         let remedy = meet_at_new_addresses(layout, &down)?;
         Some(Moved { remedy, is_likely })
     }
+}
+
+/// In all released servers, a master that starts can mark a node as failed without a quorum. That breaks an invariant
+/// whoever starts it, and is no reason against a repair.
+fn without_false_marks(layout: &Layout) -> Result<Layout, String> {
+    layout.with_keys(|keys| {
+        keys.insert("fixes".to_owned(), vec![Bug::QuorumOfOne.name()].into());
+    })
 }
 
 /// For nodes that seem to be down, but run elsewhere. The node that printed the list shows its old address too.
