@@ -56,7 +56,6 @@ pub(crate) struct Pasted {
 
 /// What a script has asked the operator to do.
 #[derive(Debug)]
-#[allow(dead_code, reason = "the story of a failed test prints all fields")]
 pub(crate) struct Work {
     pub(crate) step: String,
     /// As the script names it, which [`Answer::node`] understands.

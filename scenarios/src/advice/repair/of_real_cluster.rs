@@ -40,6 +40,12 @@ impl Repair {
     }
 }
 
+/// An alternative that has not worked in the simulation.
+struct Failure {
+    when: Option<String>,
+    why: String,
+}
+
 #[derive(Default)]
 pub(crate) struct Tried {
     pub(crate) inquiry: Inquiry,
@@ -68,7 +74,12 @@ pub(crate) fn tried(
     for trial in trials.into_iter().flatten() {
         match trial {
             Ok(remedy) => remedies.push(remedy),
-            Err(failure) => failures.push(failure),
+            Err(Failure { when, why }) => failures.push(NextStep {
+                when,
+                ..NextStep::new(format!(
+                    "redrill has no safe way. In the simulation of this repair, {why}"
+                ))
+            }),
         }
     }
     let after = remedies.first().map(|remedy| &remedy.applied.after);
@@ -161,13 +172,13 @@ fn layout(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str) -> Option
     Some(layout)
 }
 
-/// Those for nodes that are down, or seem to be. An error says that a way has failed in the simulation.
+/// Those for nodes that are down, or seem to be.
 fn remedies(
     imported: &Imported<'_>,
     diagnosis: &Diagnosis,
     layout: &Layout,
     progress: &dyn Fn(&str),
-) -> Vec<Result<Remedy, NextStep>> {
+) -> Vec<Result<Remedy, Failure>> {
     progress("the cluster as it is");
     if let Some(remedy) = meet_all(imported, layout) {
         return vec![Ok(remedy)];
@@ -183,11 +194,9 @@ fn remedies(
     }
     let restore = |way: Alternative| {
         let remedy = as_it_is.restore(&way.restores, way.when.clone());
-        remedy.map_err(|why| NextStep {
+        remedy.map_err(|why| Failure {
             when: way.when,
-            ..NextStep::new(format!(
-                "redrill has no safe way. In the simulation of this repair, {why}"
-            ))
+            why,
         })
     };
     let mut all: Vec<_> = alternatives::find(imported, layout)
