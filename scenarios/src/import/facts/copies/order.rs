@@ -34,11 +34,13 @@ pub(super) fn contains(master: usize, own: &ShardCopy, other: &ShardCopy) -> Con
     };
     let unseen = Seen::default();
     let theirs = other.seen().unwrap_or(&unseen);
+    // The files of a master have nothing that its last process lacked, unless that has started without them.
+    let is_of_ended_master = seen.is_final && other.node == master && !other.runs();
     let by_stream = by_stream(seen, theirs);
     match by_stream {
         Some(answer @ (Contains::Proved | Contains::NotShown)) => answer,
-        // The files of a master have nothing that its last process lacked.
-        _ if seen.is_final && other.node == master && !other.runs() => Contains::Proved,
+        _ if is_of_ended_master && has_far_fewer(seen, theirs) => Contains::Diverged,
+        _ if is_of_ended_master => Contains::Proved,
         Some(answer) => answer,
         None => by_time(seen, theirs, own.node == master),
     }
@@ -77,13 +79,16 @@ fn by_time(own: &Seen, other: &Seen, is_master: bool) -> Contains {
         || times.is_some_and(|(own_s, other_s)| own_s.saturating_add(lead_s) >= other_s);
     let restarts = own.began_empty_s.zip(other.has_none_after_s);
     let has_begun_again = restarts.is_some_and(|(began_s, other_s)| began_s > other_s);
-    let keys = own.keys.zip(other.keys);
-    let has_far_fewer = keys.is_some_and(|(own, other)| own < other - other / 10);
     if !is_later {
         Contains::NotShown
-    } else if has_begun_again || has_far_fewer {
+    } else if has_begun_again || has_far_fewer(own, other) {
         Contains::Diverged
     } else {
         Contains::Likely
     }
+}
+
+fn has_far_fewer(own: &Seen, other: &Seen) -> bool {
+    let keys = own.keys.zip(other.keys);
+    keys.is_some_and(|(own, other)| own < other - other / 10)
 }

@@ -308,3 +308,14 @@ fn a_name_that_cannot_be_meant_is_refused() {
         assert!(error.contains(why), "{error}");
     }
 }
+
+#[test]
+fn a_replica_that_was_in_sync_does_not_contain_a_much_fuller_snapshot_of_another_history() {
+    let in_sync = || pair().info(R2A, replica(300, 'b', 90, 100));
+    in_sync()
+        .look(M2, &snapshot(310, 'a', 900))
+        .gives("keep [r2a], save []");
+    in_sync()
+        .look(M2, &snapshot(9000, 'a', 900))
+        .gives("diverged");
+}
