@@ -142,7 +142,7 @@ fn snapshots_are_ordered_by_their_offsets_unless_one_is_damaged() {
         shard.shell("truncate -s -12 r/dump.rdb");
         let table = shard.table_after_look();
         assert!(
-            table[0].ends_with("(keep)") && table[1].contains("damaged"),
+            !table[0].ends_with("(keep)") && table[1].contains("cannot read"),
             "{server}: {table:?}"
         );
     }

@@ -47,6 +47,9 @@ fn of_seen(shard: &Shard, copy: &ShardCopy, seen: &Seen) -> String {
     if copy.is_empty() {
         return "empty".to_owned();
     }
+    if seen.is_unreadable {
+        return "look.sh cannot read it".to_owned();
+    }
     let others = shard.copies.iter().filter(|other| other.node != copy.node);
     let mut positions = others.filter_map(|other| other.seen()?.position.as_ref());
     let is_compared = positions.clone().next().is_some();

@@ -96,8 +96,8 @@ impl Evidence<'_> {
             is_final,
             has_all_until_s: end_s.filter(|_| is_final),
             has_none_after_s: end_s,
-            began_empty_s: None,
             needs_files: has_file && !is_final && self.look().is_none(),
+            ..Seen::default()
         };
         let file = self.look().and_then(|look| look.append_only.as_ref());
         if let Some(Ok(file)) = file.filter(|_| has_file && !is_final) {
@@ -129,43 +129,38 @@ impl Evidence<'_> {
             self.is_master && has_logged(Logged::SavedAtEnd) && !has_logged(Logged::StartedEmpty);
         let (place, seen) = match self.look() {
             // The files may have been repaired since, but only another start shows that.
-            _ if has_logged(Logged::CannotLoad) => (Place::Files, Err(Unreadable)),
+            _ if has_logged(Logged::CannotLoad) => {
+                return (Place::Files, Content::Unusable(Hindrance::Damaged));
+            }
             Some(look) => self.best_file(look),
-            None if is_final => (Place::Files, Ok(Seen::default())),
+            None if is_final => (Place::Files, Seen::default()),
             None => return (Place::Files, Content::NotSeen),
         };
-        let content = match seen {
-            Ok(seen) => Content::Seen(Seen { is_final, ..seen }),
-            Err(Unreadable) => Content::Unusable(Hindrance::Damaged),
-        };
-        (place, content)
+        (place, Content::Seen(Seen { is_final, ..seen }))
     }
 
     /// A node loads only one kind of file, and the other one can be months old. With `appendonly yes`, a later snapshot
     /// has the same keys. But that may have been switched on or off without a restart, so otherwise the later file counts.
-    fn best_file(&self, look: &Look) -> (Place, Result<Seen, Unreadable>) {
+    fn best_file(&self, look: &Look) -> (Place, Seen) {
         let appends = self.imported.known.running("appendonly").value() == Some("yes");
+        let mut nothing = Seen::default();
         match (&look.append_only, &look.snapshot) {
             (Some(Ok(file)), Some(Ok(snapshot)))
                 if snapshot.saved_s > file.changed_s
                     && (!appends || of_append_only_file(file).keys == Some(0)) =>
             {
-                (Place::Snapshot, Ok(self.of_snapshot(snapshot)))
+                return (Place::Snapshot, self.of_snapshot(snapshot));
             }
-            (Some(Ok(file)), _) => (Place::AppendOnlyFile, Ok(of_append_only_file(file))),
-            (Some(Err(_)), _) | (None, Some(Err(_))) => (Place::Files, Err(Unreadable)),
-            (None, Some(Ok(snapshot))) => (Place::Snapshot, Ok(self.of_snapshot(snapshot))),
-            (None, None) => {
-                let keys = Some(0);
-                (
-                    Place::Files,
-                    Ok(Seen {
-                        keys,
-                        ..Seen::default()
-                    }),
-                )
+            (Some(Ok(file)), snapshot) if appends || *snapshot != Some(Err(Unreadable)) => {
+                return (Place::AppendOnlyFile, of_append_only_file(file));
             }
+            (file, Some(Ok(snapshot))) if file.is_none() || !appends => {
+                return (Place::Snapshot, self.of_snapshot(snapshot));
+            }
+            (None, None) => nothing.keys = Some(0),
+            _ => nothing.is_unreadable = true,
         }
+        (Place::Files, nothing)
     }
 
     /// A replica can save old data at any later time.

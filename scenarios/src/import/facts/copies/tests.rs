@@ -319,3 +319,21 @@ fn a_replica_that_was_in_sync_does_not_contain_a_much_fuller_snapshot_of_another
         .look(M2, &snapshot(9000, 'a', 900))
         .gives("diverged");
 }
+
+#[test]
+fn a_file_that_the_look_cannot_read_may_still_be_the_best_copy() {
+    let unreadable = || pair().look(M2, "snapshot=unreadable");
+    unreadable()
+        .look(R2A, &snapshot(200, 'a', 500))
+        .gives("unordered");
+    unreadable().keep("m2").gives("keep [m2], save [r2a]");
+    unreadable().gone("r2a").gives("keep [m2], save []");
+    let beside = format!(
+        "{} base=unreadable aof-time=5 aof-bytes=9",
+        snapshot(300, 'a', 900)
+    );
+    pair()
+        .look(M2, &beside)
+        .look(R2A, &snapshot(200, 'a', 500))
+        .gives("keep [m2], save []");
+}
