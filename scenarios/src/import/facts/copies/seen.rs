@@ -14,6 +14,9 @@ use crate::import::read::look::{AppendOnlyFile, Look, Position, Snapshot, Unread
 /// The clocks of two hosts can differ by so much.
 const CLOCKS_S: u64 = 5;
 
+/// If no node knows when the master has ended, an older look may be that of an earlier outage.
+const RECENT_S: u64 = 3600;
+
 struct Evidence<'a> {
     imported: &'a Imported<'a>,
     id: NodeId,
@@ -55,7 +58,14 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
 impl Evidence<'_> {
     /// Files change as long as the master lives, so a look from that time says nothing.
     fn look(&self) -> Option<&Look> {
-        let alive_s = self.contact.map_or(0, |contact| contact.answered_ms / 1000);
+        let views = self.imported.known.views.iter();
+        let now_ms = views
+            .filter_map(|view| u64::try_from(view.last_pong_ms).ok())
+            .max();
+        let recent_s = (now_ms.unwrap_or(0) / 1000).saturating_sub(RECENT_S);
+        let alive_s = self
+            .contact
+            .map_or(recent_s, |contact| contact.answered_ms / 1000);
         let looks = self.imported.known.looks.iter();
         looks
             .filter(|look| look.node == self.id && look.at_s.saturating_add(CLOCKS_S) >= alive_s)

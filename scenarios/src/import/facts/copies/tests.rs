@@ -337,3 +337,16 @@ fn a_file_that_the_look_cannot_read_may_still_be_the_best_copy() {
         .look(R2A, &snapshot(200, 'a', 500))
         .gives("keep [m2], save []");
 }
+
+#[test]
+fn an_old_look_does_not_count_if_no_node_remembers_the_master() {
+    for (now_ms, counts) in [(2_000_000, true), (9_000_000, false)] {
+        let text = pair().list().replace("1000500 999500", "0 0");
+        let text = text.replace("master - 0 0 3", &format!("master - 0 {now_ms} 3"));
+        let mut material = Material::default();
+        material.add("files.txt", &pair().look(M2, &snapshot(9, 'a', 900)).looks);
+        let known = material.sort(Some(cluster(&text))).cluster;
+        let shards = Imported::new(&known, &[]).unwrap().lost_shards();
+        assert_eq!(shards[0].copies[0].seen().is_some(), counts);
+    }
+}
