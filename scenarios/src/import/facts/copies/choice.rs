@@ -18,7 +18,7 @@ pub(crate) enum Choice {
 pub(crate) struct Kept {
     /// `None` if no node of the shard can start.
     pub(crate) copy: Option<ShardCopy>,
-    /// The other nodes whose copies may have writes that this one lacks.
+    /// The nodes whose copies may have writes that this one lacks.
     pub(crate) at_risk: Vec<usize>,
 }
 
@@ -58,7 +58,13 @@ impl Shard {
 
     fn contains(&self, own: &ShardCopy, other: &ShardCopy) -> Contains {
         if own.node == other.node {
-            Contains::Proved
+            // Its start would replace its own snapshot.
+            let has_more = own.seen().is_some_and(|seen| seen.has_later_snapshot);
+            if has_more {
+                Contains::Likely
+            } else {
+                Contains::Proved
+            }
         } else {
             contains(self.master, own, other)
         }

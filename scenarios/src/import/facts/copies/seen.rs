@@ -17,6 +17,9 @@ const CLOCKS_S: u64 = 5;
 /// If no node knows when the master has ended, an older look may be that of an earlier outage.
 const RECENT_S: u64 = 3600;
 
+/// A shutdown saves a snapshot soon after the last write.
+const MUCH_LATER_S: u64 = 60;
+
 struct Evidence<'a> {
     imported: &'a Imported<'a>,
     id: NodeId,
@@ -162,7 +165,11 @@ impl Evidence<'_> {
                 return (Place::Snapshot, self.of_snapshot(snapshot));
             }
             (Some(Ok(file)), snapshot) if appends || *snapshot != Some(Err(Unreadable)) => {
-                return (Place::AppendOnlyFile, of_append_only_file(file));
+                let mut seen = of_append_only_file(file);
+                let mut saved = snapshot.iter().flatten();
+                seen.has_later_snapshot =
+                    saved.any(|later| later.saved_s > file.changed_s.saturating_add(MUCH_LATER_S));
+                return (Place::AppendOnlyFile, seen);
             }
             (file, Some(Ok(snapshot))) if file.is_none() || !appends => {
                 return (Place::Snapshot, self.of_snapshot(snapshot));

@@ -350,3 +350,16 @@ fn an_old_look_does_not_count_if_no_node_remembers_the_master() {
         assert_eq!(shards[0].copies[0].seen().is_some(), counts);
     }
 }
+
+#[test]
+fn a_snapshot_that_is_much_later_than_the_append_only_file_beside_it_must_be_saved() {
+    for (changed_s, at_risk) in [(890, 0), (100, 1)] {
+        let both = format!("{} {}", snapshot(9, 'a', 900), appended(changed_s));
+        let known = pair().gone("r2a").look(M2, &both).read().unwrap();
+        let known = known
+            .with_config("cluster-enabled yes\nappendonly yes", "redis.conf")
+            .unwrap();
+        let choice = Imported::new(&known, &[]).unwrap().lost_shards()[0].choice();
+        assert!(matches!(choice, Choice::Keep(kept) if kept.at_risk.len() == at_risk));
+    }
+}
