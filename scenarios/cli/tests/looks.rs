@@ -176,7 +176,8 @@ fn a_folder_that_is_not_that_of_one_node_gets_a_sentence_and_no_line() {
     for (arguments, sentence) in [
         ("", "Give the data folder"),
         ("missing", "does not exist"),
-        ("other", "No nodes.conf"),
+        ("other", "and no data file"),
+        ("m/dump.rdb", "but data files are"),
         ("m", "several snapshots"),
         ("r m/nodes.conf", "several files with a node id"),
     ] {

@@ -73,8 +73,11 @@ for path; do
   done
 done
 
-[ -n "$id" ] || stop "No nodes.conf is there. If that is the right folder, the \
-node cannot start as itself: give redrill --gone NODE."
+[ -n "$id" ] || [ -z "$snapshot$aof_time" ] || stop "No nodes.conf is there, \
+but data files are. If it is elsewhere, name it too. If it is lost, save these \
+files, start the node, and give redrill its address too."
+[ -n "$id" ] || stop "No nodes.conf is there, and no data file. If that is the \
+right folder, give redrill --gone NODE."
 [ -z "$snapshot$base" ] || command -v valkey-check-rdb >/dev/null ||
   command -v redis-check-rdb >/dev/null ||
   stop 'This needs redis-check-rdb or valkey-check-rdb, which come with the server.'
