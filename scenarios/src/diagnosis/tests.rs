@@ -535,3 +535,23 @@ fn a_master_without_address_has_a_repair_for_each_cause() {
         "If m2 came back without its nodes.conf: Promote r2",
     );
 }
+
+#[test]
+fn a_replica_that_is_not_kept_is_barred_before_the_repair_of_another_shard_brings_the_quorum_back()
+{
+    let second = format!(
+        "{} 10.0.0.7:6379@16379 slave {} 0 0 3 connected\n",
+        id(7),
+        id(3)
+    );
+    let bars = |dead: &[(u8, &str)], kept: &[&str]| {
+        let mut known = cluster(&(list(dead) + &second));
+        let kept: Vec<String> = kept.iter().map(ToString::to_string).collect();
+        known.tell(&kept, &[]).unwrap();
+        let answer = answer(&known);
+        let bar = answer.find("CONFIG SET cluster-replica-no-failover yes");
+        bar.is_some_and(|bar| bar < answer.find("CLUSTER FAILOVER").unwrap())
+    };
+    assert!(bars(&[(2, ",fail"), (3, ",fail")], &["r2", "r3a"]));
+    assert!(!bars(&[(3, ",fail")], &["r3a"]));
+}

@@ -82,7 +82,7 @@ impl Change {
 
     /// This change, and then another one.
     pub(crate) fn then(&self, next: &Self) -> Self {
-        let title = match self.tasks.is_empty() {
+        let title = match self.tasks.is_empty() || self.title.is_empty() {
             true => next.title.clone(),
             false => format!("{}. {}", self.title, next.title),
         };

@@ -122,10 +122,9 @@ fn still_owns(layout: &Layout, master: usize) -> Option<Fact> {
     })
 }
 
-/// Only the start of a master can bring the quorum back before each shard has its heir.
+/// The repair of one shard can bring the quorum back before the others have their heirs.
 fn rivals<'a>(layout: &'a Layout, restores: &[Restore]) -> Vec<&'a str> {
-    let starts_master = started(restores).any(|(restore, heir, _)| heir.node == restore.master);
-    if !starts_master || restores.len() == 1 || !layout.operations.has_config() {
+    if restores.len() == 1 || !layout.operations.has_config() {
         return Vec::new();
     }
     let rivals = restores.iter().flat_map(|restore| &restore.rivals);
