@@ -1,6 +1,7 @@
 //! The ways to restore the lost shards of a real cluster. No evidence shows whether a node can start, so each way has a
 //! condition: first the masters that we have not seen are needed, then they are not, and then no node is.
 
+use redrill_node::NodeFlags;
 use redrill_sim::words::list;
 
 use crate::advice::change::Work;
@@ -141,12 +142,14 @@ impl Search<'_> {
             Place::AppendOnlyFile => Some(Work::StartFrom { appendonly: true }),
         };
         let position = copy.seen().and_then(|seen| seen.position.clone());
+        // A former master starts as one, and draws a new replication id.
+        let keeps_id = copy.runs() || !self.imported.nodes[copy.node].has(NodeFlags::MASTER);
         Some(Heir {
             node: self.in_layout(copy.node)?,
             start,
             is_loading: copy.is_loading,
             may_have_keys: !copy.is_empty(),
-            position: position.filter(|_| copy.runs()),
+            position: position.filter(|_| keeps_id),
         })
     }
 

@@ -35,7 +35,7 @@ pub(crate) struct Heir {
     /// Its start has begun, so the script only waits for it.
     pub(crate) is_loading: bool,
     pub(crate) may_have_keys: bool,
-    /// Where it was when we saw it run.
+    /// What its `INFO` must show before a promotion.
     pub(crate) position: Option<Position>,
 }
 
