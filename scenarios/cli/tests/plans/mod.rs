@@ -439,6 +439,7 @@ fn a_pasted_repair_promotes_a_replica_only_if_it_has_keys() {
         operator.sleep(1);
         operator.crash("m1");
         let ended = operator.paste(&repair.advice.commands);
+        assert!(ended.says("Copy the data files of m1"), "{}", ended.printed);
         if has_keys {
             ended.assert(0, "All steps are done")
         } else {

@@ -217,8 +217,10 @@ impl Operator {
         self.shell(&self.on_loopback(&self.script.replace("\nbegin \"$@\"\n", &begin)))
     }
 
+    /// The operator presses Enter at each confirmation.
     pub(super) fn paste(&self, lines: &[String]) -> Ended {
-        self.shell(&self.on_loopback(&lines.join("\n")))
+        let block = lines.join("\n").replace("read -r _ </dev/tty", "true");
+        self.shell(&self.on_loopback(&block))
     }
 
     /// With the addresses at which the nodes are served.
