@@ -45,7 +45,7 @@ impl Case {
     }
 }
 
-/// Its clients only write, each key once, so that a key stands for a write.
+/// Its clients only write, each key once, so each key is one write.
 pub(crate) fn scenario(text: &str, servers: Option<&RealServers>) -> Scenario {
     let drill = Drill::parse(text).and_then(|drill| match servers {
         Some(servers) => drill.servers(servers.clone()),

@@ -174,8 +174,8 @@ impl AsItIs {
     }
 }
 
-/// In all released servers, a master that starts can mark a node as failed without a quorum. That breaks an invariant
-/// whoever starts it, and is no reason against a repair.
+/// In all released servers, a master that starts can mark a node as failed without a quorum. Any start can break an
+/// invariant in this way, so that is no reason against a repair.
 fn without_false_marks(layout: &Layout) -> Result<Layout, String> {
     layout.with_keys(|keys| {
         keys.insert("fixes".to_owned(), vec![Bug::QuorumOfOne.name()].into());

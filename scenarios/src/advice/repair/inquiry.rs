@@ -1,4 +1,4 @@
-//! What to do while no copy of a shard is known to be the best one: look, wait, or decide by hand.
+//! What to do while no copy of a shard is known to be the best one: look, or decide by hand.
 
 use std::path::Path;
 

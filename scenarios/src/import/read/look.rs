@@ -1,7 +1,7 @@
 //! The line that `look.sh` prints about the files of a node.
 //!
 //! The files are on other hosts, are large, and have users' data. So a script reads them there, and one line travels. It
-//! has the id from `nodes.conf`, so nobody must say whose files they are. A line that is cut lacks its last word.
+//! has the id from `nodes.conf`, so the operator need not name the node. A line that is cut lacks its last word.
 
 use std::collections::BTreeMap;
 

@@ -14,7 +14,7 @@ use crate::advice::script::runtime::{OF_PLAN, called_by};
 const BROKEN: [&str; 4] = ["silent", "loading", "locked", "closed"];
 const HEALTHY: [&str; 4] = ["master", "replica", "stale", "alone"];
 
-/// It stands for Kubernetes. A node that is broken is in a cluster whose API does not answer.
+/// A mock of kubectl. A node that is broken is in a cluster whose API does not answer.
 const KUBECTL: &str = r#"kubectl() {
   case $node in
     master) echo 'pod/a condition met' ;;
