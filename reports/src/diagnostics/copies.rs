@@ -10,6 +10,8 @@ pub struct CopyRow {
     /// The master of its shard.
     pub shard: String,
     pub node: String,
+    /// `master`, `replica`, or `alone` for a node without its `nodes.conf`.
+    pub role: String,
     /// `memory` or `files`.
     pub place: String,
     /// `None` if they were not counted.
@@ -29,15 +31,10 @@ impl CopyRow {
     ];
 
     pub(crate) fn cells(&self) -> Vec<String> {
-        let role = if self.node == self.shard {
-            "master"
-        } else {
-            "replica"
-        };
         let mark = if self.is_kept { " (keep)" } else { "" };
         vec![
             self.node.clone(),
-            role.to_owned(),
+            self.role.clone(),
             self.place.clone(),
             self.keys.map_or_else(|| "?".to_owned(), grouped),
             format!("{}{mark}", self.recent),

@@ -3,7 +3,6 @@
 use redrill_reports::diagnostics::CopyRow;
 use redrill_reports::text::grouped;
 
-use crate::import::facts::copies::choice::{Choice, Kept};
 use crate::import::facts::copies::{Content, Hindrance, Seen, Shard, ShardCopy};
 use crate::import::facts::imported::Imported;
 
@@ -13,13 +12,11 @@ const ID_DIGITS: usize = 6;
 pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
     let mut rows = Vec::new();
     for shard in imported.lost_shards() {
-        let kept = match shard.choice() {
-            Choice::Keep(Kept { copy, .. }) => copy.map(|copy| copy.node),
-            Choice::Look(_) | Choice::Diverged(_) | Choice::Unordered => None,
-        };
+        let kept = shard.kept().and_then(|kept| Some(kept.copy?.node));
         rows.extend(shard.copies.iter().map(|copy| CopyRow {
-            shard: imported.nodes[shard.master].name.clone(),
-            node: imported.nodes[copy.node].name.clone(),
+            shard: imported.any_name(shard.master).to_owned(),
+            node: imported.any_name(copy.node).to_owned(),
+role: role(imported, copy).to_owned(),
             place: if copy.runs() { "memory" } else { "files" }.to_owned(),
             keys: copy.seen().and_then(|seen| seen.keys),
             recent: recent(&shard, copy),
@@ -27,6 +24,14 @@ pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
         }));
     }
     rows
+}
+
+fn role(imported: &Imported<'_>, copy: &ShardCopy) -> &'static str {
+    match imported.lone(copy.node) {
+        Some(_) => "alone",
+        None if copy.is_master => "master",
+        None => "replica",
+    }
 }
 
 fn recent(shard: &Shard, copy: &ShardCopy) -> String {
@@ -59,7 +64,7 @@ fn of_seen(shard: &Shard, copy: &ShardCopy, seen: &Seen) -> String {
             format!("offset {} in {}", grouped(own.offset), &own.id[..ID_DIGITS])
         }
         (Some(own), _) if is_compared => format!("offset {}", grouped(own.offset)),
-        _ if seen.is_final && copy.node == shard.master => "saved at its shutdown".to_owned(),
+        _ if seen.is_final && copy.is_master => "saved at its shutdown".to_owned(),
         _ if seen.is_final => "in sync to the end".to_owned(),
         (_, Some(time_s)) => utc(time_s),
         (Some(own), None) => format!("offset {}", grouped(own.offset)),

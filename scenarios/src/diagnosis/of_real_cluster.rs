@@ -80,11 +80,8 @@ impl Diagnosis {
                 .iter()
                 .any(|found| found.severity == Severity::Down);
         let mut outage = outage::diagnostic(imported, &reasons);
-        if let Some(outage) = &mut outage {
-            node_not_joined::add_copies(imported, &mut outage.copies);
-        }
         // The other warnings are about the one node that gave the list.
-        if let Some(all_alone) = node_not_joined::all_alone(imported.known) {
+        if let Some(all_alone) = node_not_joined::all_alone(imported) {
             outage = Some(all_alone);
             warnings.clear();
         }

@@ -115,8 +115,7 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
     state.cluster = state
         .cluster
         .with_names_in_logs(found.names_in_logs.clone());
-    let keep = state.cluster.keep_lone(&arguments.keep);
-    let told = state.cluster.tell(&keep, &arguments.gone);
+    let told = state.cluster.tell(&arguments.keep, &arguments.gone);
     told.or_exit(Exit::Usage)?;
     let untried = state::add(arguments, &state, warnings, &mut found);
     if lacks_answer {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill::import::{NodeAnswers, RealCluster, RunningNodes};
-use redrill::internal::Scripts;
+use redrill::internal::{Material, Scripts};
 use redrill::reports::diagnostics::Diagnostic;
 
 use crate::support::redrill;
@@ -43,6 +43,7 @@ struct Nodes {
     answers: BTreeMap<String, NodeAnswers>,
     given: Vec<String>,
     keep: Vec<String>,
+    looks: String,
 }
 
 impl RunningNodes for Nodes {
@@ -88,8 +89,11 @@ impl Nodes {
         let given = self.given.clone();
         let cluster = RealCluster::parse(&own(1, list), "nodes").unwrap();
         let cluster = cluster.with_given(&given, &mut self);
-        let mut cluster = cluster.with_running(&address(1), &mut self);
-        assert!(cluster.keep_lone(&self.keep).is_empty());
+        let cluster = cluster.with_running(&address(1), &mut self);
+        let mut material = Material::default();
+        material.add("files.txt", &self.looks);
+        let mut cluster = material.sort(Some(cluster)).cluster;
+        cluster.tell(&self.keep, &[]).unwrap();
         let diagnosed = cluster.diagnose(&[]).unwrap().with_remedies();
         let examined = diagnosed.try_repairs("test", &|_| ());
         let none = Scripts::default();
@@ -277,6 +281,24 @@ fn lone_copies_in_an_unknown_order_need_a_name_and_then_a_confirmation() {
     let named = all_alone("100-5400", &appending, |nodes| nodes.keep.push(address(4)));
     assert_has(&named, "with the keys of 192.0.2.4:6379,");
     assert_has(&named, "overwrites what 192.0.2.1:6379 may have");
+}
+
+#[test]
+fn lone_append_only_files_are_ordered_by_a_look_unless_they_changed_after_the_start() {
+    let started_at_900 = "aof_enabled:1 server_time_usec:1000000000 uptime_in_seconds:100";
+    let advice = |changed_s: &[u64]| {
+        all_alone("100-5400", started_at_900, |nodes| {
+            *nodes = std::mem::take(nodes).with_lone(1, "100-5400", 9000, started_at_900);
+            nodes.given.pop();
+            for (node, time) in [1, 4].into_iter().zip(changed_s) {
+                nodes.looks += &format!("redrill-files {} at=1000 aof-time={time} aof-bytes=9 end\n", id(node));
+            }
+        })
+    };
+    assert_no_commands(&advice(&[]), "Look at the files of 192.0.2.1:6379 and 192.0.2.4:6379");
+    assert_has(&advice(&[700, 800]), "with the keys of 192.0.2.4:6379,");
+    assert_has(&advice(&[800, 700]), "with the keys of 192.0.2.1:6379,");
+    assert_no_commands(&advice(&[800, 950]), "Nothing shows which copy");
 }
 
 #[test]

@@ -41,6 +41,11 @@ impl Stakes {
         }
     }
 
+    pub(crate) fn overwrite(&mut self, node: &str, runs: bool) {
+        let place = if runs { &mut self.memory } else { &mut self.files };
+        place.insert(node.to_owned());
+    }
+
     fn at_risk(&self) -> impl Iterator<Item = &String> {
         self.memory.iter().chain(&self.files)
     }

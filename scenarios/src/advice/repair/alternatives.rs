@@ -85,9 +85,7 @@ impl Search<'_> {
     fn alternative(&self, shards: &[Shard]) -> Option<Alternative> {
         let (mut restores, mut able) = (Vec::new(), Vec::new());
         for shard in shards {
-            let Choice::Keep(kept) = shard.choice() else {
-                return None;
-            };
+let kept = shard.kept()?;
             let is_open = |copy: &&ShardCopy| {
                 is_unseen_and_down(copy) && (shard.named.is_none() || self.has_moved(copy.node))
             };
@@ -102,13 +100,13 @@ impl Search<'_> {
     }
 
     fn in_layout(&self, node: usize) -> Option<usize> {
-        self.layout.find(&self.imported.nodes[node].name)
+        self.layout.find(self.imported.any_name(node))
     }
 
-    /// `None` for a master that runs: its trouble is the network.
+    /// `None` for a master that runs: its trouble is the network. Lone nodes stay as they are.
     fn restore(&self, shard: &Shard, kept: &Kept) -> Option<Restore> {
         let heir = match &kept.copy {
-            Some(copy) if copy.node == shard.master && copy.runs() => return None,
+            Some(copy) if copy.is_master && copy.runs() => return None,
             Some(copy) => Some(self.heir(copy)?),
             None => None,
         };
@@ -118,24 +116,21 @@ impl Search<'_> {
                 .copy
                 .as_ref()
                 .is_some_and(|kept| kept.node == copy.node);
-            copy.runs() && !is_barred && !is_kept
+            copy.runs() && !copy.is_master && !is_barred && !is_kept
         };
-        let rivals = shard.copies[1..].iter().filter(is_rival);
+        let listed = shard.copies.iter().filter(|copy| self.imported.lone(copy.node).is_none());
         Some(Restore {
             master: self.in_layout(shard.master)?,
-            is_master_loading: shard.copies[0].is_loading,
+            is_master_loading: shard.of_listed_master().is_some_and(|copy| copy.is_loading),
             heir,
-            at_risk: (kept.at_risk.iter().map(|node| self.in_layout(*node)))
-                .collect::<Option<_>>()?,
-            rivals: rivals
-                .map(|copy| self.in_layout(copy.node))
-                .collect::<Option<_>>()?,
+at_risk: kept.at_risk.iter().filter_map(|node| self.in_layout(*node)).collect(),
+rivals: listed.filter(is_rival).filter_map(|copy| self.in_layout(copy.node)).collect(),
         })
     }
 
     fn heir(&self, copy: &ShardCopy) -> Option<Heir> {
         let start = match copy.place {
-            Place::Memory => None,
+            Place::Memory | Place::LoadedFiles => None,
             Place::Files if self.has_moved(copy.node) => Some(Work::Find),
             Place::Files => Some(Work::Start),
             Place::Snapshot => Some(Work::StartFrom { appendonly: false }),

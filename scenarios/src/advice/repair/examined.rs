@@ -6,9 +6,8 @@ use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::inquiry::Inquiry;
-use super::of_lone_nodes;
 use super::of_real_cluster::{self, Repair, Tried};
-use super::remedies::{self, Remedy};
+use super::remedies::{self, AttachedRepair};
 use crate::diagnosis::of_real_cluster::Diagnosis;
 use crate::diagnosis::rules::incomplete_list::PARTIAL;
 use crate::drill::node_patterns::ZoneRule;
@@ -35,7 +34,7 @@ pub struct Examined {
     /// What to do if there are no repairs, or if they are not enough.
     further: Vec<NextStep>,
     /// For the troubles of a cluster that is not down.
-    remedies: Vec<Remedy>,
+    remedies: Vec<AttachedRepair>,
 }
 
 /// Where the scripts of an [`Examined`] cluster are, as far as they were written.
@@ -102,8 +101,7 @@ impl Diagnosed<'_> {
             notes,
             diagnosis.is_unlike_its_drill,
         );
-        let tried = of_lone_nodes::tried(&imported, &diagnosis, &text)
-            .unwrap_or_else(|| of_real_cluster::tried(&imported, &diagnosis, &text, progress));
+        let tried = of_real_cluster::tried(&imported, &diagnosis, &text, progress);
         let remedies =
             wants_remedies.then(|| remedies::find(&imported, &diagnosis, &text, progress));
         text.extend(tried.steps.as_deref());
@@ -136,7 +134,7 @@ impl Examined {
     #[must_use]
     pub fn remedies(&self, scripts: &Scripts) -> Vec<Diagnostic> {
         let numbered = (self.repairs.len()..).zip(&self.remedies);
-        let each = numbered.map(|(index, Remedy { code, node, repair })| {
+        let each = numbered.map(|(index, AttachedRepair { code, node, repair })| {
             Diagnostic::new(Severity::Note, code.clone(), "")
                 .nodes([node])
                 .next(scripts.step(index, repair))

@@ -41,8 +41,7 @@ impl Open {
     fn of(imported: &Imported<'_>) -> Self {
         let mut open = Self::default();
         for shard in imported.lost_shards() {
-            let master = &shard.copies[0];
-            let name = |node: usize| &imported.nodes[node].name;
+            let name = |node: usize| imported.any_name(node);
             let undecidable = |why: String| NextStep::new(format!("{why}. {BY_HAND}"));
             match shard.choice() {
                 Choice::Keep(_) => continue,
@@ -57,6 +56,7 @@ impl Open {
                     name(shard.master)
                 ))),
             }
+let Some(master) = shard.of_listed_master() else { continue };
             if master.is_loading {
                 open.loading_masters.push(master.node);
             } else if !master.runs() && master.can_serve() {
@@ -88,10 +88,14 @@ impl Open {
     }
 
     /// What the running nodes say often makes a look at files needless.
+    fn asks_nodes(&self, imported: &Imported<'_>) -> bool {
+        !self.silent.is_empty() && imported.known.asked.is_none()
+    }
+
     fn first_step(&self, imported: &Imported<'_>) -> Option<NextStep> {
         let names = |nodes: &[usize]| list(&imported.names(nodes.iter().copied()));
         Some(
-            if !self.silent.is_empty() && imported.known.asked.is_none() {
+            if self.asks_nodes(imported) {
                 let action = "Let redrill ask all nodes, to see which copy is the newest";
                 imported.known.ask_all(action)
             } else if !self.files.is_empty() {
@@ -114,7 +118,7 @@ impl Open {
 impl Inquiry {
     pub(super) fn of(imported: &Imported<'_>) -> Self {
         let open = Open::of(imported);
-        let asks_nodes = !open.silent.is_empty() && imported.known.asked.is_none();
+        let asks_nodes = open.asks_nodes(imported);
         let mut steps: Vec<NextStep> = open.first_step(imported).into_iter().collect();
         steps.extend(open.undecidable.clone());
         if let Some(first) = steps.first_mut() {

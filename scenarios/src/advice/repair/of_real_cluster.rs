@@ -6,6 +6,7 @@ use redrill_reports::diagnostics::NextStep;
 use super::alternatives::{self, Alternative};
 use super::as_it_is::{self, AsItIs, Moved, Remedy};
 use super::inquiry::Inquiry;
+use super::of_lone_nodes;
 use super::of_run::{MOST_NODES, WORKED};
 use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
 use crate::advice::rules::unowned_slots;
@@ -18,6 +19,8 @@ use crate::run::servers::RealServers;
 
 const NONE_FITS: &str =
     "If no condition fits, give `redrill incident` each node that cannot start with --gone NODE";
+
+const LONE_ARE_LEFT: &str = "Afterwards, ask redrill again with the same addresses";
 
 const SLOTS_ARE_LEFT: &str = "Afterwards, ask redrill again: some slots may still have no owner";
 
@@ -65,7 +68,27 @@ pub(crate) fn tried(
     if diagnosis.outage.is_none() {
         return Tried::default();
     }
-    let layout = (imported.nodes.len() <= MOST_NODES)
+    let inquiry = if master_hangs::way_out(imported).is_none() {
+        Inquiry::of(imported)
+    } else {
+        Inquiry::default()
+    };
+    let (repairs, further) = match of_lone_nodes::repair(imported, diagnosis, drill) {
+        None => return of_listed_nodes(imported, diagnosis, drill, inquiry, progress),
+        Some(Ok(repair)) => (vec![repair], vec![NextStep::new(LONE_ARE_LEFT)]),
+        Some(Err(reasons)) => (Vec::new(), reasons.into_iter().map(NextStep::new).collect()),
+    };
+    Tried { inquiry, repairs, further, steps: None }
+}
+
+fn of_listed_nodes(
+    imported: &Imported<'_>,
+    diagnosis: &Diagnosis,
+    drill: &str,
+    inquiry: Inquiry,
+    progress: &dyn Fn(&str),
+) -> Tried {
+    let layout = (imported.nodes.len() <= MOST_NODES && !diagnosis.is_partial)
         .then(|| layout(imported, diagnosis, drill))
         .flatten();
     let layout = layout.as_ref();
@@ -87,11 +110,6 @@ pub(crate) fn tried(
     // These come first, because a node that starts waits for all slots to have an owner.
     let mut repairs = of_slots.unwrap_or_default();
     let steps = steps(imported, &remedies);
-    let inquiry = if master_hangs::way_out(imported).is_none() {
-        Inquiry::of(imported)
-    } else {
-        Inquiry::default()
-    };
     let further = if inquiry.is_empty() {
         let has_answer = !repairs.is_empty() || !failures.is_empty();
         further_steps(imported, &remedies, !repairs.is_empty(), has_answer)

@@ -29,7 +29,7 @@ const TOO_LARGE: &str = "The cluster is too large for a simulation.";
 const NO_LOOP: &str = "A simulation of this cluster does not have the load that fills the buffer.";
 
 #[derive(Clone, Debug)]
-pub(super) struct Remedy {
+pub(super) struct AttachedRepair {
     /// The code of its diagnostic, and a node of that.
     pub(super) code: Code,
     pub(super) node: String,
@@ -47,7 +47,7 @@ pub(super) fn find(
     diagnosis: &Diagnosis,
     drill: &str,
     progress: &dyn Fn(&str),
-) -> Vec<Remedy> {
+) -> Vec<AttachedRepair> {
     if diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial {
         return Vec::new();
     }
@@ -112,7 +112,7 @@ impl Search<'_> {
         (!names.is_empty()).then(|| membership::forget(&cluster.layout, &names, &masters))
     }
 
-    fn forget(&self, ghosts: &[Ghost]) -> Option<Remedy> {
+    fn forget(&self, ghosts: &[Ghost]) -> Option<AttachedRepair> {
         let mut cluster = self.cluster.clone();
         let change = self.forgetting(&mut cluster, ghosts)?;
         let dead = ghosts.iter().filter(|ghost| !ghost.is_replaced);
@@ -123,7 +123,7 @@ impl Search<'_> {
             None => (codes::NODE_NOT_JOINED, short_id(ghosts[0].id)),
         };
         let repair = self.tried(&cluster, change, when)?;
-        Some(Remedy { code, node, repair })
+        Some(AttachedRepair { code, node, repair })
     }
 
     /// Each lone node that can become a replica, with its master. An empty one goes to the shard with the fewest replicas,
@@ -152,7 +152,7 @@ impl Search<'_> {
     }
 
     /// No list says which old id a lone node had, so it forgets all that have lost their address.
-    fn rejoin(&self, ghosts: &[Ghost]) -> Option<Remedy> {
+    fn rejoin(&self, ghosts: &[Ghost]) -> Option<AttachedRepair> {
         let seats = self.seats(ghosts);
         let node = seats.first()?.0.address.clone();
         let mut cluster = self.cluster.clone();
@@ -177,11 +177,11 @@ impl Search<'_> {
             cluster.repair(change, when, super::of_lone_nodes::NOT_SIMULATED)
         };
         let code = codes::NODE_NOT_JOINED;
-        Some(Remedy { code, node, repair })
+        Some(AttachedRepair { code, node, repair })
     }
 
     /// All nodes get the limit, because any of them can become a master.
-    fn end_loop(&self, found: &ResyncLoop) -> Option<Remedy> {
+    fn end_loop(&self, found: &ResyncLoop) -> Option<AttachedRepair> {
         let layout = &self.cluster.layout;
         if !layout.operations.has_config() {
             return None;
@@ -190,7 +190,7 @@ impl Search<'_> {
         let mut change = lift_buffer_limit(layout, &layout.names(&layout.running()), &replicas);
         change.title = format!("{}, so that {} can sync", change.title, list(&replicas));
         let when = (!found.is_current).then(|| "that still goes on".to_owned());
-        Some(Remedy {
+        Some(AttachedRepair {
             code: codes::REPLICA_NOT_IN_SYNC,
             node: (*replicas.first()?).to_owned(),
             repair: self.cluster.repair(change, when, Simulated::No(NO_LOOP)),

@@ -7,7 +7,6 @@ use redrill_sim::words::list;
 use super::promotions::rejoin;
 use super::returns::start_and_meet;
 use crate::advice::change::act::{Kept, NO_FAILOVER, Setting};
-use crate::advice::change::stakes::Stakes;
 use crate::advice::change::step::Fact;
 use crate::advice::change::{Act, Change, Work};
 use crate::import::read::look::Position;
@@ -93,19 +92,17 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
         [Act::until_serving()],
     );
     change.on_each(rivals(layout, restores), [Act::until_serving(), bar("no")]);
-    let at_risk = restores.iter().flat_map(|restore| &restore.at_risk);
-    let (memory, files): (Vec<usize>, Vec<usize>) = at_risk.partition(|node| layout.runs(**node));
-    let names = |nodes: &[usize]| layout.names(nodes).into_iter().map(str::to_owned).collect();
+    // The rules of a run name all other nodes of a shard. We know which ones may have more.
+    change.stakes.memory.clear();
+    change.stakes.files.clear();
+    for node in restores.iter().flat_map(|restore| &restore.at_risk) {
+        change.stakes.overwrite(layout.name(*node), layout.runs(*node));
+    }
     // A replica that runs takes over at once.
     let too_slow = started(restores)
         .filter(|(restore, heir, _)| restore.is_master_loading && heir.node != restore.master);
-    let to_kill: Vec<usize> = too_slow.map(|(restore, ..)| restore.master).collect();
-    change.stakes = Stakes {
-        to_kill: names(&to_kill),
-        memory: names(&memory),
-        files: names(&files),
-        ..change.stakes
-    };
+    let to_kill = too_slow.map(|(restore, ..)| layout.name(restore.master).to_owned());
+    change.stakes.to_kill.extend(to_kill);
     let remark = "Afterwards, start the other nodes. They copy the data of their master.";
     change.remarks.push(remark.to_owned());
     change.with_confirmation()

@@ -8,12 +8,13 @@
 //! [remedies](remedies.md) forget old ids, and join such nodes.
 
 use redrill_node::{NodeFlags, SavedNode};
-use redrill_reports::diagnostics::{CopyRow, Diagnostic, NextStep, codes};
-use redrill_reports::text::{counted, grouped};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::text::counted;
 use redrill_sim::checkers::describe_slots;
+use redrill_sim::words::list;
 
 use crate::diagnosis::phrases::{MOST_NAMED, down, some_of, warning};
-use crate::import::facts::copies::choice::{Choice, Kept};
+use crate::diagnosis::copies;
 use crate::import::facts::ghosts::short_id;
 use crate::import::facts::imported::Imported;
 use crate::import::facts::live::{Given, Occupant};
@@ -74,11 +75,7 @@ fn keys_of(lone: &LoneNode) -> String {
     let Some(keys) = lone.keys() else {
         return format!("{} loads its files, or refuses INFO", lone.address);
     };
-    let copy = lone.copy(0);
-    let position = copy.seen().and_then(|seen| seen.position.as_ref());
-    let offset = position.map(|position| format!(" up to offset {}", grouped(position.offset)));
-    let keys = counted(keys, "key");
-    format!("{} has {keys}{}", lone.address, offset.unwrap_or_default())
+    format!("{} has {}", lone.address, counted(keys, "key"))
 }
 
 fn addresses<'a>(nodes: impl IntoIterator<Item = &'a LoneNode>) -> Vec<&'a str> {
@@ -124,7 +121,6 @@ fn why_no_replica(imported: &Imported<'_>, lone: &LoneNode) -> Option<String> {
     };
     let why = match reason {
         Reason::NotCounted => return None,
-        Reason::IsKept => "Another master serves their slots now".to_owned(),
         Reason::HasReplicas => "A replica still copies it".to_owned(),
         Reason::FitsNoShard => "They are not those of one shard".to_owned(),
         Reason::HasMoreKeysThan(master) => {
@@ -134,49 +130,18 @@ fn why_no_replica(imported: &Imported<'_>, lone: &LoneNode) -> Option<String> {
     Some(format!(" {why}, so redrill has no safe way to join it."))
 }
 
-/// Puts the lone nodes into the table of the copies of an outage.
-pub(crate) fn add_copies(imported: &Imported<'_>, rows: &mut Vec<CopyRow>) {
-    for found in imported.lost_shards_with_lone() {
-        let (shard, owner) = (&found.copies, imported.any_name(found.owner));
-        let kept = match shard.choice() {
-            Choice::Keep(Kept { copy, .. }) => copy.map(|copy| copy.node),
-            Choice::Look(_) | Choice::Diverged(_) | Choice::Unordered => None,
-        };
-        let mut own: Vec<CopyRow> = Vec::new();
-        for copy in &shard.copies {
-            let name = imported.any_name(copy.node);
-            let listed = rows.iter().find(|row| row.node == name).cloned();
-            own.push(CopyRow {
-                shard: imported.any_name(shard.master).to_owned(),
-                is_kept: kept == Some(copy.node),
-                ..listed.unwrap_or_else(|| CopyRow {
-                    shard: String::new(),
-                    node: name.to_owned(),
-                    place: "memory".to_owned(),
-                    keys: copy.seen().and_then(|seen| seen.keys),
-                    recent: "lost its nodes.conf".to_owned(),
-                    is_kept: false,
-                })
-            });
-        }
-        own.sort_by_key(|row| row.node != row.shard);
-        rows.retain(|row| row.shard != owner);
-        rows.splice(..0, own);
-    }
-}
-
 /// The outage of a cluster in which no node knows another one.
-pub(crate) fn all_alone(known: &RealCluster) -> Option<Diagnostic> {
+pub(crate) fn all_alone(imported: &Imported<'_>) -> Option<Diagnostic> {
+let known = imported.known;
     if !known.has_only_lone_nodes() {
         return None;
     }
     let all = &known.lone;
     let shards = lone_shards::find(known).unwrap_or_default();
     let of_shards = shards.iter().map(|shard| {
-        let copies = shard.copies.copies.iter();
-        let copies: Vec<String> = copies.map(|copy| keys_of(&all[copy.node])).collect();
+let holders = addresses(shard.nodes.iter().map(|node| &all[*node]));
         let slots = describe_slots(&shard.slots.ranges());
-        format!("For {slots}: {}.", copies.join("; "))
+        format!("The keys of {slots} are on {}.", list(&holders))
     });
     let others = all
         .iter()
@@ -188,5 +153,5 @@ pub(crate) fn all_alone(known: &RealCluster) -> Option<Diagnostic> {
         .evidence(others.map(|lone| format!("{}.", keys_of(lone))))
         .consequence("They are new, or have lost their nodes.conf. They do not join by themselves.")
         .cautions(do_not_meet(all));
-    Some(found)
+    Some(Diagnostic { copies: copies::rows(imported), ..found })
 }

@@ -147,7 +147,7 @@ impl<'a> Imported<'a> {
     pub(crate) fn names(&self, nodes: impl IntoIterator<Item = usize>) -> Vec<&str> {
         nodes
             .into_iter()
-            .map(|node| self.nodes[node].name.as_str())
+            .map(|node| self.any_name(node))
             .collect()
     }
 

@@ -1,19 +1,8 @@
-//! The copies that lone nodes have of a cluster that still stands.
-//!
-//! No list has such a node, so the copies of a lost shard would lack it, and a repair could give up the only one.
+//! To which shard of a cluster that still stands the keys of a lone node belong.
 
-use super::copies::Shard;
-use super::ghosts;
+use super::copies::order::are_far_fewer;
 use super::imported::Imported;
-use super::lone_nodes::{LoneNode, only_kept};
-use super::lost_nodes::has_new_id;
-
-/// A lost shard of which lone nodes have keys. In `copies`, their indices follow those of the listed nodes.
-pub(crate) struct ShardWithLone {
-    /// The node that owns its slots in the list.
-    pub(crate) owner: usize,
-    pub(crate) copies: Shard,
-}
+use super::lone_nodes::LoneNode;
 
 /// What a lone node could be in a cluster in which each slot has a master.
 pub(crate) enum Use {
@@ -25,7 +14,6 @@ pub(crate) enum Use {
 
 pub(crate) enum Reason {
     NotCounted,
-    IsKept,
     HasReplicas,
     /// Its keys are not those of one shard.
     FitsNoShard,
@@ -33,48 +21,8 @@ pub(crate) enum Reason {
 }
 
 impl Imported<'_> {
-    /// For an index in [`ShardWithLone::copies`].
-    pub(crate) fn lone(&self, node: usize) -> Option<&LoneNode> {
-        self.known.lone.get(node.checked_sub(self.nodes.len())?)
-    }
-
-    /// The name of a listed or a lone node.
-    pub(crate) fn any_name(&self, node: usize) -> &str {
-        let listed = || self.nodes[node].name.as_str();
-        self.lone(node).map_or_else(listed, |lone| &lone.address)
-    }
-
-    pub(crate) fn lost_shards_with_lone(&self) -> Vec<ShardWithLone> {
-        let shards = self.lost_shards().into_iter();
-        shards.filter_map(|shard| self.with_lone(shard)).collect()
-    }
-
-    fn with_lone(&self, mut shard: Shard) -> Option<ShardWithLone> {
-        let (all, owner, first) = (&self.known.lone, shard.master, self.nodes.len());
-        let mut holders: Vec<usize> = (0..all.len()).collect();
-        holders.retain(|node| self.is_copy_of(&all[*node], owner));
-        let any = *holders.first()?;
-        // If each node of the shard that has lost its address has a lone node, the master is one of these.
-        let master = &self.nodes[owner];
-        if has_new_id(master) && holders.len() > ghosts::replaced_replicas(self, master) {
-            shard.copies.remove(0);
-            shard.master = if holders.len() == 1 {
-                first + any
-            } else {
-                owner
-            };
-        }
-        let copies = holders.iter().map(|node| all[*node].copy(first + node));
-        shard.copies.extend(copies);
-        shard.named = (only_kept(all, &holders).map(|node| first + node)).or(shard.named);
-        Some(ShardWithLone {
-            owner,
-            copies: shard,
-        })
-    }
-
     /// Presumed slots may be those of several forgotten masters.
-    fn is_copy_of(&self, lone: &LoneNode, owner: usize) -> bool {
+    pub(super) fn is_copy_of(&self, lone: &LoneNode, owner: usize) -> bool {
         lone.has_keys()
             && lone.is_within(&self.nodes[owner].node.slots)
             && lone.claims_among(&self.presumed) == 0
@@ -111,11 +59,9 @@ impl Imported<'_> {
         };
         let answers = self.known.answers.get(&self.nodes[master].node.id);
         let served = answers.and_then(|answers| answers.keys());
-        if lone.is_kept {
-            Use::None(Reason::IsKept)
-        } else if lone.has_replicas() {
+        if lone.has_replicas() {
             Use::None(Reason::HasReplicas)
-        } else if served.is_some_and(|served| served < keys - keys / 10) {
+        } else if served.is_some_and(|served| are_far_fewer(served, keys)) {
             Use::None(Reason::HasMoreKeysThan(master))
         } else {
             Use::ReplicaOf(master)

@@ -7,8 +7,6 @@ use std::net::SocketAddr;
 
 use redrill_node::{SLOT_COUNT, SavedNode, SlotSet};
 
-use super::copies::seen::{continued, position};
-use super::copies::{Content, Place, Seen, ShardCopy};
 use super::live::Occupant;
 use super::real_cluster::RealCluster;
 use crate::import::read::answers::NodeAnswers;
@@ -21,8 +19,6 @@ pub(crate) struct LoneNode {
     pub(crate) address: String,
     pub(crate) line: SavedNode,
     pub(crate) answers: NodeAnswers,
-    /// Whether the operator has named it with `--keep`.
-    pub(crate) is_kept: bool,
 }
 
 impl LoneNode {
@@ -35,7 +31,6 @@ impl LoneNode {
             address: address.to_owned(),
             line: line.clone(),
             answers: answers.clone(),
-            is_kept: false,
         })
     }
 
@@ -71,42 +66,6 @@ impl LoneNode {
         let listed = self.line.address.ip.map(|ip| SocketAddr::new(ip, port));
         listed.or(asked.filter(|asked| asked.port() == port))
     }
-
-    /// Its copy, as that of the node with this index.
-    ///
-    /// Each start draws a new replication id, so two equal copies would seem to have diverged. A node that has taken no
-    /// write therefore counts as the file that it has loaded. An append-only file has no position.
-    pub(crate) fn copy(&self, node: usize) -> ShardCopy {
-        let is_appending = self.answers.field("aof_enabled") == Some("1");
-        let loaded = continued(&self.answers).filter(|_| !is_appending);
-        let present = position(&self.answers);
-        let has_not_advanced = (loaded.as_ref().zip(present.as_ref()))
-            .is_some_and(|(loaded, present)| loaded.offset == present.offset);
-        let coverage = self
-            .answers
-            .settings
-            .stated("cluster-require-full-coverage");
-        let is_unchanged = has_not_advanced || coverage == Some("yes");
-        let (place, position, continues) = if self.has_replicas() {
-            (Place::Memory, present, loaded)
-        } else if is_unchanged {
-            (Place::Files, loaded, None)
-        } else {
-            (Place::Memory, present.filter(|_| loaded.is_some()), loaded)
-        };
-        let seen = Seen {
-            keys: self.keys(),
-            position,
-            continues,
-            ..Seen::default()
-        };
-        ShardCopy {
-            node,
-            place,
-            content: Content::Seen(seen),
-            is_loading: self.answers.is_loading(),
-        }
-    }
 }
 
 impl RealCluster {
@@ -129,22 +88,4 @@ impl RealCluster {
             && self.lone.len() > 1
             && given.all(|given| given.found != Occupant::Stranger)
     }
-
-    /// Takes the names of `--keep` that are the address or the id of a lone node with keys, and returns the others.
-    #[doc(hidden)]
-    pub fn keep_lone(&mut self, names: &[String]) -> Vec<String> {
-        let mut others = names.to_vec();
-        for node in self.lone.iter_mut().filter(|node| node.has_keys()) {
-            let own = [node.address.clone(), node.line.id.to_string()];
-            node.is_kept = names.iter().any(|name| own.contains(name));
-            others.retain(|name| !own.contains(name));
-        }
-        others
-    }
-}
-
-/// The index of the one node among these that the operator wants to keep.
-pub(super) fn only_kept(all: &[LoneNode], among: &[usize]) -> Option<usize> {
-    let mut kept = among.iter().filter(|node| all[**node].is_kept);
-    kept.next().copied().filter(|_| kept.next().is_none())
 }

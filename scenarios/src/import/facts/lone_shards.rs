@@ -5,10 +5,9 @@
 
 use redrill_node::{SLOT_COUNT, Slot, SlotRange, SlotSet};
 
-use super::copies::Shard;
 use super::copies::seen::continued;
 use super::live::Occupant;
-use super::lone_nodes::{LoneNode, only_kept};
+use super::lone_nodes::LoneNode;
 use super::real_cluster::RealCluster;
 
 /// Shards differ in their number of keys, so a shorter range without keys proves nothing.
@@ -20,7 +19,7 @@ const UNLIKELY: f64 = 1e-4;
 /// Nodes are indices of [`RealCluster::lone`].
 pub(crate) struct LoneShard {
     pub(crate) slots: SlotSet,
-    pub(crate) copies: Shard,
+    pub(crate) nodes: Vec<usize>,
 }
 
 /// Why the shards are unknown.
@@ -115,11 +114,7 @@ fn shard(all: &[LoneNode], group: &[usize]) -> LoneShard {
     let claims = group.iter().flat_map(|node| all[*node].line.slots.iter());
     LoneShard {
         slots: claims.collect(),
-        copies: Shard {
-            master: group[0],
-            copies: group.iter().map(|node| all[*node].copy(*node)).collect(),
-            named: only_kept(all, group),
-        },
+        nodes: group.to_vec(),
     }
 }
 

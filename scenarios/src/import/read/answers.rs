@@ -131,6 +131,10 @@ impl NodeAnswers {
             .any(|field| self.field(field) == Some("err"))
     }
 
+    pub(crate) fn appends(&self) -> bool {
+        self.field("aof_enabled") == Some("1")
+    }
+
     pub(crate) fn is_loading(&self) -> bool {
         self.field("loading") == Some("1")
     }

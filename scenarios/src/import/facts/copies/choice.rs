@@ -29,19 +29,27 @@ impl Shard {
             return Choice::Keep(self.keeping(Some(named)));
         }
         let has_all = |own: &&ShardCopy| {
-            let mut answers = usable().map(|other| self.contains(own, other));
+            let mut answers = usable().map(|other| contains(own, other));
             answers.all(|answer| matches!(answer, Contains::Proved | Contains::Likely))
         };
         // Of equal copies, one in memory serves at once, and that of the master needs no failover.
         let best = usable().filter(has_all).min_by_key(|copy| {
             let at_risk = self.keeping(Some(copy)).at_risk.len();
             let is_ready = copy.runs() && at_risk == 0;
-            (at_risk, !is_ready, copy.node != self.master, !copy.runs())
+            (at_risk, !is_ready, !copy.is_master, !copy.runs())
         });
         if best.is_some() || usable().next().is_none() {
             Choice::Keep(self.keeping(best))
         } else {
             self.obstacle()
+        }
+    }
+
+    /// `None` while the choice is open.
+    pub(crate) fn kept(&self) -> Option<Kept> {
+        match self.choice() {
+            Choice::Keep(kept) => Some(kept),
+            Choice::Look(_) | Choice::Diverged(_) | Choice::Unordered => None,
         }
     }
 
@@ -56,24 +64,10 @@ impl Shard {
         shard
     }
 
-    fn contains(&self, own: &ShardCopy, other: &ShardCopy) -> Contains {
-        if own.node == other.node {
-            // Its start would replace its own snapshot.
-            let has_more = own.seen().is_some_and(|seen| seen.has_later_snapshot);
-            if has_more {
-                Contains::Likely
-            } else {
-                Contains::Proved
-            }
-        } else {
-            contains(self.master, own, other)
-        }
-    }
-
     fn keeping(&self, kept: Option<&ShardCopy>) -> Kept {
         let is_safe = |other: &ShardCopy| {
             other.content == Content::Gone
-                || kept.is_some_and(|kept| self.contains(kept, other) == Contains::Proved)
+                || kept.is_some_and(|kept| contains(kept, other) == Contains::Proved)
         };
         let at_risk = self.copies.iter().filter(|other| !is_safe(other));
         Kept {
@@ -88,7 +82,7 @@ impl Shard {
             let may_tell = copy.content == Content::NotSeen
                 || copy.seen().is_some_and(|seen| seen.needs_files);
             let is_contained = copies().any(|other| {
-                other.node != copy.node && self.contains(other, copy) == Contains::Proved
+                other.node != copy.node && contains(other, copy) == Contains::Proved
             });
             may_tell && !is_contained
         };
@@ -98,7 +92,7 @@ impl Shard {
         }
         let mut pairs = copies().flat_map(|own| copies().map(move |other| (own, other)));
         pairs
-            .find(|(own, other)| self.contains(own, other) == Contains::Diverged)
+            .find(|(own, other)| contains(own, other) == Contains::Diverged)
             .map_or(Choice::Unordered, |(own, other)| {
                 Choice::Diverged([own.node, other.node])
             })

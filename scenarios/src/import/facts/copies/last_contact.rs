@@ -51,7 +51,7 @@ pub(super) fn link_end_ms(replica: &NodeAnswers) -> Option<u64> {
     earlier_ms(replica, "master_link_down_since_seconds")
 }
 
-fn started_ms(answers: &NodeAnswers) -> Option<u64> {
+pub(super) fn started_ms(answers: &NodeAnswers) -> Option<u64> {
     earlier_ms(answers, "uptime_in_seconds")
 }
 

@@ -5,17 +5,21 @@
 
 pub(crate) mod choice;
 mod last_contact;
-mod order;
+mod lone;
+pub(super) mod order;
 pub(super) mod seen;
 #[cfg(test)]
 mod tests;
 pub(crate) mod told;
 
 use super::imported::Imported;
+use super::lone_shards;
 use crate::import::read::look::Position;
 
+/// The indices of lone nodes follow those of the listed ones, see [`Imported::any_name`].
 #[derive(Clone, Debug)]
 pub(crate) struct Shard {
+    /// The owner of its slots in the list. If all nodes are alone, it is the first of them.
     pub(crate) master: usize,
     /// That of the master comes first.
     pub(crate) copies: Vec<ShardCopy>,
@@ -26,6 +30,7 @@ pub(crate) struct Shard {
 #[derive(Clone, Debug)]
 pub(crate) struct ShardCopy {
     pub(crate) node: usize,
+    pub(crate) is_master: bool,
     pub(crate) place: Place,
     pub(crate) content: Content,
     /// Its process runs, but has only a part of its files in memory yet.
@@ -35,6 +40,8 @@ pub(crate) struct ShardCopy {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Place {
     Memory,
+    /// The memory of a master that has taken no write since it loaded its files.
+    LoadedFiles,
     /// Whatever the node loads at its start.
     Files,
     Snapshot,
@@ -93,8 +100,8 @@ impl ShardCopy {
         }
     }
 
-    pub(crate) fn runs(&self) -> bool {
-        self.place == Place::Memory
+    pub(crate) const fn runs(&self) -> bool {
+        matches!(self.place, Place::Memory | Place::LoadedFiles)
     }
 
     /// Whether it is known to have no key of its shard.
@@ -108,17 +115,33 @@ impl ShardCopy {
     }
 }
 
+impl Shard {
+    /// `None` if a lone node has it now.
+    pub(crate) fn of_listed_master(&self) -> Option<&ShardCopy> {
+        self.copies.iter().find(|copy| copy.node == self.master)
+    }
+}
+
 impl Imported<'_> {
     pub(crate) fn lost_shards(&self) -> Vec<Shard> {
+        if self.known.has_only_lone_nodes() {
+            let groups = lone_shards::find(self.known).unwrap_or_default();
+            return groups.iter().map(|group| self.shard_of_lone(&group.nodes)).collect();
+        }
         let shard = |master: usize| {
-            let nodes = || [master].into_iter().chain(self.state.replicas_of(master));
-            let is_named = |node: &usize| self.known.told.keeps(self.nodes[*node].node.id);
-            Shard {
-                master,
-                copies: nodes().map(|node| seen::copy(self, master, node)).collect(),
-                named: nodes().find(is_named),
-            }
+            let nodes = [master].into_iter().chain(self.state.replicas_of(master));
+            let listed = nodes.map(|node| seen::copy(self, master, node)).collect();
+            self.shard(master, self.with_lone(master, listed))
         };
         self.state.lost_owners().map(shard).collect()
+    }
+
+    fn shard(&self, master: usize, copies: Vec<ShardCopy>) -> Shard {
+        let mut nodes = copies.iter().map(|copy| copy.node);
+        Shard {
+            master,
+            named: nodes.find(|node| self.known.told.keeps(self.any_line(*node).id)),
+            copies,
+        }
     }
 }

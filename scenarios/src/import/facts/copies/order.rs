@@ -4,7 +4,7 @@
 //! so there we go by the time of the last write. That is a hint, because clocks differ and a copied file has a new time.
 //! It is enough to choose, but not to overwrite the other copy before the operator has saved it.
 
-use super::{Seen, ShardCopy};
+use super::{Place, Seen, ShardCopy};
 
 /// A master and its replica write the same command at slightly different times, by their own clocks.
 const SAME_WRITE_S: u64 = 1;
@@ -19,8 +19,12 @@ pub(super) enum Contains {
     Diverged,
 }
 
-/// `master` is the node that has lost the shard.
-pub(super) fn contains(master: usize, own: &ShardCopy, other: &ShardCopy) -> Contains {
+pub(super) fn contains(own: &ShardCopy, other: &ShardCopy) -> Contains {
+    if own.node == other.node {
+        // Its start would replace its own snapshot.
+        let has_more = own.seen().is_some_and(|seen| seen.has_later_snapshot);
+        return if has_more { Contains::Likely } else { Contains::Proved };
+    }
     // A look can miss a file with an unusual name.
     if other.is_empty() {
         return if other.runs() {
@@ -35,14 +39,14 @@ pub(super) fn contains(master: usize, own: &ShardCopy, other: &ShardCopy) -> Con
     let unseen = Seen::default();
     let theirs = other.seen().unwrap_or(&unseen);
     // The files of a master have nothing that its last process lacked, unless that has started without them.
-    let is_of_ended_master = seen.is_final && other.node == master && !other.runs();
+    let is_of_ended_master = seen.is_final && other.is_master && other.place != Place::Memory;
     let by_stream = by_stream(seen, theirs);
     match by_stream {
         Some(answer @ (Contains::Proved | Contains::NotShown)) => answer,
         _ if is_of_ended_master && has_far_fewer(seen, theirs) => Contains::Diverged,
         _ if is_of_ended_master => Contains::Proved,
         Some(answer) => answer,
-        None => by_time(seen, theirs, own.node == master),
+        None => by_time(seen, theirs, own.is_master),
     }
 }
 
@@ -90,5 +94,10 @@ fn by_time(own: &Seen, other: &Seen, is_master: bool) -> Contains {
 
 fn has_far_fewer(own: &Seen, other: &Seen) -> bool {
     let keys = own.keys.zip(other.keys);
-    keys.is_some_and(|(own, other)| own < other - other / 10)
+    keys.is_some_and(|(own, other)| are_far_fewer(own, other))
+}
+
+/// Two copies of a shard differ a little, because keys expire and are not counted at the same moment.
+pub(crate) const fn are_far_fewer(keys: u64, than: u64) -> bool {
+    keys < than - than / 10
 }

@@ -8,6 +8,7 @@ use super::{Content, Hindrance, Place, Seen, ShardCopy};
 use crate::import::facts::imported::Imported;
 use crate::import::facts::logged::Logged;
 use crate::import::facts::lost_nodes::{is_known_to_run, is_loading};
+use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::answers::NodeAnswers;
 use crate::import::read::look::{AppendOnlyFile, Look, Position, Snapshot, Unreadable};
 
@@ -52,6 +53,7 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
     };
     ShardCopy {
         node,
+        is_master: evidence.is_master,
         place,
         content,
         is_loading,
@@ -69,10 +71,7 @@ impl Evidence<'_> {
         let alive_s = self
             .contact
             .map_or(recent_s, |contact| contact.answered_ms / 1000);
-        let looks = self.imported.known.looks.iter();
-        looks
-            .filter(|look| look.node == self.id && look.at_s.saturating_add(CLOCKS_S) >= alive_s)
-            .max_by_key(|look| look.at_s)
+        latest_look(self.imported.known, self.id).filter(|look| look.at_s.saturating_add(CLOCKS_S) >= alive_s)
     }
 
     fn in_memory(&self) -> Content {
@@ -94,7 +93,7 @@ impl Evidence<'_> {
     }
 
     fn of_answers(&self, answers: &NodeAnswers) -> Seen {
-        let has_file = answers.field("aof_enabled") == Some("1");
+        let has_file = answers.appends();
         let has_restarted = answers.field("master_link_down_since_seconds") == Some("-1");
         let end_ms = link_end_ms(answers);
         let is_final = end_ms
@@ -114,7 +113,7 @@ impl Evidence<'_> {
         };
         let file = self.look().and_then(|look| look.append_only.as_ref());
         if let Some(Ok(file)) = file.filter(|_| has_file && !is_final) {
-            let of_file = of_append_only_file(file);
+            let of_file = Seen::of_append_only_file(file);
             seen.has_all_until_s = of_file.has_all_until_s;
             seen.has_none_after_s = of_file.has_none_after_s;
             seen.began_empty_s = of_file.began_empty_s;
@@ -160,12 +159,12 @@ impl Evidence<'_> {
         match (&look.append_only, &look.snapshot) {
             (Some(Ok(file)), Some(Ok(snapshot)))
                 if snapshot.saved_s > file.changed_s
-                    && (!appends || of_append_only_file(file).keys == Some(0)) =>
+                    && (!appends || Seen::of_append_only_file(file).keys == Some(0)) =>
             {
                 return (Place::Snapshot, self.of_snapshot(snapshot));
             }
             (Some(Ok(file)), snapshot) if appends || *snapshot != Some(Err(Unreadable)) => {
-                let mut seen = of_append_only_file(file);
+                let mut seen = Seen::of_append_only_file(file);
                 let mut saved = snapshot.iter().flatten();
                 seen.has_later_snapshot =
                     saved.any(|later| later.saved_s > file.changed_s.saturating_add(MUCH_LATER_S));
@@ -192,18 +191,25 @@ impl Evidence<'_> {
     }
 }
 
-fn of_append_only_file(file: &AppendOnlyFile) -> Seen {
+impl Seen {
+pub(super) fn of_append_only_file(file: &AppendOnlyFile) -> Self {
     let base = file.base.as_ref();
-    Seen {
+    Self {
         keys: (file.command_bytes == 0).then(|| base.map_or(0, |base| base.keys)),
         has_all_until_s: Some(file.changed_s),
         has_none_after_s: Some(file.changed_s),
         began_empty_s: base.filter(|base| base.keys == 0).map(|base| base.saved_s),
-        ..Seen::default()
+        ..Self::default()
     }
 }
+}
 
-pub(crate) fn position(answers: &NodeAnswers) -> Option<Position> {
+pub(super) fn latest_look(known: &RealCluster, node: NodeId) -> Option<&Look> {
+    let own = known.looks.iter().filter(|look| look.node == node);
+    own.max_by_key(|look| look.at_s)
+}
+
+pub(super) fn position(answers: &NodeAnswers) -> Option<Position> {
     Position::new(
         answers.field("master_replid")?,
         answers.field("master_repl_offset")?,

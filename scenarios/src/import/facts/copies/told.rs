@@ -47,12 +47,12 @@ impl RealCluster {
             if copy.runs() || copy.is_loading {
                 return Err(format!("--gone {name}: that node runs"));
             }
-            told.gone.insert(imported.nodes[copy.node].node.id);
+            told.gone.insert(imported.any_line(copy.node).id);
         }
         let mut decided = BTreeSet::new();
         for name in keep {
             let (master, copy) = find(&imported, &shards, "--keep", name)?;
-            let id = imported.nodes[copy.node].node.id;
+            let id = imported.any_line(copy.node).id;
             if told.is_gone(id) || !copy.can_serve() {
                 return Err(format!("--keep {name}: that node cannot start"));
             }
@@ -73,9 +73,9 @@ fn find<'a>(
     name: &str,
 ) -> Result<(usize, &'a ShardCopy), String> {
     let names = real_names(&imported.nodes, imported.known);
-    let shown = |copy: &ShardCopy| names.of(&imported.nodes[copy.node].name).to_owned();
+    let shown = |copy: &ShardCopy| names.of(imported.any_name(copy.node)).to_owned();
     let is_meant = |copy: &ShardCopy| {
-        let node = &imported.nodes[copy.node].node;
+        let node = imported.any_line(copy.node);
         node.id.to_string() == name || node_line::address(node) == name
     };
     let all = || {
@@ -84,7 +84,7 @@ fn find<'a>(
     };
     let found = all().find(|(_, copy)| shown(copy) == name || is_meant(copy));
     // A log file can have the name that another node has in JSON.
-    let found = found.or_else(|| all().find(|(_, copy)| imported.nodes[copy.node].name == name));
+    let found = found.or_else(|| all().find(|(_, copy)| imported.any_name(copy.node) == name));
     found.ok_or_else(
         || match &all().map(|(_, copy)| shown(copy)).collect::<Vec<_>>()[..] {
             [] => format!("{option} {name}: no master is down, so there is no copy to choose"),

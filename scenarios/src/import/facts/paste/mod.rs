@@ -94,7 +94,8 @@ impl File {
         let lines = self.lines.only(&[Kind::Look]);
         let lines = lines.lines().filter(|line| !line.is_empty());
         let looks: Vec<Option<Look>> = lines.map(Look::parse).collect();
-        let is_foreign = |look: &Look| cluster.nodes.iter().all(|node| node.id != look.node);
+        let lone = || cluster.lone.iter().map(|lone| &lone.line);
+        let is_foreign = |look: &Look| cluster.nodes.iter().chain(lone()).all(|node| node.id != look.node);
         let left_out = if looks.contains(&None) {
             Some(LeftOut::DamagedLook(self.name.clone()))
         } else {
