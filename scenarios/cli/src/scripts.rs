@@ -41,13 +41,14 @@ pub(crate) fn write_repairs(examined: &Examined, folder: &Path) -> Scripts {
 }
 
 fn write_into(examined: &Examined, folder: &Path) -> Result<Scripts, String> {
-    let scripts: Vec<_> = examined.scripts().map(str::to_owned).collect();
     let look = examined.inquiry.script().map(|script| {
         let path = folder.join(LOOK_SCRIPT);
         files::write_script(&path, script).map(|()| path)
     });
     Ok(Scripts {
         look: look.transpose()?,
-        repairs: write_numbered(folder, "repair", &scripts)?,
+        repairs: write_numbered(folder, "repair", &examined.repair_scripts())?,
+// With one name for both, "start it again" could run a remedy in place of a stopped repair.
+remedies: write_numbered(folder, "remedy", &examined.remedy_scripts())?,
     })
 }

@@ -30,7 +30,7 @@ impl Untried<'_> {
     /// For a cluster that is not down. It also removes the scripts of an earlier outage.
     pub(super) fn add_remedies(self, found: &mut Found, arguments: &IncidentArguments) {
         let examined = progress::try_repairs(self.diagnosed.with_remedies(), "incident", None);
-        let has_scripts = examined.scripts().next().is_some();
+        let has_scripts = !examined.remedy_scripts().is_empty();
         let mut remedies;
         if arguments.hide_addresses {
             remedies = examined.remedies(&Scripts::default());

@@ -217,9 +217,9 @@ impl Operator {
         self.shell(&self.on_loopback(&self.script.replace("\nbegin \"$@\"\n", &begin)))
     }
 
-    /// The operator presses Enter at each confirmation.
+    /// The operator types yes at each confirmation.
     pub(super) fn paste(&self, lines: &[String]) -> Ended {
-        let block = lines.join("\n").replace("read -r _ </dev/tty", "true");
+        let block = lines.join("\n").replace("read -r typed </dev/tty", "typed=yes");
         self.shell(&self.on_loopback(&block))
     }
 

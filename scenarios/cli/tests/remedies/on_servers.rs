@@ -17,7 +17,8 @@ const KEYS: usize = 300;
 /// Nodes 0 to 2 are masters, and node 3 is the replica of node 0.
 const NODES: usize = 4;
 
-const SCRIPT: &str = "out/repair-1.sh";
+const REPAIR: &str = "out/repair-1.sh";
+const REMEDY: &str = "out/remedy-1.sh";
 
 struct Cluster {
     folder: TempDir,
@@ -144,7 +145,8 @@ impl Cluster {
 
     fn script(&self, options: &[&str]) -> Output {
         let mut shell = Command::new("sh");
-        let shell = shell.arg(SCRIPT).args(options).stdin(Stdio::null());
+        let written = [REPAIR, REMEDY].into_iter().find(|path| self.folder.path().join(path).exists());
+let shell = shell.arg(written.unwrap()).args(options).stdin(Stdio::null());
         shell.current_dir(self.folder.path()).output().unwrap()
     }
 
@@ -172,7 +174,7 @@ fn a_wiped_replica_rejoins_and_all_nodes_forget_its_old_id() {
     cluster.until(0, "CLUSTER NODES", "noaddr");
     let out = cluster.incident(&[0, 3], &[]);
     assert!(
-        out.contains("CLUSTER FORGET") && out.contains(SCRIPT),
+        out.contains("CLUSTER FORGET") && out.contains(REMEDY),
         "{out}"
     );
     cluster.passes(&[]);
@@ -230,7 +232,7 @@ fn nodes_without_any_nodes_conf_are_joined_with_the_newer_copy_of_a_former_repli
     (1..NODES).for_each(|node| assert_eq!(cluster.send(node, "SAVE"), "OK"));
     cluster.restart_without(&[0, 1, 2, 3], &["nodes.conf"]);
     let out = cluster.incident(&[0, 1, 2, 3], &[]);
-    assert!(out.starts_with("DOWN") && out.contains(SCRIPT), "{out}");
+    assert!(out.starts_with("DOWN") && out.contains(REPAIR), "{out}");
     cluster.passes(&[]);
     assert_eq!(cluster.readable_keys(), 2 * KEYS);
     cluster.until_same_keys(3, 0);
@@ -254,7 +256,7 @@ fn a_resync_loop_in_the_log_of_the_master_ends_with_the_script() {
     wait("loop", || log().matches("output buffer limits").count() > 2);
     let out = cluster.incident(&[0], &["0/server.log"]);
     assert!(
-        out.contains("replica 0 0 0") && out.contains(SCRIPT),
+        out.contains("replica 0 0 0") && out.contains(REMEDY),
         "{out}"
     );
     cluster.passes(&[]);

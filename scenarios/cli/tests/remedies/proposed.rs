@@ -145,9 +145,9 @@ fn the_script_for_a_ghost_is_below_its_diagnostic_in_all_formats() {
     let out = incident(&[]);
     let mut paragraphs = out.split("\n\n");
     let own = paragraphs.find(|text| text.contains("[node-not-joined]"));
-    assert_has(own.unwrap(), "out/repair-1.sh --check");
-    assert_has(&read("report.html"), "out/repair-1.sh");
-    assert_has(&read("repair-1.sh"), &id(4));
+    assert_has(own.unwrap(), "out/remedy-1.sh --check");
+    assert_has(&read("report.html"), "out/remedy-1.sh");
+    assert_has(&read("remedy-1.sh"), &id(4));
     let json: serde_json::Value = serde_json::from_str(&incident(&["--format", "json"])).unwrap();
     let mut all = json["diagnostics"].as_array().unwrap().iter();
     let own = all

@@ -11,6 +11,7 @@ use super::act::Work;
 use super::durations::{copy_us, gossip_s, replacement_us};
 use super::pod_act::PodAct;
 use crate::drill::written::NewStep;
+use crate::import::read::look::Position;
 
 /// The size of a shard is often unknown, and people need time too.
 const LEAST_LONG_WAIT_S: u64 = 600;
@@ -75,6 +76,8 @@ pub(crate) enum Fact {
     Runs,
     /// Unlike [`Self::Answers`], this holds for a replica that refuses stale reads too.
     HasLoaded,
+    /// A node loads either its append-only file or its snapshot.
+    LoadedWith { appendonly: bool },
     IsMaster,
     InSync,
     Serves,
@@ -84,6 +87,8 @@ pub(crate) enum Fact {
     /// It is a replica of this node.
     Follows(String),
     Forgot(Word),
+    /// It does not reach the old id of this node, or has forgotten it.
+    LostContact(String),
     Setting {
         name: &'static str,
         value: String,
@@ -108,16 +113,18 @@ pub(crate) enum Fact {
         than: String,
     },
     /// It still has the copy that redrill saw: this replication id, and at least this offset.
-    HasPosition {
-        id: String,
-        offset: u64,
-    },
+    HasPosition(Position),
+    /// The same for a copy that will be overwritten: at most this offset.
+    IsNotBeyond(Position),
     /// This node has about as many keys, from the same replication stream. So they are not the last copy.
     CopiedBy(String),
     /// The same without the stream, for a replica that is out of sync.
     KeysAreOn(String),
     /// No other node that it reaches owns this slot. The slot may have no owner at all.
     OwnerIsGone(u16),
+    /// It reaches the owner of this slot, or is that.
+    OwnerRuns(u16),
+    Owns(Vec<SlotRange>),
     /// It lists the old id of `owner` as the owner of this slot. That node is dead, and is not asked.
     SeesOwner {
         slot: u16,
@@ -215,13 +222,13 @@ impl Fact {
                 return lines.map(|line| poll("INFO persistence", line)).into();
             }
             Self::Runs
-            | Self::Forgot(_)
+            | Self::Forgot(_) | Self::LostContact(_)
             | Self::HasKeys(_)
             | Self::HasKeysFor { .. }
             | Self::MayHaveKeys(_)
             | Self::HasNoKeys(_)
             | Self::HasNoMoreKeys { .. }
-            | Self::HasPosition { .. }
+            | Self::HasPosition(_) | Self::IsNotBeyond(_) | Self::LoadedWith { .. } | Self::OwnerRuns(_) | Self::Owns(_)
             | Self::CopiedBy(_)
             | Self::KeysAreOn(_)
             | Self::OwnerIsGone(_)
@@ -236,7 +243,7 @@ impl Fact {
         match self {
             Self::Knows(name) | Self::Follows(name) => Some(Word::Id(name.clone())),
             Self::Forgot(id) => Some(id.clone()),
-            Self::SeesOwner { owner, .. } => Some(Word::old_id(owner)),
+            Self::SeesOwner { owner: name, .. } | Self::LostContact(name) => Some(Word::old_id(name)),
             Self::Setting { .. } => Some(Word::Config),
             Self::Answers
             | Self::Runs
@@ -252,7 +259,7 @@ impl Fact {
             | Self::MayHaveKeys(_)
             | Self::HasNoKeys(_)
             | Self::HasNoMoreKeys { .. }
-            | Self::HasPosition { .. }
+            | Self::HasPosition(_) | Self::IsNotBeyond(_) | Self::LoadedWith { .. } | Self::OwnerRuns(_) | Self::Owns(_)
             | Self::CopiedBy(_)
             | Self::KeysAreOn(_)
             | Self::OwnerIsGone(_)

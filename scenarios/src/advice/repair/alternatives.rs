@@ -110,21 +110,21 @@ let kept = shard.kept()?;
             Some(copy) => Some(self.heir(copy)?),
             None => None,
         };
-        let is_rival = |copy: &&ShardCopy| {
-            let is_barred = matches!(self.imported.state.members[copy.node].unfit(), Ok(Some(_)));
-            let is_kept = kept
-                .copy
-                .as_ref()
-                .is_some_and(|kept| kept.node == copy.node);
-            copy.runs() && !copy.is_master && !is_barred && !is_kept
-        };
-        let listed = shard.copies.iter().filter(|copy| self.imported.lone(copy.node).is_none());
+        let heir_node = kept.copy.as_ref().map(|copy| copy.node);
+        let siblings = shard.copies.iter().filter(|copy| {
+            let is_replica = !copy.is_master && self.imported.lone(copy.node).is_none();
+            is_replica && copy.runs() && Some(copy.node) != heir_node
+        });
+        let may_stand = |copy: &&ShardCopy| !matches!(self.imported.state.members[copy.node].unfit(), Ok(Some(_)));
+        let contained = siblings.clone().filter(|copy| !kept.at_risk.contains(&copy.node));
+        let contained = contained.filter_map(|copy| self.in_layout(copy.node).zip(copy.seen()?.position.clone()));
         Some(Restore {
             master: self.in_layout(shard.master)?,
             is_master_loading: shard.of_listed_master().is_some_and(|copy| copy.is_loading),
             heir,
 at_risk: kept.at_risk.iter().filter_map(|node| self.in_layout(*node)).collect(),
-rivals: listed.filter(is_rival).filter_map(|copy| self.in_layout(copy.node)).collect(),
+contained: contained.collect(),
+rivals: siblings.filter(may_stand).filter_map(|copy| self.in_layout(copy.node)).collect(),
         })
     }
 

@@ -135,22 +135,11 @@ impl AsItIs {
         let layout = &self.idle.layout;
         let down = layout.names(&layout.all(|node| !layout.runs(node)));
         let (nodes, all) = (list(&down), if down.len() > 1 { " all" } else { "" });
-        let mut start = bring_back(layout);
-        if let Some(start) = start.as_mut() {
-            let replaced: Vec<usize> = layout.state().lost_owners().collect();
-            let caution = format!(
-                "Check first that a replica has taken over for {} (CLUSTER NODES), as it had in the simulation.",
-                list(&layout.names(&replaced))
-            );
-            start
-                .cautions
-                .splice(..0, (!replaced.is_empty()).then_some(caution));
-        }
         let without = self.is_down().then(|| self.patient().repair(&self.trial));
         let without = without
             .flatten()
             .map(|repair| repair.change.with_confirmation());
-        let start = start
+        let start = bring_back(layout)
             .and_then(|start| tried(layout, start, Some(format!("{nodes} can be started"))).ok());
         let when = start
             .is_some()

@@ -41,17 +41,14 @@ pub struct Examined {
 #[derive(Default)]
 pub struct Scripts {
     pub look: Option<PathBuf>,
-    /// In the order of [`Examined::scripts`].
     pub repairs: Vec<PathBuf>,
+    pub remedies: Vec<PathBuf>,
 }
 
-impl Scripts {
-    fn step(&self, index: usize, repair: &Repair) -> NextStep {
-        let file = self.repairs.get(index).map(PathBuf::as_path);
-        NextStep {
-            when: repair.when.clone(),
-            ..repair.advice.next_step(file)
-        }
+fn step(repair: &Repair, file: Option<&PathBuf>) -> NextStep {
+    NextStep {
+        when: repair.when.clone(),
+        ..repair.advice.next_step(file.map(PathBuf::as_path))
     }
 }
 
@@ -122,22 +119,25 @@ impl Diagnosed<'_> {
 }
 
 impl Examined {
-    /// Those of the repairs, and then those of the remedies.
-    pub fn scripts(&self) -> impl Iterator<Item = &str> {
-        let remedies = self.remedies.iter().map(|remedy| &remedy.repair);
-        let all = self.repairs.iter().chain(remedies);
-        all.map_while(|repair| repair.advice.script.as_deref())
-    }
+#[must_use]
+pub fn repair_scripts(&self) -> Vec<String> {
+self.repairs.iter().map_while(|repair| repair.advice.script.clone()).collect()
+}
+
+#[must_use]
+pub fn remedy_scripts(&self) -> Vec<String> {
+self.remedies.iter().map_while(|remedy| remedy.repair.advice.script.clone()).collect()
+}
 
     /// Each remedy as the only step of a diagnostic without words. That has the code and a node of the diagnostic to which
     /// the step belongs, and so gets the same real names.
     #[must_use]
     pub fn remedies(&self, scripts: &Scripts) -> Vec<Diagnostic> {
-        let numbered = (self.repairs.len()..).zip(&self.remedies);
+        let numbered = self.remedies.iter().enumerate();
         let each = numbered.map(|(index, AttachedRepair { code, node, repair })| {
             Diagnostic::new(Severity::Note, code.clone(), "")
                 .nodes([node])
-                .next(scripts.step(index, repair))
+                .next(step(repair, scripts.remedies.get(index)))
         });
         each.collect()
     }
@@ -148,7 +148,7 @@ impl Examined {
             .repairs
             .iter()
             .enumerate()
-            .map(|(index, repair)| scripts.step(index, repair));
+            .map(|(index, repair)| step(repair, scripts.repairs.get(index)));
         let first = self.inquiry.steps(scripts.look.as_deref()).into_iter();
         first.chain(steps).chain(self.further.clone()).collect()
     }

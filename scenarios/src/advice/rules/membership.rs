@@ -40,6 +40,8 @@ pub(crate) fn forget(layout: &Layout, ghosts: &[&str], masters: &[usize]) -> Cha
     change.on_each(layout.names(&layout.masters()), [Act::until_master()]);
     let members =
         layout.names(&layout.all(|node| layout.runs(node) && !layout.nodes()[node].is_spare));
+    let is_silent = |ghost: &&str| Act::Wait(Fact::LostContact((*ghost).to_owned()));
+    change.on_each(members.first().copied(), ghosts.iter().map(is_silent));
     for ghost in ghosts {
         let forget = Act::Forget {
             name: (*ghost).to_owned(),
@@ -153,7 +155,9 @@ pub(crate) fn adopt(
         own if own < epoch => return None,
         _ => {}
     }
-    change.on(name, [join(name, witness, [sees(old).on(witness)])]);
+// The script may be resumed much later.
+let counts = replicas.iter().map(|replica| Fact::KeysAreOn(name.to_owned()).on(replica));
+change.on(name, [join(name, witness, counts.chain([sees(old).on(witness)]))]);
     change.on(witness, [Act::Wait(sees(name))]);
     change.on_each(replicas, follow(name, false));
     Some(change)

@@ -12,10 +12,10 @@ use redrill_sim::state::NodeState;
 use redrill_sim::words::list;
 
 use super::dead_ends::Situation;
+use super::returned_slots::{after_clearing, clear_marks};
 use super::restore::{Heir, Restore};
 use crate::advice::change::step::{Action, Check, Fact, Step, Word, words};
 use crate::advice::change::{Act, Change};
-use crate::import::read::look::Position;
 use crate::layout::Layout;
 
 /// Where the keys of slots without an owner are.
@@ -192,17 +192,7 @@ impl Situation<'_> {
                 [Act::Repair(self.promotion(succession, how, &unowned))],
             );
             if !unowned.is_empty() {
-                change.on(
-                    heir,
-                    [Act::Repair(Step::new(
-                        heir,
-                        Action::Try(add_slots(self.layout, &unowned)),
-                    ))],
-                );
-                change.remarks.push(format!(
-                    "{heir} then takes {}. If it has them already, it answers that a slot is busy, which does no harm.",
-                    describe_slots(&unowned)
-                ));
+change.on(heir, [Act::Repair(claim(self.layout, heir, &unowned))]);
             }
         }
         Some(change)
@@ -246,7 +236,7 @@ impl Situation<'_> {
         let heir = self.name(succession.heir);
         if let Some(chosen) = succession.chosen {
             let position = chosen.position.clone();
-            let fact = position.map(|Position { id, offset }| Fact::HasPosition { id, offset });
+            let fact = position.map(Fact::HasPosition);
             return Vec::from_iter(fact.map(|fact| fact.on(heir)));
         }
         let has_no_more = Fact::HasNoMoreKeys {
@@ -292,13 +282,10 @@ impl Situation<'_> {
         let heir = self.heir_of(&slots)?;
         let (name, others) = (self.name(heir), self.holders(heir));
         if lost.is_empty() {
-            return Some(assign(
-                self.layout,
-                name,
-                &slots.ranges(),
-                Keys::Unknown,
-                &others,
-            ));
+let assignment = assign(self.layout, name, &slots.ranges(), Keys::Unknown, &others);
+let replicas = self.state.members().filter(|(_, node)| node.replica_of.and_then(|id| self.state.find(id)) == Some(heir));
+let replicas: Vec<&str> = replicas.map(|(node, _)| self.name(node)).collect();
+return Some(after_clearing(self.layout, name, &replicas, &slots.ranges(), assignment));
         }
         let old = lost
             .iter()
@@ -328,7 +315,8 @@ impl Situation<'_> {
         let gone = lost.iter().filter_map(|(_, slots)| owner_is_gone(slots));
         change.on(name, gone.map(Act::Wait));
         // They come before FORGET, which alone would make it harder to bring the master back.
-        for check in have_no_keys(others, &slots.ranges()) {
+        let counts = have_no_keys(others, &slots.ranges());
+for check in counts.clone() {
             change.on(&check.node, [Act::Wait(check.fact)]);
         }
         let forget = old.into_iter().map(|(name, id)| Act::Forget {
@@ -336,7 +324,9 @@ impl Situation<'_> {
             old_id: self.runs_anew(name).then_some(id),
         });
         change.on_each(self.member_names(), forget);
-        let add = Step::new(name, Action::Send(add_slots(self.layout, &slots.ranges())));
+        let mut add = Step::new(name, Action::Send(add_slots(self.layout, &slots.ranges())));
+// The script may be resumed much later.
+add.before = counts;
         change.on(name, [Act::Repair(add.only_if([Fact::IsMaster]))]);
         Some(change)
     }
@@ -426,6 +416,11 @@ pub(crate) fn assign(
     change
 }
 
+/// For a master that may have these slots already. It refuses them all if it has some.
+fn claim(layout: &Layout, master: &str, slots: &[SlotRange]) -> Step {
+    Step::new(master, Action::Try(add_slots(layout, slots))).until([Fact::Owns(slots.to_vec())])
+}
+
 /// Redis 6.2 has no `ADDSLOTSRANGE`.
 fn add_slots(layout: &Layout, slots: &[SlotRange]) -> Vec<Word> {
     let engines = layout.scenario.engines();
@@ -487,7 +482,9 @@ pub(crate) fn rejoin(layout: &Layout, master: usize) -> Change {
         );
     }
     if !unowned.is_empty() {
-        let step = Step::new(name, Action::Try(add_slots(layout, &unowned)));
+        let replicas = layout.all(|node| layout.runs(node) && layout.nodes()[node].replica_of == Some(master));
+change.tasks.extend(clear_marks(layout, name, &layout.names(&replicas), &unowned).tasks);
+let step = claim(layout, name, &unowned);
         change.on(
             name,
             [Act::Repair(

@@ -21,6 +21,8 @@ pub(crate) struct Restore {
     pub(crate) heir: Option<Heir>,
     /// The nodes whose copies may have writes that the heir lacks.
     pub(crate) at_risk: Vec<usize>,
+    /// The running replicas that the heir contains, as far as we have seen their positions.
+    pub(crate) contained: Vec<(usize, Position)>,
     /// The replicas that would win an election as soon as the masters have their quorum again.
     pub(crate) rivals: Vec<usize>,
 }
@@ -50,6 +52,9 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     let (moved, down): (Vec<_>, Vec<_>) =
         started(restores).partition(|(_, _, work)| **work == Work::Find);
     let mut change = Change::new(title(layout, down.iter().map(|(_, heir, _)| *heir)));
+    for (node, position) in restores.iter().flat_map(|restore| &restore.contained) {
+        change.on(layout.name(*node), [Act::Wait(Fact::IsNotBeyond(position.clone()))]);
+    }
     change.on_each(rivals(layout, restores), [bar("yes")]);
     let witness = layout.running().first().map(|node| layout.name(*node));
     for (restore, heir, work) in down {
@@ -62,6 +67,9 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
             layout.name(heir.node),
             start.into_iter().chain([Act::Wait(Fact::HasLoaded)]),
         );
+        if let Work::StartFrom { appendonly } = *work {
+            change.on(layout.name(heir.node), [Act::Wait(Fact::LoadedWith { appendonly })]);
+        }
         change.tasks.extend(rejoin(layout, heir.node).tasks);
     }
     let moved: Vec<usize> = moved.into_iter().map(|(_, heir, _)| heir.node).collect();

@@ -46,6 +46,11 @@ pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -
         let is_meant = |node: &&usize| layout.nodes()[**node].replica_of.is_none() == are_masters;
         for &node in down.iter().filter(is_meant) {
             see_keys_of_master(layout, node, &mut change);
+            // Its replica has taken over in our run. If the real one has not, it would copy whatever this node has.
+            if let Some(range) = layout.nodes()[node].slots.first() {
+                let witness = layout.name(*layout.running().first()?);
+                change.on(witness, [Act::Wait(Fact::OwnerRuns(range.first))]);
+            }
             change.on(layout.name(node), [Act::ByHand(Work::Start)]);
             change.tasks.extend(rejoin(layout, node).tasks);
         }

@@ -12,7 +12,8 @@ use redrill_reports::rehearsal::script_comment;
 use super::lines::{Lines, folded_call, sentence_words};
 use super::runtime::{self, function};
 use super::shell::{Shell, UnknownNode, quoted};
-use crate::advice::change::step::{Action, Check, Fact, Step, Word};
+use crate::advice::change::step::{Action, Check, Fact, Step, Word, config};
+use crate::advice::change::act::NO_FAILOVER;
 use crate::advice::change::{Change, Work};
 
 const USAGE: &str = "\
@@ -102,7 +103,7 @@ const fn is_local(fact: &Fact) -> bool {
             | Fact::MayHaveKeys(_)
             | Fact::HasNoKeys(_)
             | Fact::HasNoMoreKeys { .. }
-            | Fact::HasPosition { .. }
+            | Fact::HasPosition(_) | Fact::IsNotBeyond(_)
             | Fact::CopiedBy(_)
             | Fact::KeysAreOn(_)
             | Fact::OwnerIsGone(_)
@@ -138,7 +139,7 @@ impl Shell<'_> {
         let mut writer = Lines::new(self);
         let lines = writer.of_change(change, 0)?;
         let cluster = format!(
-            "steps={} protects='{}'\ntitle={}\n{}{}\n{}\n{}",
+            "steps={} protects='{}'\ntitle={}\n{}{}\n{}\n{}\n{}",
             change.acts().count(),
             protects(&steps),
             quoted(&title),
@@ -146,6 +147,7 @@ impl Shell<'_> {
             self.cluster_of(&change.all_steps())?,
             function("same_nodes", &self.same_nodes(&steps)?),
             function("previews", &self.previews(&steps)?),
+function("bars", &self.bars(&steps)),
         );
         let notes = change.cautions.iter().chain(&change.remarks);
         let notes: String = notes
@@ -183,6 +185,20 @@ impl Shell<'_> {
             );
         }
         Ok(text)
+    }
+
+    /// What a script that stops must say about the replicas that it has barred.
+    fn bars(&self, steps: &[Numbered]) -> String {
+        let setting = |value| {
+            let command = config(&["SET", NO_FAILOVER, value]);
+            steps.iter().filter(move |each| each.step.action.command() == command)
+        };
+        let lines = setting("yes").filter_map(|bar| {
+            let node = &bar.step.node;
+            let end = setting("no").find(|end| end.step.node == *node && end.number > bar.number)?;
+            Some(format!("  barred {} {} {}\n", bar.number, end.number, quoted(&self.handle(node))))
+        });
+        lines.collect()
     }
 
     /// What `--check` does: a line for each condition, and for each confirmation.

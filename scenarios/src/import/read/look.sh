@@ -28,7 +28,7 @@ add() {
       [ -z "$own" ] || [ -z "$id" ] || several 'files with a node id'
       id=${own:-$id} ;;
     *.manifest) [ $((manifests += 1)) = 1 ] || several 'append-only files' ;;
-    *.base.rdb) base=$1; changed "$1" ;;
+    *.base.rdb) [ -z "$base" ] || several 'base files'; base=$1; changed "$1" ;;
     *.aof) aof_bytes=$((aof_bytes + $(wc -c <"$1"))); changed "$1" ;;
     *.rdb) [ -z "$snapshot" ] || several snapshots; snapshot=$1 ;;
   esac
@@ -67,8 +67,15 @@ for path; do
       */lost+found) continue ;;
       *) [ -r "$entry" ] || stop "Cannot read the folder $entry." ;;
     esac
-    for file in "$entry"/*.manifest "$entry"/*.aof "$entry"/*.base.rdb; do
-      add "$file"
+    # A server loads no other file in a folder, such as a backup.
+    for manifest in "$entry"/*.manifest; do
+      [ -f "$manifest" ] || continue
+      add "$manifest"
+      while read -r word file _ _ _ kind; do
+        [ "$word" = file ] && [ "$kind" != h ] || continue
+        [ -f "$entry/$file" ] || stop "$manifest names $file, which is missing."
+        add "$entry/$file"
+      done <"$manifest"
     done
   done
 done

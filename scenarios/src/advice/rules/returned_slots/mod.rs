@@ -8,7 +8,7 @@
 //! Other masters keep their marks. They get these slots only by a migration, and without the slots in their tables they
 //! would refuse all clients until the next ping.
 
-use redrill_node::{Bug, Engine, SlotSet};
+use redrill_node::{Bug, Engine, SlotRange, SlotSet};
 use redrill_sim::words::list;
 
 use crate::advice::change::step::{Action, Fact, Step, Word, words};
@@ -41,22 +41,11 @@ impl Return<'_> {
         let (own, others): (Vec<&NamedNode>, Vec<&NamedNode>) =
             reached.iter().partition(|named| self.follows_heir(named));
 
-        let mut change = Change::default();
-        if !own.is_empty() {
-            change.on(&self.heir.name, [conditions(&self.heir.name, &assignment)]);
-        }
-        for replica in own {
-            // If it has been promoted since the list, it would delete slots of its own.
-            let follows = Fact::Follows(self.heir.name.clone());
-            let step = Step::new(&replica.name, self.deletion()).only_if([follows]);
-            change.on(&replica.name, [Act::Repair(step)]);
-        }
-        let mut change = Change {
-            tasks: [change.tasks, assignment.tasks].concat(),
-            ..assignment
-        };
+let own: Vec<&str> = own.iter().map(|named| named.name.as_str()).collect();
+let slots = self.slots.ranges();
+let mut change = after_clearing(layout, &self.heir.name, &own, &slots, assignment);
         for replica in others {
-            let step = Step::new(&replica.name, self.deletion());
+            let step = Step::new(&replica.name, deletion(&slots));
             change.on(&replica.name, [Act::Repair(step)]);
         }
         change.remarks.extend(self.remarks(&reached, &missed));
@@ -85,18 +74,8 @@ impl Return<'_> {
         remarks
     }
 
-    /// All versions with the bug have this command.
-    fn deletion(&self) -> Action {
-        let ranges = self.slots.ranges();
-        let ends = ranges.iter().flat_map(|range| [range.first, range.last]);
-        let mut command = words("CLUSTER DELSLOTSRANGE");
-        command.extend(ends.map(|slot| Word::Text(slot.to_string())));
-        Action::Try(command)
-    }
-
     fn own_view(&self, named: &NamedNode) -> Option<&View> {
-        let mut views = self.imported.known.views.iter();
-        views.find(|view| view.observer() == Some(named.node.id))
+self.imported.known.view_of(named.node.id)
     }
 
     /// Whether its table may be equal to the claim of the heir.
@@ -116,6 +95,37 @@ impl Return<'_> {
     fn follows_heir(&self, named: &NamedNode) -> bool {
         named.node.replica_of == Some(self.heir.node.id) && named.follows.is_none()
     }
+}
+
+/// It has no step for a version without the bug.
+pub(super) fn clear_marks(layout: &Layout, heir: &str, replicas: &[&str], slots: &[SlotRange]) -> Change {
+    let mut change = Change::default();
+    if may_have_bug(layout) {
+        for replica in replicas {
+            // If it has been promoted since the list, it would delete slots of its own.
+            let follows = Fact::Follows(heir.to_owned());
+            let step = Step::new(replica, deletion(slots)).only_if([follows]);
+            change.on(replica, [Act::Repair(step)]);
+        }
+    }
+    change
+}
+
+pub(super) fn after_clearing(layout: &Layout, heir: &str, replicas: &[&str], slots: &[SlotRange], assignment: Change) -> Change {
+    let clearing = clear_marks(layout, heir, replicas, slots);
+    let mut checks = Change::default();
+    if !clearing.tasks.is_empty() {
+        checks.on(heir, [conditions(heir, &assignment)]);
+    }
+    checks.then(&clearing).then(&assignment)
+}
+
+/// All versions with the bug have this command.
+fn deletion(slots: &[SlotRange]) -> Action {
+    let ends = slots.iter().flat_map(|range| [range.first, range.last]);
+    let mut command = words("CLUSTER DELSLOTSRANGE");
+    command.extend(ends.map(|slot| Word::Text(slot.to_string())));
+    Action::Try(command)
 }
 
 /// `redis-7.2` without a patch release, such as the tag of an image, may be an early one.

@@ -3,10 +3,12 @@ is_due() { :; }
 note_start() { :; }
 note_end() { :; }
 has_result() { false; }
+# An empty line at the end of the paste must not count.
 confirm() {
-  by_hand "$* Then press Enter."
+  by_hand "$* Then type yes."
   reply='a confirmation needs a terminal'
-  read -r _ </dev/tty
+  while read -r typed </dev/tty; do [ "$typed" != yes ] || return 0; done
+  return 1
 }
 failed() { stop "Step $label failed: ${reply:-no reply, or see above}"; }
 stop() {

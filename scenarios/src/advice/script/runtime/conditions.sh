@@ -32,6 +32,13 @@ aof_is_written() {
   has aof_rewrite_scheduled:0 && has aof_rewrite_in_progress:0 &&
     has aof_last_bgrewrite_status:ok
 }
+# loaded_with APPENDONLY. The other file is intact until the node saves.
+loaded_with() {
+  has aof_enabled:1
+  case $?$1 in 0yes | 1no) return 0 ;; 2*) return 2 ;; esac
+  refute "$node has not loaded the copy to keep. End it with kill -9 at once," \
+    "before it saves. Then start it with appendonly $1."
+}
 sees() {
   ask CLUSTER INFO
   only "^${1%%:*}:"
@@ -70,6 +77,13 @@ forgot() {
   only "^$1"
   ! found "^$1"
 }
+# Of a line in CLUSTER NODES. A host name can have these words too.
+is_failing() { found '^[^ ]+ [^ ]+ [^ ]*(fail\??|noaddr)[, ]| disconnected'; }
+lost_contact() {
+  table || return
+  only "^$1"
+  ! found "^$1" || is_failing || refute "the node $1 has returned"
+}
 no_open_slots() { table || return; only myself; found 'myself[^[]*$'; }
 # Sets $reply to the lines of the nodes that own a slot.
 owners_of() {
@@ -83,17 +97,29 @@ owners_of() {
 }
 owner_is_gone() {
   owners_of "$1" || return
-  found '^no owner|myself|,fail|disconnected'
+  found '^no owner| myself,' || is_failing
+}
+owner_runs() { owners_of "$1" || return; ! found '^no owner' && ! is_failing; }
+owns() {
+  table || return
+  only ' myself,'
+  own=$(printf '%s\n' "$reply" | cut -d ' ' -f 9- | sed 's/\[.*//')
+  reply=$({ each_slot own $own; each_slot wanted "$@"; } | awk '
+    $1 == "own" { own[$2]; next } !($2 in own) { missing++ }
+    END { print missing + 0 " of these slots are missing" }')
+  found '^0 '
 }
 sees_owner() { owners_of "$1" || return; found "^$2 "; }
 
-# has_position REPLICATION_ID OFFSET
-has_position() {
+# position_is -ge|-le REPLICATION_ID OFFSET
+position_is() {
   info || return
   stream=$(field master_replid) offset=$(field master_repl_offset)
-  [ "$stream" = "$1" ] && [ "$offset" -ge "$2" ] && return
+  [ "$stream" = "$2" ] && test "$offset" "$1" "$3" && return
   refute "another copy than redrill saw: offset $offset of $stream"
 }
+has_position() { position_is -ge "$@"; }
+is_not_beyond() { position_is -le "$@"; }
 read_copy() {
   info || return
   stream=$(field master_replid)
@@ -135,7 +161,7 @@ tally() {
       /^(OK|QUEUED)$/ { next }
       error == "" { error = $0 }
       END {
-        if (error == "" && got == asked) printf "%.0f %.0f\n", sum, first
+        if (error == "" && got && got == asked) printf "%.0f %.0f\n", sum, first
         else print error
       }')
   seconds=$call_seconds
@@ -143,10 +169,13 @@ tally() {
   keys=${reply% *} first=${reply#* }
   info
 }
-questions() {
-  for range; do seq "${range%-*}" "${range#*-}"; done |
-    sed 's/^/CLUSTER COUNTKEYSINSLOT /'
+# each_slot PREFIX RANGES: a line for each slot.
+each_slot() {
+  awk 'BEGIN { for (i = 2; i < ARGC; i++) {
+    last = split(ARGV[i], range, "-")
+    for (n = range[1] + 0; n <= range[last] + 0; n++) print ARGV[1], n } }' "$@"
 }
+questions() { each_slot 'CLUSTER COUNTKEYSINSLOT' "$@"; }
 # count_keys SLOTS. Valkey 9 counts only in the selected database.
 count_keys() {
   info || return

@@ -92,6 +92,13 @@ stop() {
   else
     say "$finished of $steps steps are done. To go on: remove the cause, and" \
       "start $0 again. If the cluster has changed, ask redrill again."
+    bars
   fi
   exit 1
+}
+# barred FIRST LAST NODE: from step FIRST until step LAST is done.
+barred() {
+  [ "$begun" -ge "$1" ] && [ "$finished" -lt "$2" ] || return 0
+  say "$3 stays barred from elections. If you do not go on, send it CONFIG" \
+    'SET cluster-replica-no-failover no when it is in sync again.'
 }

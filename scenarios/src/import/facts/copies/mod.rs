@@ -83,8 +83,8 @@ pub(crate) struct Seen {
     pub(crate) has_none_after_s: Option<u64>,
     /// When its append-only file began without any key.
     pub(crate) began_empty_s: Option<u64>,
-    /// It is an append-only file, and a much later snapshot beside it may have more.
-    pub(crate) has_later_snapshot: bool,
+    /// The other file beside it may have more: a much later snapshot, or an unreadable append-only file.
+    pub(crate) has_other_file: bool,
     /// The look could not read its file. A server may still load it, because the program for the look can be older.
     pub(crate) is_unreadable: bool,
     /// It is in memory, and the time of its append-only file would tell more.

@@ -20,11 +20,15 @@ pub(super) enum Contains {
 }
 
 pub(super) fn contains(own: &ShardCopy, other: &ShardCopy) -> Contains {
-    if own.node == other.node {
-        // Its start would replace its own snapshot.
-        let has_more = own.seen().is_some_and(|seen| seen.has_later_snapshot);
-        return if has_more { Contains::Likely } else { Contains::Proved };
+    let answer = if own.node == other.node { Contains::Proved } else { by_evidence(own, other) };
+    if answer == Contains::Proved && other.seen().is_some_and(|seen| seen.has_other_file) {
+        Contains::Likely
+    } else {
+        answer
     }
+}
+
+fn by_evidence(own: &ShardCopy, other: &ShardCopy) -> Contains {
     // A look can miss a file with an unusual name.
     if other.is_empty() {
         return if other.runs() {

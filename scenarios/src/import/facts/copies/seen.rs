@@ -166,12 +166,13 @@ impl Evidence<'_> {
             (Some(Ok(file)), snapshot) if appends || *snapshot != Some(Err(Unreadable)) => {
                 let mut seen = Seen::of_append_only_file(file);
                 let mut saved = snapshot.iter().flatten();
-                seen.has_later_snapshot =
+                seen.has_other_file =
                     saved.any(|later| later.saved_s > file.changed_s.saturating_add(MUCH_LATER_S));
                 return (Place::AppendOnlyFile, seen);
             }
             (file, Some(Ok(snapshot))) if file.is_none() || !appends => {
-                return (Place::Snapshot, self.of_snapshot(snapshot));
+                let seen = Seen { has_other_file: file.is_some(), ..self.of_snapshot(snapshot) };
+                return (Place::Snapshot, seen);
             }
             (None, None) => nothing.keys = Some(0),
             _ => nothing.is_unreadable = true,
