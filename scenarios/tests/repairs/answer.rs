@@ -28,6 +28,7 @@ pub(crate) struct Answer {
     pub(crate) in_files: Vec<String>,
     /// By the names that the answer uses.
     ids: BTreeMap<String, NodeId>,
+    placeholders: Vec<String>,
 }
 
 pub(crate) struct Repair {
@@ -74,6 +75,8 @@ impl Answer {
         } = examined;
         let keys: Table = drill.text.parse().unwrap();
         let nodes = keys["cluster"]["node"].as_array().unwrap().iter();
+let placeholders = nodes.clone().filter(|node| node.get("id").is_none());
+let placeholders = placeholders.map(|node| node["name"].as_str().unwrap().to_owned());
         let ids = nodes.filter_map(|node| {
             let id = NodeId::from_hex(node.get("id")?.as_str()?.as_bytes());
             Some((node["name"].as_str()?.to_owned(), id.ok()?))
@@ -92,6 +95,7 @@ impl Answer {
             asks_nodes: inquiry.asks_nodes,
             in_files,
             ids: ids.collect(),
+placeholders: placeholders.collect(),
         }
     }
 
@@ -111,6 +115,16 @@ impl Answer {
 
     pub(crate) fn node(&self, name: &str, cluster: &Cluster<'_>) -> Option<usize> {
         cluster.with_id(*self.ids.get(name)?)
+    }
+
+    /// The nodes whose names are words of this sentence.
+    pub(crate) fn named_in(&self, sentence: &str, cluster: &Cluster<'_>) -> Vec<usize> {
+        let words = sentence.split(' ').map(|word| word.trim_end_matches([',', '.']));
+        // A master that no list has is named without an id.
+        let is_unlisted = |node: &usize| self.ids.values().all(|id| cluster.with_id(*id) != Some(*node));
+        let has_placeholder = words.clone().any(|word| self.placeholders.iter().any(|name| name == word));
+        let unlisted = cluster.nodes().filter(|node| has_placeholder && is_unlisted(node));
+        words.filter_map(|word| self.node(word, cluster).or_else(|| cluster.at(word))).chain(unlisted).collect()
     }
 
     /// Those without a condition, and the first one whose condition is true.

@@ -87,11 +87,8 @@ fn judge_all(
     case: impl Fn(usize, Option<&str>) -> Case + Sync,
 ) {
     let wanted = wanted(variable, count);
-    let least_repaired = if wanted.is_some() {
-        LEAST_REPAIRED
-    } else {
-        1.0
-    };
+let is_sample = wanted.is_none();
+let least_repaired = if is_sample { 1.0 } else { LEAST_REPAIRED };
     let numbers = wanted.unwrap_or(sample);
     let server = env::var("REPAIR_SERVER").ok();
     let jobs = std::thread::available_parallelism().map_or(1, usize::from);
@@ -99,6 +96,8 @@ fn judge_all(
         let judged = referee::judge(&case(numbers[index], server.as_deref()));
         if numbers.len() == 1 {
             println!("{}", judged.story);
+        } else if judged.verdict >= Verdict::NoRepair("") {
+            println!("{}: {:?}", numbers[index], judged.verdict);
         }
         judged.verdict
     });
@@ -110,6 +109,7 @@ fn judge_all(
         let first = &numbers[..numbers.len().min(20)];
         println!("{:5} {verdict:?} {first:?}", numbers.len());
     }
+    assert!(!is_sample || by_verdict.contains_key(&Verdict::Best), "the sample has no repair");
     let is_short = repaired_share(&by_verdict) < least_repaired;
     let is_failure =
         |verdict: Verdict| verdict.is_bad() || is_short && matches!(verdict, Verdict::NoRepair(_));

@@ -131,48 +131,55 @@ impl<'a, 'c> Operator<'a, 'c> {
     }
 
     fn run(&mut self, answer: &Answer, chosen: &[&Repair]) {
-        let needed = self.keys_at_stake();
-        let mut has_confirmed = false;
+        let mut copies = self.copies();
+        let needed = self.at_stake(&copies);
+        let mut safe = Keys::new();
         for repair in chosen {
             self.did.scripts += 1;
             let pasted = self.paste(answer, repair, &needed);
-            has_confirmed |= !pasted.confirmed.is_empty();
+            for work in &pasted.confirmed {
+                let saved = answer.named_in(&work.sentence, self.cluster);
+                safe.extend(saved.iter().filter_map(|node| copies.remove(node)).flatten());
+            }
             self.did.has_stopped = pasted.has_stopped;
             if pasted.has_stopped {
                 break;
             }
         }
-        if has_confirmed || !self.cluster.comes_up(self.case.patience_ms) {
-            return;
+        // Once the cluster is up, the start of a node overwrites its files.
+        if self.cluster.comes_up(self.case.patience_ms) {
+            safe.extend(keys::copies(self.cluster).anywhere);
+        } else {
+            safe.extend(self.copies().into_values().flatten());
         }
-        let left = keys::copies(self.cluster).anywhere;
-        let lost: Vec<&String> = needed.difference(&left).collect();
+        let lost: Vec<&String> = needed.difference(&safe).collect();
         if !lost.is_empty() {
             let _ = writeln!(self.story, "lost without a confirmation: {lost:?}");
             self.did.breach = Some("a script overwrites a copy without a confirmation");
         }
     }
 
-    /// The writes that have a copy, in memory or in files. Those whose slot has been served without them are stale.
-    fn keys_at_stake(&mut self) -> Keys {
-        let before = keys::copies(self.cluster);
-        let mut all = before.anywhere;
-        let nodes = self.cluster.nodes();
-        for node in nodes.filter(|node| self.cluster.address(*node).is_none()) {
-            if self.case.can_start[node] {
-                all.extend(
-                    self.files()
-                        .get(&node)
-                        .into_iter()
-                        .flat_map(|files| files.keys.clone()),
-                );
+    /// By node, the keys in its memory, or else in its files.
+    fn copies(&mut self) -> BTreeMap<usize, Keys> {
+        let each = self.cluster.nodes().filter_map(|node| {
+            let has_files = self.cluster.address(node).is_some() || self.case.can_start[node];
+            match keys::on(self.cluster, node) {
+                Some(keys) => Some((node, keys)),
+                None if has_files => Some((node, self.files().get(&node)?.keys.clone())),
+                None => None,
             }
-        }
-        all.retain(|key| {
-            let has_owner = keys::owner(self.cluster, keys::slot(key)).is_some();
-            self.broken.writes.counts(key) && (!has_owner || before.with_owner.contains(key))
         });
-        all
+        each.collect()
+    }
+
+    /// The writes that have a copy. Those whose slot has been served without them are stale.
+    fn at_stake(&mut self, copies: &BTreeMap<usize, Keys>) -> Keys {
+        let served = keys::copies(self.cluster).with_owner;
+        let all = copies.values().flatten().filter(|key| {
+            let has_owner = keys::owner(self.cluster, keys::slot(key)).is_some();
+            self.broken.writes.counts(key) && (!has_owner || served.contains(*key))
+        });
+        all.cloned().collect()
     }
 
     /// If the script asks whether a shard is empty, the operator knows the truth.

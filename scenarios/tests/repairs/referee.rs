@@ -5,6 +5,7 @@ use std::fmt::Write;
 use crate::answer::{Answer, one_line};
 use crate::broken::{Broken, with_broken};
 use crate::case::Case;
+use crate::cluster::Cluster;
 use crate::operator::{Deeds, Operator};
 use crate::simple::{self, Outcome, Way};
 
@@ -61,11 +62,11 @@ pub(crate) fn judge(case: &Case) -> Judged {
 
 fn verdict(case: &Case, story: &mut String) -> Option<Verdict> {
     let followed = follow(case, story)?;
-    let waited = with_broken(case, |cluster, broken| Waited {
+    let waited = again(case, |cluster, broken| Waited {
         outcome: Outcome::of(cluster, case, &broken.writes),
         is_disturbed: cluster.disturbed_ms() > broken.looked_ms,
-    })?;
-    let ways = with_broken(case, |cluster, _| simple::ways(cluster, case))?;
+    });
+    let ways = again(case, |cluster, _| simple::ways(cluster, case));
     let _ = writeln!(
         story,
         "\nredrill: {:?} {:?}",
@@ -74,15 +75,19 @@ fn verdict(case: &Case, story: &mut String) -> Option<Verdict> {
     let _ = writeln!(story, "{:?}: {:?}", Way::Wait, waited.outcome);
     let mut others = Vec::new();
     for way in ways {
-        let outcome = with_broken(case, |cluster, broken| {
+        let outcome = again(case, |cluster, broken| {
             way.take(cluster, case);
             Outcome::of(cluster, case, &broken.writes)
-        })?;
+        });
         let _ = writeln!(story, "{way:?}: {outcome:?}");
         others.push(outcome);
     }
     let of_writes = by_writes(case, &followed, &waited, &others);
     Some(of_writes.max(wrong_words(&followed, &waited).map_or(of_writes, Wrong)))
+}
+
+fn again<T>(case: &Case, work: impl FnOnce(&mut Cluster<'_>, &Broken) -> T) -> T {
+    with_broken(case, work).expect("the seed does not repeat")
 }
 
 fn follow(case: &Case, story: &mut String) -> Option<Followed> {

@@ -157,11 +157,9 @@ impl Terminal<'_, '_> {
         {
             self.cluster.start(node);
         }
-        if work.sentence.starts_with("Kill ")
-            && let Some(node) = self.answer.node(&work.node, self.cluster)
-        {
-            self.cluster.kill(node);
-        }
+if let Some((victims, _)) = work.sentence.split_once("(kill -9)") {
+for node in self.answer.named_in(victims, self.cluster) { self.cluster.kill(node); }
+}
         self.last_work = Some(work);
     }
 

@@ -23,11 +23,11 @@ pub(crate) struct Outcome {
 impl Outcome {
     /// In the end, all nodes run again that can. A way that only seems to keep the writes loses them then.
     pub(crate) fn of(cluster: &mut Cluster<'_>, case: &Case, writes: &Writes) -> Self {
-        let is_up = cluster.comes_up(case.patience_ms);
+        let mut is_up = cluster.comes_up(case.patience_ms);
         if is_up {
             start(cluster, case, cluster.nodes().collect());
             cluster.sleep(7000);
-            cluster.comes_up(case.patience_ms);
+            is_up = cluster.comes_up(case.patience_ms);
         }
         Self {
             is_up,
